@@ -18,10 +18,11 @@ export type {
   PendingEntry,
 } from "./calls/elements.ts";
 export type { ExportedLines } from "./calls/export-lines.ts";
-export type { ClaimedJob, Job } from "./calls/jobs.ts";
+export type { ClaimedJob, Job, ListedJob } from "./calls/jobs.ts";
 export type { Lease, Lock } from "./calls/lock.ts";
 export type { MemberAddresses, MemberOptions, Members, NewMember } from "./calls/members.ts";
 export type { Queue } from "./calls/queue.ts";
+export type { ListedQueue } from "./calls/queue-admin.ts";
 export type {
   JobHandler,
   QueueWorker,
@@ -54,6 +55,8 @@ export type {
   ClusterSettings,
   CollectionType,
   EvictionPolicy,
+  JobFailure,
+  JobState,
   Outcome,
   QueueCounts,
   QuotaInfo,

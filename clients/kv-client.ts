@@ -51,6 +51,7 @@ import {
 import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./calls/lock.ts";
 import { Members } from "./calls/members.ts";
 import { Queue } from "./calls/queue.ts";
+import type { ListedQueue } from "./calls/queue-admin.ts";
 import type { StandardSchema } from "./calls/standard-schema.ts";
 import { Transaction, transactionWrite } from "./calls/transaction.ts";
 import { type Changer, update } from "./calls/update.ts";
@@ -271,6 +272,11 @@ export class KvClient {
   /** Returns a durable queue of JSON values, which many workers can share: see queue.ts. */
   queue<Value = unknown>(name: string, options: QueueOptions = {}): Queue<Value> {
     return new Queue(this.#caller, name, options);
+  }
+
+  /** Returns the queues that the token may read, with their counts. */
+  async queues(prefix = "", options: CallOptions = {}): Promise<readonly ListedQueue[]> {
+    return (await import("./calls/queue-admin.ts")).listQueues(this.#caller, prefix, options);
   }
 
   /** Returns one page of the keys of all types, with their size and expiry. */

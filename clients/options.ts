@@ -337,6 +337,21 @@ export interface DueOptions extends Pick<DelayOptions, "delayMs" | "delay"> {
 
 export interface AddOptions extends DelayOptions, DueOptions {}
 
+export interface ReleaseOptions extends DelayOptions {
+  /** Why the job failed. The job keeps the first 1,024 bytes of its text. */
+  readonly error?: unknown;
+}
+
+export interface RedriveOptions extends CallOptions {
+  /** Only the dead letters with these ids, as `queue.list("dead")` shows them. */
+  readonly ids?: readonly string[] | undefined;
+}
+
+export interface ListJobsOptions extends CallOptions {
+  /** The maximum number of jobs; 100 by default. Only a list of dead letters can be longer. */
+  readonly limit?: number | undefined;
+}
+
 export interface RenewOptions
   extends CallOptions,
     Pick<QueueOptions, "visibilityMs" | "visibility"> {}

@@ -1,5 +1,6 @@
 /** The types of jobs and queues. */
-import type { DelayOptions, GuardedOptions, QueueOptions, RenewOptions } from "../options.ts";
+import type { JobFailure } from "../contract.ts";
+import type { GuardedOptions, QueueOptions, ReleaseOptions, RenewOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
 export interface Job<Value> {
@@ -10,6 +11,14 @@ export interface Job<Value> {
   readonly deliveries: number;
   /** The name of the job's queue, if the option `or` named more queues. */
   readonly queue?: string | undefined;
+  /** Present for a dead letter, and for a job that was released with an error. */
+  readonly failure?: JobFailure | undefined;
+}
+
+export interface ListedJob<Value> extends Job<Value | string | Uint8Array> {
+  readonly type: "json" | "text" | "binary";
+  /** Set if the value has more than 4 KiB. Then `value` is its beginning, as text or bytes. */
+  readonly wholeBytes?: number | undefined;
 }
 
 /** The methods reject with CLAIM_LOST once the job is gone or another worker has it. */
@@ -20,7 +29,7 @@ export interface ClaimedJob<Value> extends Job<Value> {
   /** Starts the visibility timeout again. */
   renew(options?: RenewOptions): Promise<void>;
   /** Gives the job back, for now or for later. */
-  release(options?: DelayOptions): Promise<void>;
+  release(options?: ReleaseOptions): Promise<void>;
 }
 
 export interface QueueTarget extends Omit<QueueOptions, "visibility"> {

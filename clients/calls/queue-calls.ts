@@ -1,10 +1,5 @@
-/** The calls of a queue with receipts, its counts and its dead letters. Loaded on demand. */
-import {
-  type QueueCounts,
-  queueCountsSchema,
-  receiptsUsedSchema,
-} from "../contract/queue-contract.ts";
-import { jobsCountedSchema, LIMITS } from "../contract.ts";
+/** The calls of a queue with receipts. Loaded on demand. */
+import { JOB_ERROR_BYTES_MAX, receiptsUsedSchema } from "../contract/queue-contract.ts";
 import { CALL, RECEIVE, RELEASE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
@@ -17,7 +12,11 @@ import type { ClaimedJob, QueueTarget } from "./jobs.ts";
 export type ReceiptUse =
   | { readonly action: "ack" }
   | { readonly action: "renew"; readonly visibilityMs: number | undefined }
-  | { readonly action: "release"; readonly delayMs: number | undefined };
+  | {
+      readonly action: "release";
+      readonly delayMs: number | undefined;
+      readonly error?: string | undefined;
+    };
 
 export async function receive<Value>(
   queue: QueueTarget,
@@ -46,9 +45,12 @@ export async function receive<Value>(
         const visibilityMs = inMs(given.visibilityMs, given.visibility) ?? queue.visibilityMs;
         await use({ action: "renew", visibilityMs }, given);
       },
-      release: async (given = {}) => {
+      release: async (options = {}) => {
+        const { error, ...given } = options;
         RELEASE.check(given);
-        await use({ action: "release", delayMs: inMs(given.delayMs, given.delay) }, given);
+        const delayMs = inMs(given.delayMs, given.delay);
+        const text = error === undefined ? undefined : errorText(error);
+        await use({ action: "release", delayMs, error: text }, given);
       },
     };
   });
@@ -57,6 +59,20 @@ export async function receive<Value>(
 /** Returns the queue of a job from a claim on several queues. */
 export function queueNamed(first: QueueTarget, name = first.name): QueueTarget {
   return { ...first, name, path: queuePath(name) };
+}
+
+/** Describes anything that a handler can throw, in as much text as a job keeps. */
+export function errorText(error: unknown): string {
+  let text: string;
+  try {
+    const isPlain = Object(error).toString === Object.prototype.toString && error instanceof Object;
+    text = isPlain ? JSON.stringify(error) : String(error);
+  } catch {
+    text = "an error that has no text";
+  }
+  const bytes = new TextEncoder().encode(text.slice(0, JOB_ERROR_BYTES_MAX));
+  // As a stream, the decoder leaves out a character that was cut.
+  return new TextDecoder().decode(bytes.subarray(0, JOB_ERROR_BYTES_MAX), { stream: true });
 }
 
 export function claimLost(id: string): RefusedError {
@@ -82,7 +98,11 @@ export async function useReceipts(
   } catch (error) {
     // An earlier attempt that was applied would have left its answer in the session.
     const refusal = error instanceof OutcomeUnknownError ? error.cause : error;
-    if (refusal instanceof RefusedError && refusal.code === "CLAIM_LOST") return receipts;
+    const code = refusal instanceof RefusedError ? refusal.code : undefined;
+    if (code === "CLAIM_LOST") return receipts;
+    // Nodes up to release 0.4.0 refuse the parameter.
+    if (code === "BAD_REQUEST" && use.action === "release" && use.error !== undefined)
+      return useReceipts(queue, { ...use, error: undefined }, receipts, options);
     throw error;
   }
 }
@@ -97,30 +117,7 @@ function pathOf(queue: QueueTarget, use: ReceiptUse): string {
       return jobsPath(queue, "release", [
         ["delayMs", decimal(use.delayMs)],
         ...deadLetterParameters(queue),
+        ["error", use.error],
       ]);
   }
-}
-
-export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
-  CALL.check(options);
-  const path = withQuery(queue.path, [["deadLetter", queue.deadLetter]]);
-  return decode(queueCountsSchema, (await queue.caller.read({ path }, options))?.body);
-}
-
-/** Stops at the number of dead letters that it found, since jobs may fail again meanwhile. */
-export async function redrive(queue: QueueTarget, options: CallOptions): Promise<number> {
-  const { dead } = await counts(queue, options);
-  let moved = 0;
-  while (moved < dead) {
-    const limit = decimal(Math.min(dead - moved, LIMITS.jobsMax));
-    const path = jobsPath(queue, "redrive", [
-      ["deadLetter", queue.deadLetter],
-      ["limit", limit],
-    ]);
-    const body = await queue.caller.call({ method: "POST", path, needsAnswer: true }, options);
-    const { count } = decode(jobsCountedSchema, body, "unknown");
-    if (count === 0) break;
-    moved += count;
-  }
-  return moved;
 }

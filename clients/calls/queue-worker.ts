@@ -19,7 +19,7 @@ import { onAbort } from "../transport/aborts.ts";
 import { claimNow, waitForJob } from "./claims.ts";
 import { JobTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
-import { claimLost, queueNamed, type ReceiptUse } from "./queue-calls.ts";
+import { claimLost, errorText, queueNamed, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -213,6 +213,7 @@ class Worker<Value> {
       return {
         action: "release",
         delayMs: Math.min(Math.round(backoffMs(job.deliveries)), LIMITS.ttlMsMax),
+        error: errorText(error),
       };
     } finally {
       endRenewals();

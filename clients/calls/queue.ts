@@ -6,7 +6,7 @@
  *     const worker = await mails.work((job) => send(job.value), { concurrency: 10 });
  */
 import { listOf, object, optional, text } from "../contract/schema.ts";
-import { jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
+import { type JobState, jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
 import { ADD, CLAIM, QUEUE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
@@ -17,13 +17,15 @@ import type {
   AddOptions,
   CallOptions,
   ClaimOptions,
+  ListJobsOptions,
   QueueOptions,
   ReceiveOptions,
+  RedriveOptions,
 } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { AddBatches } from "./add-batches.ts";
 import { claimOrWait, queuePath } from "./claims.ts";
-import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
+import type { ClaimedJob, Job, ListedJob, QueueTarget } from "./jobs.ts";
 import type { QueueWorker, TransactionHandler, WorkOptions } from "./queue-worker.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
@@ -96,12 +98,17 @@ export class Queue<Value = unknown> {
   }
 
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    return (await import("./queue-calls.ts")).counts(this.#queue, options);
+    return (await import("./queue-admin.ts")).counts(this.#queue, options);
+  }
+
+  /** Returns the first jobs of a state, without claiming them. */
+  async list(state: JobState, options: ListJobsOptions = {}): Promise<readonly ListedJob<Value>[]> {
+    return (await import("./queue-admin.ts")).listJobs(this.#queue, state, options);
   }
 
   /** Moves the dead letters back as new jobs, and returns their number. */
-  async redrive(options: CallOptions = {}): Promise<number> {
-    return (await import("./queue-calls.ts")).redrive(this.#queue, options);
+  async redrive(options: RedriveOptions = {}): Promise<number> {
+    return (await import("./queue-admin.ts")).redrive(this.#queue, options);
   }
 
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */

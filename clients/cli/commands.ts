@@ -306,16 +306,19 @@ export const COMMANDS = {
     examples: ["role staff --allow read:shop/", "role"],
   },
   queue: {
-    usage: "KEY",
-    summary: "count the jobs of a queue, or move its dead letters back",
+    usage: "[KEY]",
+    summary: "list queues, show their jobs, or move dead letters back",
     about:
-      "Prints the numbers of waiting, delayed, claimed and dead jobs, and how long the oldest has been waiting.",
+      "Prints the numbers of waiting, delayed, claimed and dead jobs, and how long the oldest has been waiting: of one queue, or of all that the token may read.",
     options: {
+      jobs: "show the first jobs that are waiting, delayed, claimed or dead",
+      limit: "show at most N jobs (default: 100)",
       redrive: "move the dead letters back to the queue, and print their number",
+      id: "move only this dead letter back; can be repeated",
       "dead-letter": "the dead-letter queue (default: KEY:dead)",
       ...DATABASE,
     },
-    examples: ["queue mails", "queue mails --redrive"],
+    examples: ["queue", "queue mails --jobs dead", "queue mails --redrive"],
   },
   quota: {
     usage: "[PREFIX]",

@@ -1,19 +1,81 @@
-/** The command that counts the jobs of a queue, and moves its dead letters back. */
-import type { Values } from "./arguments.ts";
+/** The command that lists queues, counts and shows their jobs, and moves dead letters back. */
+import type { ListedJob } from "../calls/jobs.ts";
+import { JOB_STATES } from "../contract.ts";
+import { toBase64 } from "../encoding/request-json.ts";
+import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, EXIT } from "./context.ts";
-import { jsonLine } from "./format.ts";
+import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
+import { shownJson } from "./text.ts";
+
+const OF_ONE_QUEUE = ["redrive", "id", "jobs", "limit", "dead-letter"] as const;
 
 export async function queue(
-  { client, io, isJson, signal }: Context,
-  [name = ""]: readonly string[],
+  context: Context,
+  [name]: readonly string[],
   values: Values,
 ): Promise<number> {
-  const jobs = client.queue(name, { deadLetter: values["dead-letter"] });
-  const figures = values.redrive
-    ? { moved: await jobs.redrive({ signal }) }
-    : await jobs.counts({ signal });
-  const lines = Object.entries(figures).map((pair) => pair.join("\t"));
-  await write(io.stdout, `${isJson ? jsonLine(figures) : lines.join("\n")}\n`);
+  const misplaced = OF_ONE_QUEUE.find((option) => values[option] !== undefined);
+  if (name === undefined && misplaced !== undefined)
+    throw new UsageError(`--${misplaced} needs the name of a queue`);
+  if (values.id !== undefined && !values.redrive) throw new UsageError("--id needs --redrive");
+  if (values.limit !== undefined && !values.jobs) throw new UsageError("--limit needs --jobs");
+  if (values.jobs && values.redrive) throw new UsageError("give either --jobs or --redrive");
+  const text = await (name === undefined ? allQueues(context) : oneQueue(context, name, values));
+  await write(context.io.stdout, text);
   return EXIT.ok;
+}
+
+async function allQueues({ client, isJson, signal }: Context): Promise<string> {
+  const queues = await client.queues("", { signal });
+  if (isJson) return linesOf(queues.map((one) => jsonLine({ ...one, ...jsonKey(one.key) })));
+  const rows = queues.map((one) => [
+    typeof one.key === "string" ? one.key : `base64:${toBase64(one.key)}`,
+    ...JOB_STATES.map((state) => one[state]),
+    one.waiting > 0 ? `${Math.floor(one.oldestMs / 1_000)}s` : "-",
+  ]);
+  return tableOf([["QUEUE", "WAITING", "DELAYED", "CLAIMED", "DEAD", "LONGEST WAIT"], ...rows]);
+}
+
+async function oneQueue(
+  { client, isJson, signal }: Context,
+  name: string,
+  values: Values,
+): Promise<string> {
+  const jobs = client.queue(name, { deadLetter: values["dead-letter"] });
+  const state = JOB_STATES.find((each) => each === values.jobs);
+  if (state !== undefined) {
+    const listed = await jobs.list(state, { limit: wholeNumber("limit", values.limit), signal });
+    return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state === "dead");
+  }
+  const figures = values.redrive
+    ? { moved: await jobs.redrive({ ids: values.id, signal }) }
+    : await jobs.counts({ signal });
+  const pairs = Object.entries(figures).map((pair) => pair.join("\t"));
+  return linesOf(isJson ? [jsonLine(figures)] : pairs);
+}
+
+/** `keepingJsonText` has replaced a JSON value with its text. */
+function jsonJob({ value, ...job }: ListedJob<unknown>): string {
+  const plain = value instanceof Uint8Array ? toBase64(value) : String(value);
+  const json = job.type === "json" ? shownJson(plain) : jsonLine(plain);
+  return `${jsonLine(job).slice(0, -1)},"value":${json}}`;
+}
+
+function jobsTable(jobs: readonly ListedJob<unknown>[], isDead: boolean): string {
+  const rows = jobs.map(({ id, deliveries, failure, value }) => [
+    id,
+    isDead ? (failure?.deliveries ?? "-") : deliveries,
+    failure?.error || "-",
+    valueText(value),
+  ]);
+  return tableOf([["ID", "DELIVERIES", "ERROR", "VALUE"], ...rows]);
+}
+
+function valueText(value: unknown): string {
+  return value instanceof Uint8Array ? `base64:${toBase64(value)}` : String(value);
+}
+
+function linesOf(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join("");
 }

@@ -149,6 +149,20 @@ export const pieceSchema = object({
   more: optional(flag),
 });
 
+const failureFields = {
+  /** The id that the job got when it was added. Each move to another queue gives it a new id. */
+  firstId: text,
+  /** How often the job had been delivered when it failed. */
+  deliveries: whole,
+  /** In milliseconds since 1970. */
+  time: whole,
+  /** Empty if no worker named an error. */
+  error: text,
+} as const;
+/** The last failure of a job. */
+export interface JobFailure extends Infer<typeof failureFields> {}
+export const jobFailureSchema = object(failureFields);
+
 export const jobAddedSchema = object({ id: optional(text), omitted: optional(oneOf("id")) });
 export const jobsSchema = object({
   jobs: listOf(
@@ -160,6 +174,7 @@ export const jobsSchema = object({
       receipt: optional(text),
       /** Only if the claim names several queues. */
       queue: optional(text),
+      failure: optional(jobFailureSchema),
     }),
   ),
 });

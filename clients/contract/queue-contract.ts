@@ -1,5 +1,16 @@
 /** The contract of queues, for the parts of the client that are loaded on demand. */
-import { flag, type Infer, listOf, object, optional, text, whole } from "./schema.ts";
+import { jobFailureSchema } from "./collection-contract.ts";
+import {
+  anything,
+  flag,
+  type Infer,
+  listOf,
+  object,
+  oneOf,
+  optional,
+  text,
+  whole,
+} from "./schema.ts";
 
 /** A worker times its renewals by the server's default. */
 export const VISIBILITY_MS_DEFAULT = 30_000;
@@ -21,3 +32,33 @@ const countFields = {
 } as const;
 export interface QueueCounts extends Infer<typeof countFields> {}
 export const queueCountsSchema = object(countFields);
+
+/** A longer error of a job is cut. */
+export const JOB_ERROR_BYTES_MAX = 1_024;
+
+export const JOB_STATES = ["waiting", "delayed", "claimed", "dead"] as const;
+export type JobState = (typeof JOB_STATES)[number];
+
+const queueListFields = {
+  queues: listOf(object({ key: text, keyEncoding: optional(oneOf("base64")), ...countFields })),
+  more: flag,
+} as const;
+export interface QueueListPage extends Infer<typeof queueListFields> {}
+export const queueListSchema = object(queueListFields);
+
+const jobListFields = {
+  jobs: listOf(
+    object({
+      id: text,
+      value: anything,
+      type: oneOf("json", "text", "binary"),
+      /** The size of a value of which `value` is only the beginning. */
+      wholeBytes: optional(whole),
+      deliveries: whole,
+      failure: optional(jobFailureSchema),
+    }),
+  ),
+  more: flag,
+} as const;
+export interface JobListPage extends Infer<typeof jobListFields> {}
+export const jobListSchema = object(jobListFields);

@@ -97,6 +97,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The keys of {{ $value }} quotas take more than they should."
+      - alert: RaftKvQueueStuck
+        # A node that lags reports too long a wait. Workers that reduce a backlog are no problem.
+        expr: >-
+          min by (job, db, queue) (raft_kv_queue_longest_wait_seconds) > 600
+          unless on (job, db, queue)
+          raft_kv_queue_jobs{state="waiting"} < raft_kv_queue_jobs{state="waiting"} offset 10m
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Nobody works off {{ or $labels.queue "a queue" }}; see raft-kv queue.'
+      - alert: RaftKvDeadLetters
+        expr: >-
+          time() - max by (job, db, queue) (raft_kv_queue_last_dead_letter_timestamp_seconds > 0)
+          < 900
+        labels: { severity: warning }
+        annotations:
+          summary: 'Jobs of {{ or $labels.queue "a queue" }} have failed for good; see raft-kv queue.'
       - alert: RaftKvBackup
         expr: max by (job) (raft_kv_backups_missed) > 0
         for: 5m

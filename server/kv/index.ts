@@ -155,6 +155,7 @@ export { shownKey } from "./2-commands/results/shown-keys.ts";
 export type { HandOver } from "./3-execution/coordination/coordinator.ts";
 export type { ListedLock, LockView } from "./3-execution/coordination/views.ts";
 export { rightsOf } from "./3-execution/operations/table.ts";
+export { type Failure, splitFailure } from "./3-execution/queues/failure.ts";
 export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/queues/job-state.ts";
 export type { QueueView } from "./3-execution/queues/queue-view.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./3-execution/sessions/sessions.ts";

@@ -112,6 +112,21 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   ],
   RaftKvHistory: [[`raft_kv_history_fullness{${AT}}`, "0.5x60", "0.9x60"]],
   RaftKvQuota: [[`raft_kv_quotas_warned{${AT}}`, "0x60", "1x60"]],
+  RaftKvQueueStuck: [
+    // Workers reduce the backlog of the first queue, and the second has only young jobs.
+    [`raft_kv_queue_longest_wait_seconds{${AT},db="0",queue="a"}`, "0+60x60", "0+60x60"],
+    [`raft_kv_queue_jobs{${AT},db="0",queue="a",state="waiting"}`, "900-10x60", "900-10x60"],
+    [`raft_kv_queue_longest_wait_seconds{${AT}}`, "5x60", "0+60x60"],
+    [`raft_kv_queue_jobs{${AT},state="waiting"}`, "3x60", "3x60"],
+  ],
+  RaftKvDeadLetters: [
+    [`raft_kv_queue_last_dead_letter_timestamp_seconds{${AT}}`, "0x60", "0x60"],
+    [
+      `raft_kv_queue_last_dead_letter_timestamp_seconds{${AT},db="0",queue="a"}`,
+      "60x60",
+      "60x24 1500x35",
+    ],
+  ],
   RaftKvBackup: [[`raft_kv_backups_missed{${AT}}`, "0x60", "1x60"]],
   RaftKvOpenFiles: [
     [`process_open_fds{${AT}}`, "50x60", "95x60"],

@@ -159,6 +159,7 @@ export const WRITES_OF_LEVEL_7: readonly Write[] = [
 
 /** The writes that need feature level 8. */
 export const WRITES_OF_LEVEL_8: readonly Write[] = [
+  { line: "POST /v1/jobs/<at>jobs/release?receipt=<receipt>&delay=1h&error=failed" },
   { line: "POST /v1/queues/<at>later?at=2099-01-31T09:00:00Z", body: "c" },
   { line: "POST /v1/queues/<at>later?atMs=4102444800000", body: "d" },
   transaction(`{"then":[

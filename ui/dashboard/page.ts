@@ -1,5 +1,5 @@
 /**
- * The dashboard: shows the cluster as seen by the node that served it. Keys: `g` and the first
+ * The dashboard: shows the cluster as seen by the node that served it. Keys: `g` and the
  * letter of a view, `/` to search for a key, `D` for light or dark.
  */
 import { type ComponentChild, h, render } from "preact";
@@ -16,8 +16,10 @@ import { locksView } from "./locks.ts";
 import { membersView } from "./members/view.ts";
 import type { World } from "./model.ts";
 import { otherNodes, overview } from "./overview.ts";
+import { queueView } from "./queues/queue-view.ts";
+import { queuesView } from "./queues/view.ts";
 import { quotasView } from "./quotas.ts";
-import { keysHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
+import { keysHash, queuesHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
 import { plainKey } from "./shortcut.ts";
 import { signIn } from "./sign-in.ts";
 import { isLed, type Verdict, verdictOf } from "./verdict.ts";
@@ -26,6 +28,7 @@ import { watchView } from "./watch.ts";
 const VIEWS = [
   ["overview", "Overview", "#/", "o"],
   ["keys", "Keys", keysHash("", undefined, 0), "k"],
+  ["queues", "Queues", queuesHash("", 0), "j"],
   ["watch", "Watch", watchHash(""), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
   ["quotas", "Quotas", "#/quotas", "q"],
@@ -186,6 +189,10 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
   switch (route.view) {
     case "keys":
       return h(keysView, { prefix: route.prefix, target: route.key, key: shownDatabase() });
+    case "queues":
+      return route.name === ""
+        ? h(queuesView, { key: shownDatabase() })
+        : h(queueView, { name: route.name, key: queuesHash(route.name) });
     case "watch":
       return h(watchView, { prefix: route.prefix });
     case "locks":

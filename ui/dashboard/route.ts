@@ -16,6 +16,7 @@ export type Route =
         | "backup";
     }
   | { readonly view: "keys"; readonly prefix: ByteString; readonly key: ByteString | undefined }
+  | { readonly view: "queues"; readonly name: ByteString }
   | { readonly view: "watch"; readonly prefix: ByteString };
 
 export function routeOf(hash: string): Route {
@@ -25,6 +26,8 @@ export function routeOf(hash: string): Route {
   switch (view) {
     case "keys":
       return { view, prefix, key: second === undefined ? undefined : unescaped(second) };
+    case "queues":
+      return { view, name: prefix };
     case "watch":
       return { view, prefix };
     case "timeline":
@@ -43,7 +46,7 @@ export function routeOf(hash: string): Route {
 export function shownDatabase(): number {
   // Tests of this file run without a page.
   const hash = String(Reflect.get(globalThis, "location")?.hash);
-  return Number(/^#\/keys@(\d+)/u.exec(hash)?.[1] ?? 0);
+  return Number(/^#\/(?:keys|queues)@(\d+)/u.exec(hash)?.[1] ?? 0);
 }
 
 /** Adds the shown database to a path with a query. */
@@ -55,6 +58,11 @@ export function inDatabase(path: string): string {
 export function keysHash(prefix: ByteString, key?: ByteString, db = shownDatabase()): string {
   const path = `#/keys${db === 0 ? "" : `@${db}`}/${escaped(prefix)}`;
   return key === undefined ? path : `${path}/${escaped(key)}`;
+}
+
+/** The address of a queue, or of all queues for the empty name. */
+export function queuesHash(name: ByteString, db = shownDatabase()): string {
+  return `#/queues${db === 0 ? "" : `@${db}`}/${escaped(name)}`;
 }
 
 export function watchHash(prefix: ByteString): string {

@@ -46,6 +46,7 @@ import type { HttpLogger } from "./logger.ts";
 import { memberRoutes } from "./members/routes.ts";
 import { pageRoutes } from "./page-routes.ts";
 import { type ReadPage, StaticPages } from "./pages.ts";
+import { queueListRoutes } from "./queues/list-routes.ts";
 import { queueRoutes } from "./queues/queue-routes.ts";
 import { QueueWaits } from "./queues/queue-waits.ts";
 import { redisRoutes } from "./redis/routes.ts";
@@ -89,6 +90,7 @@ const RESOURCES: readonly Resource[] = [
   changeRoutes,
   exportRoutes,
   queueRoutes,
+  queueListRoutes,
   redisRoutes,
   memberRoutes,
   backupRoutes,

@@ -3,7 +3,6 @@
  * wait for it.
  */
 import { Gauge, type MetricObjectWithValues, type MetricValue, Registry } from "prom-client";
-import type { ReplicaStatus } from "../gateway.ts";
 import { FIGURES } from "./figures.ts";
 import type { Histogram } from "./histogram.ts";
 import type { Figure, Samples, Sources } from "./sources.ts";
@@ -29,17 +28,14 @@ class ReadMetric extends Gauge<string> {
   }
 }
 
-/** Returns the text of a scrape. */
-export function exposition(sources: Sources): () => Promise<string> {
+/** Returns the text of a scrape. Each has its own registry, since callers see different queues. */
+export function exposition(sources: Sources): Promise<string> {
   const registry = new Registry();
-  let status: ReplicaStatus = sources.gateway.status();
+  const status = sources.gateway.status();
   for (const figure of FIGURES) {
     registry.registerMetric(new ReadMetric(figure, () => figure.read(sources, status)));
   }
-  return () => {
-    status = sources.gateway.status();
-    return registry.metrics();
-  };
+  return registry.metrics();
 }
 
 function valuesOf(name: string, samples: Samples): Value[] {

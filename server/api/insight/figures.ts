@@ -11,6 +11,7 @@ import { backupsIn, isMissed } from "../access/backup-notes.ts";
 import { CACHE_FIGURES } from "./cache.ts";
 import type { Meter } from "./meters.ts";
 import { PROCESS_FIGURES } from "./process-figures.ts";
+import { QUEUE_FIGURES } from "./queue-figures.ts";
 import type { Figure, Labels } from "./sources.ts";
 
 const ROLES = ["follower", "pre-candidate", "candidate", "leader", "learner"] as const;
@@ -327,6 +328,7 @@ export const FIGURES: readonly Figure[] = [
   ...STORAGE,
   ...STATE,
   ...CACHE_FIGURES,
+  ...QUEUE_FIGURES,
   ...PROCESS_FIGURES,
 ];
 

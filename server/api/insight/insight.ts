@@ -5,6 +5,7 @@
  */
 import type { NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
 import type { Clock, Member, MonotonicMs } from "../../../raft/index.ts";
+import type { ByteString } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { PeerTransport } from "../../replica/peer/index.ts";
@@ -17,6 +18,7 @@ import { Causes } from "./causes.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
 import { Pulse } from "./pulse.ts";
+import { QueueCensus } from "./queue-figures.ts";
 import { QuotaWatch } from "./quota-watch.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 import { Recorder, recordingLogger } from "./recorder.ts";
@@ -45,7 +47,7 @@ const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
 export interface Served extends Pick<Sources, "connections" | "memory"> {
-  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
+  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;
@@ -75,7 +77,7 @@ export class Insight {
   readonly #quotas: QuotaWatch;
   #transport: PeerTransport | undefined;
   #watches: () => number = () => 0;
-  #exposition: Promise<() => Promise<string>> | undefined;
+  #queues: QueueCensus | undefined;
 
   constructor(options: InsightOptions) {
     const { clock, log, dataDirectory } = options;
@@ -162,16 +164,18 @@ export class Insight {
 
   // ---- Requests ---------------------------------------------------------------------------------
 
-  /** Returns all metrics as text for Prometheus; undefined before the node serves requests. */
-  async metrics(): Promise<string | undefined> {
+  /**
+   * Returns all metrics as text for Prometheus; undefined before the node serves requests. Only the
+   * queues that pass `mayRead` are named.
+   */
+  async metrics(mayRead = (_key: ByteString) => false): Promise<string | undefined> {
     const served = this.#served;
     if (served === undefined) return undefined;
     void this.#surroundings.refresh();
-    this.#exposition ??= import("./exposition.ts").then(({ exposition }) =>
-      exposition(this.#sources(served)),
-    );
-    const read = await this.#exposition;
-    return await read();
+    this.#queues ??= new QueueCensus(served.gateway, this.#options.clock);
+    const queues = await this.#queues.series(mayRead);
+    const { exposition } = await import("./exposition.ts");
+    return await exposition(this.#sources(served, queues));
   }
 
   get lastEventId(): number {
@@ -256,10 +260,14 @@ export class Insight {
     };
   }
 
-  #sources({ gateway, memory, etcdWatches, connections, certificateEndsAt }: Served): Sources {
+  #sources(
+    { gateway, memory, etcdWatches, connections, certificateEndsAt }: Served,
+    queues: Sources["queues"],
+  ): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
       gateway,
+      queues,
       version,
       openFilesMax,
       electionTimeoutMs,

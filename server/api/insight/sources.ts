@@ -2,6 +2,7 @@
 import type { Protocol } from "../../../clients/contract.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
+import type { ListedQueue } from "../queue-list.ts";
 import type { Histogram } from "./histogram.ts";
 import type { Meters } from "./meters.ts";
 import type { Pulse } from "./pulse.ts";
@@ -26,6 +27,12 @@ export interface Sources {
     readonly etcd: number;
   };
   readonly watches: () => number;
+  /** As the caller of this scrape may see them. */
+  readonly queues: readonly QueueSeries[];
+}
+
+export interface QueueSeries extends Omit<ListedQueue, "key"> {
+  readonly labels: Labels;
 }
 
 export type Labels = Readonly<Record<string, string>>;

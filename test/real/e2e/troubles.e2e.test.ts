@@ -166,6 +166,25 @@ test("a quota that is nearly used up, and a backup that failed", async () => {
   });
 });
 
+test("a queue that nobody works, and a dead letter", async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const calm = await scrapeAll(cluster);
+    const kv = clientOf(cluster);
+    const queue = kv.queue("mails", { maxDeliveries: 1 });
+    await queue.add("bad");
+    for (const job of await queue.receive()) await job.release({ error: "no such user" });
+    await kv.close();
+    // The id of this job says that it was added in 1970.
+    const old = { type: "stream", add: [{ id: "1-0", fields: [["value", "old"]] }] };
+    const body = JSON.stringify({ ...old, groups: [{ name: "workers", lastId: "0-0" }] });
+    const headers = { "Content-Type": "application/json" };
+    const url = `${cluster.urlOf(1)}/v1/collections/forgotten`;
+    assert.equal((await fetch(url, { method: "POST", headers, body })).status, 200);
+    await alerts(cluster, calm, "RaftKvQueueStuck");
+    await alerts(cluster, calm, "RaftKvDeadLetters");
+  });
+});
+
 test("history that no client compacts", async () => {
   await withCluster({ nodes: 1, flags: ["--state-bytes-max", `${8 * MIB}`] }, async (cluster) => {
     const calm = await scrapeAll(cluster);

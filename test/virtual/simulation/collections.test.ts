@@ -39,10 +39,11 @@ test("queues do what the specification says, whatever Redis clients do to their 
   assert.ok(kinds.has("change-queue"));
 });
 
-test("transactions add and acknowledge jobs as the specification says", () => {
+test("transactions, failures and single redrives do what the specification says", () => {
   const kinds = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed += 1) compare(seed, kinds, LEVEL_8);
-  for (const outcome of ["added", "held", "claim-lost"]) assert.ok(kinds.has(outcome), outcome);
+  for (const outcome of ["added", "held", "claim-lost", "fail done", "move-jobs done"])
+    assert.ok(kinds.has(outcome), outcome);
 });
 
 function outcomesOf(answer: KvResult): readonly string[] {
@@ -75,8 +76,7 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     if (chance(random, 0.5)) time += random.below(300);
     if (chance(random, 0.5)) wallMs += random.below(60) - 10;
     const client = pickAny(random, clients) ?? assert.fail("there are clients");
-    const wish =
-      level >= LEVEL_8 && chance(random, 0.1) ? undefined : client.draw(level >= LEVEL_7);
+    const wish = level >= LEVEL_8 && chance(random, 0.1) ? undefined : client.draw(level);
     const operation = wish?.operation;
     if (operation)
       kinds.add(operation.kind === "change-stream" ? operation.change.does : operation.kind);
@@ -95,6 +95,8 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     const said = `seed ${seed}, ${index}: ${jsonOf(intent)} is answered ${jsonOf(answer)}`;
     assert.ok(isSameResult(expected, answer), `${said}, right is ${jsonOf(expected)}`);
     assert.equal(machine.revision, specification.revision, said);
+    if (operation?.kind === "change-queue" && answer.kind === "elements" && answer.count > 0)
+      kinds.add(`${operation.change.does} done`);
     if (wish) wish.finish(answer);
     else for (const outcome of outcomesOf(answer)) kinds.add(outcome);
   }

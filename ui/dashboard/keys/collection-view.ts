@@ -10,6 +10,7 @@ import type {
 } from "../../../clients/contract.ts";
 import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
+import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
 import { bytesText, duration, grouped } from "../words.ts";
 import { bytesOf, readCounts, readPage, removeElement, type Wanted } from "./elements.ts";
@@ -186,12 +187,13 @@ function table(
       cells.map((content) => h("td", {}, content)),
     ),
   );
-  return h(
+  const whole = h(
     "table",
     { class: "elements", "aria-label": name },
     h("thead", {}, h("tr", {}, heads)),
     h("tbody", {}, body),
   );
+  return h("div", { class: "scroll", tabIndex: 0 }, whole);
 }
 
 interface GroupsProps {
@@ -218,6 +220,7 @@ function jobCounts({ target, version }: Omit<GroupsProps, "page">): ComponentChi
   return [
     h("p", {}, h("label", { class: "name" }, "Dead-letter queue", h("input", field))),
     counts !== undefined && countsTable(counts),
+    h("p", { class: "hint last" }, h("a", { href: queuesHash(target) }, "Show the jobs by state")),
   ];
 }
 

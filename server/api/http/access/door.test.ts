@@ -51,6 +51,7 @@ async function create(name: string, grant: object, who = "") {
 const OPEN = new Set(["getLive", "getReady", "getDocument"]);
 /** Calls that are allowed with any token. */
 const FOR_ALL = new Set([
+  "listQueues",
   "getCluster",
   "getEvents",
   "getMetrics",
@@ -94,6 +95,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   acknowledgeJobs: "?id=1-0",
   renewJobs: "?id=1-0",
   releaseJobs: "?receipt=1-0.1",
+  listJobs: "?state=dead",
   watch: "?waitMs=1",
 };
 

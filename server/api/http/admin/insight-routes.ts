@@ -92,7 +92,9 @@ insightRoutes.add(
   },
   async (c) => {
     const { insight } = c.var.deps;
-    const text = await insight?.metrics();
+    const { guard } = c.var.gateway;
+    const mayRead = (key: string) => guard?.missing({ right: "read", key }) === undefined;
+    const text = await insight?.metrics(mayRead);
     if (text === undefined) return notKept(insight);
     return new Response(text, { headers: { ...plainHeaders(), "Content-Type": TEXT_FORMAT } });
   },

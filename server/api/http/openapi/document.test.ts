@@ -169,6 +169,8 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/jobs/q/redrive"],
   [200, "GET /v1/jobs/q/ready"],
   [200, "GET /v1/queues/q"],
+  [200, "GET /v1/queues"],
+  [200, "GET /v1/jobs/q/list?state=delayed"],
   [200, "GET /v1/keys?delimiter=/:"],
   [200, "POST /v1/redis", "Upstash-Encoding: base64", '["GET","n"]'],
   [200, "POST /v1/redis/pipeline", "", '[["GET","n"],["GET","z"]]'],

@@ -21,7 +21,7 @@ export async function addJob(call: GuardedCall & WriteCall, job: NewJob): Promis
   const command = encodeOperation(operation, guardsOf(call));
   const answer = await runWrite(call, command, { key, changes: "queue" });
   if (answer.status === 200 && operation.kind === "change-stream")
-    ensureGroup(gateway, key, query.forward);
+    await ensureGroup(gateway, key, query.forward);
   return answer;
 }
 

@@ -2,10 +2,12 @@
  * A queue is a stream with the group `workers`, so that Redis clients can share it. A job is an
  * entry with the field `value`, and with `type` unless the value is text.
  */
+import { JOB_ERROR_BYTES_MAX } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type DeadLetter,
   type Element,
+  type Failure,
   idFrom,
   nameOf,
   type OperationResult,
@@ -13,6 +15,7 @@ import {
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
   type Receipt,
+  splitFailure,
   textOfId,
   unpackFields,
   utf8Of,
@@ -114,11 +117,30 @@ function partsOf({ entry, deliveries, receipt, queue }: Job, at: number) {
   const first = queue === undefined ? "" : `"queue":${JSON.stringify(textOf(nameOf(queue)))},`;
   const before = `${at > 0 ? "," : ""}{${first}"id":"${textOfId(entry.name)}",`;
   const last = receipt === undefined ? "" : `,"receipt":"${receipt}"`;
-  return [before, valueIn(entry.value), `,"deliveries":${deliveries}${last}}`] as const;
+  const { job, failure } = splitFailure(entry.value);
+  const after = `,"deliveries":${deliveries}${failureJson(failure)}${last}}`;
+  return [before, valueIn(job), after] as const;
+}
+
+/** Returns a further member for the object of a job, or nothing. */
+export function failureJson(failure: Failure | undefined): string {
+  if (failure === undefined) return "";
+  // A Redis client can write a longer error.
+  const error = textOf(cutText(failure.error, JOB_ERROR_BYTES_MAX));
+  return `,"failure":${JSON.stringify({ ...failure, error })}`;
+}
+
+/** Cuts UTF-8 before the character that would exceed `bytesMax`. */
+export function cutText(text: ByteString, bytesMax: number): ByteString {
+  if (text.length <= bytesMax) return text;
+  return text.slice(0, bytesMax + 1).replace(/[\xC0-\xFF][\x80-\xBF]{0,3}$|.$/su, "");
 }
 
 /** An entry with other fields, from a Redis client, is shown as an object of them. */
-function valueIn(entry: ByteString): { readonly value: ByteString; readonly type: ValueType } {
+export function valueIn(entry: ByteString): {
+  readonly value: ByteString;
+  readonly type: ValueType;
+} {
   const texts = unpackFields(entry);
   const [first, value = "", second, type] = texts;
   if (first === "value" && texts.length === 2) return { value, type: "text" };

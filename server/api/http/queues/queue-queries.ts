@@ -1,6 +1,11 @@
 /** The parameters of the calls of a queue. */
 import * as z from "zod";
-import { LIMITS, VISIBILITY_MS_DEFAULT } from "../../../../clients/contract.ts";
+import {
+  JOB_ERROR_BYTES_MAX,
+  JOB_STATES,
+  LIMITS,
+  VISIBILITY_MS_DEFAULT,
+} from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type DeadLetter,
@@ -9,6 +14,7 @@ import {
   nameOf,
   type Receipt,
 } from "../../../kv/index.ts";
+import { DEAD_ENDING } from "../../queue-list.ts";
 import { DATE_MS_MAX, dateMs, dateText } from "../request/dates.ts";
 import {
   atMostOne,
@@ -17,18 +23,21 @@ import {
   forwardQuery,
   inMilliseconds,
   integer,
+  keyInPath,
   keyInQuery,
+  keyPart,
   limitOf,
   QUERY,
   readQuery,
 } from "../request/parameters.ts";
 import { badKey, badRequest, type RequestRefusal } from "../response/refusal.ts";
 import type { Input } from "../routing/route.ts";
-import { RECEIPT, receiptFrom } from "./jobs.ts";
+import { cutText, RECEIPT, receiptFrom } from "./jobs.ts";
 
 const DELIVERIES_MAX = 1_000_000;
 /** A claim reads each queue in turn. */
 const OTHER_QUEUES_MAX = 15;
+const QUEUES_MAX = 1_000;
 
 const VISIBILITY = {
   visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
@@ -67,6 +76,10 @@ function needs<Name extends string>(name: Name, other: Name) {
     `Give ${name} only with ${other}.`,
   );
 }
+
+export const queueName = keyInPath.describe(
+  "The name of the queue, which is the key of its stream.",
+);
 
 const queueQuery = forwardQuery.extend({ db: QUERY.db });
 
@@ -122,15 +135,40 @@ export const renewQuery = ackQuery
     needs("visibilityMs", "receipt"),
   );
 
+const error = z
+  .string()
+  .transform((text) => cutText(text, JOB_ERROR_BYTES_MAX))
+  .optional()
+  .describe(`Why the jobs failed. They keep its first ${JOB_ERROR_BYTES_MAX} bytes.`);
+
 export const releaseQuery = delayQuery
-  .safeExtend({ receipt: receipts.describe(A_RECEIPT), maxDeliveries, deadLetter })
+  .safeExtend({ receipt: receipts.describe(A_RECEIPT), maxDeliveries, deadLetter, error })
   .check(needs("deadLetter", "maxDeliveries"));
 
 export const redriveQuery = queueQuery.extend({
   deadLetter,
   limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
+  id: z.array(jobId, IDS).max(LIMITS.jobsMax).optional().describe("Only this dead letter."),
 });
 export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
+
+export const jobListQuery = countsQuery
+  .extend({
+    state: z.enum(JOB_STATES, `must be one of ${JOB_STATES.join(", ")}`).describe("Which jobs."),
+    limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
+    after: jobId.optional().describe("Only dead letters after this id."),
+  })
+  .refine(
+    ({ state, after }) => after === undefined || state === "dead",
+    "Give after only with state=dead.",
+  );
+
+export const queueListQuery = readQuery.extend({
+  db: QUERY.db,
+  prefix: keyPart.default("").describe("Only queues whose names begin with this."),
+  after: keyInQuery.optional().describe("Only queues after this name."),
+  limit: limitOf("queues", 100, QUEUES_MAX),
+});
 
 type ClaimQuery = z.output<typeof claimQuery>;
 type WithDeadLetter = Pick<
@@ -154,9 +192,8 @@ export function delayOf(query: z.output<typeof delayQuery>): number {
   return query.delayMs ?? query.delay ?? 0;
 }
 
-/** The default begins like the queue, so that the same rights and quotas apply. */
 export function deadKeyOf({ param, query }: WithDeadLetter): ByteString {
-  return keyIn(query.db, query.deadLetter ?? `${param}:dead`);
+  return keyIn(query.db, query.deadLetter ?? param + DEAD_ENDING);
 }
 
 export function refusalOfDeadKey(call: WithDeadLetter): RequestRefusal | undefined {

@@ -16,6 +16,7 @@ import {
   encodeOperation,
   encodeTransaction,
   keyIn,
+  LEVEL_8,
   type QueueChange,
   type StreamChange,
 } from "../../../kv/index.ts";
@@ -29,7 +30,6 @@ import { counted } from "../openapi/collection-answers.ts";
 import { described } from "../openapi/described.ts";
 import { type BodyFormat, type SentValue, VALUE } from "../request/body.ts";
 import { NO_FIELDS_IN_WRITE, refuseHeaders } from "../request/json-fields.ts";
-import { keyInPath } from "../request/parameters.ts";
 import { isAnswer, respond, respondJson, toResponse } from "../response/answer.ts";
 import { refuse, writeFailedResponse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
@@ -48,6 +48,7 @@ import {
   deadLetterOf,
   delayOf,
   forEachQueue,
+  queueName,
   redriveQuery,
   refusalOfDeadKey,
   releaseQuery,
@@ -68,8 +69,6 @@ const JOB: BodyFormat<SentValue> = {
   parse: (bytes, deps, request) =>
     bytes.length === 0 ? NO_JOB : VALUE.parse(bytes, deps, request),
 };
-
-const queueName = keyInPath.describe("The name of the queue, which is the key of its stream.");
 
 type JobsCall = RouteCall<Input<ByteString, z.output<typeof ackQuery>, unknown, undefined>> &
   GuardedCall;
@@ -220,12 +219,15 @@ queueRoutes.add(
     query: releaseQuery,
   },
   (c) => {
-    const { query, request } = c.var;
+    const { gateway, query, request } = c.var;
     const deadLetter = deadLetterOf(c.var);
     if (deadLetter instanceof RequestRefusal) return toResponse(refuse(request, deadLetter));
-    const receipts = query.receipt;
-    const delayMs = delayOf(query);
-    return useReceipts(c.var, { does: "release", receipts, delayMs, deadLetter });
+    const { receipt: receipts, error } = query;
+    const release = { does: "release", receipts, delayMs: delayOf(query), deadLetter } as const;
+    // During an upgrade, the release matters more than its error.
+    if (error === undefined || gateway.reader.featureLevel < LEVEL_8)
+      return useReceipts(c.var, release);
+    return useReceipts(c.var, { ...release, does: "fail", error }, release);
   },
 );
 
@@ -250,7 +252,12 @@ queueRoutes.add(
     const { gateway, param, query, request } = c.var;
     const refusal = refusalOfDeadKey(c.var);
     if (refusal !== undefined) return toResponse(refuse(request, refusal));
-    const move = { does: "move", to: keyIn(query.db, param), limit: query.limit } as const;
+    const { id: ids, limit } = query;
+    const to = keyIn(query.db, param);
+    const move: QueueChange<ByteString> =
+      ids === undefined
+        ? { does: "move", to, limit }
+        : { does: "move-jobs", to, ids: ids.slice(0, limit) };
     for (;;) {
       const result = await takeJobs(gateway, deadKeyOf(c.var), move, query.forward);
       if (isAnswer(result)) return toResponse(result);
@@ -282,10 +289,17 @@ queueRoutes.add(
   },
 );
 
-async function useReceipts(call: JobsCall, change: QueueChange<ByteString>): Promise<Response> {
+/** `earlier` is what the same request does below feature level 8. */
+async function useReceipts(
+  call: JobsCall,
+  wanted: QueueChange<ByteString>,
+  earlier = wanted,
+): Promise<Response> {
   const key = keyIn(call.query.db, call.param);
-  const command = encodeOperation({ kind: "change-queue", key, change }, guardsOf(call));
-  return toResponse(await runWrite(call, command, { key, changes: "receipts" }));
+  const commandOf = (change: QueueChange<ByteString>) =>
+    encodeOperation({ kind: "change-queue", key, change }, guardsOf(call));
+  const options = { key, changes: "receipts", earlierCommand: () => commandOf(earlier) } as const;
+  return toResponse(await runWrite(call, commandOf(wanted), options));
 }
 
 /** The answer has the count of the last change. */

@@ -70,13 +70,18 @@ export async function claimInStream(
 
 /**
  * Creates the group of a new queue while there is room for it: a queue that filled its quota
- * without one could not be worked off. If this fails, the next job or claim tries again.
+ * without one could not be worked off, and would not be listed. If this fails, the next job or
+ * claim tries again.
  */
-export function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean): void {
+export async function ensureGroup(
+  gateway: Gateway,
+  key: ByteString,
+  forward: boolean,
+): Promise<void> {
   const view = gateway.reader.withCollections.view();
   const isStream = view.get(key)?.collection?.kind === "stream";
   if (isStream && view.group(key, WORKERS.group) !== undefined) return;
-  void changeStream(gateway, { key, forward }, NEW_GROUP);
+  await changeStream(gateway, { key, forward }, NEW_GROUP);
 }
 
 /** With `onlyIds`, the claim does not count as another delivery. */

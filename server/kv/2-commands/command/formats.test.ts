@@ -80,6 +80,22 @@ test("an eviction keeps its format of feature level 8", () => {
   assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");
 });
 
+test("a failure and a move of single jobs keep their format of feature level 8", () => {
+  const id = "0123456789abcdef";
+  const receipts = [{ id, revision: 9 }];
+  const changes = [
+    { does: "fail", receipts, delayMs: 5, deadLetter: { to: "d", maxDeliveries: 3 }, error: "e" },
+    { does: "move-jobs", to: "d", ids: [id] },
+  ] as const;
+  const commands = changes.map((change) =>
+    encodeOperation({ kind: "change-queue", key: "q", change }, {}).toString("hex"),
+  );
+  assert.deepEqual(commands, [
+    "0341001c000100710601000000303132333435363738396162636465660900000000000000050000000000000001010064030000000100000065",
+    "0341001c00010071070100640100000030313233343536373839616263646566",
+  ]);
+});
+
 test("the fingerprint of a request keeps its format of feature level 8", () => {
   const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
   const commands = [

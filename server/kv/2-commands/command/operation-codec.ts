@@ -29,6 +29,10 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
     if (operation.change.does === "set-pending") return LEVEL_FLAGS[6];
     if (operation.change.does === "set-deadline") return LEVEL_FLAGS[7];
   }
+  if (operation.kind === "change-queue") {
+    const { does } = operation.change;
+    if (does === "fail" || does === "move-jobs") return LEVEL_FLAGS[8];
+  }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
   return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ENCODINGS[operation.kind].level];

@@ -37,4 +37,6 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   renew: [3, { receipts, visibilityMs: UINT }],
   release: [4, { receipts, delayMs: UINT, deadLetter }],
   move: [5, { to: KEY, limit: U32 }],
+  fail: [6, { receipts, delayMs: UINT, deadLetter, error: VALUE }],
+  "move-jobs": [7, { to: KEY, ids: list(U32, ID) }],
 });

@@ -41,7 +41,17 @@ export type QueueChange<Text> =
       readonly deadLetter: DeadLetter<Text> | undefined;
     }
   /** Moves waiting jobs to the end of another queue. */
-  | { readonly does: "move"; readonly to: Text; readonly limit: number };
+  | { readonly does: "move"; readonly to: Text; readonly limit: number }
+  /** From level 8 on: a release that stores the error with the jobs. */
+  | {
+      readonly does: "fail";
+      readonly receipts: readonly Receipt[];
+      readonly delayMs: number;
+      readonly deadLetter: DeadLetter<Text> | undefined;
+      readonly error: Text;
+    }
+  /** From level 8 on: moves those of these jobs that exist, in any state. */
+  | { readonly does: "move-jobs"; readonly to: Text; readonly ids: readonly EntryId[] };
 
 /**
  * The result has elements, which are named by the ids of jobs:
@@ -59,6 +69,6 @@ export interface QueueOperation<Text> {
 
 /** Returns the other queue to which jobs may move. */
 export function targetOf<Text>(change: QueueChange<Text>): Text | undefined {
-  if (change.does === "move") return change.to;
+  if ("to" in change) return change.to;
   return "deadLetter" in change ? change.deadLetter?.to : undefined;
 }

@@ -24,6 +24,7 @@ import type {
   Written,
 } from "../../1-store/records/record-store.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
+import { QueueIndex } from "../queues/queue-index.ts";
 import {
   type CollectionId,
   LEFTOVERS,
@@ -91,6 +92,7 @@ export class Collections {
   /** The number of elements that the current entry has put. */
   #added = 0;
   #cache: HeadCache | undefined;
+  #queues: QueueIndex | undefined;
 
   constructor(heads: LoadedStore, elements: LoadedStore, deadlines: Deadlines) {
     this.heads = heads;
@@ -101,6 +103,12 @@ export class Collections {
   /** The number of collections. */
   get size(): number {
     return this.heads.size;
+  }
+
+  /** Created on first use, so a draft has none. */
+  get queues(): QueueIndex {
+    this.#queues ??= new QueueIndex(this.heads.size > 0);
+    return this.#queues;
   }
 
   get recordBytes(): number {
@@ -120,6 +128,8 @@ export class Collections {
   /** Begins a log entry. */
   begin(index: number): void {
     this.#index = Math.max(index, this.elements.revision);
+    // An index that sees every head being written needs no search.
+    if (this.heads.size === 0) this.#queues ??= new QueueIndex(false);
     const most = Math.max(TRIMMED_PER_ENTRY, this.#written);
     this.#trim(Math.min(this.#written * TRIMMED_PER_WRITE, most));
     this.#written = 0;
@@ -211,17 +221,22 @@ export class Collections {
   /** Like `put`, for a head that the caller no longer changes, and that keeps its deadline. */
   save(key: ByteRange, head: Head, written: Written): void {
     if (this.#cache === undefined) this.put(key, head, written);
-    else this.#cache.put(key, head, written);
+    else {
+      this.#queues?.note(key, head);
+      this.#cache.put(key, head, written);
+    }
   }
 
   /** Removes only the head, which must exist. */
   remove(key: ByteRange, revision: number, by: Removal): void {
     this.#cache?.evict(key);
+    this.#queues?.noteRemoved(key);
     this.heads.remove(key, revision, by);
   }
 
   put(key: ByteRange, head: Head, written: Written): StoredRecord {
     this.#cache?.evict(key);
+    this.#queues?.note(key, head);
     return this.heads.put(key, writeHead(head), written);
   }
 

@@ -87,7 +87,7 @@ export interface ElementCost<One> {
 type Count<One> = (collections: Collections, operation: One, limits: CommandLimits) => number;
 
 export interface Execution {
-  readonly keys: KeyStores & { readonly usage: Usage };
+  readonly keys: KeyStores & { readonly usage: Usage; readonly featureLevel: number };
   readonly values: ValueOperations;
   readonly elements: CollectionOperations;
   readonly lists: ListOperations;

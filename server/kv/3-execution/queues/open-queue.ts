@@ -59,6 +59,11 @@ export class OpenQueue {
     if (this.view().unread().next().value?.id === id) this.group.advance([id]);
   }
 
+  /** The job must exist. */
+  replace(id: EntryId, value: ByteRange): void {
+    this.stream.put(entryKey(this.stream.id, id), value);
+  }
+
   delete(id: EntryId): void {
     this.group.release(id);
     this.stream.deleteEntry(id);

@@ -3,7 +3,15 @@
  * only by an acknowledgement, or in the revision that adds the job to another queue.
  */
 import { assert } from "../../../../raft/index.ts";
-import { type ByteRange, copyOf, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  copyOf,
+  lengthOf,
+  rangeOf,
+  textOf,
+} from "../../1-store/bytes/byte-range.ts";
+import { LEVEL_8 } from "../../1-store/feature-level.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   DeadLetter,
   QueueChange,
@@ -15,8 +23,10 @@ import type { Element, OperationResult } from "../../2-commands/results/result.t
 import type { Execution } from "../operations/row.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
+import { textOfId } from "../streams/stream-id.ts";
 import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
 import { ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
+import { CLAIM_EXPIRED, packFailure, splitFailure } from "./failure.ts";
 import { OpenQueue } from "./open-queue.ts";
 import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
 import { type Candidate, oldestFirst } from "./queue-view.ts";
@@ -78,6 +88,8 @@ class QueueExecution {
         return this.#claim(change);
       case "move":
         return this.#moveWaiting(change);
+      case "move-jobs":
+        return this.#moveJobs(change);
       case "acknowledge":
         return this.#withReceipts(change.receipts, ({ id }) => queue.delete(id));
       case "renew":
@@ -85,11 +97,54 @@ class QueueExecution {
           queue.hide(id, "claimed", change.visibilityMs, queue.deliveriesOf(id), revision),
         );
       case "release":
-        return this.#withReceipts(change.receipts, ({ id }) => {
-          if (this.#setAside(id, change.deadLetter)) return;
-          queue.hide(id, "delayed", change.delayMs, queue.deliveriesOf(id));
-        });
+      case "fail":
+        return this.#withReceipts(change.receipts, ({ id }) => this.#release(id, change));
     }
+  }
+
+  #release(id: EntryId, change: Change<"release" | "fail">): void {
+    const queue = this.#queue;
+    const error = change.does === "fail" ? textOf(change.error) : undefined;
+    if (!this.#setAside(id, change.deadLetter, error))
+      queue.hide(id, "delayed", change.delayMs, queue.deliveriesOf(id));
+    if (error !== undefined && queue.find(id) !== undefined) this.#keepError(id, error);
+  }
+
+  /** A release never fails for want of room: the error is dropped instead. */
+  #keepError(id: EntryId, error: ByteString): void {
+    const queue = this.#queue;
+    const { keys, allowance } = this.#execution;
+    if (allowance.isExhausted) return;
+    const before = this.#entryOf(id);
+    const failed = this.#withFailure(id, before, error);
+    if (failed === undefined) return;
+    allowance.writtenBytes -= lengthOf(failed);
+    const freedBytes = this.#freedBytes + lengthOf(before) - lengthOf(failed);
+    const grown = { key: queue.key, bytes: this.#movedBytes - freedBytes, keys: 0 };
+    if (keys.usage.refusesGrowth(keys, [grown])) return;
+    this.#freedBytes = freedBytes;
+    queue.replace(id, failed);
+  }
+
+  /** Without `error`, an earlier one stays. Returns undefined if the job cannot have a failure. */
+  #withFailure(id: EntryId, entry: ByteRange, error?: ByteString): ByteRange | undefined {
+    const { keys, moment, allowance } = this.#execution;
+    if (keys.featureLevel < LEVEL_8) return undefined;
+    const { job, failure: earlier } = splitFailure(textOf(entry));
+    const ending = packFailure({
+      firstId: earlier?.firstId ?? textOfId(id),
+      deliveries: this.#queue.deliveriesOf(id),
+      time: moment.wallMs,
+      error: error ?? earlier?.error ?? "",
+    });
+    const fits = job.length + ending.length <= allowance.limits.elementBytesMax;
+    return fits ? rangeOf(job + ending) : undefined;
+  }
+
+  #entryOf(id: EntryId): ByteRange {
+    const found = this.#queue.find(id);
+    assert(found !== undefined, "a job that fails or moves exists");
+    return copyOf(found);
   }
 
   #add({ value, delayMs }: Change<"add">): OperationResult {
@@ -113,8 +168,9 @@ class QueueExecution {
     const { allowance, revision } = this.#execution;
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
-    const isMore = this.#take(this.#candidates(change, items), ({ id, kind }, value) => {
-      if (kind === "due" && this.#setAside(id, deadLetter)) return "next";
+    const isMore = this.#take(this.#candidates(change, items), ({ id, kind, state }, value) => {
+      const error = state === "delayed" ? undefined : CLAIM_EXPIRED;
+      if (kind === "due" && this.#setAside(id, deadLetter, error)) return "next";
       roomBytes -= lengthOf(value);
       if (roomBytes < 0) return "left";
       const deliveries = kind === "new" ? 1 : queue.deliveriesOf(id) + 1;
@@ -153,13 +209,28 @@ class QueueExecution {
     let count = 0;
     let isFull = false;
     const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
-      isFull = !this.#move(id, to);
+      isFull = !this.#move(id, to, this.#entryOf(id));
       if (isFull) return "left";
       count += 1;
       return count < limit ? "next" : "enough";
     });
     if (isFull && !this.#isChanged) return { kind: "refused", reason: "over-quota", at: 0 };
     return { ...elementsOf(this.#queue.stream.length, count), isMore };
+  }
+
+  #moveJobs({ to, ids }: Change<"move-jobs">): OperationResult {
+    const queue = this.#queue;
+    let count = 0;
+    let isMore = false;
+    for (const id of ids) {
+      if (queue.find(id) === undefined) continue;
+      isMore = this.#execution.allowance.isExhausted || !this.#move(id, to, this.#entryOf(id));
+      if (isMore) break;
+      count += 1;
+    }
+    if (isMore && count === 0) return { kind: "refused", reason: "over-quota", at: 0 };
+    this.#isChanged = count > 0;
+    return { ...elementsOf(queue.stream.length, count), isMore };
   }
 
   /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */
@@ -211,29 +282,37 @@ class QueueExecution {
   }
 
   /** Dead-letters a job that has used up its deliveries. Returns false if it has some left. */
-  #setAside(id: EntryId, deadLetter: DeadLetter<ByteRange> | undefined): boolean {
+  #setAside(
+    id: EntryId,
+    deadLetter: DeadLetter<ByteRange> | undefined,
+    error?: ByteString,
+  ): boolean {
     if (deadLetter === undefined) return false;
     const queue = this.#queue;
     const deliveries = queue.deliveriesOf(id);
     if (deliveries < deadLetter.maxDeliveries) return false;
     // If this command has no allowance left, a later claim moves the job.
     if (this.#execution.allowance.isExhausted) queue.hide(id, "delayed", 0, deliveries);
-    else if (!this.#move(id, deadLetter.to))
+    else if (!this.#moveDead(id, deadLetter.to, error))
       queue.hide(id, "delayed", FULL_TARGET_DELAY_MS, deliveries);
     return true;
   }
 
+  /** If a quota has room only for the job, the job moves without its new failure. */
+  #moveDead(id: EntryId, to: ByteRange, error: ByteString | undefined): boolean {
+    const entry = this.#entryOf(id);
+    const failed = this.#withFailure(id, entry, error);
+    return (failed !== undefined && this.#move(id, to, entry, failed)) || this.#move(id, to, entry);
+  }
+
   /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
-  #move(id: EntryId, to: ByteRange): boolean {
+  #move(id: EntryId, to: ByteRange, entry: ByteRange, value = entry): boolean {
     const queue = this.#queue;
     const { keys, allowance } = this.#execution;
-    const found = queue.find(id);
-    assert(found !== undefined, "a job that moves exists");
-    const value = copyOf(found);
     allowance.writtenBytes -= lengthOf(value);
     const bytes = this.#movedBytes + entryBytes(value);
     const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
-    const freedBytes = this.#freedBytes + entryBytes(value) + pendingBytes;
+    const freedBytes = this.#freedBytes + entryBytes(entry) + pendingBytes;
     const freed = { key: queue.key, bytes: -freedBytes, keys: 0 };
     if (keys.usage.refusesGrowth(keys, [freed, grownByJobs(keys, to, bytes)])) return false;
     this.#movedBytes = bytes;

@@ -29,6 +29,7 @@ export function refusalInQueue(
 ): Reason | undefined {
   if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
+  if ("ids" in change && change.ids.length > JOBS_PER_COMMAND) return "too-many-keys";
   const to = targetOf(change);
   if (to !== undefined && isSameKey(key, to)) return "out-of-range";
   return refusalOfKey(keys, key, change.does === "add") ?? (to && refusalOfKey(keys, to, true));

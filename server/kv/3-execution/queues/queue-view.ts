@@ -1,6 +1,13 @@
 /** Finds and counts the jobs of a queue, without reading the jobs that are not due yet. */
 
-import { type ByteRange, lengthOf, pooledCopyOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  lengthOf,
+  pooledCopyOf,
+  rangeOf,
+  textOf,
+} from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
 import { type CollectionId, keyBehind, rangeOfCollection } from "../collections/element-key.ts";
@@ -21,6 +28,7 @@ import {
 import {
   type ConsumerState,
   consumerIn,
+  deliveryIn,
   type GroupState,
   groupIn,
   NEW_GROUP,
@@ -38,6 +46,8 @@ export interface Candidate {
   readonly kind: "new" | "due" | "skipped";
   /** How many delayed jobs directly before this one were left out. */
   readonly omitted?: number;
+  /** Only for a job that is due: its state until then. */
+  readonly state?: JobState;
 }
 
 export interface JobCounts {
@@ -45,6 +55,11 @@ export interface JobCounts {
   readonly delayed: number;
   readonly claimed: number;
   readonly oldestMs: number;
+}
+
+export interface StoredJob {
+  readonly entry: ByteString;
+  readonly deliveries: number;
 }
 
 const PAGE_KEYS_MAX = 256;
@@ -70,6 +85,11 @@ export class QueueView {
     this.#id = id;
     this.#group = group ?? NEW_GROUP;
     this.#now = now;
+  }
+
+  /** A stream without the group is not listed as a queue, but its first claim makes it one. */
+  get hasGroup(): boolean {
+    return this.#group !== NEW_GROUP;
   }
 
   /** Whether the index by time, which `due` reads, covers all pending entries. */
@@ -164,6 +184,42 @@ export class QueueView {
     return bytes;
   }
 
+  job(id: EntryId): StoredJob | undefined {
+    const entry = this.#elements.find(entryKey(this.#id, id));
+    if (entry === undefined) return undefined;
+    const text = textOf(entry.valueBytes);
+    const delivery = this.#elements.find(deliveryKey(this.#id, this.#group.number, id));
+    return { entry: text, deliveries: delivery ? deliveryIn(delivery.valueBytes).count : 0 };
+  }
+
+  *idsAfter(id: EntryId): Generator<EntryId> {
+    for (const key of this.#keysIn(this.#entriesBehind(id))) yield entryInKey(key);
+  }
+
+  /** Waiting jobs come in the order of their delivery, and the others by their deadline. */
+  *idsIn(state: "waiting" | "delayed" | "claimed"): Generator<EntryId> {
+    if (state !== "waiting") {
+      for (const range of this.#rangesOf(state))
+        for (const key of this.#keysIn(range)) yield entryInKey(key);
+      return;
+    }
+    let skipped = 0;
+    for (const { id, kind } of oldestFirst([this.unread(), this.due()])) {
+      if (kind === "skipped") skipped += 1;
+      else yield id;
+      if (skipped === SKIPPED_MAX) return;
+    }
+  }
+
+  #rangesOf(state: "delayed" | "claimed"): readonly KeyRange[] {
+    const { number } = this.#group;
+    const withDeadline = timedAfter(this.#id, number, state, this.#now.time);
+    if (state === "delayed") return [withDeadline];
+    return this.isOrdered
+      ? [withDeadline, timedUntil(this.#id, number, "delivered", Number.POSITIVE_INFINITY)]
+      : [deliveriesFrom(this.#id, number, ZERO_ID)];
+  }
+
   counts(): JobCounts {
     const elements = this.#elements;
     const id = this.#id;
@@ -200,7 +256,7 @@ export class QueueView {
     const until = this.#now.time - idleMs;
     if (until < 0) return;
     for (const key of this.#keysIn(timedUntil(this.#id, this.#group.number, state, until))) {
-      yield { id: entryInKey(key), since: timeInKey(key) + idleMs, kind: "due" };
+      yield { id: entryInKey(key), since: timeInKey(key) + idleMs, kind: "due", state };
     }
   }
 

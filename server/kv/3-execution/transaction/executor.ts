@@ -102,7 +102,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
-  #featureLevel = 0;
+  featureLevel = 0;
   /** Follows the settings and the feature level. It is read several times for each command. */
   budget: CommandBudget;
   #fixed: { readonly budget: CommandBudget; readonly limits: FixedLimits } | undefined;
@@ -175,7 +175,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#canRebuild = level >= LEVEL_6;
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
-    this.#featureLevel = level;
+    this.featureLevel = level;
     this.budget = budgetAt(level, this.system);
     this.#lessor.atLevel(level);
     this.records.hasPieces = level >= LEVEL_8;
@@ -221,7 +221,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const draft = new RecordExecutor(state, () => {}, this.limits, usage);
     draft.#moment = moment;
     draft.#canRebuild = this.#canRebuild;
-    draft.#featureLevel = this.#featureLevel;
+    draft.featureLevel = this.featureLevel;
     draft.budget = this.budget;
     draft.#keepsHistory = true;
     return draft;
@@ -267,7 +267,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** A changed quota applies at once, as it does after a start. */
   #changedSystem(names: readonly ByteString[], revision: number): void {
     this.records.advance(revision);
-    this.budget = budgetAt(this.#featureLevel, this.system);
+    this.budget = budgetAt(this.featureLevel, this.system);
     if (names.some((name) => name.startsWith(ALL_QUOTAS))) this.#countUsage();
   }
 
@@ -295,7 +295,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     // The protocol has checked the value of a plain put.
     const isPlain = command.kind === "put" || command.kind === "delete";
     const fixed =
-      isPlain || this.#featureLevel < LEVEL_6 ? undefined : this.fixedLimits(command.valueBytesMax);
+      isPlain || this.featureLevel < LEVEL_6 ? undefined : this.fixedLimits(command.valueBytesMax);
     const limits = command.kind === "transaction" ? fixed?.ofTransaction : fixed?.ofOperation;
     const left = this.beginCommand(command.author, limits ?? this.limits);
     const result = this.#execute(command);

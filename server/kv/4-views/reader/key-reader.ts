@@ -64,6 +64,13 @@ export function keyReader(present: () => Present): KeyReader {
       const head = collections.headOf(passingRangeOf(key));
       return head?.stream && new QueueView(collections.elements, head.id, now);
     },
+    get queueIndex() {
+      return present().collections.queues;
+    },
+    searchQueues: (headsMax) => {
+      const { queues, heads } = present().collections;
+      queues.search(heads, headsMax);
+    },
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;

@@ -17,6 +17,7 @@ import type {
 } from "../../2-commands/results/result.ts";
 import type { ListedLock, LockView } from "../../3-execution/coordination/views.ts";
 import type { Expiring } from "../../3-execution/expiry/deadlines.ts";
+import type { QueueIndex } from "../../3-execution/queues/queue-index.ts";
 import type { QueueView } from "../../3-execution/queues/queue-view.ts";
 import type { CommandBudget } from "../../3-execution/system/budget.ts";
 import type { SystemReader } from "../../3-execution/system/system-space.ts";
@@ -143,6 +144,10 @@ export interface KeyReader
   view(): KeyView;
   /** Returns undefined unless the key is a stream. Only valid during this turn. */
   queue(key: ByteString, now: StreamTime): QueueView | undefined;
+  /** The keys that may be queues. Only valid during this turn. */
+  readonly queueIndex: Pick<QueueIndex, "first" | "isComplete" | "remove">;
+  /** Continues the search for the queues that were loaded, which completes `queueIndex`. */
+  searchQueues(headsMax: number): void;
 }
 
 /**

@@ -22,7 +22,7 @@ import type {
   StreamTime,
 } from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
-import { type PlainChange, PlainQueue } from "./queues.ts";
+import { type PlainChange, PlainQueue, type QueueMoment } from "./queues.ts";
 import { PlainStream } from "./streams.ts";
 import type { Versions } from "./versions.ts";
 
@@ -162,12 +162,12 @@ export class PlainCollections {
   }
 
   /** The keys of the simulated queues never have another type. */
-  isLost({ key, receipt }: AcknowledgeJobOperation<string>, now: StreamTime): boolean {
+  isLost({ key, receipt }: AcknowledgeJobOperation<string>, now: QueueMoment): boolean {
     const stream = this.#all.get(key)?.stream;
     return stream === undefined || !new PlainQueue(stream, now).holds(receipt);
   }
 
-  doOnJob(operation: JobOperation<string>, revision: number, now: StreamTime): Result {
+  doOnJob(operation: JobOperation<string>, revision: number, now: QueueMoment): Result {
     const { key } = operation;
     if (operation.kind === "acknowledge-job") {
       if (this.isLost(operation, now)) return refused("claim-lost");
@@ -186,7 +186,7 @@ export class PlainCollections {
   doOnQueue(
     { key, change }: { readonly key: string; readonly change: PlainChange },
     revision: number,
-    now: StreamTime,
+    now: QueueMoment,
   ): Result {
     const open = (name: string) => {
       const before: Collection = this.#all.get(name) ?? { kind: "stream", ...NOTHING };

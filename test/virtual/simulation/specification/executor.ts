@@ -28,6 +28,8 @@ type Reason = Refused["reason"];
 
 /** The time of a command: the stamp of its entry, and the leader's wall clock. */
 export interface Stamp {
+  /** The feature level. */
+  readonly level: number;
   readonly time: number;
   readonly wallMs: number;
 }

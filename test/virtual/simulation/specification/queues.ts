@@ -6,6 +6,7 @@ import type {
   Receipt,
 } from "../../../../server/kv/2-commands/command/queue-operation.ts";
 import type { StreamTime } from "../../../../server/kv/2-commands/command/stream-operation.ts";
+import { packFields, unpackFields } from "../../../../server/kv/index.ts";
 import {
   consumerIn,
   type Done,
@@ -23,6 +24,10 @@ type Of<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
 /** `append` adds a job without a delay, which is not pending. */
 export type PlainChange = QueueChange<string> | { readonly does: "append"; readonly value: string };
 
+export interface QueueMoment extends StreamTime {
+  readonly level: number;
+}
+
 interface Waiting {
   readonly id: bigint;
   readonly since: number;
@@ -32,15 +37,16 @@ interface Waiting {
 const GROUP = "workers";
 const CLAIMED = "http:claimed";
 const DELAYED = "http:delayed";
+const FAILURES_FROM_LEVEL = 8;
 
 /** One operation. The caller adds the jobs in `moved` to the other queue. */
 export class PlainQueue {
   readonly moved: string[] = [];
   readonly #stream: PlainStream;
-  readonly #now: StreamTime;
+  readonly #now: QueueMoment;
   #isChanged = false;
 
-  constructor(stream: PlainStream, now: StreamTime) {
+  constructor(stream: PlainStream, now: QueueMoment) {
     this.#stream = stream;
     this.#now = now;
   }
@@ -77,6 +83,15 @@ export class PlainQueue {
       }
       return { count: this.moved.length, items: [] };
     }
+    if (change.does === "move-jobs") {
+      for (const id of change.ids.map(idOf)) {
+        const value = this.#valueOf(id);
+        if (value === undefined) continue;
+        this.#delete(id);
+        this.moved.push(value);
+      }
+      return { count: this.moved.length, items: [] };
+    }
     if (change.does === "add") {
       const item = this.append(change.value);
       const id = idOf(item.name);
@@ -102,7 +117,8 @@ export class PlainQueue {
     const others = byTime([...unread, ...due.filter((one) => !first.includes(one))]);
     const mayReplay = (id: bigint) => !hasReceipts && items.every(({ name }) => idOf(name) !== id);
     for (const { id, value, isUnread } of this.#taken([...first, ...others], mayReplay)) {
-      if (!isUnread && this.#dies(id, value, deadLetter)) continue;
+      const error = this.#pending(id)?.owner.name === DELAYED ? undefined : "the claim expired";
+      if (!isUnread && this.#dies(id, this.#failed(id, value, error), deadLetter)) continue;
       const count = isUnread ? 1 : 1 + (this.#pending(id)?.count ?? 0);
       if (hasReceipts) this.#hide(id, CLAIMED, visibilityMs, count, revision);
       else this.#hide(id, "http", 0, count);
@@ -111,7 +127,7 @@ export class PlainQueue {
     return { count: items.length > 0 ? revision : 0, items };
   }
 
-  #use(receipt: Receipt, change: Of<"acknowledge" | "renew" | "release">): boolean {
+  #use(receipt: Receipt, change: Of<"acknowledge" | "renew" | "release" | "fail">): boolean {
     const id = idOf(receipt.id);
     const pending = this.#pending(id);
     const value = this.#valueOf(id);
@@ -119,9 +135,28 @@ export class PlainQueue {
     if (change.does === "acknowledge") this.#delete(id);
     else if (change.does === "renew")
       this.#hide(id, CLAIMED, change.visibilityMs, pending.count, pending.receipt);
-    else if (!this.#dies(id, value, change.deadLetter))
+    else {
+      const error = change.does === "fail" ? change.error : undefined;
+      const failed = this.#failed(id, value, error);
+      if (this.#dies(id, failed, change.deadLetter)) return true;
       this.#hide(id, DELAYED, change.delayMs, pending.count);
+      if (error !== undefined) this.#stream.replace(id, failed);
+    }
     return true;
+  }
+
+  /** Returns the entry with its new failure. No simulated job has such fields of its own. */
+  #failed(id: bigint, value: string, error: string | undefined): string {
+    if (this.#now.level < FAILURES_FROM_LEVEL) return value;
+    const [job = "", earlier] = value.split(packFields(["failure:firstId"]));
+    const old = unpackFields(earlier ?? "");
+    const fields = [
+      ["failure:firstId", old[0] ?? `${id >> 64n}-${BigInt.asUintN(64, id)}`],
+      ["failure:deliveries", `${this.#pending(id)?.count}`],
+      ["failure:time", `${this.#now.wallMs}`],
+      ["failure:error", error ?? old[6] ?? ""],
+    ];
+    return job + packFields(fields.flat());
   }
 
   *#taken(

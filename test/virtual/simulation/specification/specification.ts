@@ -44,7 +44,6 @@ interface Session {
 
 /** The stamp and the feature level, on which the effect of an entry depends. */
 export interface Moment extends Stamp {
-  readonly level: number;
   /** Undefined if leases and locks end by the stamp. */
   readonly leasesEndBy?: number | undefined;
 }

@@ -92,6 +92,10 @@ export class PlainStream {
     return this.#entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 }));
   }
 
+  replace(id: Id, value: string): void {
+    this.#entries = this.#entries.map((entry) => (entry.id === id ? { id, value } : entry));
+  }
+
   group(name: string): Group | undefined {
     return this.#groups.get(name);
   }

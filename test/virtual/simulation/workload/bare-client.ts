@@ -11,7 +11,6 @@ import {
   COLLECTIONS_LEVEL,
   type KvResult,
   LEVEL_6,
-  LEVEL_7,
   LEVEL_8,
   type PlainCondition,
   type SessionStamp,
@@ -266,9 +265,7 @@ export class BareClient implements Client {
       this.#writeOnce(intentOf, undefined, () => this.#cluster.tally.count("jobs in transactions"));
       return;
     }
-    const { operation, finish } = this.#collectionWishes.draw(
-      this.#cluster.ledger.featureLevel >= LEVEL_7,
-    );
+    const { operation, finish } = this.#collectionWishes.draw(this.#cluster.ledger.featureLevel);
     const wish = { kind: "operation", operation } as const;
     const seen = (result: KvResult | undefined): void => {
       if (result !== undefined) this.#cluster.tally.count(`${operation.kind} answered`);

@@ -9,6 +9,7 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
+import { LEVEL_7 } from "../../../../server/kv/1-store/feature-level.ts";
 import type {
   ElementOf,
   ElementPick,
@@ -69,9 +70,9 @@ export class CollectionWishes {
     this.#streams = new StreamWishes(client, random, groups, keyOf);
   }
 
-  draw(hasJobQueues: boolean): CollectionWish {
-    if (hasJobQueues && chance(this.#random, JOB_QUEUES_CHANCE)) {
-      const operation = this.#jobs.draw();
+  draw(level: number): CollectionWish {
+    if (level >= LEVEL_7 && chance(this.#random, JOB_QUEUES_CHANCE)) {
+      const operation = this.#jobs.draw(level);
       return { operation, finish: (result) => this.#jobs.learn(operation, result) };
     }
     if (chance(this.#random, STREAMS_CHANCE)) return this.#streams.draw();

@@ -1,11 +1,13 @@
 /** Random operations on two queues, mixed with the stream commands of Redis clients. */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
+import { LEVEL_7, LEVEL_8 } from "../../../1-store/feature-level.ts";
 import type { Operation, Transaction } from "../../../2-commands/command/operation.ts";
 import type { QueueChange, Receipt } from "../../../2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../../2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../2-commands/results/result.ts";
 import { LAST_ID, millisecondsOf, ZERO_ID } from "../../streams/stream-id.ts";
+import { packFields } from "../../streams/stream-records.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../job-state.ts";
 
 const KEYS = ["some queue", "some queue:dead"] as const;
@@ -14,14 +16,18 @@ const RECEIPTS_KEPT = 5;
 
 export class QueueDraws {
   readonly #random: SeededRandom;
+  #level: number = LEVEL_7;
   #receipts: readonly Receipt[] = [{ id: ZERO_ID, revision: 1 }];
 
   constructor(random: SeededRandom) {
     this.#random = random;
   }
 
-  draw(): Operation<string> {
+  /** The draws of level 7 are pinned, so those of level 8 come from a branch of their own. */
+  draw(level: number = LEVEL_7): Operation<string> {
     const random = this.#random;
+    this.#level = level;
+    if (level >= LEVEL_8 && random.below(4) === 0) return this.#ofLevel8();
     const [key, to] = random.below(5) > 0 ? KEYS : [KEYS[1], KEYS[0]];
     const dice = random.below(100);
     if (dice < 60) return { kind: "change-queue", key, change: this.#ofWorker(to) };
@@ -44,7 +50,7 @@ export class QueueDraws {
       return {
         kind: "add-job",
         key: pick(random, KEYS),
-        value: `${random.below(1_000)}`,
+        value: packFields(["value", `${random.below(1_000)}`]),
         delayMs: pick(random, [0, 0, 0, 50]),
         atMs: pick(random, [0, 0, dateMs]),
       };
@@ -69,6 +75,25 @@ export class QueueDraws {
     this.#receipts = [...this.#receipts, ...got].slice(-RECEIPTS_KEPT);
   }
 
+  /** From level 8 on, the fields of an entry matter. */
+  #entry(): string {
+    const value = `${this.#random.below(1_000)}`;
+    return this.#level >= LEVEL_8 ? packFields(["value", value]) : value;
+  }
+
+  #ofLevel8(): Operation<string> {
+    const random = this.#random;
+    const [key, to] = random.below(3) > 0 ? KEYS : [KEYS[1], KEYS[0]];
+    const receipts = [pick(random, this.#receipts), pick(random, this.#receipts)];
+    const deadLetter = pick(random, [undefined, { to, maxDeliveries: 1 + random.below(3) }]);
+    const error = `error ${random.below(1_000)}`;
+    const change = pick<QueueChange<string>>(random, [
+      { does: "fail", receipts, delayMs: pick(random, TIMES_MS) - 1, deadLetter, error },
+      { does: "move-jobs", to, ids: receipts.map(({ id }) => id) },
+    ]);
+    return { kind: "change-queue", key, change };
+  }
+
   #ofWorker(to: string): QueueChange<string> {
     const random = this.#random;
     const ms = pick(random, TIMES_MS);
@@ -78,7 +103,7 @@ export class QueueDraws {
     const how = { hasReceipts: random.below(4) > 0, onlyPending: random.below(9) === 0 };
     const bytesMax = 2 ** 30;
     const claim = { does: "claim", limit, bytesMax, visibilityMs: ms, deadLetter, ...how } as const;
-    const add = { does: "add", value: `${random.below(1_000)}`, delayMs: ms } as const;
+    const add = { does: "add", value: this.#entry(), delayMs: ms } as const;
     return pick<QueueChange<string>>(random, [
       claim,
       claim,
@@ -95,7 +120,7 @@ export class QueueDraws {
   #ofRedis(): StreamChange<string> {
     const random = this.#random;
     const plain = { id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
-    if (random.below(2) === 0) return { does: "add", value: `${random.below(1_000)}`, ...plain };
+    if (random.below(2) === 0) return { does: "add", value: this.#entry(), ...plain };
     const group = QUEUE_GROUP;
     const ids = [pick(random, this.#receipts).id];
     const consumer = pick(random, ["x", "y", ...Object.values(QUEUE_CONSUMERS)]);

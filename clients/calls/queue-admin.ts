@@ -1,0 +1,120 @@
+/** The calls for operators: counts, lists of queues and jobs, and the redrive. Loaded on demand. */
+import {
+  type JobState,
+  jobListSchema,
+  type QueueCounts,
+  queueCountsSchema,
+  queueListSchema,
+} from "../contract/queue-contract.ts";
+import { API_PREFIX, jobsCountedSchema, LIMITS } from "../contract.ts";
+import { CALL } from "../encoding/arguments.ts";
+import { decode, decodeKey } from "../encoding/decode.ts";
+import { type Key, type QueryParameters, withQuery } from "../encoding/key.ts";
+import { decimal } from "../encoding/request-options.ts";
+import { fromBase64 } from "../entry.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import type { CallOptions, ListJobsOptions, RedriveOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import { jobsPath } from "./claims.ts";
+import type { ListedJob, QueueTarget } from "./jobs.ts";
+
+export interface ListedQueue extends QueueCounts {
+  /** Bytes if the name is not text. */
+  readonly key: Key;
+}
+
+const QUEUES_PER_PAGE = "1000";
+
+export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
+  CALL.check(options);
+  const path = withQuery(queue.path, [["deadLetter", queue.deadLetter]]);
+  return decode(queueCountsSchema, (await queue.caller.read({ path }, options))?.body);
+}
+
+export async function listQueues(
+  caller: ClusterCaller,
+  prefix: string,
+  options: CallOptions,
+): Promise<readonly ListedQueue[]> {
+  CALL.check(options);
+  const queues: ListedQueue[] = [];
+  for (;;) {
+    const path = withQuery(`${API_PREFIX}/queues`, [
+      ["prefix", prefix],
+      ["after", queues.at(-1)?.key],
+      ["limit", QUEUES_PER_PAGE],
+    ]);
+    const page = decode(queueListSchema, (await caller.read({ path }, options))?.body);
+    for (const { keyEncoding, ...queue } of page.queues)
+      queues.push({ ...queue, key: decodeKey({ key: queue.key, keyEncoding }) });
+    if (!page.more) return queues;
+  }
+}
+
+export async function listJobs<Value>(
+  queue: QueueTarget,
+  state: JobState,
+  { limit = LIMITS.jobsMax, ...options }: ListJobsOptions,
+): Promise<readonly ListedJob<Value>[]> {
+  CALL.check(options);
+  const jobs: ListedJob<Value>[] = [];
+  for (;;) {
+    const left = limit - jobs.length;
+    const path = jobsPath(queue, "list", [
+      ["state", state],
+      ["deadLetter", queue.deadLetter],
+      ["after", jobs.at(-1)?.id],
+      ["limit", decimal(state === "dead" ? Math.min(left, LIMITS.jobsMax) : left)],
+    ]);
+    const page = decode(jobListSchema, (await queue.caller.read({ path }, options))?.body);
+    for (const { value, ...job } of page.jobs)
+      jobs.push({
+        ...job,
+        value: (job.type === "binary" ? fromBase64(String(value)) : value) as Value,
+      });
+    if (!page.more || state !== "dead" || jobs.length >= limit) return jobs;
+  }
+}
+
+export async function redrive(
+  queue: QueueTarget,
+  { ids, ...options }: RedriveOptions,
+): Promise<number> {
+  CALL.check(options);
+  if (ids === undefined) return redriveAll(queue, options);
+  if (!Array.isArray(ids)) throw new InvalidArgumentError("ids must be a list of ids");
+  let moved = 0;
+  for (let at = 0; at < ids.length; at += LIMITS.jobsMax) {
+    const some = ids.slice(at, at + LIMITS.jobsMax).map((id) => ["id", id] as const);
+    // One call moves only a few large jobs.
+    for (let left = some.length; left > 0; ) {
+      const count = await moveBack(queue, some, options);
+      moved += count;
+      left = count === 0 ? 0 : left - count;
+    }
+  }
+  return moved;
+}
+
+/** Stops at the number of dead letters that it found, since jobs may fail again meanwhile. */
+async function redriveAll(queue: QueueTarget, options: CallOptions): Promise<number> {
+  const { dead } = await counts(queue, options);
+  let moved = 0;
+  while (moved < dead) {
+    const limit = decimal(Math.min(dead - moved, LIMITS.jobsMax));
+    const count = await moveBack(queue, [["limit", limit]], options);
+    if (count === 0) break;
+    moved += count;
+  }
+  return moved;
+}
+
+async function moveBack(
+  queue: QueueTarget,
+  which: QueryParameters,
+  options: CallOptions,
+): Promise<number> {
+  const path = jobsPath(queue, "redrive", [["deadLetter", queue.deadLetter], ...which]);
+  const body = await queue.caller.call({ method: "POST", path, needsAnswer: true }, options);
+  return decode(jobsCountedSchema, body, "unknown").count;
+}

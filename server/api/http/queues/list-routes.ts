@@ -1,0 +1,142 @@
+/** The routes that show queues and their jobs, and change nothing. */
+import type * as z from "zod";
+import { jobListSchema, queueListSchema } from "../../../../clients/contract.ts";
+import {
+  type ByteString,
+  databaseOf,
+  keyIn,
+  keyToJsonFields,
+  nameOf,
+  splitFailure,
+  textOfId,
+  valueToJsonFields,
+  ZERO_ID,
+} from "../../../kv/index.ts";
+import type { Gateway } from "../../gateway.ts";
+import { visitQueues } from "../../queue-list.ts";
+import { readOf, runRead } from "../keys/read.ts";
+import { json, READING } from "../openapi/call.ts";
+import { described } from "../openapi/described.ts";
+import {
+  isAnswer,
+  jsonAnswer,
+  type PlainResponse,
+  readHeaders,
+  respond,
+  type Used,
+} from "../response/answer.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Input, RouteCall } from "../routing/route.ts";
+import { queueAt } from "./counts.ts";
+import { cutText, failureJson, valueIn } from "./jobs.ts";
+import { deadKeyOf, jobListQuery, queueListQuery, queueName } from "./queue-queries.ts";
+
+type JobList = Input<ByteString, z.output<typeof jobListQuery>>;
+
+const SHOWN_VALUE_BYTES = 4 * 1_024;
+/** A page ends with the name or the job that exceeds this size. */
+const PAGE_BYTES = 1_024 * 1_024;
+
+export const queueListRoutes = new Resource("Queues");
+
+queueListRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/queues",
+    id: "listQueues",
+    summary: "List the queues that the caller may read",
+    right: "token",
+    query: queueListQuery,
+    answers: [
+      json(
+        described(queueListSchema, "Queues by name, with their counts."),
+        "Repeat the call with the last name while there are more.",
+      ),
+    ],
+    errors: ["BAD_KEY", ...READING],
+  },
+  (c) => respond(runRead(c.var.gateway, readOf(c.var.query), (_, used) => queuesPage(c.var, used))),
+);
+
+queueListRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/jobs/:name/list",
+    id: "listJobs",
+    summary: "Show the first jobs of a state, without claiming them",
+    right: (call) => [{ right: "read", key: keyOfList(call) }],
+    param: queueName,
+    query: jobListQuery,
+    answers: [
+      json(described(jobListSchema, "Jobs of one state."), "Large values are cut to 4 KiB."),
+    ],
+    errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
+  },
+  (c) => {
+    const { gateway, query } = c.var;
+    return respond(runRead(gateway, readOf(query), (_, used) => jobsPage(gateway, c.var, used)));
+  },
+);
+
+async function queuesPage(
+  { gateway, deps, query }: RouteCall<Input<unknown, z.output<typeof queueListQuery>>>,
+  used: Used,
+): Promise<PlainResponse> {
+  const { db, prefix, after, limit } = query;
+  const headers = readHeaders(gateway.reader.revision, used);
+  const isInside = (key: ByteString) => databaseOf(key) === db && nameOf(key).startsWith(prefix);
+  const selection = {
+    start: keyIn(db, after === undefined || after < prefix ? prefix : `${after}\0`),
+    isBeyond: (key: ByteString) => !isInside(key),
+    includes: (key: ByteString) =>
+      isInside(key) && gateway.guard?.missing({ right: "read", key }) === undefined,
+  };
+  const items: string[] = [];
+  let bytes = 0;
+  let isMore = false;
+  await visitQueues(gateway, deps.work, selection, ({ key, counts }) => {
+    isMore = items.length === limit || bytes > PAGE_BYTES;
+    bytes += key.length;
+    if (!isMore) items.push(`{${keyToJsonFields(key)},${JSON.stringify(counts).slice(1)}`);
+    return !isMore;
+  });
+  return jsonAnswer(`{"queues":[${items.join()}],"more":${isMore}}`, headers);
+}
+
+function keyOfList(call: JobList): ByteString {
+  return call.query.state === "dead" ? deadKeyOf(call) : keyIn(call.query.db, call.param);
+}
+
+function jobsPage(gateway: Gateway, call: JobList, used: Used): PlainResponse {
+  const { state, after = ZERO_ID, limit } = call.query;
+  const queue = queueAt(gateway, keyOfList(call));
+  if (queue !== undefined && isAnswer(queue)) return queue;
+  const items: string[] = [];
+  let bytes = 0;
+  let examined = 0;
+  let isMore = false;
+  for (const id of (state === "dead" ? queue?.idsAfter(after) : queue?.idsIn(state)) ?? []) {
+    isMore = examined === limit || bytes > PAGE_BYTES;
+    if (isMore) break;
+    examined += 1;
+    // XDEL leaves the entries of Redis clients pending.
+    const job = queue?.job(id);
+    if (job === undefined) continue;
+    bytes += job.entry.length;
+    items.push(jobJson(id, job.entry, job.deliveries));
+  }
+  const headers = readHeaders(gateway.reader.revision, used);
+  return jsonAnswer(`{"jobs":[${items.join()}],"more":${isMore}}`, headers);
+}
+
+function jobJson(id: ByteString, entry: ByteString, deliveries: number): string {
+  const { job, failure } = splitFailure(entry);
+  const { value, type } = valueIn(job);
+  const isCut = value.length > SHOWN_VALUE_BYTES;
+  const shown = valueToJsonFields({
+    value: cutText(value, SHOWN_VALUE_BYTES),
+    type: isCut && type === "json" ? "text" : type,
+  });
+  const cut = isCut ? `,"wholeBytes":${value.length}` : "";
+  return `{"id":"${textOfId(id)}",${shown}${cut},"deliveries":${deliveries}${failureJson(failure)}}`;
+}

@@ -1,0 +1,130 @@
+/**
+ * The metrics of queues. The first queues have series of their own, and all others share series
+ * without a name. Many queues are counted less often, so counting takes a fixed share of the CPU.
+ */
+
+import { JOB_STATES, type QueueCounts } from "../../../clients/contract.ts";
+import type { Clock } from "../../../raft/index.ts";
+import { type ByteString, databaseOf, nameOf, utf8Of } from "../../kv/index.ts";
+import { SlicedWork } from "../../platform/sliced-work.ts";
+import { type ListedQueue, type QueueSource, visitQueues } from "../queue-list.ts";
+import type { Figure, Labels, QueueSeries } from "./sources.ts";
+
+const NAMED_MAX = 100;
+const NAME_BYTES_MAX = 200;
+/** Up to this many queues are counted for each scrape. */
+const FRESH_MAX = 500;
+/** How long each further queue prolongs the use of a count: a minute for 10,000 queues. */
+const KEPT_MS_PER_QUEUE = 6;
+/** A count that takes longer is left to the next scrape. The first count gets more time. */
+const PATIENCE_MS = { first: 2_000, later: 250 } as const;
+
+const ALL = { start: "", isBeyond: () => false, includes: () => true } as const;
+const NO_JOBS: QueueCounts = { waiting: 0, delayed: 0, claimed: 0, dead: 0, oldestMs: 0 };
+
+type Total = Omit<ListedQueue, "key">;
+
+interface Census {
+  readonly named: readonly ListedQueue[];
+  readonly others: Total;
+  readonly queues: number;
+  readonly keptUntilMs: number;
+}
+
+export class QueueCensus {
+  readonly #source: QueueSource;
+  readonly #clock: Clock;
+  readonly #work: SlicedWork;
+  #last: Census | undefined;
+  #counting: Promise<void> | undefined;
+
+  constructor(source: QueueSource, clock: Clock) {
+    this.#source = source;
+    this.#clock = clock;
+    this.#work = new SlicedWork(clock);
+  }
+
+  /** A queue that the caller may not read is among the others, so its name stays secret. */
+  async series(mayRead: (key: ByteString) => boolean): Promise<readonly QueueSeries[]> {
+    if (this.#clock.now() >= (this.#last?.keptUntilMs ?? 0)) await this.#refresh();
+    if (this.#last === undefined) return [];
+    const series: QueueSeries[] = [];
+    let { others } = this.#last;
+    for (const queue of this.#last.named) {
+      const labels = mayRead(queue.key) ? labelsOf(queue.key) : undefined;
+      if (labels === undefined) others = sumOf(others, queue);
+      else series.push({ ...queue, labels });
+    }
+    return series.length < this.#last.queues ? [...series, { ...others, labels: {} }] : series;
+  }
+
+  async #refresh(): Promise<void> {
+    const { queueIndex } = this.#source.reader.withCollections;
+    if (queueIndex.isComplete && queueIndex.first("") === undefined) {
+      this.#last = undefined;
+      return;
+    }
+    this.#counting ??= this.#count().finally(() => {
+      this.#counting = undefined;
+    });
+    const counting = this.#counting;
+    await new Promise<void>((resolve, reject) => {
+      const patienceMs = PATIENCE_MS[this.#last === undefined ? "first" : "later"];
+      const timer = this.#clock.after(patienceMs, resolve);
+      void counting.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  async #count(): Promise<void> {
+    const named: ListedQueue[] = [];
+    let others: Total = { counts: NO_JOBS, lastDeathMs: 0 };
+    let queues = 0;
+    await visitQueues(this.#source, this.#work, ALL, (queue) => {
+      queues += 1;
+      if (named.length < NAMED_MAX) named.push(queue);
+      else others = sumOf(others, queue);
+      return true;
+    });
+    const keptUntilMs = this.#clock.now() + (queues - FRESH_MAX) * KEPT_MS_PER_QUEUE;
+    this.#last = { named, others, queues, keptUntilMs };
+  }
+}
+
+/** Returns undefined for a name that is long or not text. */
+function labelsOf(key: ByteString): Labels | undefined {
+  const name = nameOf(key);
+  const queue = name.length > NAME_BYTES_MAX ? undefined : utf8Of(name);
+  return queue ? { db: String(databaseOf(key)), queue } : undefined;
+}
+
+function sumOf(one: Total, other: Total): Total {
+  const counts = { ...NO_JOBS, oldestMs: Math.max(one.counts.oldestMs, other.counts.oldestMs) };
+  for (const state of JOB_STATES) counts[state] = one.counts[state] + other.counts[state];
+  return { counts, lastDeathMs: Math.max(one.lastDeathMs, other.lastDeathMs) };
+}
+
+export const QUEUE_FIGURES: readonly Figure[] = [
+  {
+    name: "raft_kv_queue_jobs",
+    type: "gauge",
+    help: "Jobs by queue and state: waiting, delayed, claimed or dead.",
+    read: ({ queues }) =>
+      queues.flatMap(({ labels, counts }) =>
+        JOB_STATES.map((state) => [{ ...labels, state }, counts[state]] as const),
+      ),
+  },
+  {
+    name: "raft_kv_queue_longest_wait_seconds",
+    type: "gauge",
+    help: "How long the oldest waiting job of each queue has been due.",
+    read: ({ queues }) =>
+      queues.map(({ labels, counts }) => [labels, counts.oldestMs / 1_000] as const),
+  },
+  {
+    name: "raft_kv_queue_last_dead_letter_timestamp_seconds",
+    type: "gauge",
+    help: "When each queue last got a dead letter, in seconds since 1970; 0 while it has none.",
+    read: ({ queues }) =>
+      queues.map(({ labels, lastDeathMs }) => [labels, lastDeathMs / 1_000] as const),
+  },
+];

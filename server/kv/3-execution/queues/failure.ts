@@ -1,0 +1,53 @@
+/**
+ * The last failure of a job, from feature level 8 on. It is stored as four fields at the end of the
+ * job's entry, so whatever moves, copies, exports or deletes a job does the same with its failure.
+ */
+import type { ByteString } from "../../1-store/records/record.ts";
+import { packFields, unpackFields } from "../streams/stream-records.ts";
+
+export interface Failure {
+  /** The id that the job got when it was added, as text. */
+  readonly firstId: string;
+  readonly deliveries: number;
+  /** On the leader's wall clock. */
+  readonly time: number;
+  /** Empty if the worker named none. */
+  readonly error: ByteString;
+}
+
+export interface SplitEntry {
+  /** The entry as it was added. */
+  readonly job: ByteString;
+  readonly failure: Failure | undefined;
+}
+
+/** The error of a job whose last claim was neither acknowledged nor released. */
+export const CLAIM_EXPIRED = "the claim expired";
+
+const FAILURE_TEXTS = 8;
+const ID = /^\d{1,20}-\d{1,20}$/u;
+const NUMBER = /^\d{1,15}$/u;
+
+export function packFailure({ firstId, deliveries, time, error }: Failure): ByteString {
+  const fields = {
+    "failure:firstId": firstId,
+    "failure:deliveries": String(deliveries),
+    "failure:time": String(time),
+    "failure:error": error,
+  };
+  return packFields(Object.entries(fields).flat());
+}
+
+/** A Redis client can add any fields, so fields that only resemble a failure belong to the job. */
+export function splitFailure(entry: ByteString): SplitEntry {
+  const whole = { job: entry, failure: undefined };
+  const texts = unpackFields(entry);
+  if (texts.length <= FAILURE_TEXTS) return whole;
+  const [, firstId = "", , deliveries = "", , time = "", , error = ""] = texts.slice(
+    -FAILURE_TEXTS,
+  );
+  if (!ID.test(firstId) || !NUMBER.test(deliveries) || !NUMBER.test(time)) return whole;
+  const failure = { firstId, deliveries: Number(deliveries), time: Number(time), error };
+  const ending = packFailure(failure);
+  return entry.endsWith(ending) ? { job: entry.slice(0, -ending.length), failure } : whole;
+}

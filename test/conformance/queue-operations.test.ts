@@ -1,0 +1,224 @@
+/** What operators see of queues, on the store in memory: failures, lists and single redrives. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { runClientCommand } from "../../clients/cli/cli.ts";
+import { type JobState, KvClient, type Queue } from "../../clients/index.ts";
+import { Collected } from "../../clients/testing/command-line.ts";
+import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
+
+let kv: MemoryKv;
+let token: string;
+beforeEach(() => {
+  token = "";
+  kv = openKv(":memory:", { client: { token: () => token } });
+});
+afterEach(() => kv.close());
+
+async function next(queue: Queue) {
+  return (await queue.receive())[0] ?? assert.fail("no job waits");
+}
+
+async function only(queue: Queue, state: JobState) {
+  const [job, other] = await queue.list(state);
+  assert.equal(other, undefined);
+  return job ?? assert.fail(`no job is ${state}`);
+}
+
+async function ask(method: string, path: string, body?: string) {
+  const answer = await kv.fetch(`http://localhost/v1/${path}`, { method, body: body ?? null });
+  return { status: answer.status, ...Object(await answer.json()) };
+}
+
+async function names(prefix?: string): Promise<readonly unknown[]> {
+  return (await kv.queues(prefix)).map(({ key }) => key);
+}
+
+describe("a failure", () => {
+  test("has what the handler threw, and the first id even after a redrive", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 2 });
+    const firstId = await queue.add({ to: "ann" });
+    let tries = 0;
+    const worker = await queue.work(() => Promise.reject(new RangeError(`try ${++tries}`)));
+    await kv.advance(500);
+    const delayed = await only(queue, "delayed");
+    assert.deepEqual([delayed.deliveries, delayed.failure?.error], [1, "RangeError: try 1"]);
+    await kv.advance(1_000);
+    const { value, failure } = await only(queue, "dead");
+    const time = (delayed.failure?.time ?? 0) + 1_000;
+    assert.deepEqual(value, { to: "ann" });
+    assert.deepEqual(failure, { firstId, deliveries: 2, time, error: "RangeError: try 2" });
+    await queue.redrive();
+    await kv.advance(2_000);
+    await worker.stop();
+    const again = await next(kv.queue("q:dead"));
+    assert.deepEqual(
+      [again.value, again.failure?.firstId, again.failure?.error],
+      [value, firstId, "RangeError: try 4"],
+    );
+  });
+
+  test("says that the last claim expired", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 2 });
+    await queue.add(new Uint8Array([255, 0]));
+    await (await next(queue)).release({ error: "first" });
+    await next(queue);
+    await kv.advance(30_000);
+    assert.deepEqual(await queue.receive(), []);
+    const { value, failure } = await only(queue, "dead");
+    assert.deepEqual([value, failure?.error], [new Uint8Array([255, 0]), "the claim expired"]);
+  });
+
+  test("has a text for anything that is thrown, cut between characters", async () => {
+    const queue = kv.queue("q");
+    await queue.add("job");
+    const circle: Record<string, unknown> = {};
+    circle["self"] = circle;
+    const cases = [
+      [{ code: 7 }, '{"code":7}'],
+      [null, "null"],
+      [circle, "an error that has no text"],
+      ["a+b&c \ud800", "a+b&c \ufffd"],
+      ["€".repeat(9_000), "€".repeat(341)],
+    ] as const;
+    for (const [error, text] of cases) {
+      await (await next(queue)).release({ error });
+      assert.equal((await only(queue, "waiting")).failure?.error, text);
+    }
+    const { receipt } = await next(queue);
+    await ask("POST", `jobs/q/release?receipt=${receipt}&error=${"%E2%82%AC".repeat(400)}`);
+    assert.equal((await only(queue, "waiting")).failure?.error, "€".repeat(341));
+  });
+
+  test("is left out if a quota has no room for it", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 2 });
+    await queue.add("job");
+    const job = await next(queue);
+    await kv.admin.setQuota("q", { bytesMax: 1 });
+    const error = "x".repeat(1_000);
+    await job.release({ error });
+    assert.equal((await only(queue, "waiting")).failure, undefined);
+    await (await next(queue)).release({ error });
+    assert.deepEqual([(await only(queue, "dead")).value], ["job"]);
+  });
+
+  test("is left out for a node of release 0.4.0, which refuses the parameter", async () => {
+    const queue = kv.queue("q");
+    await queue.add("job");
+    const old = new KvClient({
+      endpoints: ["localhost:8001"],
+      fetch: (url, init) => kv.fetch(url.replace("&error=", "&unknown="), init),
+    });
+    await (await next(old.queue("q"))).release({ delayMs: 0, error: "failed" });
+    await old.close();
+    const { deliveries, failure } = await only(queue, "waiting");
+    assert.deepEqual([deliveries, failure], [1, undefined]);
+  });
+
+  test("cannot be forged by the body of a job", async () => {
+    const body =
+      "x\x0ffailure:firstId\x031-0\x12failure:deliveries\x011\x0cfailure:time\x011\x0dfailure:error\x00";
+    await ask("POST", "queues/q", body);
+    const { value, failure } = await next(kv.queue("q"));
+    assert.deepEqual([value, failure], [body, undefined]);
+  });
+});
+
+test("a redrive picks single dead letters, and ignores those that are gone", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  for (const job of ["a", "b", "c"]) await queue.add(job);
+  for (const job of await queue.receive({ limit: 3 })) await job.release();
+  const [, { id } = assert.fail()] = await queue.list("dead");
+  assert.equal(await queue.redrive({ ids: [] }), 0);
+  assert.equal(await queue.redrive({ ids: [id, id, "1-1"] }), 1);
+  assert.equal(await queue.redrive({ ids: [id] }), 0);
+  assert.equal((await next(queue)).value, "b");
+  const page = await ask("GET", "jobs/q/list?state=dead&limit=1");
+  const rest = await ask("GET", `jobs/q/list?state=dead&after=${page.jobs[0].id}`);
+  assert.deepEqual([page.jobs[0].value, page.more], ["a", true]);
+  assert.deepEqual([rest.jobs[0].value, rest.more], ["c", false]);
+});
+
+test("the lists of jobs agree with the counts, and cut large values", async () => {
+  const queue = kv.queue("q");
+  for (const job of ["overdue", "claimed", "without receipt"]) await queue.add(job);
+  await next(kv.queue("q", { visibility: "1s" }));
+  await next(queue);
+  await queue.claim();
+  await queue.add("delayed", { delay: "1h" });
+  await queue.add("é".repeat(5_000));
+  await kv.advance(1_000);
+  const valuesOf = async (state: JobState) => (await queue.list(state)).map(({ value }) => value);
+  assert.deepEqual(await valuesOf("waiting"), [`"${"é".repeat(2_047)}`, "overdue"]);
+  assert.deepEqual(await valuesOf("delayed"), ["delayed"]);
+  assert.deepEqual(await valuesOf("claimed"), ["claimed", "without receipt"]);
+  assert.equal((await queue.list("waiting"))[0]?.wholeBytes, 10_002);
+  assert.deepEqual(await kv.queues(), [{ key: "q", ...(await queue.counts()) }]);
+  for (const query of ["", "state=lost", "state=waiting&after=1-0", "state=dead&limit=101"])
+    assert.equal((await ask("GET", `jobs/q/list?${query}`)).status, 400, query);
+});
+
+describe("the list of queues", () => {
+  test("has each queue of its database once, and no other key", async () => {
+    for (const name of ["b", "a", "a:dead", "a:dead:dead", "c:dead", "gone", "replaced"])
+      await kv.queue(name).add("job");
+    await kv.database(2).queue("elsewhere").add("job");
+    await ask("POST", "queues/%FF", "job");
+    const stream = { type: "stream", groups: [{ name: "readers", lastId: "0-0" }] };
+    assert.equal((await ask("POST", "collections/events", JSON.stringify(stream))).status, 200);
+    await kv.delete("gone");
+    await kv.put("replaced", "value");
+    assert.deepEqual(await names(), ["a", "a:dead:dead", "b", "c:dead", new Uint8Array([255])]);
+    assert.deepEqual(await names("a:"), ["a:dead"]);
+    assert.equal((await kv.queues())[0]?.dead, 1);
+    assert.equal((await kv.database(2).queues())[0]?.key, "elsewhere");
+    const page = await ask("GET", "queues?after=a&limit=2");
+    assert.deepEqual([page.queues.at(-1).key, page.more], ["b", true]);
+    await kv.queue("events").add("job");
+    assert.deepEqual(await names("e"), ["events"]);
+  });
+
+  test("and of jobs has only what the token may read", async () => {
+    for (const name of ["bank/a", "shop/a", "zoo/a"]) await kv.queue(name).add("job");
+    await kv.admin.createToken({ name: "admin", admin: true });
+    const roles = [
+      { prefix: "shop/", may: ["read"] },
+      { prefix: "zoo/", may: ["write"] },
+    ] as const;
+    const own = await kv.admin.createToken({ name: "shop", roles });
+    await kv.admin.changeSettings({ tokensRequired: true });
+    token = own.token;
+    assert.deepEqual(await names(), ["shop/a"]);
+    await assert.rejects(kv.queue("zoo/a").list("waiting"), { code: "FORBIDDEN" });
+    const borrowed = kv.queue("shop/a", { deadLetter: "bank/a" });
+    await assert.rejects(borrowed.list("dead"), { code: "FORBIDDEN" });
+  });
+});
+
+test("the command line lists queues and dead letters as text, and moves one back", async () => {
+  const type = async (line: string): Promise<string> => {
+    const output = new Collected();
+    const code = await runClientCommand([...line.split(" "), "-e", "localhost:8001"], {
+      env: {},
+      stdout: output,
+      stderr: output,
+      stdin: (async function* () {})(),
+      devEndpoints: () => [],
+      run: async () => 0,
+      ports: { fetch: (url, init) => kv.fetch(url, init) },
+    });
+    return `${code} ${output.text.replaceAll(/ +/gu, " ")}`;
+  };
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  await queue.add({ to: "ann" });
+  await (await next(queue)).release({ error: "red\x1b[31m" });
+  const dead = await only(queue, "dead");
+  assert.equal(
+    await type("queue"),
+    "0 QUEUE WAITING DELAYED CLAIMED DEAD LONGEST WAIT\nq 0 0 0 1 -\n",
+  );
+  const table = await type("queue q --jobs dead");
+  assert.match(table, /^0 ID DELIVERIES ERROR VALUE\n\d+-0 1 red\\x1b\[31m \{"to":"ann"\}\n$/iu);
+  assert.deepEqual(JSON.parse((await type("queue q --jobs dead -o json")).slice(2)), dead);
+  assert.match(await type(`queue q --id ${dead.id}`), /^2 .*--id needs --redrive/u);
+  assert.equal(await type(`queue q --redrive --id ${dead.id}`), "0 moved\t1\n");
+});

@@ -1,0 +1,107 @@
+/** The calls for queues, and a hook that repeats a read while its view is open. */
+import { useEffect, useState } from "preact/hooks";
+import type { JobListPage, JobState, QueueListPage } from "../../../clients/contract.ts";
+import { call, idempotencyKey, look, type Refused } from "../api.ts";
+import { type ByteString, escaped } from "../bytes.ts";
+import { shownDatabase } from "../route.ts";
+import { everySeen } from "../seen.ts";
+
+export interface Queue {
+  readonly name: ByteString;
+  readonly deadLetter: ByteString;
+}
+
+const EVERY_MS = 2_000;
+const JOBS_PER_PAGE = 25;
+const MOVED_MAX = 100;
+
+/** Reads at once, then regularly, and whenever `inputs` change. Late answers are ignored. */
+export function useLive<Page>(
+  read: () => Promise<Page | Refused>,
+  inputs: readonly unknown[],
+): Page | Refused | undefined {
+  const [page, setPage] = useState<Page | Refused>();
+  useEffect(() => {
+    let isWanted = true;
+    let isReading = false;
+    const refresh = async (): Promise<void> => {
+      if (isReading) return;
+      isReading = true;
+      const found = await read().finally(() => {
+        isReading = false;
+      });
+      if (isWanted) setPage(found);
+    };
+    void refresh();
+    const stop = everySeen(EVERY_MS, () => void refresh());
+    return () => {
+      isWanted = false;
+      stop();
+    };
+  }, inputs);
+  return page;
+}
+
+export function readQueues(
+  prefix: ByteString,
+  after: ByteString | undefined,
+): Promise<QueueListPage | Refused> {
+  return read(pathOf("v1/queues", { prefix, after }));
+}
+
+export function readJobs(
+  { name, deadLetter }: Queue,
+  state: JobState,
+  after: string | undefined,
+): Promise<JobListPage | Refused> {
+  const limit = String(JOBS_PER_PAGE);
+  return read(pathOf(`v1/jobs/${escaped(name)}/list`, { state, deadLetter, after, limit }));
+}
+
+export async function addJob(
+  name: ByteString,
+  body: string,
+  isJson: boolean,
+): Promise<Refused | undefined> {
+  const headers = {
+    "Content-Type": isJson ? "application/json" : "text/plain",
+    "Idempotency-Key": idempotencyKey(),
+  };
+  const path = pathOf(`v1/queues/${escaped(name)}`, {});
+  const answer = await call(path, { method: "POST", headers, body });
+  return answer.kind === "refused" ? answer : undefined;
+}
+
+export async function deleteJob(name: ByteString, id: string): Promise<Refused | undefined> {
+  const answer = await call(pathOf(`v1/queues/${escaped(name)}/ack`, { id }), { method: "POST" });
+  return answer.kind === "refused" ? answer : undefined;
+}
+
+/** Moves at most `count` dead letters back, since jobs may fail again meanwhile. */
+export async function retry(
+  { name, deadLetter }: Queue,
+  count: number,
+  id?: string,
+): Promise<Refused | undefined> {
+  // The user may open another database meanwhile.
+  const path = pathOf(`v1/jobs/${escaped(name)}/redrive`, { deadLetter, id });
+  for (let left = count; left > 0; ) {
+    const answer = await call(`${path}&limit=${Math.min(left, MOVED_MAX)}`, { method: "POST" });
+    if (answer.kind === "refused") return answer;
+    const moved: { readonly count: number } = await answer.response.json();
+    left = moved.count === 0 ? 0 : left - moved.count;
+  }
+  return undefined;
+}
+
+async function read<Page>(path: string): Promise<Page | Refused> {
+  const answer = await look(path);
+  return answer.kind === "refused" ? answer : answer.response.json();
+}
+
+function pathOf(path: string, query: Readonly<Record<string, ByteString | undefined>>): string {
+  const given = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined ? [] : [`&${name}=${escaped(value)}`],
+  );
+  return `${path}?db=${shownDatabase()}${given.join("")}`;
+}

@@ -1,0 +1,55 @@
+/** The counts of a queue, and a small chart of its waiting jobs since the view was opened. */
+import { type ComponentChild, h } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { QueueCounts } from "../../../clients/contract.ts";
+import { duration, grouped } from "../words.ts";
+
+/** Two minutes. */
+const SAMPLES_MAX = 60;
+const HEIGHT = 30;
+
+export function countsView({ counts }: { readonly counts: QueueCounts }): ComponentChild {
+  const [backlog, setBacklog] = useState<readonly number[]>([]);
+  useEffect(() => setBacklog((old) => [...old, counts.waiting].slice(-SAMPLES_MAX)), [counts]);
+  const { waiting, delayed, claimed, dead, oldestMs } = counts;
+  return h(
+    "div",
+    { class: "counts" },
+    h(
+      "dl",
+      {},
+      figure("Waiting", grouped(waiting)),
+      figure("Delayed", grouped(delayed)),
+      figure("Claimed", grouped(claimed)),
+      figure("Dead", grouped(dead), dead > 0 ? "failed" : ""),
+      figure("Longest wait", waiting > 0 ? duration(oldestMs) : "–"),
+    ),
+    backlogChart(backlog),
+  );
+}
+
+function figure(name: string, text: string, tone = ""): ComponentChild {
+  return h("div", {}, h("dt", {}, name), h("dd", { class: tone }, text));
+}
+
+/** The samples fill the whole width. A single one is a level line. */
+function backlogChart(backlog: readonly number[]): ComponentChild {
+  const [first = 0] = backlog;
+  const samples = backlog.length > 1 ? backlog : [first, first];
+  const most = Math.max(...samples);
+  const width = samples.length - 1;
+  const line = samples.map((count, at) => `${at} ${HEIGHT * (1 - count / Math.max(1, most))}`);
+  const attributes = {
+    class: "backlog",
+    viewBox: `0 0 ${width} ${HEIGHT}`,
+    preserveAspectRatio: "none",
+    role: "img",
+    "aria-label": `Waiting jobs: from ${grouped(first)} to ${grouped(samples.at(-1) ?? 0)}`,
+  } as const;
+  return h(
+    "svg",
+    attributes,
+    h("path", { class: "area", d: `M0 ${HEIGHT}L${line.join("L")}V${HEIGHT}Z` }),
+    h("path", { class: "line", d: `M${line.join("L")}` }),
+  );
+}
