@@ -15,6 +15,9 @@ const BATCH_LENGTH_MAX = 30_000;
 /** The usual reason for a refusal lasts: a cluster that has not finished its upgrade. */
 const PAUSE_MS = 60_000;
 
+/** The clients whose cluster is known to accept jobs in transactions. */
+const UPGRADED = new WeakSet<ClusterCaller>();
+
 type Send = ClusterCaller["write"];
 
 interface Batch {
@@ -49,20 +52,27 @@ export class AddBatches {
     batch.length += step.length;
     const results = await batch.results;
     // A retry may come too late for the results.
-    return results && (results[at] ?? {});
+    return results && (at < results.length ? results[at] : {});
   }
 
   async #send(steps: readonly string[], send: Send): Promise<readonly unknown[] | undefined> {
-    const { clock } = this.#queue.caller;
+    const { caller } = this.#queue;
+    const { clock } = caller;
     this.#open = undefined;
     if (steps.length === 1 || clock.now() < this.#pausedUntilMs) return undefined;
+    let isSent = false;
     try {
-      const write = { ...transactionWrite(`{"then":[${steps}]}`), hasFallback: true };
-      const { body } = await send(write, {});
+      if (!UPGRADED.has(caller)) {
+        // This branch never runs, so the jobs can be sent alone whatever becomes of the request.
+        await send({ ...transactionWrite(`{"else":[${steps[0]}]}`), hasFallback: true }, {});
+        UPGRADED.add(caller);
+      }
+      isSent = true;
+      const { body } = await send(transactionWrite(`{"then":[${steps}]}`), {});
       return decode(transactionResponseSchema, body, "unknown").results ?? [];
     } catch (error) {
       const isRefused = error instanceof KvClientError && error.outcome === "not_applied";
-      if (!isRefused || error instanceof TimeoutError) throw error;
+      if (isSent && (!isRefused || error instanceof TimeoutError)) throw error;
       this.#pausedUntilMs = clock.now() + PAUSE_MS;
       return undefined;
     }

@@ -145,6 +145,19 @@ test("a job with a date is due then, and at once if the date has passed", async 
   await assert.rejects(kv.queue("q").add(1, { at, delay: "1s" }), { code: "BAD_REQUEST" });
 });
 
+test("a job in a transaction may be as large as a value", async () => {
+  await kv.admin.changeSettings({ valueBytesMax: 100 });
+  assert.equal((await kv.queue("q").addMany(["x".repeat(98)]))?.length, 1);
+});
+
+test("a transaction that reaches the last ids of its queue adds all its jobs", async () => {
+  const add = [{ id: "18446744073709551615-18446744069414584319", fields: [["value", "x"]] }];
+  assert.equal((await call("POST", "collections/q", { type: "stream", add })).httpStatus, 200);
+  await kv.queue("q").addMany(["a", "b"]);
+  await assert.rejects(kv.queue("q").addMany(["c"]), { outcome: "not_applied" });
+  assert.deepEqual(await valuesIn(), ["x", "a", "b"]);
+});
+
 test("addMany adds a thousand jobs, and none of a thousand and one", async () => {
   const queue = kv.queue<number>("q");
   const jobs = Array.from({ length: 1_000 }, (_, at) => at);
@@ -190,6 +203,7 @@ describe("the adds of one tick", () => {
       if (/txn|queues/u.test(pathname)) paths.push(pathname);
       if (refusal === undefined || pathname !== "/v1/txn")
         return kv.fetch(`http://localhost${pathname}`, { method, headers, body });
+      if (paths.length === 1) throw new TypeError("the node restarts, and the answer is lost");
       const { code, status } = refusal;
       const error = { code, message: "no", outcome: "not_applied", retryable: status === 503 };
       // The headers name the cluster.
@@ -214,7 +228,7 @@ describe("the adds of one tick", () => {
       jobs.map(({ value }) => value),
       ["a", { b: 1 }, null],
     );
-    assert.deepEqual(paths, ["/v1/txn"]);
+    assert.deepEqual(paths, ["/v1/txn", "/v1/txn"], "a test of the level, and the jobs");
   });
 
   test("do not fail because one of them is refused", async () => {
@@ -234,11 +248,11 @@ describe("the adds of one tick", () => {
     { code: "UPGRADING", status: 503 },
     { code: "BAD_REQUEST", status: 400 },
   ]) {
-    test(`are sent alone after one ${refusal.code}`, async () => {
+    test(`are sent alone after a lost answer and ${refusal.code}`, async () => {
       const { client, queue, paths } = connect(refusal);
       await Promise.all([queue.add(1), queue.add(2)]);
       await Promise.all([queue.add(3), queue.add(4), client.close()]);
-      assert.deepEqual(paths, ["/v1/txn", ...Array(4).fill("/v1/queues/q")]);
+      assert.deepEqual(paths, ["/v1/txn", "/v1/txn", ...Array(4).fill("/v1/queues/q")]);
       assert.deepEqual(await valuesIn(), [1, 2, 3, 4]);
     });
   }

@@ -20,7 +20,7 @@ export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   "add-job": {
     rights: ({ key }) => [{ right: "add", keys: { key } }],
     refusal: (keys, { key, value }, _head, limits) =>
-      lengthOf(value) > limits.valueBytesMax ? "too-large" : refusalOfKey(keys, key, true),
+      lengthOf(value) > limits.elementBytesMax ? "too-large" : refusalOfKey(keys, key, true),
     bound: unbounded,
     valueCost: NO_VALUES,
     elementCost: {

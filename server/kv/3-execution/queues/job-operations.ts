@@ -1,6 +1,5 @@
 /** Checks and executes the operations on single jobs (2-commands/command/job-operation.ts). */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type {
   AcknowledgeJobOperation,
@@ -38,7 +37,7 @@ export function addJob(
 ): OperationResult {
   const queue = new OpenQueue(keys, key, revision, moment);
   const id = queue.stream.addEntry({ kind: "now" }, value, moment.wallMs);
-  assert(id !== undefined, "a queue without enough ids is refused");
+  if (id === undefined) return { kind: "refused", reason: "overflow", at: 0 };
   // The jobs of one transaction share the work of indexing older pending entries.
   allowance.elements -= queue.group.orderByTime(allowance.isExhausted ? 1 : JOBS_PER_COMMAND);
   const forMs = Math.min(Math.max(delayMs, atMs - moment.wallMs), LIMITS.ttlMsMax);

@@ -62,7 +62,9 @@ export class Operations {
       this.left.compared -= measuredBy(head, operation, this.left.limits);
     }
     const reason = row.refusal(this.#keys, operation, head, this.left.limits);
-    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
+    // A transaction was checked before its first job, when 2^32 ids were left.
+    const hasIds = reason === "overflow" && operation.kind === "add-job" && this.left.isWhole;
+    if (reason !== undefined && !hasIds) return { kind: "refused", reason, at: 0 };
     const execution = {
       keys: this.#keys,
       values: this.#values,
