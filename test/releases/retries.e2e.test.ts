@@ -32,6 +32,8 @@ const WITHOUT_RETRIES = [
   ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
   ["addMember", "promoteMember", "moveMember", "removeMember"],
   ["transferLeadership", "finishUpgrade"],
+  // The request within the tunnel has a route of its own.
+  ["tunnel"],
 ].flat();
 
 /** These do not reach a command, and a call with the `id` of a job refuses both retry headers. */

@@ -105,9 +105,10 @@ test("a large HTTP write is executed once, and watches and etcd clients see it",
     break;
   }
   const etcd = new EtcdClient(cluster.node(follower).etcd);
-  const key = btoa("large");
+  const key = "large";
   const heard: unknown[] = [];
-  const isShown = (message: unknown) => JSON.stringify(message).includes(LARGE.toString("base64"));
+  const quoted = JSON.stringify(LARGE.toString("latin1"));
+  const isShown = (message: unknown) => JSON.stringify(message).includes(quoted);
   try {
     assert.ok(isShown(await etcd.call("Range", { key }, "grpc")));
     const watch = etcd.watch((message) => heard.push(message));
