@@ -9,7 +9,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.4.0.
   [7, 705],
   // Provisional: the number rises with each change of the meaning. The next level begins at 901.
-  [8, 802],
+  [8, 803],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */
