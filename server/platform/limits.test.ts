@@ -6,7 +6,7 @@ import { ByteWriter, encodeEntry } from "../../storage/index.ts";
 import { encodePut } from "../kv/index.ts";
 import { encodeEnvelope, encodeMessage } from "../replica/peer/encoding/peer-codec.ts";
 import { encodeForwardResults } from "../replica/peer/testing/all-results.ts";
-import { COMMAND_BYTES_MAX, GATHERED_BYTES_MAX, VALUE_BYTES_CEILING } from "./limits.ts";
+import { COMMAND_BYTES_MAX, ENTRY_VALUE_BYTES_MAX, GATHERED_BYTES_MAX } from "./limits.ts";
 
 const TEXT_MAX = "s".repeat(255);
 
@@ -14,7 +14,7 @@ const TEXT_MAX = "s".repeat(255);
 function largestPut(): Buffer {
   return encodePut({
     key: "k".repeat(LIMITS.keyBytesMax),
-    value: Buffer.alloc(VALUE_BYTES_CEILING),
+    value: Buffer.alloc(ENTRY_VALUE_BYTES_MAX),
     type: "binary",
     session: { id: TEXT_MAX, sequence: 1, lowestUnanswered: 1 },
     principal: TEXT_MAX,
@@ -42,7 +42,7 @@ test("the largest value fits a command, an entry and a frame", () => {
 });
 
 test("it fits the frames of forwarded writes and of their answers", () => {
-  const value = "v".repeat(VALUE_BYTES_CEILING);
+  const value = "v".repeat(ENTRY_VALUE_BYTES_MAX);
   const numbers = {
     revision: 1,
     createRevision: 1,

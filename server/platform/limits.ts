@@ -10,11 +10,11 @@ const MIB = 1024 * KIB;
  * The largest value below feature level 8. Processing it in one step takes up to 20 ms. A longer
  * one is a large value (docs/design/large-values.md).
  */
-export const VALUE_BYTES_CEILING = 4 * MIB;
+export const ENTRY_VALUE_BYTES_MAX = 4 * MIB;
 /** The room beside a large value for its key, the name of its element, and options. */
 export const NAMES_BYTES_MAX = 64 * KIB;
 /** The size of a value with its key, session and principal, and the command's header. */
-export const COMMAND_BYTES_MAX = VALUE_BYTES_CEILING + 20 * KIB;
+export const COMMAND_BYTES_MAX = ENTRY_VALUE_BYTES_MAX + 20 * KIB;
 /** From feature level 6 on: the size of a command that is staged in several entries. */
 export const LONG_COMMAND_BYTES_MAX = 128 * MIB;
 /** The range of the settings for what one command may do (kv/3-execution/system/budget.ts). */
@@ -30,7 +30,7 @@ export const GATHERED_BYTES_MAX = 256 * KIB;
  * One entry after collected ones takes little more than half of it. The rest is for values that
  * version 0.1.0 accepted: a follower must be able to get everything in a log.
  */
-export const FRAME_BYTES_MAX = 2 * VALUE_BYTES_CEILING;
+export const FRAME_BYTES_MAX = 2 * ENTRY_VALUE_BYTES_MAX;
 
 /** The frame of one forwarded long command, or of its result, with the data around each value. */
 export const LONG_FRAME_BYTES_MAX = 2 * REPLY_BYTES_MAX;

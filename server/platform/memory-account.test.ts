@@ -40,7 +40,7 @@ test("A use keeps its share of the reserve while another use fills the account",
   assert.deepEqual(fits, [false, true, true, false]);
 });
 
-test("Only stalled clients are evicted for a request, the largest first", () => {
+test("Only stalled clients are shed for a request, the largest first", () => {
   const { clock, account } = start();
   const clients = [10, 20, 40].map((mib) => slowClient(account, "http-answers", mib));
   const [trickling, , reading] = clients;
@@ -51,10 +51,10 @@ test("Only stalled clients are evicted for a request, the largest first", () => 
   clock.advance(LIMITS.patienceMs / 2);
   assert.ok(account.hasRoom("http-answers", MIB));
   assert.deepEqual(mibOf(clients), [10, 0, 39]);
-  assert.equal(account.evictionsOf("http-answers"), 1);
+  assert.equal(account.shedCountOf("http-answers"), 1);
 });
 
-test("No client is evicted if that would not make room", () => {
+test("No client is shed if that would not make room", () => {
   const { clock, account } = start();
   const stalled = slowClient(account, "redis-commands", 5);
   fill(account, "redis-commands");
@@ -62,7 +62,7 @@ test("No client is evicted if that would not make room", () => {
   assert.deepEqual([account.hasRoom("redis-commands", MIB), stalled.bytes], [false, 5 * MIB]);
 });
 
-test("An exhausted reserve evicts stalled clients, and then the largest", () => {
+test("An exhausted reserve sheds stalled clients, and then the largest", () => {
   const { clock, account } = start();
   const stalled = slowClient(account, "etcd-buffers", 10);
   clock.advance(LIMITS.patienceMs);

@@ -3,7 +3,7 @@
  *
  * - A request fits while all other clients together hold less than the limit.
  * - Beyond the limit lies a reserve, for small requests and for memory that cannot be refused.
- * - Stalled clients are evicted for a request that does not fit. Once the reserve is exhausted,
+ * - Stalled clients are shed for a request that does not fit. Once the reserve is exhausted,
  *   the largest ones are, too.
  */
 import type { Clock } from "../../raft/index.ts";
@@ -13,7 +13,7 @@ import { Turns } from "./memory-turns.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The clients of these uses return their memory soon, or are evicted. */
+/** The clients of these uses return their memory soon, or are shed. */
 const PASSING_USES = [
   "redis-commands",
   "redis-replies",
@@ -44,11 +44,11 @@ export const ACCOUNT_LIMITS: AccountLimits = {
 /** The part of the reserve that each use may take, however much the others hold. */
 const OWN_SHARE = 1 / 6;
 const PROGRESS_BYTES = MIB;
-/** A smaller holding takes less than its connection does, and is never evicted. */
+/** A smaller holding takes less than its connection does, and is never shed. */
 const LISTED_BYTES = 4 * KIB;
-/** A healthy client with no more than this is evicted only if that can end an overdraft. */
+/** A healthy client with no more than this is shed only if that can end an overdraft. */
 const MODEST_BYTES = 256 * KIB;
-/** The pause after a search for clients to evict that did not help. */
+/** The pause after a search for clients to shed that did not help. */
 const SEARCH_PAUSE_MS = 100;
 
 /** The sum of the holdings of one client. */
@@ -61,7 +61,7 @@ export class MemoryAccount {
   readonly clock: Pick<Clock, "after" | "now">;
   readonly turns: Turns<Use>;
   readonly #byUse = zeroForEachUse();
-  readonly #evictions = zeroForEachUse();
+  readonly #shedCounts = zeroForEachUse();
   readonly #listed = new Set<Holding>();
   #bytes = 0;
   /** The client with the most at the last search. */
@@ -69,7 +69,7 @@ export class MemoryAccount {
   #refusedMs = Number.NEGATIVE_INFINITY;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
   #nextReliefMs = Number.NEGATIVE_INFINITY;
-  #isEvicting = false;
+  #isShedding = false;
 
   constructor(clock: Pick<Clock, "after" | "now">, limits = ACCOUNT_LIMITS) {
     this.clock = clock;
@@ -88,8 +88,8 @@ export class MemoryAccount {
     return this.#byUse[use];
   }
 
-  evictionsOf(use: Use): number {
-    return this.#evictions[use];
+  shedCountOf(use: Use): number {
+    return this.#shedCounts[use];
   }
 
   get isFull(): boolean {
@@ -112,10 +112,10 @@ export class MemoryAccount {
     this.#bytes += bytes;
     if (bytes <= 0 || this.#bytes <= this.limits.bytes) return;
     if (bytes <= LISTED_BYTES && this.clock.now() < this.#nextReliefMs) return;
-    if (this.#isOverdrawn()) this.#evictBeyondReserve();
+    if (this.#isOverdrawn()) this.#shedBeyondReserve();
   }
 
-  /** Whether a large request may take `bytes` more. Stalled clients may be evicted for it. */
+  /** Whether a large request may take `bytes` more. Stalled clients may be shed for it. */
   hasRoom(use: Use, bytes: number, client?: Client): boolean {
     if (this.#isWithinShare(use, bytes)) return true;
     const isNew = (client?.bytes ?? 0) <= OWN_SHARE * this.limits.reserveBytes;
@@ -130,7 +130,7 @@ export class MemoryAccount {
     return this.#makeRoom(this.limits.bytes / (isContended ? 2 : 1) + ownBytes, client);
   }
 
-  /** Only for `Holding`: whether it is large enough to be considered for an eviction. */
+  /** Only for `Holding`: whether it is large enough to be shed. */
   list(holding: Holding, isListed: boolean): void {
     if (isListed) this.#listed.add(holding);
     else this.#listed.delete(holding);
@@ -154,14 +154,14 @@ export class MemoryAccount {
     return fits;
   }
 
-  /** Evicts stalled clients if that brings the account below `bytesMax`. Returns whether it is. */
+  /** Sheds stalled clients if that brings the account below `bytesMax`. Returns whether it is. */
   #makeRoom(bytesMax: number, spared: Client | undefined): boolean {
     const isFull = (): boolean => this.#passingBytes >= bytesMax;
     if (!isFull()) return true;
-    if (this.#isEvicting || this.clock.now() < this.#nextSearchMs) return false;
-    const stalled = this.#evictable().filter((one) => one.client !== spared && one.isStalled);
+    if (this.#isShedding || this.clock.now() < this.#nextSearchMs) return false;
+    const stalled = this.#sheddable().filter((one) => one.client !== spared && one.isStalled);
     const freedBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (this.#passingBytes - freedBytes < bytesMax) this.#evictWhile(stalled, isFull);
+    if (this.#passingBytes - freedBytes < bytesMax) this.#shedWhile(stalled, isFull);
     if (!isFull()) return true;
     this.#nextSearchMs = this.clock.now() + SEARCH_PAUSE_MS;
     return false;
@@ -176,32 +176,32 @@ export class MemoryAccount {
     return this.#bytes - this.#largest.bytes > this.#ceilingBytes;
   }
 
-  #evictBeyondReserve(): void {
-    if (this.#isEvicting) return;
-    const all = this.#evictable();
+  #shedBeyondReserve(): void {
+    if (this.#isShedding) return;
+    const all = this.#sheddable();
     const freedBytes = all.reduce((sum, { bytes }) => sum + bytes, 0);
     const canEnd = this.#bytes - freedBytes <= this.#ceilingBytes;
     const others = canEnd ? all : all.filter(({ bytes }) => bytes > MODEST_BYTES);
     const stalledFirst = new Set([...all.filter(({ isStalled }) => isStalled), ...others]);
-    this.#evictWhile(stalledFirst, () => this.#isOverdrawn());
+    this.#shedWhile(stalledFirst, () => this.#isOverdrawn());
     if (this.#isOverdrawn()) this.#nextReliefMs = this.clock.now() + SEARCH_PAUSE_MS;
   }
 
   /** The largest first. */
-  #evictable(): readonly Holding[] {
-    const evictable = [...this.#listed].filter(({ isEvictable }) => isEvictable);
-    return evictable.sort((one, other) => other.bytes - one.bytes);
+  #sheddable(): readonly Holding[] {
+    const sheddable = [...this.#listed].filter(({ isSheddable }) => isSheddable);
+    return sheddable.sort((one, other) => other.bytes - one.bytes);
   }
 
-  #evictWhile(holdings: Iterable<Holding>, isNeeded: () => boolean): void {
-    this.#isEvicting = true;
+  #shedWhile(holdings: Iterable<Holding>, isNeeded: () => boolean): void {
+    this.#isShedding = true;
     try {
       for (const holding of holdings) {
         if (!isNeeded()) return;
-        if (holding.evict()) this.#evictions[holding.use] += 1;
+        if (holding.shed()) this.#shedCounts[holding.use] += 1;
       }
     } finally {
-      this.#isEvicting = false;
+      this.#isShedding = false;
     }
   }
 }
@@ -228,7 +228,7 @@ export class Holding {
     return this.#bytes;
   }
 
-  get isEvictable(): boolean {
+  get isSheddable(): boolean {
     return this.#giveUp !== undefined && this.#bytes > LISTED_BYTES;
   }
 
@@ -244,7 +244,7 @@ export class Holding {
   }
 
   /**
-   * From now on the holding waits for its client, and can be evicted. `giveUp` must return the
+   * From now on the holding waits for its client, and can be shed. `giveUp` must return the
    * memory at once. It is called within the work for other clients, so it must start no work.
    */
   waitsForClient(giveUp: () => void): this {
@@ -253,7 +253,7 @@ export class Holding {
     return this;
   }
 
-  /** From now on the node works on the request, which therefore cannot be evicted. */
+  /** From now on the node works on the request, which therefore cannot be shed. */
   waitsForNode(): void {
     this.#giveUp = undefined;
   }
@@ -273,7 +273,7 @@ export class Holding {
     return fits;
   }
 
-  /** Grows without asking, or shrinks. A holding that grows may itself be evicted. */
+  /** Grows without asking, or shrinks. A holding that grows may itself be shed. */
   add(bytes: number): void {
     if (this.#isClosed) return;
     this.#change(bytes);
@@ -304,9 +304,9 @@ export class Holding {
     this.#isClosed = true;
   }
 
-  /** Only for the account. An earlier eviction may have emptied this holding, too. */
-  evict(): boolean {
-    if (!this.isEvictable) return false;
+  /** Only for the account. Shedding another holding may have emptied this holding, too. */
+  shed(): boolean {
+    if (!this.isSheddable) return false;
     this.#giveUp?.();
     return true;
   }

@@ -8,7 +8,7 @@
 import type { Clock } from "../../raft/index.ts";
 
 const LOOK_MS = 10;
-/** By then, stalled clients have been evicted, so a longer wait is unlikely to help. */
+/** By then, stalled clients have been shed, so a longer wait is unlikely to help. */
 export const WAIT_MS_MAX = 30_000;
 
 /** What the queue asks of the account. */

@@ -26,8 +26,8 @@ import {
   BUDGET_FLOOR,
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
+  ENTRY_VALUE_BYTES_MAX,
   REPLY_BYTES_MAX,
-  VALUE_BYTES_CEILING,
   WATCHES_MAX,
 } from "../../server/platform/limits.ts";
 import { UNWRITTEN_MAX } from "../../server/replica/requests/pending-reads.ts";
@@ -53,7 +53,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "value: a string, element, stream entry, job or message": [
     DEFAULT_BUDGET.bytesMax,
     BUDGET_CEILING.bytesMax,
-    VALUE_BYTES_CEILING,
+    ENTRY_VALUE_BYTES_MAX,
   ],
   "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
   stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],

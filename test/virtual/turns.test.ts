@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../server/platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../server/platform/limits.ts";
 import { Inbox } from "../../server/replica/inbox.ts";
 import { Loop } from "../../server/replica/loop.ts";
 import { GuardedCluster } from "./divergence/guarded-cluster.ts";
@@ -40,7 +40,7 @@ test("values of the largest size are written through a follower, several at a ti
   const [follower] = cluster.followers;
   assert.ok(follower !== undefined);
   const outcomes: string[] = [];
-  const value = Buffer.alloc(VALUE_BYTES_CEILING, "v");
+  const value = Buffer.alloc(ENTRY_VALUE_BYTES_MAX, "v");
   for (const key of ["a", "b", "c"]) {
     const command = encodePut({ key, value, type: "text" });
     follower.replica.submit(command, true, ({ kind }) => outcomes.push(kind));

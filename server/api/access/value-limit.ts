@@ -10,7 +10,7 @@ import {
   LEVEL_8,
   largestValueOf,
 } from "../../kv/index.ts";
-import { BUDGET_CEILING, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { BUDGET_CEILING, ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { commandRoomOf, RESULT_BYTES_MAX } from "../../platform/memory.ts";
 import { VALUE_RECORD } from "./settings.ts";
 
@@ -31,7 +31,7 @@ export function valueLimit(
     const { system, budget } = gateway.reader;
     const explicit = system.setting(VALUE_RECORD) ?? own;
     if (budget === undefined)
-      return Math.min(explicit ?? LIMITS.valueBytesMax, VALUE_BYTES_CEILING);
+      return Math.min(explicit ?? LIMITS.valueBytesMax, ENTRY_VALUE_BYTES_MAX);
     return Math.min(explicit ?? Infinity, largestValueOf(budget), MEMORY_BYTES_MAX);
   };
 }
@@ -52,7 +52,7 @@ export function carriedLimitOf(
 /** Says what to do about a value beyond the limit `most`. */
 export function valueAdvice(most: number, { featureLevel, budget }: Cluster): string {
   const isOfLevel =
-    most === VALUE_BYTES_CEILING || (most === LIMITS.valueBytesMax && featureLevel < LEVEL_6);
+    most === ENTRY_VALUE_BYTES_MAX || (most === LIMITS.valueBytesMax && featureLevel < LEVEL_6);
   if (featureLevel < LEVEL_8 && isOfLevel) {
     return "For larger values, upgrade all nodes, and then run raft-kv upgrade finish";
   }

@@ -1,4 +1,4 @@
-/** What a connection holds in the account of memory. An evicted connection is closed. */
+/** What a connection holds in the account of memory. A connection that is shed is closed. */
 import type { Socket } from "node:net";
 import type { MemoryAccount, Use } from "../../platform/memory-account.ts";
 import { ETCD_LIMITS } from "./limits.ts";

@@ -70,7 +70,7 @@ export const PROCESS_FIGURES: readonly Figure[] = [
     name: "raft_kv_client_memory_shed_total",
     type: "counter",
     help: "Slow clients that were refused or disconnected to free their memory, by use.",
-    read: ({ memory }) => USES.map((use) => [{ use }, memory.evictionsOf(use)] as const),
+    read: ({ memory }) => USES.map((use) => [{ use }, memory.shedCountOf(use)] as const),
   },
   {
     name: "process_open_fds",

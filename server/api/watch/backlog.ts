@@ -9,22 +9,22 @@ interface Unsent {
 
 export class Backlog {
   readonly #memory: MemoryAccount;
-  readonly #evict: (watcher: Watcher) => void;
+  readonly #shed: (watcher: Watcher) => void;
   readonly #unsent = new Map<Watcher, Unsent>();
   /** The number of watchers that hold each buffer, whose size counts once. */
   readonly #holders = new Map<Buffer, number>();
 
-  /** `evict` must delete the watcher. */
-  constructor(memory: MemoryAccount, evict: (watcher: Watcher) => void) {
+  /** `shed` must delete the watcher. */
+  constructor(memory: MemoryAccount, shed: (watcher: Watcher) => void) {
     this.#memory = memory;
-    this.#evict = evict;
+    this.#shed = shed;
   }
 
-  /** The watcher may be evicted at once. */
+  /** The watcher may be shed at once. */
   add(watcher: Watcher): void {
     const { unsentBytes, held } = watcher.subscriber;
     this.delete(watcher);
-    const holding = this.#memory.open("http-watches").waitsForClient(() => this.#evict(watcher));
+    const holding = this.#memory.open("http-watches").waitsForClient(() => this.#shed(watcher));
     this.#unsent.set(watcher, { holding, held });
     if (held !== undefined) {
       holding.addShared(held.length);

@@ -5,7 +5,7 @@
  *
  * - All work is done in steps of a few hundred microseconds.
  * - The size of encoded messages that were not delivered is limited: beyond it, the hub continues
- *   to read later. Delivered but unsent data counts in the account of memory, which may evict a
+ *   to read later. Delivered but unsent data counts in the account of memory, which may shed a
  *   slow watcher. Nothing is lost, since the history contains all changes.
  * - A watcher that catches up builds its own messages, so it pauses while the account has no room.
  * - It only reads the state when the node may show it.

@@ -1,7 +1,7 @@
 /** Decodes one command, checks its author, and dispatches the command by its kind. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
-import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
@@ -22,7 +22,7 @@ const SESSIONS_FULL: KvResult = { kind: "sessions-full" };
 const STAGED: KvResult = { kind: "run", results: [] };
 const SESSION_CLOSED: KvResult = { kind: "session-closed" };
 /** After commands without a meter have shown or copied this much, the entry defers further ones. */
-const ENTRY_SPENT_BYTES_MAX = 2 * VALUE_BYTES_CEILING;
+const ENTRY_SPENT_BYTES_MAX = 2 * ENTRY_VALUE_BYTES_MAX;
 const UNMETERED: ReadonlySet<Command["kind"]> = new Set([
   "put",
   "delete",

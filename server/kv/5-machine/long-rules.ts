@@ -1,7 +1,7 @@
 /** The rules that a leader needs for long commands (server/replica/requests/long-commands.ts). */
 
 import type { Entry } from "../../../raft/index.ts";
-import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
 import { isCall } from "../2-commands/command/call.ts";
 import { isBudgeted } from "../2-commands/command/wide-command.ts";
@@ -45,7 +45,7 @@ export class LongRules {
 
   isLarge(command: Uint8Array): boolean {
     if (command.length <= SHORT_CALL_BYTES_MAX || !this.#hasLongCommands) return false;
-    if (command.length > VALUE_BYTES_CEILING && this.#reader.featureLevel >= LEVEL_8) return true;
+    if (command.length > ENTRY_VALUE_BYTES_MAX && this.#reader.featureLevel >= LEVEL_8) return true;
     return isCall(command) || (command.length > SHORT_BYTES_MAX && isBudgeted(command));
   }
 

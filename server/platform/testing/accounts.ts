@@ -11,7 +11,7 @@ export function accountOf(
   return new MemoryAccount(clock, { bytes, reserveBytes: bytes, patienceMs });
 }
 
-/** Fills the account up to its limit for a client that cannot be evicted. */
+/** Fills the account up to its limit for a client that cannot be shed. */
 export function fill(account: MemoryAccount, use: Use): Holding {
   const holding = account.open(use);
   holding.add(account.limits.bytes);

@@ -74,8 +74,8 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/platform/limits.ts",
-        find: "export const FRAME_BYTES_MAX = 2 * VALUE_BYTES_CEILING;",
-        replace: "export const FRAME_BYTES_MAX = VALUE_BYTES_CEILING;",
+        find: "export const FRAME_BYTES_MAX = 2 * ENTRY_VALUE_BYTES_MAX;",
+        replace: "export const FRAME_BYTES_MAX = ENTRY_VALUE_BYTES_MAX;",
       },
     ],
     finders: [testFile("test/virtual/turns.test.ts")],

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorBodySchema } from "../../../clients/contract.ts";
-import { VALUE_BYTES_CEILING } from "../../../server/platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../server/platform/limits.ts";
 import { ask, clientOf, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 
 const MIB = 1024 * 1024;
 
 test("a full store refuses to grow, names the limit and takes deletes", async () => {
-  const limits = { "--value-bytes-max": VALUE_BYTES_CEILING, "--state-bytes-max": 6 * MIB };
+  const limits = { "--value-bytes-max": ENTRY_VALUE_BYTES_MAX, "--state-bytes-max": 6 * MIB };
   const flags = Object.entries(limits).flatMap(([flag, bytes]) => [flag, String(bytes)]);
   await withCluster({ nodes: 3, flags }, async (cluster) => {
-    const body = "v".repeat(VALUE_BYTES_CEILING);
+    const body = "v".repeat(ENTRY_VALUE_BYTES_MAX);
     /** A busy machine may elect another leader during the test, so these requests are repeated. */
     const settled = (id: number, key: string, init: RequestInit) =>
       until({ what: `node ${id} answers for ${key}`, limitMs: PATIENCE_MS }, async () => {

@@ -1,7 +1,7 @@
 /** The settings of the cluster, for admins. */
 
 import { COMPACTION_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { changeSettings, settingsIn } from "../../access/settings.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
@@ -48,7 +48,7 @@ settingRoutes.add(
     const isOfBudget = names.some((name) => name.startsWith("command"));
     const level = Math.max(
       // An older member would obey a higher limit, but cannot store such values.
-      (wanted.valueBytesMax ?? 0) > VALUE_BYTES_CEILING ? LEVEL_8 : 0,
+      (wanted.valueBytesMax ?? 0) > ENTRY_VALUE_BYTES_MAX ? LEVEL_8 : 0,
       isOfBudget ? LEVEL_6 : 0,
       wanted.historyKept === true ? COMPACTION_LEVEL : 0,
     );

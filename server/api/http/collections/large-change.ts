@@ -1,6 +1,6 @@
 /** Checks a change of a collection that is too large for one entry, before it is staged. */
 import { decodeCommand, LEVEL_8, mayMeetStreamLimit, type Operation } from "../../../kv/index.ts";
-import { NAMES_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX, NAMES_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Deps } from "../deps.ts";
 import { withAdvice } from "../request/body.ts";
 import { RequestRefusal } from "../response/refusal.ts";
@@ -12,11 +12,11 @@ const UNTRIED = new RequestRefusal(
 
 export function refusalOfLargeChange(command: Buffer, deps: Deps): RequestRefusal | undefined {
   const { reader } = deps.gateway;
-  if (command.length <= VALUE_BYTES_CEILING || reader.featureLevel < LEVEL_8) return undefined;
+  if (command.length <= ENTRY_VALUE_BYTES_MAX || reader.featureLevel < LEVEL_8) return undefined;
   const decoded = decodeCommand(command);
   if (decoded.kind !== "transaction") return undefined;
   // A lower limit on values never bound the elements of this call.
-  const most = Math.max(deps.valueBytesMax(), VALUE_BYTES_CEILING);
+  const most = Math.max(deps.valueBytesMax(), ENTRY_VALUE_BYTES_MAX);
   const sizes = decoded.transaction.whenMet.flatMap(elementSizesOf);
   if (sizes.some((bytes) => bytes > most + NAMES_BYTES_MAX)) {
     const message = `An element can have at most ${most} bytes here.`;

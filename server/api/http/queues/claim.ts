@@ -11,7 +11,7 @@ import {
   type QueueChange,
   type QueueView,
 } from "../../../kv/index.ts";
-import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -102,7 +102,7 @@ async function claimIn(
 ): Promise<PlainResponse | undefined> {
   const hasDue = mayHaveDueJob(queue, claim.visibilityMs);
   if (!hasDue && queue.unread().next().done === true) return undefined;
-  const bytes = queue.bytesOfNext(claim.limit, claim.visibilityMs, VALUE_BYTES_CEILING);
+  const bytes = queue.bytesOfNext(claim.limit, claim.visibilityMs, ENTRY_VALUE_BYTES_MAX);
   const bytesMax = Math.max(bytes, LARGE_BYTES);
   const answer = await claimJobs(call, claim, bytesMax, false);
   // Only the acknowledgements of pending jobs can make room again.
@@ -133,7 +133,7 @@ async function claimJobs(
     room?.end();
     if (isAnswer(result)) return result;
     // Other workers may have taken the jobs of the estimate, so that a larger job is next.
-    const moreBytes = Math.min(Math.max(2 * bytesMax, VALUE_BYTES_CEILING), REPLY_BYTES_MAX);
+    const moreBytes = Math.min(Math.max(2 * bytesMax, ENTRY_VALUE_BYTES_MAX), REPLY_BYTES_MAX);
     return result.isMore ? claimJobs(call, claim, moreBytes, onlyPending) : undefined;
   }
   const jobs = result.items

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { LATE_MS } from "../../access/allowances.ts";
 import { encode } from "../../resp/testing/talker.ts";
 import { httpRequest, openPorts, requireToken } from "../../testing/three-ports.ts";
@@ -19,7 +19,7 @@ const INVALID_COMMANDS = [
 async function start(context: TestContext) {
   const ports = await openPorts(context, {
     connectionsMax: 64,
-    valueBytesMax: VALUE_BYTES_CEILING,
+    valueBytesMax: ENTRY_VALUE_BYTES_MAX,
   });
   ports.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const url = `http://127.0.0.1:${ports.servers.http.port}/v1`;
@@ -118,7 +118,7 @@ test("in a pipeline, an invalid argument fails only its own command", async (con
     assert.equal(answer, '200 [E,{"result":"OK"},E,E,{"result":2},{"result":[null]},E]');
     assert.match(await post("/pipeline", `[${bad}]`), new RegExp(`^200 \\[${error}\\]$`, "u"));
   }
-  const tooLarge = JSON.stringify([["SET", "a", "x".repeat(VALUE_BYTES_CEILING + 1)], ["PING"]]);
+  const tooLarge = JSON.stringify([["SET", "a", "x".repeat(ENTRY_VALUE_BYTES_MAX + 1)], ["PING"]]);
   assert.match(await post("/pipeline", tooLarge), /^200 .*"BODY_TOO_LARGE .*"PONG"\}\]$/u);
 });
 

@@ -3,7 +3,7 @@
 import type * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { classifyValue, JsonCheck, type ValueType } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { valueAdvice } from "../../access/value-limit.ts";
 import type { Deps } from "../deps.ts";
@@ -32,7 +32,7 @@ export function bodyBytesMaxOf(
   valueBytesMax: number,
 ): number {
   if (bytesMax === undefined) return valueBytesMax;
-  const isLarge = mayExceedValue === true && valueBytesMax > VALUE_BYTES_CEILING;
+  const isLarge = mayExceedValue === true && valueBytesMax > ENTRY_VALUE_BYTES_MAX;
   return isLarge ? Math.max(bytesMax, Math.ceil(ENCODED_PER_BYTE * valueBytesMax)) : bytesMax;
 }
 

@@ -4,7 +4,7 @@
  * that every route keeps its rights, audit and fingerprint.
  */
 import { LIMITS, TUNNEL_PATH } from "../../../../clients/contract.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
 import { pathOf } from "../routing/path-pattern.ts";
 import type { BodyFormat } from "./body.ts";
@@ -27,7 +27,7 @@ const NO_BODY = new RequestRefusal(
 
 export const TUNNELLED: BodyFormat<RequestView> = {
   schema: "bytes",
-  bytesMax: LINE_BYTES_MAX + 1 + VALUE_BYTES_CEILING,
+  bytesMax: LINE_BYTES_MAX + 1 + ENTRY_VALUE_BYTES_MAX,
   mayExceedValue: true,
   parse(bytes, _deps, outer) {
     const found = bytes.indexOf(LINE_FEED);

@@ -7,7 +7,7 @@
  */
 
 import type { ByteString } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Output } from "../connection/output.ts";
 import { RESP_LIMITS } from "../limits.ts";
@@ -62,7 +62,7 @@ export class Unread {
     all.newest = message;
     message.holders += 1;
     this.#messages.push(message);
-    const ownBytes = text.length > VALUE_BYTES_CEILING ? text.length : 0;
+    const ownBytes = text.length > ENTRY_VALUE_BYTES_MAX ? text.length : 0;
     this.#largestBytes = Math.max(Math.min(this.#largestBytes, this.#bytes), ownBytes);
     this.#bytes += text.length;
     this.#holding.addShared(PLACE_BYTES + text.length);

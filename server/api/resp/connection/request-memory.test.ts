@@ -227,7 +227,7 @@ function keys(count: number): readonly string[] {
 }
 
 for (const [what, slow] of Object.entries(SLOW_CLIENTS)) {
-  test(`A client with ${what} is evicted for another one`, async () => {
+  test(`A client with ${what} is shed for another one`, async () => {
     const talker = await client();
     const { memory } = talker;
     await slow(talker);

@@ -6,7 +6,7 @@ const SMALL_BYTES = 256 * 1024;
 /** A command that executes is also encoded for the log. */
 const EXECUTING_COPIES = 2;
 
-export interface Evictions {
+export interface Shedding {
   /** Drops the unfinished command, the open transaction and the watched keys. */
   readonly refuse: () => void;
   readonly cutOff: () => void;
@@ -23,11 +23,11 @@ export class RequestMemory {
   /** The small commands that were parsed and not answered. */
   #smallBytes = 0;
   #isClosed = false;
-  readonly #evictions: Evictions;
+  readonly #shedding: Shedding;
 
-  constructor(account: MemoryAccount, evictions: Evictions) {
+  constructor(account: MemoryAccount, shedding: Shedding) {
     this.account = account;
-    this.#evictions = evictions;
+    this.#shedding = shedding;
     this.#executing = account.open("redis-commands");
     this.#arriving = this.open("redis-commands").waitsForClient(() => this.#refuse());
     this.#input = account.open("redis-pipelines").waitsForClient(() => this.#cutOff());
@@ -71,7 +71,7 @@ export class RequestMemory {
     this.#input.resize(inputBytes);
   }
 
-  /** A blocking command may wait for ever, so meanwhile the connection can be evicted. */
+  /** A blocking command may wait for ever, so meanwhile the connection can be shed. */
   setBlocked(isBlocked: boolean): void {
     if (isBlocked) this.#executing.waitsForClient(() => this.#cutOff());
     else this.#executing.waitsForNode();
@@ -87,11 +87,11 @@ export class RequestMemory {
 
   #refuse(): void {
     this.#arriving.resize(0);
-    this.#evictions.refuse();
+    this.#shedding.refuse();
   }
 
   #cutOff(): void {
     this.close();
-    this.#evictions.cutOff();
+    this.#shedding.cutOff();
   }
 }

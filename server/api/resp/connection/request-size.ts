@@ -9,7 +9,7 @@ import {
   namedIn,
   type Step,
 } from "../../../kv/index.ts";
-import { NAMES_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX, NAMES_BYTES_MAX } from "../../../platform/limits.ts";
 import { valueAdvice } from "../../access/value-limit.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
@@ -27,7 +27,7 @@ export interface NodeLimits {
 export const GUARANTEED_REQUEST = {
   argumentsMax: 64 * 1024,
   keysMax: FIXED_LIMITS.keysMax,
-  bytesMax: VALUE_BYTES_CEILING,
+  bytesMax: ENTRY_VALUE_BYTES_MAX,
 } as const;
 
 /** GEOADD has the most. */

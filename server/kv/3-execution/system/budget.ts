@@ -2,7 +2,7 @@
  * The budget: how much one command may do from feature level 6 on. It is a setting of the cluster,
  * so all replicas refuse the same commands.
  */
-import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { Excess, Refused } from "../../2-commands/results/result.ts";
 import type { SystemReader } from "./system-space.ts";
@@ -51,7 +51,7 @@ export function withValueLimit(budget: CommandBudget, most: number | undefined):
 
 /** Returns the size of the largest value that the log takes. */
 export function largestValueOf({ hasLargeValues, bytesMax }: CommandBudget): number {
-  return Math.max(VALUE_BYTES_CEILING, hasLargeValues === true ? bytesMax : 0);
+  return Math.max(ENTRY_VALUE_BYTES_MAX, hasLargeValues === true ? bytesMax : 0);
 }
 
 /**

@@ -6,7 +6,11 @@
  * Redis and etcd have the budget instead (system/budget.ts), which lifts the fixed limits.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { NAMES_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import {
+  ENTRY_VALUE_BYTES_MAX,
+  NAMES_BYTES_MAX,
+  REPLY_BYTES_MAX,
+} from "../../../platform/limits.ts";
 import { type CommandBudget, largestValueOf } from "../system/budget.ts";
 
 const MIB = 1024 * 1024;
@@ -101,9 +105,9 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
     const short: CommandLimits = {
       ...long,
       nestedKeysMax: Math.min(2_000, Math.ceil(elementsMax / 2)),
-      nestedBytesMax: Math.min(VALUE_BYTES_CEILING, bytesMax),
+      nestedBytesMax: Math.min(ENTRY_VALUE_BYTES_MAX, bytesMax),
       drawnMax: Math.min(1_000, elementsMax),
-      answerBytesMax: VALUE_BYTES_CEILING,
+      answerBytesMax: ENTRY_VALUE_BYTES_MAX,
     };
     known = [budget, short, long];
   }

@@ -2,7 +2,7 @@
  * Recognizes steps that are small in any state of the store, such as `INCR` or `LPOP`. Such steps
  * need no dry run.
  */
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import type { Bound } from "../../3-execution/operations/row.ts";
@@ -43,8 +43,8 @@ function namesLarge(part: Step | Block, keys: KeyStores): boolean {
     if (!("key" in operation) || rowOf(operation).bound(operation).values === 0) return false;
     const head = keys.collections.headOf(operation.key);
     return head === undefined
-      ? lengthOfRecord(keys.records, operation.key) > VALUE_BYTES_CEILING
-      : head.bytes > VALUES_MAX * VALUE_BYTES_CEILING;
+      ? lengthOfRecord(keys.records, operation.key) > ENTRY_VALUE_BYTES_MAX
+      : head.bytes > VALUES_MAX * ENTRY_VALUE_BYTES_MAX;
   });
 }
 

@@ -2,7 +2,7 @@
  * Recognizes short commands that write a large value all the same. From feature level 8 on they
  * need a long entry, and even a dry run that the meter stops would first build the value.
  */
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { rowOf } from "../../3-execution/operations/table.ts";
@@ -11,8 +11,9 @@ import { bytesUpTo, lengthOfRecord } from "../../3-execution/transaction/value-s
 
 export function writesLargeValue(part: Step | Block, keys: KeyStores): boolean {
   if (part.kind === "block") return part.steps.some((step) => writesLargeValue(step, keys));
-  if (part.kind === "operation") return createdBytesOf(part.operation, keys) > VALUE_BYTES_CEILING;
-  return part.transaction.whenMet.some((one) => createdBytesOf(one, keys) > VALUE_BYTES_CEILING);
+  if (part.kind === "operation")
+    return createdBytesOf(part.operation, keys) > ENTRY_VALUE_BYTES_MAX;
+  return part.transaction.whenMet.some((one) => createdBytesOf(one, keys) > ENTRY_VALUE_BYTES_MAX);
 }
 
 /** Returns the size of the value that an operation copies, or of the gap that it fills. */
@@ -23,14 +24,14 @@ function createdBytesOf(operation: Operation, keys: KeyStores): number {
       return lengthOfRecord(keys.records, operation.key);
     case "move-item": {
       const head = keys.collections.headOf(operation.key);
-      if (head?.kind !== "list" || head.bytes <= VALUE_BYTES_CEILING) return 0;
+      if (head?.kind !== "list" || head.bytes <= ENTRY_VALUE_BYTES_MAX) return 0;
       return rowOf(operation).elementCost.takenBytes(keys.collections, operation, FIXED_LIMITS);
     }
     case "set-bit":
     case "set-range": {
       const { kind, key, offset } = operation;
       const end = kind === "set-bit" ? bytesUpTo(offset) : offset;
-      return end > VALUE_BYTES_CEILING ? end - lengthOfRecord(keys.records, key) : 0;
+      return end > ENTRY_VALUE_BYTES_MAX ? end - lengthOfRecord(keys.records, key) : 0;
     }
     default:
       return 0;

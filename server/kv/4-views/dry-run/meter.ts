@@ -3,7 +3,11 @@
  * counts calls and never time, so every replica stops at the same place, on either engine. The
  * numbers of this file are part of the meaning of the log.
  */
-import { NAMES_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import {
+  ENTRY_VALUE_BYTES_MAX,
+  NAMES_BYTES_MAX,
+  REPLY_BYTES_MAX,
+} from "../../../platform/limits.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { Visit } from "../../1-store/records/record-store.ts";
@@ -174,7 +178,7 @@ export class Meter {
   #changed(count: number, bytes: number): void {
     const { elementsMax, bytesMax, hasLargeValues } = this.budget;
     // So a value may have the size of the whole budget, whatever its key.
-    const isLarge = bytes > VALUE_BYTES_CEILING && hasLargeValues === true;
+    const isLarge = bytes > ENTRY_VALUE_BYTES_MAX && hasLargeValues === true;
     this.#bytes += isLarge ? bytes - NAMES_BYTES_MAX : bytes;
     if (count > elementsMax) this.#end({ limit: "elements", most: elementsMax });
     if (this.#bytes > bytesMax) this.#end({ limit: "bytes", most: bytesMax });

@@ -10,7 +10,7 @@ import type { Attempt, Outcome } from "./attempt.ts";
 
 const VALUE = "v".repeat(2_000_000);
 const KEYS = Array.from({ length: 50 }, (_, at) => `k${`${at}`.padStart(2, "0")}`);
-/** Long enough for two rounds of evictions. */
+/** Long enough for two rounds of shedding. */
 const SLOW_MS = 25_000;
 const PROBE_MS = 500;
 
@@ -69,14 +69,14 @@ async function beSlow(node: ClusterNode): Promise<Outcome> {
   await until({ what: "the account is empty", limitMs: PATIENCE_MS }, async () =>
     (await sumOf(node, "raft_kv_client_memory_bytes")) === 0 ? true : undefined,
   );
-  const evictions = await sumOf(node, "raft_kv_client_memory_shed_total");
-  return { kind: "answered", text: `${evictions} of ${sockets.length} clients were evicted` };
+  const shed = await sumOf(node, "raft_kv_client_memory_shed_total");
+  return { kind: "answered", text: `${shed} of ${sockets.length} clients were shed` };
 }
 
 function openWithoutReading(address: string, bytes: Buffer): Socket {
   const { hostname, port } = new URL(`http://${address}`);
   const socket = connect(Number(port), hostname).pause();
-  // The node may evict the client.
+  // The node may shed the client.
   socket.on("error", () => socket.destroy());
   socket.write(bytes);
   return socket;
