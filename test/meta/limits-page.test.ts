@@ -5,10 +5,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import { LIMITS } from "../../clients/contract.ts";
+import { JOB_ERROR_BYTES_MAX, LIMITS } from "../../clients/contract.ts";
 import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
 import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
 import { CONTENDERS_MAX } from "../../server/api/etcd/services/contenders.ts";
+import { OTHER_QUEUES_MAX } from "../../server/api/http/queues/queue-queries.ts";
 import { BODY_BYTES_MAX, COMMANDS_MAX } from "../../server/api/http/redis/commands.ts";
 import { PAIRS_MAX } from "../../server/api/resp/commands/lcs.ts";
 import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
@@ -71,6 +72,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
     SMALL.endless.bytesMax,
     LARGE.endless.bytesMax,
   ],
+  "old values above 64 KiB": [],
   "keys or elements changed": BUDGETS.map(({ elementsMax }) => elementsMax),
   "bytes written": BUDGETS.map(({ bytesMax }) => bytesMax),
   "bytes written by a script, at any budget": [EFFECTS_BYTES_MAX],
@@ -87,7 +89,8 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   transaction: [LIMITS.transactionStepsMax, LIMITS.transactionBytesMax],
   "keys in a transaction's ranges, or a range delete": [LIMITS.rangeKeysMax],
   "page or change of a collection": [LIMITS.elementsMax, LIMITS.transactionBytesMax],
-  "call of a queue": [LIMITS.jobsMax, LIMITS.claimWaitMsMax],
+  "call of a queue": [LIMITS.jobsMax, 1 + OTHER_QUEUES_MAX, LIMITS.claimWaitMsMax],
+  "error of a job": [JOB_ERROR_BYTES_MAX],
   "wait for a lock": [LIMITS.lockWaitMsMax],
   "reads waiting for a future minRevision": [UNWRITTEN_MAX],
   "results remembered for a retry": [ANSWER_BYTES_MAX],

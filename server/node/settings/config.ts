@@ -152,7 +152,7 @@ export const serverSchema = z.strictObject({
   httpFastPath: choice(["on", "off"]).default("on").meta({
     title: "MODE",
     description:
-      "Whether frequent HTTP calls (keys, transactions, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
+      "Whether frequent HTTP calls (keys, transactions, new jobs, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
   }),
   peerEncryption: choice(["on", "accepted", "off"]).optional().meta({
     title: "MODE",

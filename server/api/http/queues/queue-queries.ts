@@ -36,7 +36,7 @@ import { cutText, RECEIPT, receiptFrom } from "./jobs.ts";
 
 const DELIVERIES_MAX = 1_000_000;
 /** A claim reads each queue in turn. */
-const OTHER_QUEUES_MAX = 15;
+export const OTHER_QUEUES_MAX = 15;
 const QUEUES_MAX = 1_000;
 
 const VISIBILITY = {
