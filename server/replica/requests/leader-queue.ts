@@ -48,6 +48,8 @@ export class LeaderQueue<Result> {
   readonly #calls: Calls<Result>;
   /** Writes that wait until the calls before them have run alone. */
   #behindCalls: Waiting<Result>[] = [];
+  /** A write may have to wait for evictions repeatedly, and keeps its first deadline. */
+  readonly #heldUntilMs = new WeakMap<Waiter<Result>, MonotonicMs>();
 
   constructor(deps: LeaderQueueDeps<Result>, parts: Parts<Result>) {
     this.#deps = deps;
@@ -139,7 +141,9 @@ export class LeaderQueue<Result> {
 
   #hold({ command, waiter }: Unproposed<Result>): void {
     const { requestClock, requestTimeoutMs } = this.#deps;
-    const patientUntilMs = requestClock.now() + PATIENCE_PART * requestTimeoutMs;
+    const patientUntilMs =
+      this.#heldUntilMs.get(waiter) ?? requestClock.now() + PATIENCE_PART * requestTimeoutMs;
+    this.#heldUntilMs.set(waiter, patientUntilMs);
     this.evictions.hold({ command, waiter, patientUntilMs });
   }
 

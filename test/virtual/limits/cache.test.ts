@@ -112,6 +112,23 @@ test("while a cache waits for victims, writes and scripts outside it go on", (co
   assert.deepEqual(waiting.flat(), ["+OK", "+OK", ":600"]);
 });
 
+test("a write that must wait for victims again and again is refused in time", (context) => {
+  const cluster = cacheOf(20);
+  const { evictor } = cluster.leader.machine;
+  // The cache catches up at each tick, and is behind again when the write has its turn.
+  let isBehind = true;
+  context.mock.getter(evictor, "isBehind", () => isBehind);
+  context.mock.method(evictor, "noteReads", () => {
+    isBehind = false;
+  });
+  context.mock.method(evictor, "mustWait", () => {
+    isBehind = true;
+    return true;
+  });
+  assert.match(String(cluster.ask(cluster.leader, ["SET", "page:a", "v"])), /^-TRYAGAIN/u);
+  assert.equal(keysOf(cluster), 0);
+});
+
 test("reads at followers alone keep the hit ratio above exact LRU, also after a failover", (t) => {
   const cluster = cacheOf(200);
   const trace = zipfTrace(new SeededRandom(2), 2_000, 12_000);
