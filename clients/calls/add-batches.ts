@@ -72,7 +72,7 @@ export class AddBatches {
       return decode(transactionResponseSchema, body, "unknown").results ?? [];
     } catch (error) {
       const isRefused = error instanceof KvClientError && error.outcome === "not_applied";
-      if (isSent && (!isRefused || error instanceof TimeoutError)) throw error;
+      if (error instanceof TimeoutError || (isSent && !isRefused)) throw error;
       this.#pausedUntilMs = clock.now() + PAUSE_MS;
       return undefined;
     }
