@@ -33,7 +33,7 @@ import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
 import { type CommandLimits, limitsOf } from "../3-execution/transaction/limits.ts";
 import { boundOf, namedIn } from "../4-views/dry-run/bounds.ts";
-import { writesLargeValue } from "../4-views/dry-run/large-copies.ts";
+import { rewritesLargeJob, writesLargeValue } from "../4-views/dry-run/large-copies.ts";
 import { Meter, shortWorkOf } from "../4-views/dry-run/meter.ts";
 import { tried } from "../4-views/dry-run/overlay.ts";
 
@@ -51,10 +51,18 @@ export class BudgetedCommands {
     this.#state = state;
   }
 
-  /** Whether the command ends a lease with many keys, and is not in a long entry. */
-  mustDefer(command: Command): boolean {
+  /** Whether a command without a meter is long work, and is not in a long entry. */
+  mustDefer(command: Command, time: number): boolean {
+    if (this.isLong) return false;
+    const { executor } = this.#state;
+    if (command.kind === "operation" && command.operation.kind === "change-queue") {
+      return (
+        executor.budget.hasLargeValues === true &&
+        rewritesLargeJob(command.operation, executor, time)
+      );
+    }
     const lease = leaseEndedBy(command);
-    return lease !== undefined && !this.isLong && this.#state.executor.lessor.isLarge(lease);
+    return lease !== undefined && executor.lessor.isLarge(lease);
   }
 
   /** Executes steps until the entry's work is used up. The connection resends the other steps. */

@@ -61,7 +61,7 @@ export class Commands {
     if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
     if ("requestFingerprint" in command && this.#state.featureLevel < LEVEL_8) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
-    if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
+    if (this.#budgeted.mustDefer(command, entry.time)) return NEEDS_LONG_ENTRY;
     const isFull = this.#state.executor.spentBytes > ENTRY_SPENT_BYTES_MAX;
     if (isFull && this.#state.featureLevel >= LEVEL_8 && UNMETERED.has(command.kind)) {
       return NEEDS_NEXT_ENTRY;

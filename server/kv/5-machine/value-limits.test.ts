@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import type { QueueChange } from "../2-commands/command/queue-operation.ts";
 import {
   BUDGET_RECORDS,
   type ByteString,
@@ -15,6 +16,7 @@ import {
   type KvResult,
   KvStateMachine,
   type Operation,
+  packFields,
 } from "../index.ts";
 import { LogWriter } from "../testing/entries.ts";
 import { LongRules } from "./long-rules.ts";
@@ -131,4 +133,43 @@ test("a short command that copies a large value or fills a large gap needs a lon
   for (const [operation, outcome] of cases) {
     assert.equal(outcomeOf(log.apply(run(operation))), outcome, operation.kind);
   }
+});
+
+test("a call of a queue that rewrites a large job needs a long entry", () => {
+  const log = logAt(8);
+  const change = (wanted: QueueChange<ByteString>) =>
+    encodeOperation({ kind: "change-queue", key: "q", change: wanted }, {});
+  for (const job of ["small", "v".repeat(5 * MIB)]) {
+    log.apply(inOnePart(change({ does: "add", value: packFields(["value", job]), delayMs: 0 })));
+  }
+  const move = { does: "move", to: "other", limit: 2 } as const;
+  assert.equal(outcomeOf(log.apply(change(move))), "deferred");
+  const claim = {
+    does: "claim",
+    limit: 2,
+    bytesMax: BUDGET,
+    visibilityMs: 60_000,
+    hasReceipts: true,
+    onlyPending: false,
+  } as const;
+  const deadLetter = { to: "dead", maxDeliveries: 1 };
+  const claimed = log.apply(change({ ...claim, deadLetter: undefined }));
+  assert.ok(claimed.kind === "elements", claimed.kind);
+  const [small, large] = claimed.items.map(
+    (item) => item && { id: item.name, revision: claimed.count },
+  );
+  assert.ok(small !== undefined && large !== undefined, "both jobs are claimed");
+  const release = { does: "release", delayMs: 0, deadLetter: undefined } as const;
+  const cases: readonly (readonly [QueueChange<ByteString>, string])[] = [
+    [{ ...release, does: "fail", receipts: [large], error: "e" }, "deferred"],
+    [{ ...release, receipts: [large], deadLetter }, "deferred"],
+    [{ does: "move-jobs", to: "other", ids: [large.id] }, "deferred"],
+    [{ ...release, does: "fail", receipts: [small], error: "e" }, "done"],
+    [{ ...release, receipts: [large] }, "done"],
+    [{ ...claim, deadLetter }, "deferred"],
+  ];
+  for (const [wanted, outcome] of cases) {
+    assert.equal(outcomeOf(log.apply(change(wanted))), outcome, wanted.does);
+  }
+  assert.equal(outcomeOf(log.apply(inOnePart(change(move)))), "done");
 });

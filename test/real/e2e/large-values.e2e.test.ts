@@ -139,6 +139,20 @@ test("transactions, queues and /v1/redis take large values", async () => {
   await redis.flushall();
 });
 
+test("a large job can fail, becomes a dead letter, and is listed", async () => {
+  const post = (path: string, body = "") => ask(cluster, follower, path, { method: "POST", body });
+  await kv.queue("jobs").add({ text: TEXT.slice(100) });
+  const claimed = await post("/v1/queues/jobs/claim?receipts=true");
+  const [{ receipt }] = JSON.parse(claimed.body).jobs;
+  const failed = await post(`/v1/jobs/jobs/release?receipt=${receipt}&error=no&maxDeliveries=1`);
+  assert.equal(failed.status, 200, failed.body);
+  const listed = await ask(cluster, follower, "/v1/jobs/jobs/list?state=dead");
+  const [{ value, failure }] = JSON.parse(listed.body).jobs;
+  assert.ok(`{"text":"${TEXT.slice(100)}`.startsWith(value), "the beginning is shown as text");
+  assert.equal(failure.error, "no");
+  await redis.flushall();
+});
+
 test("an export with a large value and a large element is imported whole", async () => {
   await kv.put("value", LARGE);
   await redis.hset("hash", "field", LARGE);

@@ -136,8 +136,14 @@ export function cutText(text: ByteString, bytesMax: number): ByteString {
   return text.slice(0, bytesMax + 1).replace(/[\xC0-\xFF][\x80-\xBF]{0,3}$|.$/su, "");
 }
 
-/** An entry with other fields, from a Redis client, is shown as an object of them. */
-export function valueIn(entry: ByteString): {
+/**
+ * An entry with other fields, from a Redis client, is shown as an object of them. JSON above
+ * `jsonBytesMax` counts as text, and is not parsed.
+ */
+export function valueIn(
+  entry: ByteString,
+  jsonBytesMax = Infinity,
+): {
   readonly value: ByteString;
   readonly type: ValueType;
 } {
@@ -146,7 +152,9 @@ export function valueIn(entry: ByteString): {
   if (first === "value" && texts.length === 2) return { value, type: "text" };
   if (first === "value" && second === "type" && texts.length === 4) {
     if (type === "binary") return { value, type };
-    if (type === "json") return { value, type: isJson(value) ? type : "text" };
+    if (type === "json") {
+      return { value, type: value.length <= jsonBytesMax && isJson(value) ? type : "text" };
+    }
   }
   const fields = pairsIn(entry).map(([name, text]) => [textOf(name), jsonBytes(text)]);
   return { value: bytesOf(JSON.stringify(Object.fromEntries(fields))), type: "json" };

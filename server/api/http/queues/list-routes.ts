@@ -131,7 +131,7 @@ function jobsPage(gateway: Gateway, call: JobList, used: Used): PlainResponse {
 
 function jobJson(id: ByteString, entry: ByteString, deliveries: number): string {
   const { job, failure } = splitFailure(entry);
-  const { value, type } = valueIn(job);
+  const { value, type } = valueIn(job, SHOWN_VALUE_BYTES);
   const isCut = value.length > SHOWN_VALUE_BYTES;
   const shown = valueToJsonFields({
     value: cutText(value, SHOWN_VALUE_BYTES),

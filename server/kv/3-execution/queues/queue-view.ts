@@ -175,13 +175,18 @@ export class QueueView {
     let skipped = 0;
     let bytes = 0;
     for (const { id, kind } of oldestFirst([this.unread(), this.due(idleMs)])) {
-      const entry = this.#elements.find(entryKey(this.#id, id));
-      bytes += entry === undefined ? 0 : lengthOf(entry.valueBytes);
+      bytes += this.bytesOf(id);
       if (kind === "skipped") skipped += 1;
       else jobs += 1;
       if (jobs === limit || skipped === SKIPPED_MAX || bytes >= bytesMax) break;
     }
     return bytes;
+  }
+
+  /** Returns 0 for a job that does not exist. */
+  bytesOf(id: EntryId): number {
+    const entry = this.#elements.find(entryKey(this.#id, id));
+    return entry === undefined ? 0 : lengthOf(entry.valueBytes);
   }
 
   job(id: EntryId): StoredJob | undefined {
