@@ -92,11 +92,12 @@ export class HistoryWindow {
    * Returns the used fraction of the size limits, up to 1, if history should be kept until a client
    * compacts it; 0 otherwise.
    */
-  fullness(records: History, ageMsMax = this.#limits.ageMsMax): number {
+  fullness(records: History, values: Values, ageMsMax = this.#limits.ageMsMax): number {
     if (Number.isFinite(ageMsMax)) return 0;
     const { bytesMax, revisionsMax } = this.#limits.endless;
     const revisions = records.revision - records.compactedRevision;
-    return Math.min(1, Math.max(records.historyBytes / bytesMax, revisions / revisionsMax));
+    const bytes = Math.max(records.historyBytes, this.oldValueBytes(values));
+    return Math.min(1, Math.max(bytes / bytesMax, revisions / revisionsMax));
   }
 
   /** Samples the current revision. Must be called regularly, or history is kept for longer. */

@@ -136,7 +136,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
       holdKeys: () => new HeldKeys(this.#executor, this.#holders.captures),
       holdChanges: (after) => this.#holders.holdChanges(this.#executor.records, after),
       fullness: () =>
-        this.#window.fullness(historyOf(this.#executor), this.#system.setting(HISTORY_MS)),
+        this.#window.fullness(
+          historyOf(this.#executor),
+          this.#executor.records,
+          this.#system.setting(HISTORY_MS),
+        ),
     });
   }
 
