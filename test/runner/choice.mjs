@@ -20,6 +20,7 @@ const NEEDS_OWN_PROCESS = /process\.getActiveResourcesInfo|^export /mu;
  * folders that take longest come first.
  */
 const AREAS = [
+  "test/virtual/simulation",
   "test/virtual",
   "server/api/http",
   "server/kv",
@@ -44,6 +45,7 @@ const SEEDS = ["test/virtual/simulation/simulation.test.ts", "test/virtual/lab/l
 const LONG = [
   ...SEEDS,
   "test/meta/planted/planted.test.ts",
+  "test/virtual/import-dry-run.test.ts",
   "test/judges/model/model.test.ts",
   "raft/simulation.test.ts",
   "test/judges/linearizability/random-history.test.ts",
@@ -112,7 +114,6 @@ const SLOW = [
   "test/virtual/divergence.test.ts",
   "test/virtual/failover.test.ts",
   "test/virtual/lagging.test.ts",
-  "test/virtual/import-dry-run.test.ts",
   "test/virtual/limits/cache.test.ts",
   "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
