@@ -143,6 +143,7 @@ const HEAVY_END_TO_END = [
   "test/real/e2e/small-nodes.e2e.test.ts",
   "test/real/e2e/redis-queues.e2e.test.ts",
   "test/real/e2e/queue-exactly-once.e2e.test.ts",
+  "test/real/e2e/large-values.e2e.test.ts",
 ];
 
 /** The longest other end-to-end tests, beginning with the longest. */
