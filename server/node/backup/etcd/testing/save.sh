@@ -21,12 +21,12 @@ put leased a 7587899784045016840
 put released a 5 && put released b
 put again a && etcdctl del again && put again b
 # A key that is too long for raft-kv, but gone.
-put "$(printf '%02000d' 1)" a && etcdctl del "$(printf '%02000d' 1)"
+put "$(printf '%020000d' 1)" a && etcdctl del "$(printf '%02000d' 1)"
 etcdctl compact --physical 120
 etcdctl del --prefix many/9
 # Only the compaction knows the last revision.
 if [[ $2 = *compacted ]]; then etcdctl compact --physical "$(call kv/range '{"key":"AA=="}' | jq -r .header.revision)"; fi
-if [[ $2 = *long-key ]]; then put "long/$(printf '%02000d' 1)" a; fi
+if [[ $2 = *long-key ]]; then put "long/$(printf '%020000d' 1)" a; fi
 call kv/range '{"key":"AA==","range_end":"AA=="}' | gzip -9n >"$2.json.gz"
 if [[ $2 = *users ]]; then etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable; export ETCDCTL_USER=root:secret; fi
 etcdctl snapshot save "$directory/snapshot.db"
