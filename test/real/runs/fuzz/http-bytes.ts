@@ -62,7 +62,7 @@ const FLAWED_WRITES = [
   `PUT /v1/kv/fuzz HTTP/1.1\r\nHost: evil.example\r\n${VALUE}`,
   `PUT /v1/kv/fuzz HTTP/1.1\r\n${VALUE}`,
   `PUT /v1/kv/%zz HTTP/1.1\r\nHost: localhost\r\n${VALUE}`,
-  `PUT /v1/kv/${"k".repeat(16_385)} HTTP/1.1\r\nHost: localhost\r\n${VALUE}`,
+  `PUT /v1/kv/${"k".repeat(9_000)} HTTP/1.1\r\nHost: localhost\r\n${VALUE}`,
   `PUT /v1/kv/fuzz?ttl=1 HTTP/1.1\r\nHost: localhost\r\n${VALUE}`,
   `${PUT}Origin: http://evil.example\r\n${VALUE}`,
   `${PUT}Content-Encoding: gzip\r\n${VALUE}`,
