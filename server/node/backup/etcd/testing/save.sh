@@ -21,7 +21,7 @@ put leased a 7587899784045016840
 put released a 5 && put released b
 put again a && etcdctl del again && put again b
 # A key that is too long for raft-kv, but gone.
-put "$(printf '%020000d' 1)" a && etcdctl del "$(printf '%02000d' 1)"
+put "$(printf '%020000d' 1)" a && etcdctl del "$(printf '%020000d' 1)"
 etcdctl compact --physical 120
 etcdctl del --prefix many/9
 # Only the compaction knows the last revision.
