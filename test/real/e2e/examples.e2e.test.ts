@@ -17,7 +17,7 @@ const GIVEN = `
   declare const test: typeof import("node:test").test;
   declare const endpoints: string[];
   declare const cert: string, key: string, ca: string;
-  declare const id: number, address: string, token: string, user: string;
+  declare const id: number, cents: number, address: string, token: string, user: string;
   declare function hostname(): string;
   declare function sleep(ms: number): Promise<void>;
   declare function resize(file: string): Promise<void>;
