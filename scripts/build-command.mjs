@@ -2,8 +2,8 @@
  * The command `raft-kv`, one file for each of its parts: a part of scripts/build.mjs, and of the
  * tests that build another version of it.
  */
-import { copyFileSync, existsSync, mkdirSync } from "node:fs";
-import { basename, extname, join } from "node:path";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -13,6 +13,7 @@ const CLIENT = join(root, "clients");
 
 /** What `server/node/main.ts` loads when it is wanted, and so is a file of its own. */
 const PARTS = {
+  "load-bundle": "server/node/code-cache/load-bundle.ts",
   "server-process": "server/node/server-process.ts",
   dev: "server/node/dev/dev.ts",
   found: "server/node/found.ts",
@@ -60,12 +61,12 @@ export const BUNDLING = {
 };
 
 /** `plugins` may change what the sources say. */
-export function buildCommand(outdir, plugins = []) {
+export async function buildCommand(outdir, plugins = []) {
   mkdirSync(outdir, { recursive: true });
   // Everything else works without it.
   if (existsSync(join(root, LUA))) copyFileSync(join(root, LUA), join(outdir, "lua.wasm"));
   else console.error(`${LUA} is missing, so EVAL will not work: run npm ci`);
-  return build({
+  const built = await build({
     ...BUNDLING,
     entryPoints: { "raft-kv": "server/node/main.ts", ...PARTS },
     outdir,
@@ -73,4 +74,15 @@ export function buildCommand(outdir, plugins = []) {
     metafile: true,
     plugins: [...BUNDLING.plugins, ...plugins],
   });
+  for (const path of Object.keys(built.metafile.outputs)) escapeBeyondAscii(resolve(root, path));
+  return built;
+}
+
+/**
+ * One character beyond Latin-1 makes V8 keep a whole source in two bytes per character. esbuild
+ * escapes them in strings and names, but not in comments and regular expressions.
+ */
+function escapeBeyondAscii(path) {
+  const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  writeFileSync(path, readFileSync(path, "utf8").replace(/[\u0080-\uffff]/g, escaped));
 }

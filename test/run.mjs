@@ -50,6 +50,7 @@ function shareCompiledCode(directory) {
   const preload = `--require ${JSON.stringify(join(ROOT, "test", "runner", "code-cache.cjs"))}`;
   process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} ${preload}`;
   process.env.TEST_CODE_CACHE = directory;
+  process.env.XDG_CACHE_HOME = directory;
 }
 
 async function main() {

@@ -16,6 +16,8 @@ import type { OptionSources } from "./settings/options.ts";
 import { standardInput, standardInputAgain } from "./standard-input.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
+type ServerProcess = typeof import("./server-process.ts");
+
 const OWN_OPTIONS: ReadonlySet<string> = new Set(["-h", "--help", "-v", "--version"]);
 
 async function main(typed: readonly string[]): Promise<number> {
@@ -33,8 +35,11 @@ async function main(typed: readonly string[]): Promise<number> {
   switch (command) {
     case "join":
     case "server": {
-      const { runJoin, runServer } = await import("./server-process.ts");
-      return await (command === "join" ? runJoin : runServer)(sourcesOf(rest));
+      const { loadBundle } = await import("./code-cache/load-bundle.ts");
+      const path = fileURLToPath(new URL("server-process.cjs", import.meta.url));
+      const { exports, outcome } = loadBundle<ServerProcess>(path, process.env);
+      const run = command === "join" ? exports.runJoin : exports.runServer;
+      return await run(sourcesOf(rest), outcome);
     }
     case "init": {
       const { runInit } = await import("./init.ts");

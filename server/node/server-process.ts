@@ -12,6 +12,7 @@ import { MEMORY_BYTES } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
+import type { CacheOutcome } from "./code-cache/load-bundle.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
 import { allocatedBytes, collectGarbage, collectNearLimit, letHeapDouble } from "./garbage.ts";
 import { serverHelp } from "./settings/cli-help.ts";
@@ -26,11 +27,11 @@ import { readVersion } from "./version.ts";
 const STOP_PATIENCE_MS = 5_500;
 
 /** `raft-kv join`: the first argument says who this node is, and in which cluster. */
-export function runJoin(sources: OptionSources): Promise<number> {
-  return runServer({ ...sources, args: joinArguments(sources.args) });
+export function runJoin(sources: OptionSources, codeCache: CacheOutcome): Promise<number> {
+  return runServer({ ...sources, args: joinArguments(sources.args) }, codeCache);
 }
 
-export async function runServer(sources: OptionSources): Promise<number> {
+export async function runServer(sources: OptionSources, codeCache: CacheOutcome): Promise<number> {
   if (asksForHelp(sources.args)) {
     process.stdout.write(serverHelp());
     return 0;
@@ -48,6 +49,7 @@ export async function runServer(sources: OptionSources): Promise<number> {
     format: config.logFormat,
     nodeId: config.id,
   });
+  log.debug(codeCache, "loaded the program");
   const fail = (error: Error) => {
     log.error({ error: error.message, code: codeOf(error) }, "stopping at once");
     process.exit(1);

@@ -1,7 +1,7 @@
 /**
  * Lets the processes that tests start share V8's compiled code for the files of the command.
- * Parsing them is a quarter of a node's start, and the tests start hundreds of nodes. test/run.mjs
- * preloads this file; Node.js has such a cache of its own only from version 22 on.
+ * The command itself caches only the server (server/node/code-cache/), but the tests also run
+ * hundreds of client commands. test/run.mjs preloads this file.
  *
  * V8 compares only the length of a source with its cache. So the cache lasts for one run of the
  * tests, and the name of an entry has the file's inode and time.
