@@ -137,3 +137,12 @@ test("a trim of many entries is metered, although its reply is ignored", async (
   await talker.command("EVAL", `${add} redis.call('xtrim', 'x', 'maxlen', 1)`, "0");
   assert.equal(tried.mock.callCount(), 50);
 });
+
+test("on an engine, a script finds a long value again after it has postponed a write", async () => {
+  const talker = talkerWith(openEngineStore);
+  await talker.command("SET", "a", "v".repeat(2_000));
+  await talker.command("RPUSH", "b", "1");
+  const script = `redis.call('exists', 'a') redis.call('rpush', 'b', 2)
+    return redis.call('append', 'a', 'w')`;
+  assert.equal(await talker.command("EVAL", script, "0"), ":2001\r\n");
+});

@@ -12,7 +12,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
-import { type ByteRange, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
+import { type ByteRange, pooledCopyOf, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
 import { assertIntact } from "../hashes/version-hash.ts";
@@ -164,7 +164,8 @@ export class EngineStore implements LoadedStore {
   }
 
   find(key: ByteRange): StoredRecord | undefined {
-    return this.#versions.record(key);
+    // The record needs its key to read a long value, and a draft reuses the bytes of its keys.
+    return this.#versions.record(pooledCopyOf(key));
   }
 
   scan(range: KeyRange, visit: Visit): void {
