@@ -20,6 +20,7 @@ import { READ_BUGS } from "./read-bugs.ts";
 import { RECOVERY_BUGS } from "./recovery-bugs.ts";
 import { REDIS_BUGS } from "./redis-bugs.ts";
 import { REPLICATION_BUGS } from "./replication-bugs.ts";
+import { SCRIPT_BUGS } from "./script-bugs.ts";
 import { SERVICE_BUGS } from "./service-bugs.ts";
 import { SNAPSHOT_BUGS } from "./snapshot-bugs.ts";
 import { STORAGE_BUGS } from "./storage-bugs.ts";
@@ -55,4 +56,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STREAM_BUGS,
   ...LIMIT_BUGS,
   ...LONG_BUGS,
+  ...SCRIPT_BUGS,
 ].toSorted((a, b) => a.number - b.number);

@@ -47,6 +47,10 @@ const STORE_USES = [
   "entries delivered",
   "redis: jobs got, new",
   "redis: jobs got, others",
+  "script answered",
+  "script had run before",
+  "draft of short scripts",
+  "draft of a long script",
 ];
 
 /** Enough for any election without faults. */

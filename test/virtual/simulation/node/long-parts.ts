@@ -1,16 +1,8 @@
-/** What a simulated replica knows of long commands: tiny parts, and a stand-in for scripts. */
+/** What a simulated replica knows of long commands: tiny parts. */
 
 import { isBudgeted } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { partsOf } from "../../../../server/kv/5-machine/staging.ts";
-import {
-  decodeCall,
-  encodeCall,
-  isCall,
-  type KvReader,
-  type KvResult,
-  LongRules,
-} from "../../../../server/kv/index.ts";
-import type { CallRunner } from "../../../../server/replica/index.ts";
+import { type KvReader, LongRules } from "../../../../server/kv/index.ts";
 import { BUSY_MS } from "../environment/long-steps.ts";
 import type { LongShape } from "../shape.ts";
 
@@ -37,22 +29,4 @@ class TinyRules extends LongRules {
   override partsOf(command: Uint8Array): readonly Uint8Array[] {
     return partsOf(command, this.#shape.partBytes);
   }
-}
-
-/** Returns a call whose effects are this command, which the ledger then finds in the log. */
-export function asScript(command: Uint8Array): Uint8Array {
-  return encodeCall(Buffer.from(command).toString("latin1"));
-}
-
-/** Runs the calls of `asScript`, each of which is long work. */
-export function scriptRunner(work: () => void): CallRunner<KvResult> {
-  return {
-    isCall,
-    run: ([call], _isAlone, isLong) => {
-      if (isLong !== true || call === undefined) return "long";
-      work();
-      const command = Buffer.from(decodeCall(call.command)?.payload ?? "", "latin1");
-      return { ran: [0], command, answers: (result) => result && [result] };
-    },
-  };
 }

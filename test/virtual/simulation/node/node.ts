@@ -9,6 +9,7 @@
  */
 import type { Configuration, Envelope, RaftStatus, SeededRandom } from "../../../../raft/index.ts";
 import {
+  type Clocks,
   FEATURE_LEVEL_MAX,
   isSupportedCommand,
   type KvResult,
@@ -51,7 +52,7 @@ import { SimulatedTransport } from "../environment/simulated-transport.ts";
 import { STEP_MS_MAX } from "../environment/work.ts";
 import { DiskFaults } from "../faults/disk-faults.ts";
 import { type LastingStore, lastingStoreOf } from "./lasting-store.ts";
-import { longRulesOf, scriptRunner } from "./long-parts.ts";
+import { longRulesOf } from "./long-parts.ts";
 import {
   CLUSTER_ID,
   type NodeSettings,
@@ -61,6 +62,7 @@ import {
 } from "./node-parts.ts";
 import { beginRepair } from "./node-repair.ts";
 import { ownEndOf } from "./own-end.ts";
+import { ScriptRunner } from "./script-runner.ts";
 
 export const DIRECTORY = "/data";
 /** How long a stopping process waits for operations in progress. */
@@ -322,6 +324,7 @@ export class SimulatedNode {
     machine.restoring(storage.restored.snapshot?.index ?? 0);
     const watched = this.#watchStorage(storage, machine, clock);
     const opened: { port?: Port } = {};
+    const clocks = clocksOf(() => replica);
     const replica: Replica<KvResult> = new Replica<KvResult>({
       initialConfiguration: this.#initialConfiguration,
       absentFounders: [],
@@ -340,14 +343,9 @@ export class SimulatedNode {
       machine,
       keeper: lasting?.keeperOf(machine),
       acceptsCommand: isSupportedCommand,
-      trials: new TrialRules(machine.reader, {
-        get clusterTime(): number {
-          return replica.clusterTime;
-        },
-        wallTimeMs: WALL_CLOCK_MS,
-      }),
+      trials: new TrialRules(machine.reader, clocks),
       longRules: longRulesOf(machine.reader, long),
-      calls: long && scriptRunner(() => longSteps.work("script", this.id, clock)),
+      calls: new ScriptRunner({ nodeId: this.id, machine, clock, clocks, around: this.#around }),
       eviction: machine.evictor,
       onProgress: clock.onProgress,
       featureLevelMax: this.featureLevelMax,
@@ -537,4 +535,14 @@ export class SimulatedNode {
   #mint(): number {
     return 1 + this.#random.below(2 ** 31);
   }
+}
+
+/** The replica is created after the parts that ask for its time. */
+function clocksOf(replica: () => Replica<KvResult>): Clocks {
+  return {
+    get clusterTime(): number {
+      return replica().clusterTime;
+    },
+    wallTimeMs: WALL_CLOCK_MS,
+  };
 }

@@ -61,6 +61,7 @@ interface Collection {
   readonly weight?: number;
   /** 0 for never. */
   readonly expiresAt: number;
+  readonly revision?: number;
   readonly createRevision: number;
   readonly version: number;
 }
@@ -89,6 +90,10 @@ export class PlainCollections {
     return this.#all.has(key);
   }
 
+  revisionOf(key: string): number | undefined {
+    return this.#all.get(key)?.revision;
+  }
+
   /** Begins an entry with this stamp. Returns how many collections expire with it. */
   expire(time: number, revision: number): number {
     const due = [...this.#all].filter(([, { expiresAt }]) => expiresAt !== 0 && expiresAt <= time);
@@ -109,7 +114,7 @@ export class PlainCollections {
   ): Extract<KvResult, { readonly kind: "put" }> {
     const found = this.#all.get(key);
     if (found === undefined) throw new Error("only a collection that exists expires");
-    this.#all.set(key, { ...found, expiresAt });
+    this.#all.set(key, { ...found, expiresAt, revision });
     this.#advance(key, revision);
     const { createRevision, version } = found;
     return { kind: "put", revision, createRevision, version };
@@ -236,8 +241,9 @@ export class PlainCollections {
     revision: number,
   ): Result {
     const picked = pickedOf(found, operation.pick);
-    const count = picked.filter((one) => one !== undefined).length;
     const isTaking = operation.kind === "take";
+    const present = picked.filter((one) => one !== undefined);
+    const count = isTaking ? new Set(present).size : present.length;
     const left = found.elements.filter((one) => !isTaking || !picked.includes(one));
     if (isTaking && count > 0) this.#put(operation.key, { ...found, elements: left }, revision);
     const items = operation.shows === "count" ? [] : picked;
@@ -351,7 +357,7 @@ export class PlainCollections {
     }
     const createRevision = collection.createRevision || revision;
     const version = collection.version + 1;
-    this.#all.set(key, { ...collection, createRevision, version, weight });
+    this.#all.set(key, { ...collection, revision, createRevision, version, weight });
   }
 
   #advance(key: string, revision: number): void {

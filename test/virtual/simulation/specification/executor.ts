@@ -109,8 +109,11 @@ export class PlainExecutor {
 
   #holds(compare: Compare<string>): boolean | Reason {
     switch (compare.kind) {
-      case "revision":
-        return isSo(this.#versions.find(compare.key)?.revision ?? 0, compare);
+      case "revision": {
+        const { key } = compare;
+        const revision = this.#versions.find(key)?.revision ?? this.#collections.revisionOf(key);
+        return isSo(revision ?? 0, compare);
+      }
       case "create-revision":
         return isSo(this.#versions.find(compare.key)?.createRevision ?? 0, compare);
       case "version":

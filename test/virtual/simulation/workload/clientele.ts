@@ -17,6 +17,7 @@ import { PipeClient } from "./pipe-client.ts";
 import { RedisClient } from "./redis-client.ts";
 import { RedisWorker } from "./redis-worker.ts";
 import { Rival } from "./rival.ts";
+import { ScriptClient } from "./script-client.ts";
 import { TokenOffice } from "./token-office.ts";
 
 export interface Client {
@@ -49,6 +50,8 @@ export interface Clientele {
   readonly usesTokens: boolean;
   /** Whether a further client fills a quota that evicts. */
   readonly hasCache?: boolean;
+  /** The number of clients that run scripts. A cluster with long commands has one more. */
+  readonly scriptClients?: number;
 }
 
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
@@ -79,6 +82,7 @@ export function drawClientele(seed: number, clients: number): Clientele {
     onlookers: pick(store, [1, 1, 3]),
     redisClients: usesTokens ? 0 : pick(fork(seed, "redis clients"), [0, 0, 1, 3]),
     redisWorkers: usesTokens ? 0 : pick(fork(seed, "redis workers"), [0, 0, 2, 4]),
+    scriptClients: pick(fork(seed, "script clients"), [0, 0, 1, 2]),
     rivals: pick(contention, [0, 0, 3]),
   };
 }
@@ -142,5 +146,17 @@ export function createClients(
   );
   const cacheId = officeId + 1 + redisWorkers + LARGE_CLIENTS;
   const caches = clientele.hasCache === true ? [new CacheClient(cacheId, cluster)] : [];
-  return [others, pipes, watching, redis, contenders, offices, workers, large, caches].flat();
+  const scripts = scriptClientsOf(cacheId + 1, cluster, clientele);
+  const special = [redis, contenders, offices, workers, large, caches, scripts].flat();
+  return [others, pipes, watching, special].flat();
+}
+
+function scriptClientsOf(
+  firstId: number,
+  cluster: Cluster,
+  { scriptClients, usesTokens }: Clientele,
+): readonly Client[] {
+  if (scriptClients === undefined || usesTokens) return [];
+  const length = scriptClients + (cluster.shape.long === undefined ? 0 : 1);
+  return Array.from({ length }, (_, at) => new ScriptClient(firstId + at, cluster));
 }

@@ -10,7 +10,7 @@ import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { require } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick, pickAny } from "../environment/chance.ts";
-import { asScript } from "../node/long-parts.ts";
+import { asScript } from "../node/script-runner.ts";
 import type { Client } from "./clientele.ts";
 import type { Intent } from "./operation.ts";
 import { encode } from "./translation.ts";

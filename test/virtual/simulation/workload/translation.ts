@@ -29,6 +29,9 @@ import type { Intent } from "./operation.ts";
 import { BANK } from "./store-wishes.ts";
 import { guardOf, nestedOf, operationOf, runOf, transactionOf } from "./wording.ts";
 
+const WIDE_HEADER_BYTES = 3;
+const REQUEST_ID_BYTES = 8;
+
 export function encode(intent: Intent, requestId: number, random: SeededRandom): Uint8Array {
   switch (intent.kind) {
     case "put": {
@@ -70,6 +73,17 @@ export function encode(intent: Intent, requestId: number, random: SeededRandom):
     case "close-session":
       return encodeCloseSession({ id: intent.session, requestId });
   }
+}
+
+/** Adds a request id to a run that has none, and keeps all its other flags. */
+export function withRequestId(command: Uint8Array, requestId: number): Uint8Array {
+  const named = encodeRun([], { requestId });
+  const head = named.subarray(0, WIDE_HEADER_BYTES + REQUEST_ID_BYTES);
+  const flags = command.subarray(0, WIDE_HEADER_BYTES);
+  return Buffer.concat([
+    head.map((byte, at) => byte | (flags[at] ?? 0)),
+    command.subarray(WIDE_HEADER_BYTES),
+  ]);
 }
 
 /** Returns the intent of a command from the production encoder. */

@@ -98,10 +98,17 @@ export function operationOf(operation: Operation): Operation<string> {
     case "push":
       return { ...operation, key: textOf(operation.key), values: operation.values.map(textOf) };
     case "take":
-      return { ...operation, key: textOf(operation.key), pick: ranksOf(operation.pick) };
+      return { ...operation, key: textOf(operation.key), pick: pickOf(operation.pick) };
+    case "set-elements": {
+      const elements = operation.elements.map(({ name, value, score }) => ({
+        name: textOf(name),
+        value: textOf(value),
+        score,
+      }));
+      return { ...operation, key: textOf(operation.key), elements };
+    }
     case "elements":
     case "rank":
-    case "set-elements":
     case "add-to-element":
     case "move-item":
     case "set-item":
@@ -118,8 +125,9 @@ export function operationOf(operation: Operation): Operation<string> {
   }
 }
 
-function ranksOf(pick: ElementPick<ByteRange>): ElementPick<string> {
-  if (pick.by !== "rank") throw new Error("the clients with a protocol take from the ends");
+function pickOf(pick: ElementPick<ByteRange>): ElementPick<string> {
+  if (pick.by === "name") return { ...pick, names: pick.names.map(textOf) };
+  if (pick.by !== "rank") throw new Error("the clients with a protocol take by name or rank");
   return pick;
 }
 
