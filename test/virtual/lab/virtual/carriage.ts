@@ -35,6 +35,9 @@ export class Carriage {
     return isAnswer ? this.#answer(weather) : this.#request();
   };
 
+  /** A snapshot is one request in the lab, however many pieces it has here. */
+  readonly losesSnapshot = (): boolean => this.#weather().isUnreliable && this.#request().isLost;
+
   #request(): Fate {
     const delayMs = this.#random.below(REQUEST_WAIT_MS_MAX + 1);
     return { isLost: this.#random.next() < LOSS, delayMs };

@@ -50,6 +50,7 @@ export class VirtualWorld implements World {
     const random = new SeededRandom(Math.imul(seed, 0x85ebca6b) >>> 0);
     this.#carriage = new Carriage(random, () => this.weather, test.countsBytes ?? false);
     this.cluster.network.conduct = this.#carriage.conduct;
+    this.cluster.network.losesSnapshot = this.#carriage.losesSnapshot;
     this.setWeather(this.weather);
   }
 
@@ -94,9 +95,8 @@ export class VirtualWorld implements World {
 
   setWeather(weather: Weather): void {
     this.weather = weather;
-    // Pieces of snapshots are not messages, so the network's general faults apply to them.
+    // Pieces of snapshots are not messages, so the network's general delay applies to them.
     const { faults } = this.cluster.network;
-    faults.drop = weather.isUnreliable ? 0.1 : 0;
     faults.delay = weather.isUnreliable ? 1 : 0;
     faults.delayMsMax = 26;
   }

@@ -110,6 +110,8 @@ export class SimulatedNetwork {
   lateMsMax = 0;
   /** The transfer time of a piece of a snapshot, in addition to the latency of a message. */
   pieceMs = 0;
+  /** Decides whether a snapshot is lost as a whole, besides the faults that each piece meets. */
+  losesSnapshot = (): boolean => false;
   /** Sees every message, and may decide its treatment by its content. */
   conduct: Conduct = () => undefined;
   readonly scheduler: Scheduler;

@@ -141,6 +141,7 @@ class SnapshotTransfer {
   }
 
   #carry(bytes: Uint8Array | undefined): void {
+    if (this.#piece === 1 && this.#network.losesSnapshot()) return;
     this.#network.carry(this.#from, this.#to.id, false, (port) => this.#take(port, bytes));
   }
 
