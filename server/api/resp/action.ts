@@ -112,7 +112,9 @@ export interface Ask {
 }
 
 /** `at` is the position of the refused operation. */
-type Refusals = Readonly<Partial<Record<Refused["reason"], (reply: Reply, at: number) => void>>>;
+export type Refusals = Readonly<
+  Partial<Record<Refused["reason"], (reply: Reply, at: number) => void>>
+>;
 export type Now = Extract<Action, { kind: "now" }>;
 export type Write = Extract<Action, { kind: "write" }>;
 

@@ -14,13 +14,13 @@ import {
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
+import { tooLongText } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { type Window, windowsOf, windowWith, withOneGrowth } from "./bit-windows.ts";
 import type { Commands } from "./command.ts";
 import { toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
-import { TOO_LONG } from "./strings.ts";
 import { knowsParts, readParts } from "./value-parts.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
@@ -197,7 +197,7 @@ function change(
 ): Action {
   const written = writtenIn(windows, parts);
   const end = (written.findLast((span) => span !== undefined)?.last ?? 0) + 1;
-  if (end > session.node.valueBytesMax) return beyondLimit(TOO_LONG);
+  if (end > session.node.valueBytesMax) return beyondLimit(tooLongText(session.node));
   const onlyLength = knowsParts(session);
   const then = ([length, ...results]: readonly ReadResult[], revision: number): Derivation => {
     const values = valuesIn(results);

@@ -3,6 +3,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
+import { refusalsOfEdit } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { placeIn, safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
@@ -19,7 +20,7 @@ function offsetOf(text: ByteString | undefined): number | undefined {
   return offset === undefined || offset < 0 || offset > OFFSET_MAX ? undefined : offset;
 }
 
-function setBit([key = "", at, to]: readonly ByteString[]): Action {
+function setBit([key = "", at, to]: readonly ByteString[], { node }: Session): Action {
   const offset = offsetOf(at);
   if (offset === undefined) return BAD_OFFSET;
   if (to !== "0" && to !== "1") return fail("ERR bit is not an integer or out of range");
@@ -28,6 +29,7 @@ function setBit([key = "", at, to]: readonly ByteString[]): Action {
     kind: "write",
     step: { kind: "operation", operation },
     answer: (result, reply) => reply.integer(result.kind === "number" ? result.value : 0),
+    refusals: refusalsOfEdit(node),
   };
 }
 

@@ -20,7 +20,9 @@ import {
   TOO_MUCH_TO_READ,
   type Write,
 } from "../action.ts";
+import { refusalsOfEdit } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
+import { TOO_LONG } from "../execution/refusals.ts";
 import { eachOf } from "../execution/steps.ts";
 import {
   durationOf,
@@ -326,10 +328,13 @@ function setRange([key = "", at, value = ""]: readonly ByteString[], session: Se
     value,
     onlyLength: knowsParts(session),
   } as const;
-  return { kind: "write", step: { kind: "operation", operation }, answer: answerLength };
+  return edit(operation, session);
 }
 
-export const TOO_LONG = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+function edit(operation: Operation<Bytes>, { node }: Session): Write {
+  const step = { kind: "operation", operation } as const;
+  return { kind: "write", step, answer: answerLength, refusals: refusalsOfEdit(node) };
+}
 
 function answerLength(result: StepResult, reply: Reply): void {
   const record = result.kind === "record" ? result.record : undefined;
@@ -447,7 +452,7 @@ export const STRING_COMMANDS: Commands = {
     summary: "Appends to a value.",
     compile: ([key = "", value = ""], session) => {
       const operation = { kind: "append", key, value, onlyLength: knowsParts(session) } as const;
-      return { kind: "write", step: { kind: "operation", operation }, answer: answerLength };
+      return edit(operation, session);
     },
   },
   strlen: {

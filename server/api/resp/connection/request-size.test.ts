@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
 import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
@@ -70,4 +70,26 @@ test("a large command is compiled as long work, after the earlier commands", asy
   assert.equal(await talker.say(commands.map(encode).join("")), ":1\r\n:202\r\n:202\r\n");
   assert.equal(mock.callCount(), 1);
   assert.equal(talker.memory.bytes, 0);
+});
+
+test("an edit beyond the limit on values names the limit, and how to raise it", async () => {
+  const most = 1024 * 1024;
+  const advices = [
+    { level: COLLECTIONS_LEVEL, advice: "raft-kv upgrade finish" },
+    { level: LEVEL_8, advice: "raft-kv settings value=N" },
+  ];
+  for (const { level, advice } of advices) {
+    const talker = talkerAt(level);
+    await talker.command("SET", "full", "x".repeat(most));
+    const edits = [
+      ["APPEND", "full", "x"],
+      ["SETRANGE", "k", `${most}`, "x"],
+      ["SETBIT", "k", `${8 * most}`, "1"],
+      ["BITFIELD", "k", "SET", "u8", `${8 * most}`, "1"],
+    ];
+    const refusal = `^-ERR string exceeds maximum allowed size .* is ${most}\\. .*${advice}`;
+    for (const edit of edits) {
+      assert.match(await talker.command(...edit), new RegExp(refusal, "u"));
+    }
+  }
 });

@@ -11,8 +11,9 @@ import {
 } from "../../../kv/index.ts";
 import { ENTRY_VALUE_BYTES_MAX, NAMES_BYTES_MAX } from "../../../platform/limits.ts";
 import { valueAdvice } from "../../access/value-limit.ts";
-import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
+import { type Action, type Bytes, beyondLimit, type Now, type Refusals } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
+import { TOO_LONG } from "../execution/refusals.ts";
 import type { RespLimits } from "../limits.ts";
 import { memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
 
@@ -74,6 +75,19 @@ export function refusalOfValue(
 ): Now {
   const beyond = `a value has ${bytes} bytes, and the limit is ${most}`;
   return beyondLimit(`ERR ${beyond}; nothing was done. ${valueAdvice(most, node)}`);
+}
+
+type ValueLimits = Pick<NodeLimits, "budget" | "featureLevel"> & { readonly valueBytesMax: number };
+
+/** Begins with the words of Redis, which programs may look for. */
+export function tooLongText(node: ValueLimits): string {
+  const most = node.valueBytesMax;
+  return `${TOO_LONG}: the limit is ${most}. ${valueAdvice(most, node)}`;
+}
+
+/** For a write that makes a string longer. Only its execution knows the new length. */
+export function refusalsOfEdit(node: ValueLimits): Refusals {
+  return { "too-large": (reply) => reply.error(tooLongText(node)) };
 }
 
 /** Refuses a derived write, such as that of PFADD, whose new value is beyond the limit `most`. */

@@ -40,10 +40,12 @@ export const UNKNOWN = "ERR outcome unknown: the command may have been applied, 
 
 export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
+export const TOO_LONG = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+
 const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "not-a-number": "ERR value is not an integer or out of range",
   overflow: "ERR increment or decrement would overflow",
-  "too-large": "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
+  "too-large": TOO_LONG,
   "too-many-keys":
     "ERR the command has too many keys or elements (the limits are in docs/limits.md); " +
     "nothing was done",
