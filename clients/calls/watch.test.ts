@@ -14,6 +14,7 @@ import type { WatchEvent } from "./watch-message.ts";
 interface Script {
   readonly events: readonly string[];
   readonly hangs?: boolean;
+  readonly chunkBytes?: number;
 }
 
 function event(name: string, data: object): string {
@@ -33,10 +34,10 @@ class Connection implements StreamReader {
   isCancelled = false;
 
   /** The pieces end within characters, lines and events. */
-  constructor({ events, hangs = false }: Script) {
+  constructor({ events, hangs = false, chunkBytes = 7 }: Script) {
     const bytes = Buffer.from(events.join(""));
-    this.#chunks = Array.from({ length: Math.ceil(bytes.length / 7) }, (_, n) =>
-      bytes.subarray(n * 7, n * 7 + 7),
+    this.#chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, n) =>
+      bytes.subarray(n * chunkBytes, (n + 1) * chunkBytes),
     );
     this.#hangs = hangs;
   }
@@ -92,6 +93,21 @@ async function take(
   };
   await clock.settle(all());
   return told;
+}
+
+const UNUSUAL_VALUES = {
+  "the line separators of Unicode": "a\u2028b\u2029c",
+  "12 MiB of text beyond Latin-1": `€${"x".repeat(12 * 1024 * 1024)}`,
+};
+for (const [title, value] of Object.entries(UNUSUAL_VALUES)) {
+  test(`a watch delivers a value with ${title}`, async () => {
+    const put = { type: "put", cause: "write", key: "k", value, valueType: "text" };
+    const changes = [{ ...put, createRevision: 5, version: 1 }];
+    const events = [change(5, { changes }), change(6)];
+    const [told] = await take(clientOf({ events, chunkBytes: 65_536 }), { from: 4 }, 1);
+    const [first] = told?.kind === "change" ? told.changes : [];
+    assert.ok(first?.type === "put" && first.entry.value === value, "the value is missing");
+  });
 }
 
 test("a watch goes on behind what it told, on another node", async () => {

@@ -71,9 +71,13 @@ async function readWithin(
   }
 }
 
+/** A regular expression would end a line at U+2028, and overflow its stack on a large value. */
 function parseEvent(block: string): ServerEvent | undefined {
-  const [, name] = /^event: (.*)$/mu.exec(block) ?? [];
-  const [, data] = /^data: (.*)$/mu.exec(block) ?? [];
+  const lines = block.split("\n");
+  const field = (start: string) =>
+    lines.find((line) => line.startsWith(start))?.slice(start.length);
+  const name = field("event: ");
+  const data = field("data: ");
   if (name === undefined || data === undefined) return undefined;
   try {
     return { name, data: JSON.parse(data) };
