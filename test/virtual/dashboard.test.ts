@@ -102,6 +102,11 @@ test("JSON is shown in lines, and goes back as it was but for what was changed",
   assert.equal(laidOut('{"a":1}', "text/plain").text, '{"a":1}');
 });
 
+test("JSON of many megabytes is not laid out", () => {
+  const large = JSON.stringify(["x".repeat(12 * 1024 * 1024)]);
+  assert.equal(laidOut(large, "application/json").text.length, large.length);
+});
+
 test("a message of a stream is read whatever stands around it", () => {
   const message = messageOf('id: 8\nevent: change\ndata: {"a":"b: c"}');
   assert.deepEqual(message, { id: "8", event: "change", data: '{"a":"b: c"}' });

@@ -15,7 +15,11 @@ export async function* messagesOf(body: ReadableStream<Uint8Array>): AsyncGenera
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return;
-    const parts = (rest + decoder.decode(value, { stream: true })).split("\n\n");
+    const text = decoder.decode(value, { stream: true });
+    rest += text;
+    // Searching all of a large value again for each chunk would freeze the page.
+    if (!text.includes("\n")) continue;
+    const parts = rest.split("\n\n");
     rest = parts.pop() ?? "";
     for (const part of parts) {
       const message = messageOf(part);

@@ -12,6 +12,8 @@ type Layout = (typeof LAYOUTS)[number];
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/gu;
 const INDENT = "  ";
+/** A larger value is neither laid out nor shown whole, but can be downloaded. */
+export const SHOWN_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface Laid {
   /** The text with each element on its own line, if it was on one line. */
@@ -20,9 +22,10 @@ export interface Laid {
   readonly back: (typed: string) => string;
 }
 
-/** Text that is not JSON, or that has several lines already, stays as it is. */
+/** Text that is large, is not JSON, or has several lines already, stays as it is. */
 export function laidOut(text: string, type: string): Laid {
-  const layout = type.startsWith("application/json") ? layoutOf(text) : undefined;
+  const isLaidOut = type.startsWith("application/json") && text.length <= SHOWN_BYTES_MAX;
+  const layout = isLaidOut ? layoutOf(text) : undefined;
   if (layout === undefined) return { text, back: (typed) => typed };
   const back = (typed: string): string => (isJson(typed) ? onOneLine(typed, layout) : typed);
   return { text: inLines(text), back };

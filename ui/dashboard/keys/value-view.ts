@@ -4,13 +4,11 @@ import { useMemo, useState } from "preact/hooks";
 import { saved } from "../saved.ts";
 import { bytesText, grouped } from "../words.ts";
 import { diffOf } from "./diff.ts";
-import { laidOut } from "./json-layout.ts";
+import { laidOut, SHOWN_BYTES_MAX } from "./json-layout.ts";
 import type { Value } from "./record.ts";
 
 /** Browsers are slow with longer texts. */
 const FIRST_BYTES = 64 * 1024;
-/** A larger value is neither laid out nor shown whole, but can be downloaded. */
-const SHOWN_BYTES_MAX = 4 * 1024 * 1024;
 const FIRST_ROWS = 256;
 const ROW_BYTES = 16;
 const DIFF_LINES_MAX = 2_000;
@@ -51,7 +49,7 @@ export function valueView({ value }: { readonly value: Value }): ComponentChild 
 
 /** Returns formatted text, or undefined for binary values. */
 export function linesOf({ text, type }: Pick<Value, "text" | "type">): string | undefined {
-  return text === undefined || text.length > SHOWN_BYTES_MAX ? text : laidOut(text, type).text;
+  return text === undefined ? undefined : laidOut(text, type).text;
 }
 
 /** Formats sixteen bytes per row, in hexadecimal and as text. */
