@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { byteString, bytes, recordOf } from "../../testing/entries.ts";
 import type { ValueType } from "../records/record.ts";
-import { classifyValue, recordToJson, recordToJsonPieces } from "./value.ts";
+import { classifyValue, recordToJson, recordToJsonPieces, typeOfBytes } from "./value.ts";
 
 const FORM = "application/x-www-form-urlencoded";
 const NOT_UTF8 = new Uint8Array([0x61, 0xff]);
@@ -10,6 +10,13 @@ const NOT_UTF8 = new Uint8Array([0x61, 0xff]);
 function jsonOf(value: string, type: ValueType): string {
   return recordToJson("k", recordOf(value, type, 7, 3, 2));
 }
+
+test("a value without a content type is text if it is UTF-8, whatever its length", () => {
+  for (const start of ["", "a".repeat(5_000)]) {
+    const types = ["a", "\xc3\xa9", "\xe9"].map((end) => typeOfBytes(start + end));
+    assert.deepEqual(types, ["text", "text", "binary"]);
+  }
+});
 
 test("the content type and the bytes decide the type of a value", () => {
   assert.equal(classifyValue(undefined, bytes("a")), "text");
