@@ -3,6 +3,7 @@ import type { WatchedChange } from "../calls/watch-message.ts";
 import { LIMITS } from "../contract.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
+import { CompactedError } from "../errors.ts";
 import { wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT } from "./context.ts";
@@ -106,7 +107,8 @@ export async function undo(
 ): Promise<number> {
   const { client, io, isJson, signal } = context;
   const revision = wholeNumber("revision", typedRevision) ?? 0;
-  const changes = await changesOf(context, revision);
+  const explain = (error: unknown): never => explainLoss(error, revision);
+  const changes = await changesOf(context, revision).catch(explain);
   const keys = changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
   const refuse = async (message: string) => {
     await complain(context, { code: "CONDITION_FAILED", message, outcome: "not_applied" });
@@ -116,7 +118,7 @@ export async function undo(
   if (changes.some((change) => change.type === "delete" && change.cause === "evicted")) {
     return await refuse(`revision ${revision} evicted its keys, which stay away; nothing changed`);
   }
-  const batches = await batchesBefore(context, keys, revision);
+  const batches = await batchesBefore(context, keys, revision).catch(explain);
   for (const { key, entry } of batches.flat()) {
     const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
     if (entry === undefined && (await client.admin.countCollections(before)) > 0) {
@@ -163,6 +165,13 @@ export async function undo(
 }
 
 const WRITTEN_SINCE = "keys of that revision were written again since; nothing changed";
+
+/** The client's own advice, to list the keys again, is meant for watches. */
+function explainLoss(error: unknown, revision: number): never {
+  if (!(error instanceof CompactedError) || (error.oldestRevision ?? 0) < revision) throw error;
+  const message = `the values before revision ${revision} are no longer kept; use a backup`;
+  throw new CompactedError(message, { outcome: "not_applied", cause: error }, error);
+}
 
 interface Before {
   readonly key: Key;

@@ -1,7 +1,16 @@
 /** What each reader of the past gets after large overwrites have dropped old large values. */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { after, before, test } from "node:test";
-import { ask, type Cluster, PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
+import { promisify } from "node:util";
+import {
+  ask,
+  type Cluster,
+  PATIENCE_MS,
+  serverScript,
+  startCluster,
+  until,
+} from "../support/cluster-process.ts";
 import { EtcdClient } from "../support/etcd/client.ts";
 
 const MIB = 1024 * 1024;
@@ -100,4 +109,15 @@ test("etcd clients are refused only a dropped value", async () => {
   const fromKept = { key, start_revision: String(at.kept) };
   assert.doesNotMatch(await etcdWatch(fromKept, /events|canceled/u), /canceled/u);
   assert.match(await etcdWatch({ ...fromKept, prev_kv: true }, /events|canceled/u), /canceled/u);
+});
+
+test("undo restores a large value that is kept, and says when a value is dropped", async () => {
+  const undo = (revision: number) => {
+    const words = ["undo", `${revision}`, "--endpoint", cluster.urlOf(1), "--timeout", "1m"];
+    return promisify(execFile)(process.execPath, [serverScript(), ...words]);
+  };
+  await assert.rejects(undo(at.kept), { code: 3, stderr: /no longer kept; use a backup/u });
+  await undo(await put("big", `€${"g".repeat(9 * MIB)}`));
+  const { body } = await ask(cluster, 1, "/v1/kv/big");
+  assert.ok(body === "f".repeat(7 * MIB), `the value begins with ${body.slice(0, 100)}`);
 });
