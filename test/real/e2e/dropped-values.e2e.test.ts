@@ -118,6 +118,6 @@ test("undo restores a large value that is kept, and says when a value is dropped
   };
   await assert.rejects(undo(at.kept), { code: 3, stderr: /no longer kept; use a backup/u });
   await undo(await put("big", `€${"g".repeat(9 * MIB)}`));
-  const { body } = await ask(cluster, 1, "/v1/kv/big");
-  assert.ok(body === "f".repeat(7 * MIB), `the value begins with ${body.slice(0, 100)}`);
+  const { value } = JSON.parse((await ask(cluster, 1, "/v1/kv/big")).body);
+  assert.ok(value === "f".repeat(7 * MIB), `the value begins with ${value.slice(0, 100)}`);
 });
