@@ -122,6 +122,16 @@ test("everything queued in one turn leaves in one write", TIMEOUT, async () => {
   assert.equal(first.transport.statistics.flushes, 1);
 });
 
+test("a flush sends the queued messages at once, and later ones follow", TIMEOUT, async () => {
+  const [first, second] = await pair();
+  first.transport.send([append(1)]);
+  first.transport.flush();
+  assert.equal(first.transport.statistics.flushes, 1);
+  first.transport.send([append(2)]);
+  await second.untilMessages(2);
+  assert.equal(first.transport.statistics.flushes, 2);
+});
+
 test("a forwarded write and its answer arrive once", TIMEOUT, async () => {
   const [first, second] = await pair();
   assert.equal(first.transport.forward(forwardOf(1)), true);

@@ -7,6 +7,7 @@
  *   channel, as soon as that callback has returned. If they waited until the end of the event
  *   loop's pass, each append would wait while other input of clients is parsed. This would not
  *   combine more writes, because the replica queues all messages of a turn in one callback.
+ *   `flush` sends them even earlier.
  * - Messages for a peer without a connection are dropped, because Raft repeats what is still
  *   needed.
  */
@@ -227,6 +228,12 @@ export class PeerTransport implements Transport {
     }
   }
 
+  flush(): void {
+    this.#flushes += this.#filled.length;
+    for (const channel of this.#filled) channel.flush();
+    this.#filled.length = 0;
+  }
+
   forward(message: Forward): boolean {
     return this.#links.get(message.to)?.forward(message) ?? false;
   }
@@ -289,7 +296,7 @@ export class PeerTransport implements Transport {
   readonly #linkEvents: LinkEvents = {
     filled: (channel) => {
       this.#filled.push(channel);
-      if (this.#filled.length === 1) this.#options.network.afterCallback(this.#flush);
+      if (this.#filled.length === 1) this.#options.network.afterCallback(this.#endCallback);
     },
     up: (member, info) => {
       this.#voucher?.peerUp(member, info);
@@ -309,10 +316,11 @@ export class PeerTransport implements Transport {
     snapshotSent: (member, ok) => this.#options.events.snapshotSent(member.id, ok),
   };
 
-  readonly #flush = (): void => {
-    this.#flushes += this.#filled.length;
-    for (const channel of this.#filled) channel.flush();
-    this.#filled.length = 0;
+  readonly #endCallback = (): void => {
+    this.flush();
+    // The peers have their work now, and this node waits for them.
+    for (const link of this.#links.values()) link.prepare();
+    for (const stream of this.#inbound) stream.prepare();
   };
 
   #tick(): void {

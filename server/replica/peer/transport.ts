@@ -77,6 +77,8 @@ export interface Transport<Result = KvResult> {
   /** Sets the members to connect to. Called again whenever the configuration changes. */
   setMembers(members: readonly Member[]): void;
   send(envelopes: readonly Envelope[]): void;
+  /** Messages leave at the end of the current callback. This lets them leave now. */
+  flush?(): void;
   /**
    * Returns false if nothing was sent and nothing will be, so that the outcome is "not applied".
    */

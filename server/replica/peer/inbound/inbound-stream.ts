@@ -40,6 +40,7 @@ export class InboundStream {
   readonly channel: ChannelName;
   readonly #stream: ByteStream;
   readonly #events: InboundStreamEvents;
+  readonly #opener: RecordOpener;
   readonly #records: FrameReader;
   readonly #frames = new FrameReader(FRAMES);
   readonly #sealer: RecordSealer;
@@ -51,7 +52,8 @@ export class InboundStream {
     this.channel = accepted.channel;
     this.#stream = stream;
     this.#events = events;
-    this.#records = new FrameReader(new RecordOpener(accepted.keys.fromCaller));
+    this.#opener = new RecordOpener(accepted.keys.fromCaller);
+    this.#records = new FrameReader(this.#opener);
     this.#sealer = new RecordSealer(accepted.keys.fromCallee);
   }
 
@@ -60,6 +62,11 @@ export class InboundStream {
       data: (chunk) => this.#receive(chunk),
       ended: () => this.#events.closed(this),
     });
+  }
+
+  /** Does work for the next records while nobody waits for it. */
+  prepare(): void {
+    this.#opener.tags.prepare();
   }
 
   /** Called once a second. Ticks are counted, not timed, so a stall of this process is one tick. */

@@ -28,5 +28,7 @@ export interface Carrier {
   /** Called once a second, to notice a peer that does not answer. */
   tick(): void;
   /** Closes it. No event is reported afterwards. */
+  /** Does work for the next `send` while nobody waits for it. */
+  prepare?(): void;
   close(): void;
 }

@@ -147,6 +147,10 @@ export class PeerChannel {
     else this.#outbox.renew();
   }
 
+  prepare(): void {
+    this.#carrier?.prepare?.();
+  }
+
   tick(): void {
     this.#encodeResults();
     const isSilent = this.#carrier?.isAwaiting === true;

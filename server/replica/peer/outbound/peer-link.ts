@@ -89,6 +89,11 @@ export class PeerLink {
     return true;
   }
 
+  prepare(): void {
+    this.#control.prepare();
+    this.#entries.prepare();
+  }
+
   tick(): void {
     this.#control.tick();
     this.#entries.tick();

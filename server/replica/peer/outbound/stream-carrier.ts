@@ -78,6 +78,10 @@ export class StreamCarrier implements Carrier {
     return this.#stream.queuedBytes === 0;
   }
 
+  prepare(): void {
+    this.#sealer.tags.prepare();
+  }
+
   ask(): void {
     this.#isAwaiting = true;
     this.#isUsed = false;

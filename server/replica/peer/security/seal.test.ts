@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createCipheriv } from "node:crypto";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { FrameReader } from "../encoding/frame-reader.ts";
@@ -44,6 +45,26 @@ test("sealed records come out as they went in, however the stream is cut", () =>
   const texts = ["one", "", "three".repeat(100)];
   const stream = Buffer.concat(sealedRecords(texts));
   for (let cut = 0; cut <= stream.length; cut += 1) assert.deepEqual(taken(stream, cut), texts);
+});
+
+test("the nonce of a record is its number, whenever ciphers are prepared", () => {
+  const seed = 68_114;
+  const random = new SeededRandom(seed);
+  const sealer = new RecordSealer(KEY);
+  const opener = new RecordOpener(KEY);
+  for (let number = 0; number < 300; number += 1) {
+    for (const { tags } of [sealer, opener]) if (random.below(3) === 0) tags.prepare();
+    const contents = Buffer.from("the same in each record");
+    const record = Buffer.concat([Buffer.alloc(RECORD_PREFIX_BYTES), contents]);
+    sealer.seal(record);
+    const nonce = Buffer.alloc(12);
+    nonce.writeUInt32LE(number);
+    const cipher = createCipheriv("aes-256-gcm", KEY, nonce).setAAD(contents);
+    cipher.final();
+    const tag = record.subarray(4, RECORD_PREFIX_BYTES);
+    assert.deepEqual(tag, cipher.getAuthTag(), `seed ${seed}, record ${number}`);
+    assert.deepEqual(opener.open(record), contents);
+  }
 });
 
 test("a record that is repeated, left out, moved or sealed with another key is refused", () => {

@@ -34,6 +34,8 @@ export const RECORD_BYTES_MAX = 256 * 1024;
 export const BODY_TAG_BYTES = TAG_BYTES;
 /** The nonce: the number of a record, then zeros. It can be reused, because a cipher copies it. */
 const NONCE = Buffer.alloc(12);
+/** Ciphers that are created together cost less, since their code is in the CPU's cache. */
+const PREPARED_MAX = 16;
 
 /** One key for each direction, so that nobody can send a record back to its author. */
 export interface SessionKeys {
@@ -43,18 +45,16 @@ export interface SessionKeys {
 
 /** Seals one direction of a stream. */
 export class RecordSealer {
-  readonly #key: Buffer;
-  #sealed = 0;
+  readonly tags: RecordTags;
 
   constructor(key: Buffer) {
-    this.#key = key;
+    this.tags = new RecordTags(key);
   }
 
   /** Writes the prefix into the space at the start of `record`. */
   seal(record: Buffer): void {
     record.writeUInt32LE(record.length - RECORD_PREFIX_BYTES, 0);
-    tagOf(record, this.#key, this.#sealed).copy(record, LENGTH_BYTES);
-    this.#sealed += 1;
+    record.set(this.tags.next(record), LENGTH_BYTES);
   }
 
   /** Copies contents of any size into as many records as necessary. */
@@ -74,25 +74,48 @@ export class RecordOpener implements Framing {
   readonly prefixBytes = RECORD_PREFIX_BYTES;
   readonly bodyBytesMin = 0;
   readonly bodyBytesMax = RECORD_BYTES_MAX;
+  readonly tags: RecordTags;
+
+  constructor(key: Buffer) {
+    this.tags = new RecordTags(key);
+  }
+
+  open(record: Buffer): Buffer {
+    const received = record.subarray(LENGTH_BYTES, RECORD_PREFIX_BYTES);
+    if (!timingSafeEqual(this.tags.next(record), received)) {
+      throw new PeerProtocolError("a record does not match its seal");
+    }
+    return record.subarray(RECORD_PREFIX_BYTES);
+  }
+}
+
+/**
+ * Computes the tags of one direction of a stream, in the order of its records. Each needs a cipher
+ * of its own, whose creation takes longer than its use.
+ */
+class RecordTags {
   readonly #key: Buffer;
-  #opened = 0;
+  /** For the records from `#count` on. The next one is the last. */
+  readonly #prepared: Mac[] = [];
+  #count = 0;
 
   constructor(key: Buffer) {
     this.#key = key;
   }
 
-  open(record: Buffer): Buffer {
-    const received = record.subarray(LENGTH_BYTES, RECORD_PREFIX_BYTES);
-    if (!timingSafeEqual(tagOf(record, this.#key, this.#opened), received)) {
-      throw new PeerProtocolError("a record does not match its seal");
-    }
-    this.#opened += 1;
-    return record.subarray(RECORD_PREFIX_BYTES);
+  next(record: Buffer): Buffer {
+    const mac = this.#prepared.pop() ?? new Mac(this.#key, this.#count);
+    this.#count += 1;
+    return mac.add(record.subarray(RECORD_PREFIX_BYTES)).finish();
   }
-}
 
-function tagOf(record: Buffer, key: Buffer, number: number): Buffer {
-  return new Mac(key, number).add(record.subarray(RECORD_PREFIX_BYTES)).finish();
+  /** Creates the next ciphers if none is left. A stream that was hardly used gets few. */
+  prepare(): void {
+    if (this.#prepared.length > 0) return;
+    for (let ahead = Math.min(this.#count, PREPARED_MAX) - 1; ahead >= 0; ahead -= 1) {
+      this.#prepared.push(new Mac(this.#key, this.#count + ahead));
+    }
+  }
 }
 
 /** Computes the authentication code of data that may arrive in pieces. */
