@@ -24,6 +24,7 @@ export class GrpcConnection {
     this.#connection = new Http2Connection({
       port,
       held,
+      clock: parts.clock,
       streamsMax: CALLS_MAX,
       receive: () => new Request(shared),
     });

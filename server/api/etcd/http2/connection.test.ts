@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import { Http2Connection, STREAM_BYTES } from "./connection.ts";
 import { Http2FrameReader } from "./frame-reader.ts";
 import {
@@ -12,6 +13,7 @@ import {
   settingsFrame,
   TYPES,
 } from "./frames.ts";
+import { FEW_BYTES, MEASURING_PING, PING_WAIT_MS } from "./pings.ts";
 import { type Input, PIECE_BYTES, type Receiver, type Stream } from "./stream.ts";
 
 /** `:method: POST`, `:scheme: http`, `:path: /`. */
@@ -23,6 +25,7 @@ const STREAMS_MAX = 3;
 /** A client that sees every frame of the server, and calls that never answer by themselves. */
 class Peer {
   readonly connection: Http2Connection;
+  readonly clock = new ManualClock();
   readonly streams: Stream[] = [];
   readonly received: string[] = [];
   cancelled = 0;
@@ -51,6 +54,7 @@ class Peer {
       },
       receive: () => this.#receiver(),
       streamsMax: STREAMS_MAX,
+      clock: this.clock,
     });
     // The reader expects what a client sends first.
     this.#reader.read(PREFACE, () => true);
@@ -109,6 +113,38 @@ test("a request is the same however its bytes are divided", async () => {
   peer.streams[0]?.answer(HEADERS, Buffer.from("x"), HEADERS);
   await Promise.resolve();
   assert.deepEqual(peer.heard(), ["4/0", "8/0", "4/0", "1/1", "0/1", "1/1"]);
+});
+
+const MEASURING = frame(TYPES.ping, FLAGS.none, 0, MEASURING_PING);
+
+test("a ping that measures short answers waits, but no other ping does", async () => {
+  const peer = await connected();
+  await peer.say(MEASURING, frame(TYPES.headers, END, 1, HEADERS));
+  peer.streams[0]?.answer(HEADERS, Buffer.from("x"), HEADERS);
+  await peer.say();
+  assert.deepEqual(peer.heard(), ["1/1", "0/1", "1/1"]);
+  await peer.say(frame(TYPES.ping, FLAGS.none, 0, Buffer.alloc(8)), MEASURING);
+  assert.deepEqual(peer.heard(), ["6/0", "6/0"]);
+  peer.clock.advance(PING_WAIT_MS);
+  await peer.say();
+  assert.deepEqual(peer.heard(), ["6/0"]);
+});
+
+test("a ping that measures long answers is acknowledged without a wait", async () => {
+  const peer = await connected();
+  await peer.say(MEASURING, frame(TYPES.headers, END, 1, HEADERS));
+  const write = async (): Promise<readonly string[]> => {
+    peer.streams[0]?.write(Buffer.alloc(FEW_BYTES));
+    await peer.say();
+    return peer.heard();
+  };
+  assert.deepEqual(await write(), ["0/1", "6/0"]);
+  assert.deepEqual(await write(), ["0/1"]);
+  await peer.say(MEASURING);
+  assert.deepEqual(peer.heard(), ["6/0"]);
+  peer.clock.advance(PING_WAIT_MS);
+  await peer.say();
+  assert.deepEqual(peer.heard(), []);
 });
 
 test("a client that resets its calls cannot have more of them in progress", async () => {

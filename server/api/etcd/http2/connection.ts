@@ -6,6 +6,7 @@
  * number of streams, including those that it has reset and that still cause work, and what it does
  * not read. A client that does not read is not read from.
  */
+import type { Clock } from "../../../../raft/index.ts";
 import { ConnectionError, REASONS, type Reason } from "./errors.ts";
 import { Http2FrameReader } from "./frame-reader.ts";
 import {
@@ -20,9 +21,11 @@ import {
   TYPES,
   WINDOW_BYTES,
   WINDOW_BYTES_MAX,
+  withoutPadding,
 } from "./frames.ts";
 import { HEADER_LIST_BYTES_MAX, HeaderDecoder } from "./header-decoder.ts";
 import { NO_TABLE } from "./header-encoder.ts";
+import { Pings } from "./pings.ts";
 import { RequestCheck } from "./request-check.ts";
 import { type Carrier, type Receiver, STREAM_WINDOW_BYTES, Stream } from "./stream.ts";
 
@@ -38,6 +41,7 @@ export interface Port {
 
 export interface ConnectionParts {
   readonly port: Port;
+  readonly clock: Pick<Clock, "after">;
   /** Called for each request. */
   readonly receive: () => Receiver;
   readonly streamsMax: number;
@@ -81,6 +85,7 @@ export class Http2Connection implements Carrier {
   streamWindow = WINDOW_BYTES;
   payloadBytesMax = PAYLOAD_BYTES_MAX;
   readonly #parts: ConnectionParts;
+  readonly #pings: Pings;
   readonly #reader = new Http2FrameReader();
   readonly #headers = new HeaderDecoder();
   readonly #streams = new Map<number, Stream>();
@@ -106,6 +111,7 @@ export class Http2Connection implements Carrier {
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
+    this.#pings = new Pings(parts.clock, (bytes) => this.send(bytes));
     this.send(
       settingsFrame([
         [SETTINGS.streamsMax, parts.streamsMax],
@@ -180,7 +186,7 @@ export class Http2Connection implements Carrier {
         this.#settings(next);
         return;
       case TYPES.ping:
-        this.#ping(next);
+        this.#pings.take(next);
         return;
       case TYPES.window:
         this.#widen(next);
@@ -351,13 +357,6 @@ export class Http2Connection implements Carrier {
     this.#hasNewWindows = true;
   }
 
-  #ping({ flags, payload }: Frame): void {
-    if (payload.length !== 8) throw new ConnectionError(REASONS.frameSize, "a ping has 8 bytes");
-    if ((flags & FLAGS.acknowledged) === 0) {
-      this.send(frame(TYPES.ping, FLAGS.acknowledged, 0, payload));
-    }
-  }
-
   #widen({ stream: id, payload }: Frame): void {
     if (payload.length !== 4) throw new ConnectionError(REASONS.frameSize, "a window has 4 bytes");
     const more = payload.readUInt32BE(0) % 2 ** 31;
@@ -386,6 +385,7 @@ export class Http2Connection implements Carrier {
     this.#output.push(bytes);
     this.#outputBytes += bytes.length;
     if (this.#output.length === 1) queueMicrotask(this.#write);
+    this.#pings.sent(bytes.length);
   }
 
   headerBlock(block: Buffer): Buffer {
@@ -395,9 +395,9 @@ export class Http2Connection implements Carrier {
   }
 
   readonly #write = (): void => {
-    const [only, ...more] = this.#output;
+    const only = this.#output[0];
     if (only === undefined) return;
-    const bytes = more.length === 0 ? only : Buffer.concat(this.#output);
+    const bytes = this.#output.length === 1 ? only : Buffer.concat(this.#output);
     this.#output = [];
     this.#outputBytes = 0;
     if (this.#parts.port.write(bytes)) {
@@ -484,17 +484,11 @@ export class Http2Connection implements Carrier {
   /** The connection is gone. */
   closeAll(): void {
     this.#isOver = true;
+    this.#pings.close();
     this.#forgetHeaders();
     for (const stream of [...this.#streams.values()]) {
       this.#remove(stream);
       stream.cancel();
     }
   }
-}
-
-function withoutPadding(flags: number, payload: Buffer): Buffer {
-  if ((flags & FLAGS.padded) === 0) return payload;
-  const padding = payload[0] ?? 0;
-  if (padding >= payload.length) throw new ConnectionError(REASONS.protocol, "too much padding");
-  return payload.subarray(1, payload.length - padding);
 }

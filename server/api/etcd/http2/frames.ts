@@ -1,4 +1,5 @@
 /** The frames of HTTP/2 (RFC 9113, sections 4 and 6). */
+import { ConnectionError, REASONS } from "./errors.ts";
 
 /** The length in three bytes, the type, the flags, and the stream in four. */
 export const HEAD_BYTES = 9;
@@ -91,4 +92,11 @@ export function farewell(lastStream: number, reason: number, message: string): B
   numbers.writeUInt32BE(lastStream, 0);
   numbers.writeUInt32BE(reason, 4);
   return frame(TYPES.goAway, FLAGS.none, 0, Buffer.concat([numbers, Buffer.from(message)]));
+}
+
+export function withoutPadding(flags: number, payload: Buffer): Buffer {
+  if ((flags & FLAGS.padded) === 0) return payload;
+  const padding = payload[0] ?? 0;
+  if (padding >= payload.length) throw new ConnectionError(REASONS.protocol, "too much padding");
+  return payload.subarray(1, payload.length - padding);
 }
