@@ -64,7 +64,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     stateGuard.tick(nowMs, appliedIndex);
     commits.tick(requestMs, node.commitIndex, node.lastIndex);
     snapshotter.tick();
-    if (node.hasReady() || this.#parts.checkpoints?.isRetryDue === true) this.#begin(isResting);
+    const isDue = this.#loop.isApplyPostponed || this.#parts.checkpoints?.isRetryDue === true;
+    if (isDue || node.hasReady()) this.#begin(isResting);
   }
 
   /**
@@ -134,6 +135,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     else if (this.#parts.node.hasReady()) {
       const { kind } = message.envelope.message;
       if (kind === "heartbeat") this.#begin(this.#loop.isResting);
+      else if (kind === "append-entries" || kind === "append-entries-response") this.#loop.hurry();
       else this.#loop.askTurn(kind === "heartbeat-response" || kind === "read-index-response");
     }
   }

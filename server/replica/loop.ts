@@ -7,7 +7,8 @@
  *
  * Each input only changes the Raft node and asks for a turn. The turn runs once all available input
  * was taken, so requests that arrive together are proposed, flushed and sent together. Requests
- * that arrive during a flush share the next one (group commit).
+ * that arrive during a flush share the next one (group commit). A lone write has nothing to share,
+ * so its steps follow each other at once (`hurry`).
  *
  * Invariants: nothing outside replica/ calls the RaftNode. Entries are encoded before any message
  * with them is sent. messagesAfterSync are sent only when their persist sequence is durable.
@@ -23,13 +24,13 @@ import {
   type OnResult,
   type Ready,
   type SnapshotMetadata,
-  type Timer,
 } from "../../raft/index.ts";
 import {
   entryChecksum,
   type ReceivedSnapshot,
   type SnapshotDescription,
 } from "../../storage/index.ts";
+import { CommitNotice } from "./commit-notice.ts";
 import { CommittedEntries } from "./committed-entries.ts";
 import { Inbox } from "./inbox.ts";
 import { MemberLog } from "./members/member-log.ts";
@@ -44,10 +45,13 @@ import { commandsWithin } from "./snapshots/snapshot-due.ts";
 import { Ticker } from "./ticker.ts";
 import { TurnTiming } from "./turn-timing.ts";
 
-/** How long the commit index waits for another append, which would carry it to the followers. */
-const COMMIT_NOTICE_MS = 1;
-/** After this many commands at once it waits for the tick, since their clients will send more. */
+/**
+ * After this many commands at once, their clients will send more. Turns then wait for more input,
+ * and the commit index waits for the next append or tick.
+ */
 const BUSY_COMMANDS = 4;
+/** A slower disk leaves time to apply entries during a flush, and watches must not wait for it. */
+const QUICK_FLUSH_MS = 2;
 
 const ROOM_LOOK_MS = 2;
 
@@ -70,8 +74,12 @@ export class Loop<Result> {
   #announcedIndex: LogIndex;
   readonly #listeners: (() => void)[] = [];
   readonly #timing: TurnTiming;
-  #commitNotice: Timer | undefined;
+  readonly #commitNotice: CommitNotice;
   #isBusy = false;
+  #isTurning = false;
+  /** How long the last write of entries took. */
+  #flushMs = 0;
+  #isApplyPostponed = false;
   #isClosed = false;
   #isAwaitingRoom = false;
 
@@ -80,8 +88,11 @@ export class Loop<Result> {
     this.#parts = parts;
     this.#explained = parts.requests.writes.explained;
     this.#now = () => options.clock.now();
-    this.#timing = new TurnTiming(options.clock, () => this.turn());
-    const { restored } = parts;
+    const { node, restored } = parts;
+    const { clock, timing } = options;
+    const turn = (): void => this.turn();
+    this.#timing = new TurnTiming(clock, turn);
+    this.#commitNotice = new CommitNotice({ node, clock, tickMs: timing.tickMs, turn });
     this.#appliedIndex = restored.snapshot?.index ?? 0;
     this.#appliedChecksum = restored.snapshot?.entryChecksum ?? 0;
     this.#announcedIndex = this.#appliedIndex;
@@ -96,7 +107,7 @@ export class Loop<Result> {
     this.#inbox = new Inbox(options, parts, this);
     this.transport = options.openTransport(this.#inbox, member);
     this.transport.setMembers(parts.acceptedCallers.members);
-    this.#ticker = new Ticker(options.clock, options.timing, this.#inbox);
+    this.#ticker = new Ticker(clock, timing, this.#inbox);
     this.#unsubscribe = options.onProgress?.(parts.longWork.own.progressed);
   }
 
@@ -113,6 +124,11 @@ export class Loop<Result> {
     return this.#isClosed;
   }
 
+  /** Whether committed entries wait for the end of a flush, or else for the next turn. */
+  get isApplyPostponed(): boolean {
+    return this.#isApplyPostponed;
+  }
+
   /** Whether ticks are rare now. */
   get isResting(): boolean {
     return this.#ticker.isResting;
@@ -125,7 +141,7 @@ export class Loop<Result> {
     this.#parts.snapshotter.pace.startAll();
     this.#unsubscribe?.();
     this.#ticker.cancel();
-    this.#commitNotice?.cancel();
+    this.#commitNotice.cancel();
     this.#parts.longWork.close();
   }
 
@@ -140,8 +156,23 @@ export class Loop<Result> {
     this.#timing.ask(isLast);
   }
 
+  /** Runs a turn at once if the node handles only one write. Otherwise asks for a turn. */
+  hurry(): void {
+    const { node } = this.#parts;
+    const isTurnAhead = this.#isTurning || this.#timing.isAsked;
+    const awaitsOthers = node.role === "leader" && node.commitIndex < node.lastIndex;
+    if (this.#isBusy || isTurnAhead || awaitsOthers || this.#persists.size > 0) {
+      this.askTurn();
+      return;
+    }
+    this.transport.flush?.();
+    this.turn();
+  }
+
   turn(): void {
     if (this.#isClosed) return;
+    this.#isTurning = true;
+    this.#isApplyPostponed = false;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
     requests.startTurn(this.transport);
@@ -155,24 +186,9 @@ export class Loop<Result> {
     // A Ready contains only a few milliseconds of work. The next turn handles the rest of a long
     // backlog, so that heartbeats and reads need not wait for all of it.
     if (node.hasReady()) this.askTurn();
-    else if (!this.#isBusy) this.#tellCommitSoon(COMMIT_NOTICE_MS);
+    else if (!this.#isBusy) this.#commitNotice.update();
     if (this.#ticker.isResting && !this.#inbox.isAtRest) this.#ticker.wake();
-  }
-
-  /**
-   * Watches at a follower get their events once it knows that the entries are committed. If an
-   * append is still on its way to a slower one, this is tried again, and then left to the tick.
-   */
-  #tellCommitSoon(delayMs: number): void {
-    const { node } = this.#parts;
-    const { clock, timing } = this.#options;
-    if (this.#commitNotice !== undefined || delayMs > timing.tickMs || !node.isCommitUntold) return;
-    this.#commitNotice = clock.after(delayMs, () => {
-      this.#commitNotice = undefined;
-      node.tellCommit();
-      if (node.hasReady()) this.turn();
-      this.#tellCommitSoon(2 * delayMs);
-    });
+    this.#isTurning = false;
   }
 
   /** Begins a snapshot or a checkpoint if one is due, but never saves a state that may be wrong. */
@@ -202,15 +218,28 @@ export class Loop<Result> {
     if (ready.softState !== undefined) logRole(this.#options.log, node, ready.softState);
     this.#chain.append(ready.entries);
     this.#send(ready.messages);
+    // The followers begin first, since their way to the disk is longer than this node's.
+    if (ready.entries.length > 0 && !this.#isBusy) this.transport.flush?.();
     if (ready.snapshot !== undefined) this.#install(ready.snapshot.index);
     this.#persist(ready);
     this.#committed.add(ready.committedEntries);
-    this.#applySome();
+    this.#isApplyPostponed = this.#mayPostponeApply(ready);
+    if (!this.#isApplyPostponed) this.#applySome();
     for (const read of ready.logReads) this.#readBack(read);
     this.#parts.lag.ready(ready);
     requests.reads.ready(ready);
     if (ready.becameWhole) this.#becomeWhole();
     if (ready.overruledAt !== undefined) this.#parts.stateGuard.overruled(ready.overruledAt);
+  }
+
+  /**
+   * An append also says that the entry before is committed. The leader waits for the
+   * acknowledgement, so a follower without readers applies that entry afterwards.
+   */
+  #mayPostponeApply({ entries, messagesAfterSync, committedEntries }: Ready): boolean {
+    if (this.#isBusy || this.#flushMs >= QUICK_FLUSH_MS || this.#persists.size !== 1) return false;
+    if (entries.length === 0 || messagesAfterSync.length === 0) return false;
+    return committedEntries.length > 0 && this.#parts.requests.reads.size === 0;
   }
 
   /** A small command may have a large result, so a leader applies no faster than it can answer. */
@@ -273,16 +302,18 @@ export class Loop<Result> {
     const batch = { hardState, mustSyncHardState, entries };
     const start = (done: () => void): void =>
       this.#parts.snapshotter.pace.admit(batch, () => this.#options.storage.persist(batch, done));
+    const begunMs = this.#now();
     this.#persists.push({
       start: writes ? start : undefined,
       barrier: false,
       finish: () => {
         if (this.#isClosed) return;
+        if (entries.length > 0) this.#flushMs = this.#now() - begunMs;
         this.#parts.node.synced(persistSequence);
         this.#explained.durable(entries.at(-1)?.index ?? 0, this.#now);
         this.#send(messagesAfterSync);
         // On a follower, the next append usually says what is committed.
-        if (this.#parts.node.hasReady()) this.askTurn();
+        if (this.#isApplyPostponed || this.#parts.node.hasReady()) this.hurry();
       },
     });
   }

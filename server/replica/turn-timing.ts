@@ -22,6 +22,10 @@ export class TurnTiming {
     this.#run = run;
   }
 
+  get isAsked(): boolean {
+    return this.#isAsked;
+  }
+
   /**
    * Asks for a turn. `isLast`: no turn waits because of this input, since nothing that follows it
    * would share a flush. Such are the answers that confirm a read.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../server/platform/limits.ts";
 import { Inbox } from "../../server/replica/inbox.ts";
 import { Loop } from "../../server/replica/loop.ts";
-import { GuardedCluster } from "./divergence/guarded-cluster.ts";
+import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -98,13 +98,66 @@ test("many large values leave the leader one by one, with other work in between"
   assert.ok(most > 2 * MIB && most < 2.1 * MIB, `${most} bytes to two followers in one callback`);
 });
 
-test("a single write takes two turns of its leader, and one of each follower", (t) => {
+test("a single write takes two turns of each node, and waits only for the first one", (t) => {
   const cluster = new GuardedCluster(1);
-  const { mock } = t.mock.method(Loop.prototype, "turn");
+  const all = t.mock.method(Loop.prototype, "turn").mock;
+  const asked = t.mock.method(Loop.prototype, "askTurn").mock;
   cluster.write(200);
   // Heartbeats and ticks add a few.
-  const turns = mock.callCount() / 200;
-  assert.ok(turns >= 4 && turns < 4.5, `${turns} turns for each write`);
+  const turns = all.callCount() / 200;
+  assert.ok(turns >= 5.5 && turns < 6.5, `${turns} turns for each write`);
+  assert.ok(asked.callCount() < 2 * 200, `${asked.callCount()} turns were asked for`);
+});
+
+/** Makes a write whose append tells a follower that the write before is committed. */
+function appendToHeldDisk(t: TestContext, before: (follower: GuardedNode) => void = () => {}) {
+  const cluster = new GuardedCluster(1);
+  const [follower] = cluster.followers;
+  assert.ok(follower !== undefined);
+  cluster.run(100);
+  cluster.write(1);
+  cluster.until("the follower has the first write", () => follower.replica.backlog.flushes === 0);
+  const { revision } = cluster.leader.machine;
+  assert.equal(follower.machine.revision, revision - 1);
+  const { storage } = follower;
+  const { persist } = storage;
+  let release: (() => void) | undefined;
+  t.mock.method(storage, "persist", (...[batch, done]: Parameters<typeof persist>) => {
+    release = () => persist.call(storage, batch, done);
+  });
+  before(follower);
+  const command = encodePut({ key: "next", value: Buffer.alloc(1), type: "text" });
+  cluster.leader.replica.submit(command, true, () => {});
+  cluster.until("the follower flushes", () => release !== undefined);
+  const isApplied = (): boolean => follower.machine.revision === revision;
+  return { cluster, follower, isApplied, release: () => release?.() };
+}
+
+test("a follower acknowledges an entry before it applies the previous one", (t) => {
+  const { cluster, follower, isApplied, release } = appendToHeldDisk(t);
+  assert.equal(isApplied(), false);
+  const appliedAtAcknowledgements: boolean[] = [];
+  cluster.network.conduct = (message) => {
+    if (message.kind !== "raft" || message.envelope.from !== follower.id) return undefined;
+    const { kind } = message.envelope.message;
+    if (kind === "append-entries-response") appliedAtAcknowledgements.push(isApplied());
+    return undefined;
+  };
+  release();
+  cluster.until("the flush has ended", () => follower.replica.backlog.flushes === 0);
+  assert.deepEqual([appliedAtAcknowledgements, isApplied()], [[false], true]);
+});
+
+test("a follower whose disk hangs applies committed entries at its next tick", (t) => {
+  const { cluster, isApplied } = appendToHeldDisk(t);
+  cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
+  cluster.run(TICK_MS + 1);
+  assert.equal(isApplied(), true);
+});
+
+test("a follower with a waiting read applies committed entries during its flush", (t) => {
+  const { isApplied } = appendToHeldDisk(t, ({ replica }) => replica.read(LINEARIZABLE, () => {}));
+  assert.equal(isApplied(), true);
 });
 
 test("on each of three nodes, a read waits for one exchange and nothing else", () => {
