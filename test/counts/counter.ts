@@ -35,37 +35,50 @@ export function totalOf(functions: readonly Called[]): number {
   return Math.round(functions.reduce((sum, { calls }) => sum + calls, 0));
 }
 
-/** Bundles worker.ts as a release is bundled. */
-export async function withWorker(use: (worker: string) => Promise<void>): Promise<void> {
+/** Bundles a program of this folder as a release is bundled. */
+export async function withBundle(
+  name: "worker" | "probe",
+  use: (bundle: string) => Promise<void>,
+): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-counts-"));
-  const outfile = join(directory, "worker.cjs");
+  const outfile = join(directory, `${name}.cjs`);
   try {
     copyFileSync(join(ROOT, LUA), join(directory, "lua.wasm"));
-    await build({ ...BUNDLING, entryPoints: ["test/counts/worker.ts"], outfile });
+    await build({ ...BUNDLING, entryPoints: [`test/counts/${name}.ts`], outfile });
     await use(outfile);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
+/** Optimized code does not count its calls. */
+export const UNOPTIMIZED = ["--max-optimized-bytecode-size=0", "--no-maglev"] as const;
+
 export async function countCalls(
   worker: string,
   name: string,
   { rounds: [rounds], unitsPerRound }: Workload,
 ): Promise<readonly Called[]> {
-  // Optimized code does not count its calls.
-  const args = ["--max-optimized-bytecode-size=0", "--no-maglev", worker, name];
+  const args = [...UNOPTIMIZED, worker, name];
   const { stdout } = await run(process.execPath, [...args, `${rounds}`, `${rounds}`, "calls"], {
     maxBuffer: 2 ** 26,
   });
-  const functions: readonly Profiler.FunctionCoverage[] = JSON.parse(stdout);
-  const files = [...readFileSync(worker, "utf8").matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gmu)];
+  return calledIn(worker, JSON.parse(stdout), rounds * unitsPerRound);
+}
+
+/** Finds the production functions in V8's coverage of a bundle, which names each of its files. */
+export function calledIn(
+  bundle: string,
+  functions: readonly Profiler.FunctionCoverage[],
+  units: number,
+): readonly Called[] {
+  const files = [...readFileSync(bundle, "utf8").matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gmu)];
   return functions
     .filter(({ ranges: [range] }) => range?.count !== 0)
     .map(({ functionName, ranges: [range] }) => ({
       file: files.findLast(({ index }) => index <= (range?.startOffset ?? 0))?.[1] ?? "",
       name: functionName,
-      calls: (range?.count ?? 0) / (rounds * unitsPerRound),
+      calls: (range?.count ?? 0) / units,
     }))
     .filter(({ file }) => !isTestSupport(file));
 }

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countCalls, savedCalls, totalOf, withWorker } from "./counter.ts";
+import { countCalls, savedCalls, totalOf, withBundle } from "./counter.ts";
 import { WORKLOADS } from "./workloads.ts";
 
 const RISE_MAX = 1.05;
 
 test("no workload makes over 5 % more calls than its baseline", { timeout: 300_000 }, () =>
-  withWorker(async (worker) => {
+  withBundle("worker", async (worker) => {
     for (const [name, workload] of Object.entries(WORKLOADS)) {
       const calls = totalOf(await countCalls(worker, name, workload));
       const saved = savedCalls()[name] ?? 0;

@@ -1,6 +1,7 @@
 /** `npm run bench -- counts`: prints what each workload costs, and renews the baseline. */
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { PLACE_OPTIONS } from "../../loadtest/bench.ts";
 import { count, onOff, program, UsageError, unknown } from "../../loadtest/options.ts";
 import {
   BASELINE,
@@ -9,11 +10,13 @@ import {
   countInstructions,
   savedCalls,
   totalOf,
-  withWorker,
+  withBundle,
 } from "./counter.ts";
+import { countOneClient } from "./one-client.ts";
 import { WORKLOADS } from "./workloads.ts";
 
-const NAMES = Object.keys(WORKLOADS);
+const ONE_CLIENT = "one-client";
+const NAMES = [...Object.keys(WORKLOADS), ONE_CLIENT];
 
 function printTop(functions: readonly Called[], top: number, groupOf: (one: Called) => string) {
   const sums = new Map<string, number>();
@@ -24,26 +27,34 @@ function printTop(functions: readonly Called[], top: number, groupOf: (one: Call
 }
 
 const RUN = program({
-  details: `workloads: ${NAMES.join(", ")}`,
+  details:
+    `workloads: ${NAMES.join(", ")}\n\n${ONE_CLIENT} runs only if it is named, and has no ` +
+    "baseline. It sends transactions with etcd's benchmark to three real nodes, and also counts " +
+    "their socket writes and system calls, which needs perf and the right to trace.",
   words: "[WORKLOAD ...]",
   options: {
     save: onOff("make these counts of calls the baseline of the tests"),
     top: count("also show so many folders and functions with the most calls"),
     instructions: onOff("also count instructions, which needs valgrind and takes minutes"),
+    ...PLACE_OPTIONS,
   },
-  run: async ({ save, top = 0, instructions }, names) => {
+  run: async ({ save, top = 0, instructions, etcd, beside }, names) => {
     const wrong = names.find((name) => !NAMES.includes(name));
     if (wrong !== undefined) throw new UsageError(unknown("workload", wrong, NAMES));
+    const printTops = (functions: readonly Called[]): void => {
+      printTop(functions, top, ({ file }) => dirname(file));
+      printTop(functions, top, (one) => `${one.file} ${one.name}`);
+    };
+    if (names.includes(ONE_CLIENT)) await countOneClient({ etcd, build: beside }, printTops);
     const saved = savedCalls();
-    await withWorker(async (worker) => {
+    await withBundle("worker", async (worker) => {
       for (const [name, workload] of Object.entries(WORKLOADS)) {
         if (names.length > 0 && !names.includes(name)) continue;
         const functions = await countCalls(worker, name, workload);
         const unit = `per ${workload.unit} on ${workload.nodes === 1 ? "one node" : "all nodes"}`;
         console.log(`${name}: ${totalOf(functions)} calls ${unit} (baseline: ${saved[name]})`);
         saved[name] = totalOf(functions);
-        printTop(functions, top, ({ file }) => dirname(file));
-        printTop(functions, top, (one) => `${one.file} ${one.name}`);
+        printTops(functions);
         if (!instructions) continue;
         console.log(`${name}: ${await countInstructions(worker, name, workload)} instructions`);
       }
