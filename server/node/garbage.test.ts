@@ -62,7 +62,7 @@ test("Garbage is collected within long work that began far from the limit", () =
     return time.ms;
   };
   collectNearLimit({
-    clock: { now, every: () => ({ cancel: () => {} }) },
+    clock: { now, after: () => ({ cancel: () => {} }) },
     onProgress: (listener) => {
       process.progressed = listener;
       return () => {};
@@ -85,7 +85,7 @@ test("Garbage is collected within long work that began far from the limit", () =
 test("One large copy is enough for a look at the memory, even far from the limit", (context) => {
   const process = { ms: 0, resident: 0, collections: 0 };
   const stop = collectNearLimit({
-    clock: { now: () => process.ms, every: () => ({ cancel: () => {} }) },
+    clock: { now: () => process.ms, after: () => ({ cancel: () => {} }) },
     onProgress,
     memoryBytes: 2_048 * MIB,
     residentBytes: () => process.resident * MIB,
@@ -99,4 +99,31 @@ test("One large copy is enough for a look at the memory, even far from the limit
   Object.assign(process, { ms: 100, resident: 2_000 });
   progressed(stepsFor(MIB));
   assert.equal(process.collections, 1);
+});
+
+test("The more memory is free, the less often an idle process looks at its memory", () => {
+  const clock = new ManualClock();
+  const process = { resident: 0, reads: 0 };
+  collectNearLimit({
+    clock,
+    onProgress: () => () => {},
+    memoryBytes: 4_096 * MIB,
+    residentBytes: () => {
+      process.reads += 1;
+      return process.resident * MIB;
+    },
+    allocatedBytes: () => 0,
+    collect: () => {},
+  });
+  const run = (ms: number): void => {
+    for (let left = ms; left > 0; left -= 100) clock.advance(100);
+  };
+  const readsInTenSeconds = (resident: number): number => {
+    process.resident = resident;
+    run(1_000);
+    process.reads = 0;
+    run(10_000);
+    return process.reads;
+  };
+  assert.deepEqual([100, 3_472, 3_700].map(readsInTenSeconds), [10, 50, 100]);
 });

@@ -13,6 +13,10 @@ const RESERVE_BYTES = 224 * MIB;
 /** Less growth since the last collection is not worth another one. */
 const GROWTH_BYTES = 16 * MIB;
 const IDLE_LOOK_MS = 100;
+/** With much free memory the timer fires less often, since wake-ups are the cost of an idle node. */
+const IDLE_LOOK_MS_MAX = 1_000;
+/** No process is expected to grow faster. */
+const GROWTH_BYTES_PER_MS = 2 * MIB;
 /** Within work, so much time is enough to copy tens of megabytes. */
 const LOOK_MS = 10;
 /** Far from the limit, only one of so many reports of small steps reads the clock. */
@@ -21,7 +25,7 @@ const FAR_REPORTS = 16;
 const PAUSE_TIMES = 2;
 
 export interface GarbageParts {
-  readonly clock: Pick<Clock, "every" | "now">;
+  readonly clock: Pick<Clock, "after" | "now">;
   /** One command makes most of its garbage before any timer can run. */
   readonly onProgress: (listener: ProgressListener) => () => void;
   readonly memoryBytes: number;
@@ -38,10 +42,11 @@ export function collectNearLimit(parts: GarbageParts): () => void {
   let nextMs = 0;
   let reports = 0;
   let isFar = false;
+  let freeBytes = 0;
   const look = (): void => {
     const sinceMs = clock.now();
     if (sinceMs < nextMs) return;
-    const freeBytes = memoryBytes - residentBytes();
+    freeBytes = memoryBytes - residentBytes();
     isFar = freeBytes > 2 * RESERVE_BYTES;
     nextMs = sinceMs + (isFar ? IDLE_LOOK_MS : LOOK_MS);
     if (freeBytes > RESERVE_BYTES) return;
@@ -58,7 +63,13 @@ export function collectNearLimit(parts: GarbageParts): () => void {
     reports = (reports + 1) % FAR_REPORTS;
     if (!isFar || isLarge || reports === 0) look();
   };
-  const timer = clock.every(IDLE_LOOK_MS, look);
+  const lookAgain = (): void => {
+    look();
+    const safeMs = (freeBytes - RESERVE_BYTES) / GROWTH_BYTES_PER_MS;
+    const delayMs = isFar ? Math.min(Math.floor(safeMs), IDLE_LOOK_MS_MAX) : IDLE_LOOK_MS;
+    timer = clock.after(delayMs, lookAgain);
+  };
+  let timer = clock.after(IDLE_LOOK_MS, lookAgain);
   const unsubscribe = onProgress(progressed);
   return () => {
     timer.cancel();

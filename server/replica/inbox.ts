@@ -24,12 +24,15 @@ import type {
 import { LENT_TERM } from "./repair/lender.ts";
 import type { TickedReplica } from "./ticker.ts";
 
+/** Bounds the delay of a single node's duties that have no deadline, such as compactions. */
+const LONE_REST_MS_MAX = 1_000;
+
 export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   readonly #clock: Clock;
   readonly #timing: ReplicaTiming;
   readonly #parts: Parts<Result>;
   readonly #loop: Loop<Result>;
-  /** When the leader was last heard; on a leader, when any member was. */
+  /** When the leader was last heard; on a leader, when any member was, or alone, its last tick. */
   #heardAtMs: MonotonicMs = 0;
   #tickedAtMs: MonotonicMs = 0;
 
@@ -50,6 +53,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const { appliedIndex, isResting } = this.#loop;
     if (isResting) this.rested();
     this.#passTime(nowMs);
+    if (this.#leadsAlone) this.#heardAtMs = nowMs;
     acceptedCallers.tick(nowMs);
     longWork.tick(nowMs);
     const requestMs = longWork.requestClock.now();
@@ -93,11 +97,27 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   get restMs(): number {
     if (!this.isAtRest) return 0;
     const { heartbeatMs, tickMs } = this.#timing;
+    if (this.#leadsAlone) return Math.max(heartbeatMs + tickMs, this.#loneRestMs);
     // The heartbeats of an idle leader are one tick further apart, because each wakes all members.
     if (this.#parts.node.role === "leader") return heartbeatMs + tickMs;
     const heartbeats = Math.floor((this.#restEndsMs - this.#tickedAtMs) / heartbeatMs);
     const dueMs = this.#tickedAtMs + heartbeats * heartbeatMs;
     return Math.max(heartbeatMs, dueMs - this.#clock.now());
+  }
+
+  /**
+   * A single node has no heartbeats to send. It still wakes within an election timeout, because the
+   * cluster time would leave out a much longer rest, like a pause of the process.
+   */
+  get #loneRestMs(): number {
+    const nowMs = this.#clock.now();
+    const untilDeadlineMs = this.#parts.leaderDuties.msUntilDeadline(nowMs);
+    return Math.min(this.#restEndsMs - nowMs, untilDeadlineMs, LONE_REST_MS_MAX);
+  }
+
+  get #leadsAlone(): boolean {
+    const { role, configuration } = this.#parts.node;
+    return role === "leader" && configuration.members.length === 1;
   }
 
   rested(): void {

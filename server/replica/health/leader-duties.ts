@@ -74,6 +74,12 @@ export class LeaderDuties<Result> {
     } else this.#giveWay(nowMs);
   }
 
+  /** Returns the time until something expires. */
+  msUntilDeadline(nowMs: MonotonicMs): number {
+    const { node, machine } = this.#deps;
+    return (machine.nextDeadline() ?? Infinity) - node.clusterTime(nowMs);
+  }
+
   #submitWanted(nowMs: MonotonicMs): void {
     const { node, machine, submit } = this.#deps;
     if (this.#submitting > 0) return;
