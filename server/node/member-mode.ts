@@ -23,7 +23,7 @@ import { onProgress } from "../platform/progress.ts";
 import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
-import { stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
+import { floorShareFor, stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
@@ -56,7 +56,7 @@ interface Served {
 export const serve: Serve = (context, storage, { openStore, engines }, ends) => {
   const { config, log } = context;
   const stateBytesMax = stateLimit(config);
-  const history = historyLimits(stateBytesMax);
+  const history = historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax));
   const machine = new KvStateMachine({ history, openStore });
   log.info({ bytes: stateBytesMax }, "limit on the state (--state-bytes-max)");
   return serveMachine(context, storage, ends, {

@@ -26,6 +26,19 @@ export function stateBytesFor(limits: MemoryLimits, nodes: number): number {
   return Math.min(Math.floor(own * STATE_SHARE), STATE_BYTES_MAX);
 }
 
+/** From this limit on the state, the history and the log's tail have their usual sizes. */
+const SMALL_STATE_BYTES = 128 * 1024 ** 2;
+const FLOOR_SHARE_MIN = 1 / 8;
+
+/**
+ * Returns the share of the usual memory for the history and the log's tail, given the setting
+ * `--state-bytes-max`. Only the operator's choice shortens the history, never a small default.
+ * The share falls faster than the limit, because the rest of the process does not shrink.
+ */
+export function floorShareFor(stateBytesMax = SMALL_STATE_BYTES): number {
+  return Math.min(1, Math.max(FLOOR_SHARE_MIN, (stateBytesMax / SMALL_STATE_BYTES) ** 2));
+}
+
 /**
  * `--max-old-space-size` lowers the other limits to `memoryBytes`, but not the default limit on the
  * state, with which a node may already hold more. Returns the limit that would suit the flag, if

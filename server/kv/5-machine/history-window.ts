@@ -35,10 +35,10 @@ const ENDLESS_TIMES = 4;
 
 /**
  * History gets a tenth of the limit on the state, within bounds, because a node must load the
- * history at startup (64 MiB per second).
+ * history at startup (64 MiB per second). A small node has only `floorShare` of the lower bound.
  */
-export function historyLimits(stateBytesMax: number): HistoryLimits {
-  const bytesMax = Math.min(Math.max(stateBytesMax / 10, 32 * MIB), 64 * MIB);
+export function historyLimits(stateBytesMax: number, floorShare = 1): HistoryLimits {
+  const bytesMax = Math.min(Math.max(stateBytesMax / 10, floorShare * 32 * MIB), 64 * MIB);
   const endless = {
     bytesMax: Math.min(Math.max(stateBytesMax / 4, bytesMax), ENDLESS_TIMES * 64 * MIB),
     revisionsMax: ENDLESS_TIMES * REVISIONS_MAX,
@@ -100,11 +100,17 @@ export class HistoryWindow {
     return Math.min(1, Math.max(bytes / bytesMax, revisions / revisionsMax));
   }
 
-  /** Samples the current revision. Must be called regularly, or history is kept for longer. */
+  /**
+   * Samples the current revision, and keeps only the newest of the samples beyond the maximum age.
+   * Without a maximum age, the default one decides which deletions are recent. Must be called
+   * regularly, or history is kept for longer.
+   */
   see(time: ClusterTime, revision: number, ageMsMax = this.#limits.ageMsMax): void {
+    const recentMs = Number.isFinite(ageMsMax) ? ageMsMax : this.#limits.ageMsMax;
     const last = this.#seen.at(-1);
-    const isDue = last === undefined || time >= last.time + ageMsMax / MOMENTS;
+    const isDue = last === undefined || time >= last.time + recentMs / MOMENTS;
     if (isDue && revision !== last?.revision) this.#seen.push({ time, revision, recordBytes: 0 });
+    while ((this.#seen[1]?.time ?? Infinity) + recentMs <= time) this.#seen.shift();
   }
 
   /** Samples the size of the values. Must be called regularly, or deleted values are dropped. */
@@ -139,9 +145,8 @@ export class HistoryWindow {
   due(now: ClusterTime, records: History, ageMsMax = this.#limits.ageMsMax): number | undefined {
     const { bytesMax, revisionsMax } = this.#sizesFor(ageMsMax);
     this.see(now, records.revision, ageMsMax);
-    const old = this.#seen.findLastIndex(({ time }) => time + ageMsMax <= now);
-    const tooOld = this.#seen[old]?.revision ?? 0;
-    if (old > 0) this.#seen.splice(0, old);
+    const [oldest] = this.#seen;
+    const tooOld = oldest !== undefined && oldest.time + ageMsMax <= now ? oldest.revision : 0;
     const isTooMuch = records.historyBytes > bytesMax;
     const tooMuch = isTooMuch ? records.revisionBefore(bytesMax * (1 - STEP_PART)) : 0;
     const isTooLong = records.revision - records.compactedRevision > revisionsMax;

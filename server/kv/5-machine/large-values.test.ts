@@ -8,11 +8,13 @@ import { BtreeEngine } from "../1-store/engines/testing/btree.ts";
 import { rootOf } from "../1-store/pieces/pieced-value.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { encodeCompaction, encodeDropValues } from "../2-commands/command/wide-command.ts";
+import { HISTORY_MS } from "../3-execution/system/system-space.ts";
 import {
   encodeNested,
   encodeOperation,
   encodePut,
   encodeRun,
+  encodeSystemWrite,
   isSupportedCommand,
   type KvRecord,
   KvStateMachine,
@@ -249,6 +251,25 @@ test("deleted large values stay in the history until their memory is used again"
   for (const key of keys) log.apply(put(`new ${key}`, key.repeat(MIB)));
   assert.equal(tick(log), 1);
   assert.equal(recordAt(log, "a", 4)?.isDropped, true);
+});
+
+test("with history=kept, deleted large values beyond the limit stay for the default age", () => {
+  const history = { ...HISTORY, endless: { ...HISTORY.endless, bytesMax: MIB } };
+  const log = new LogWriter(new KvStateMachine({ history }));
+  log.raiseLevel(8);
+  const changes = [{ name: HISTORY_MS, value: "Infinity", ttlMs: 0 }];
+  log.apply(encodeSystemWrite({ compares: [], changes }));
+  for (const key of ["a", "b", "c", "d"]) log.apply(put(key, key.repeat(MIB)));
+  const { revision } = log.machine;
+  tick(log);
+  log.apply(encodeOperation({ kind: "delete-range", start: "", end: undefined, limit: 9 }, {}));
+  const proposed = Array.from({ length: 7 }, () => {
+    log.wait(60_000);
+    return tick(log);
+  });
+  assert.deepEqual(proposed, [0, 0, 0, 0, 0, 1, 0]);
+  assert.equal(recordAt(log, "a", revision)?.isDropped, true);
+  assert.equal(log.machine.reader.compactedRevision, 0);
 });
 
 test("a read of the past in the log is refused only if it needs a dropped value", () => {

@@ -30,7 +30,7 @@ import type { CertificateFiles } from "../../platform/tls/certificate.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
 import { devSchema } from "../dev/dev-options.ts";
-import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";
+import { ENGINE_BYTES_MAX, floorShareFor, STATE_BYTES_MAX } from "../memory-share.ts";
 import { exposureProblems } from "./exposure.ts";
 import { membershipProblems, ownAddressesOf } from "./membership.ts";
 import {
@@ -435,7 +435,7 @@ function settle(
       smallSegmentsMax: SMALL_SEGMENTS_MAX,
       retainedEntries: options.logTailEntries,
       heldBytesMax: HELD_BYTES_MAX,
-      memoryBytesMax: DEFAULT_RAFT_CONFIG.tailBytesMax,
+      memoryBytesMax: DEFAULT_RAFT_CONFIG.tailBytesMax * floorShareFor(options.stateBytesMax),
     },
     peerEncryption: options.peerEncryption ?? (isLoopback(peerListen.host) ? "off" : "on"),
     certificate: certificateFiles(options),

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { HistoryWindow, historyLimits } from "./history-window.ts";
+
+const MINUTE_MS = 60_000;
+const DELETED_BYTES = 1_000;
+
+for (const ageMs of [5 * MINUTE_MS, Number.POSITIVE_INFINITY]) {
+  test(`old values may use only the memory of recent deletions, with an age of ${ageMs} ms`, () => {
+    // Only `see` is called, as on a follower.
+    const window = new HistoryWindow(historyLimits(0));
+    const replacedPieces = { total: DELETED_BYTES, revisionBefore: () => 0 };
+    const countedAt = (minute: number, recordBytes: number): number => {
+      const values = { revision: minute + 1, compactedRevision: 0, recordBytes, replacedPieces };
+      window.see(minute * MINUTE_MS, values.revision, ageMs);
+      window.seeValues(values);
+      return window.oldValueBytes(values);
+    };
+    countedAt(0, DELETED_BYTES);
+    const counted = [1, 2, 3, 4, 5, 6, 7].map((minute) => countedAt(minute, 0));
+    assert.deepEqual(counted, [0, 0, 0, 0, 0, DELETED_BYTES, DELETED_BYTES]);
+  });
+}
