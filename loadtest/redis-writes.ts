@@ -19,6 +19,8 @@ export interface RedisWrites {
   readonly count: number;
   /** Without a value, the keys are deleted. */
   readonly valueBytes: number | undefined;
+  /** How many writes may be unanswered. By default, enough to keep a node busy. */
+  readonly inFlight?: number;
   /** Returns the key of the nth write, in ASCII. By default, every write has another key. */
   readonly keyOf?: (n: number) => string;
 }
@@ -44,12 +46,12 @@ export async function writeByRedis(writes: RedisWrites): Promise<number> {
  * requests.
  */
 async function writeOnce(writes: RedisWrites): Promise<readonly number[]> {
-  const { address, count, valueBytes, keyOf = keyName } = writes;
+  const { address, count, valueBytes, inFlight = IN_FLIGHT_MAX, keyOf = keyName } = writes;
   const [before, after] =
     valueBytes === undefined
       ? [`*2\r\n${bulk("DEL")}`, ""]
       : [`*3\r\n${bulk("SET")}`, bulk("v".repeat(valueBytes))];
-  const inFlightMax = Math.min(IN_FLIGHT_MAX, Math.ceil(IN_FLIGHT_BYTES_MAX / (after.length + 1)));
+  const inFlightMax = Math.min(inFlight, Math.ceil(IN_FLIGHT_BYTES_MAX / (after.length + 1)));
   const together = Math.ceil(inFlightMax * SENT_TOGETHER_SHARE);
   const [host = "", port = ""] = address.split(":");
   const refused: number[] = [];
