@@ -40,6 +40,23 @@ const partsApart = {
   },
 };
 
+/**
+ * Hono's adapter loads node:http2, which takes 1 MiB, only to recognise its requests. The command's
+ * servers never make one.
+ */
+const withoutHttp2 = {
+  name: "without-http2",
+  setup({ onLoad, onResolve }) {
+    const namespace = "without-http2";
+    onResolve({ filter: /^node:http2$/ }, ({ path, importer }) =>
+      /@hono[\\/]node-server/.test(importer) ? { path, namespace } : undefined,
+    );
+    onLoad({ filter: /./, namespace }, () => ({
+      contents: "export class Http2ServerRequest {} export const constants = {};",
+    }));
+  },
+};
+
 /** Lua, which a node loads with its first script (server/api/resp/scripts/lua/lua-api.ts). */
 export const LUA = "node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm";
 
@@ -71,8 +88,11 @@ export async function buildCommand(outdir, plugins = []) {
     entryPoints: { "raft-kv": "server/node/main.ts", ...PARTS },
     outdir,
     outExtension: { ".js": ".cjs" },
+    // V8 keeps the source in memory. Names and short lines stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 120,
     metafile: true,
-    plugins: [...BUNDLING.plugins, ...plugins],
+    plugins: [...BUNDLING.plugins, withoutHttp2, ...plugins],
   });
   for (const path of Object.keys(built.metafile.outputs)) escapeBeyondAscii(resolve(root, path));
   return built;

@@ -12,6 +12,18 @@ type Notes<Value> = { readonly [Name in keyof Value]?: string | z.ZodType };
 /** Whatever holds one of them refers to it. */
 const DESCRIBED = new Map<Schema<unknown>, z.ZodType>();
 
+/** Fields share these, since each schema takes a kilobyte in every node. */
+const PLAIN = {
+  text: z.string(),
+  flag: z.boolean(),
+  yes: z.literal(true),
+  whole: z.int().min(0),
+  amount: z.number().min(0),
+  signed: z.number(),
+  record: z.record(z.string(), z.unknown()),
+  anything: z.unknown(),
+};
+
 export function described<Value>(
   schema: Schema<Value>,
   says: string | undefined,
@@ -43,22 +55,6 @@ function zodOf(schema: Schema<unknown>): z.ZodType {
 function inlineOf(schema: Schema<unknown>): z.ZodType {
   const { shape } = schema;
   switch (shape.kind) {
-    case "text":
-      return z.string();
-    case "flag":
-      return z.boolean();
-    case "yes":
-      return z.literal(true);
-    case "whole":
-      return z.int().min(0);
-    case "amount":
-      return z.number().min(0);
-    case "signed":
-      return z.number();
-    case "record":
-      return z.record(z.string(), z.unknown());
-    case "anything":
-      return z.unknown();
     case "word":
       return shape.words.length === 1 ? z.literal(shape.words) : z.enum(shape.words);
     case "optional":
@@ -71,5 +67,7 @@ function inlineOf(schema: Schema<unknown>): z.ZodType {
       return z.union([zodOf(shape.one), zodOf(shape.other)]);
     case "object":
       return objectOf(schema, new Map());
+    default:
+      return PLAIN[shape.kind];
   }
 }
