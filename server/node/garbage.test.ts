@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
 import { onProgress, progressed, stepsFor } from "../platform/progress.ts";
-import { collectNearLimit } from "./garbage.ts";
+import { collectNearLimit, shrinkAfterStart } from "./garbage.ts";
 
 const MIB = 1024 * 1024;
 
@@ -126,4 +126,21 @@ test("The more memory is free, the less often an idle process looks at its memor
     return process.reads;
   };
   assert.deepEqual([100, 3_472, 3_700].map(readsInTenSeconds), [10, 50, 100]);
+});
+
+test("Memory is preferred to speed only in the idle seconds after a start", () => {
+  const clock = new ManualClock();
+  const changes: string[] = [];
+  let activeMs = 5_000;
+  let second = 0;
+  shrinkAfterStart({
+    clock,
+    activeMs: () => activeMs,
+    preferMemory: (isPreferred) => changes.push(`${isPreferred} at ${second}`),
+  });
+  for (second = 1; second <= 60; second += 1) {
+    activeMs += [1, 2, 10, 11].includes(second) ? 900 : 10;
+    clock.advance(1_000);
+  }
+  assert.deepEqual(changes, ["true at 3", "false at 10", "true at 12", "false at 25"]);
 });

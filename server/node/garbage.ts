@@ -24,6 +24,12 @@ const FAR_REPORTS = 16;
 /** Collections get a third of the time at most. */
 const PAUSE_TIMES = 2;
 
+const SECOND_MS = 1_000;
+/** Enough for three of V8's checks. */
+const AFTER_START_SECONDS = 25;
+/** In a second. This leaves room for the collection itself. */
+const IDLE_ACTIVE_MS_MAX = 300;
+
 export interface GarbageParts {
   readonly clock: Pick<Clock, "after" | "now">;
   /** One command makes most of its garbage before any timer can run. */
@@ -88,6 +94,39 @@ export function allocatedBytes(): number {
  */
 export function letHeapDouble(memoryBytes: number): void {
   if (memoryBytes >= 1024 * MIB) setFlagsFromString("--heap-growing-percent=100");
+}
+
+export interface StartParts {
+  readonly clock: Pick<Clock, "every">;
+  /** For how long the event loop has worked so far. */
+  readonly activeMs: () => number;
+  readonly preferMemory: (isPreferred: boolean) => void;
+}
+
+/**
+ * A start leaves 20 MiB of garbage. V8 checks every 8 s whether to shrink the heap, but takes the
+ * process for busy until the start's allocations have averaged out, for up to 100 s. So V8 is told
+ * to prefer memory in the idle seconds after a start. Returns a function that ends it.
+ */
+export function shrinkAfterStart({ clock, activeMs, preferMemory }: StartParts): () => void {
+  let secondsLeft = AFTER_START_SECONDS;
+  let lastActiveMs = activeMs();
+  let isPreferred = false;
+  const timer = clock.every(SECOND_MS, () => {
+    const beforeMs = lastActiveMs;
+    lastActiveMs = activeMs();
+    secondsLeft -= 1;
+    if (secondsLeft === 0) timer.cancel();
+    const isWanted = secondsLeft > 0 && lastActiveMs - beforeMs < IDLE_ACTIVE_MS_MAX;
+    if (isWanted !== isPreferred) preferMemory(isWanted);
+    isPreferred = isWanted;
+  });
+  return () => timer.cancel();
+}
+
+export function preferMemory(isPreferred: boolean): void {
+  const isOperatorsChoice = process.execArgv.some((flag) => /optimize[-_]for[-_]size/u.test(flag));
+  if (!isOperatorsChoice) setFlagsFromString(`--${isPreferred ? "" : "no-"}optimize-for-size`);
 }
 
 let collector: (() => void) | undefined;

@@ -6,6 +6,7 @@
  * what it could still answer is not to be trusted.
  */
 
+import { performance } from "node:perf_hooks";
 import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
 import { MEMORY_BYTES } from "../platform/memory.ts";
@@ -14,7 +15,14 @@ import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import type { CacheOutcome } from "./code-cache/load-bundle.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
-import { allocatedBytes, collectGarbage, collectNearLimit, letHeapDouble } from "./garbage.ts";
+import {
+  allocatedBytes,
+  collectGarbage,
+  collectNearLimit,
+  letHeapDouble,
+  preferMemory,
+  shrinkAfterStart,
+} from "./garbage.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -73,10 +81,16 @@ export async function runServer(sources: OptionSources, codeCache: CacheOutcome)
       onProgress,
       collect: collectGarbage,
     });
+    const stopShrinking = shrinkAfterStart({
+      clock: new SystemClock(),
+      activeMs: () => performance.eventLoopUtilization().active,
+      preferMemory,
+    });
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node
     // would hear of it only afterwards, and a start may be cut short anywhere.
     await Promise.race([stopSignal(log), removed]);
     stopCollecting();
+    stopShrinking();
     const handOverMs = LEAVING_ELECTION_TIMEOUTS * config.electionTimeoutMs;
     await stopServer(server, handOverMs + STOP_PATIENCE_MS, log);
     return 0;
