@@ -13,7 +13,7 @@ const RESERVE_BYTES = 224 * MIB;
 /** Less growth since the last collection is not worth another one. */
 const GROWTH_BYTES = 16 * MIB;
 const IDLE_LOOK_MS = 100;
-/** With much free memory the timer fires less often, since wake-ups are the cost of an idle node. */
+/** With much free memory the timer fires less often, which saves an idle node wake-ups. */
 const IDLE_LOOK_MS_MAX = 1_000;
 /** No process is expected to grow faster. */
 const GROWTH_BYTES_PER_MS = 2 * MIB;
