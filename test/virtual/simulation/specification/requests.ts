@@ -12,7 +12,7 @@ interface Remembered {
   readonly expiresAt: number;
 }
 
-type Answer = Extract<KvResult, { readonly kind: "keyed" }>["answer"];
+export type Answer = Extract<KvResult, { readonly kind: "keyed" }>["answer"];
 
 const DEADLINE_STEP_MS = 1_000;
 

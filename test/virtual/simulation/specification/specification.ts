@@ -8,6 +8,7 @@
 import { unreachable } from "../../../../raft/index.ts";
 import type { Victim } from "../../../../server/kv/2-commands/command/eviction.ts";
 import type { Run } from "../../../../server/kv/2-commands/command/operation.ts";
+import { ANSWER_BYTES_MAX } from "../../../../server/kv/3-execution/sessions/whole-answer.ts";
 import type {
   KvRecord,
   KvResult,
@@ -15,12 +16,12 @@ import type {
   SessionStamp,
 } from "../../../../server/kv/index.ts";
 import { promised, require } from "../checks/violation.ts";
-import { bodyOf, type Intent } from "../workload/operation.ts";
+import { bodyOf, type Intent, jsonOf } from "../workload/operation.ts";
 import { PlainCollections } from "./collections.ts";
 import { PlainCoordinator } from "./coordinator.ts";
 import { PlainExecutor, type Stamp } from "./executor.ts";
 import { PlainNested } from "./nested.ts";
-import { PlainRequests } from "./requests.ts";
+import { type Answer, PlainRequests } from "./requests.ts";
 import { isSameRecord, isSameResult } from "./same.ts";
 import { PlainSystem } from "./system.ts";
 import {
@@ -218,14 +219,21 @@ export class Specification {
    */
   execute(intent: Intent, moment: Moment, answered: KvResult): KvResult {
     const { time } = moment;
-    if (intent.kind === "settle") return this.#requests.settle(intent.requestKey, time);
+    if (intent.kind === "settle") {
+      return asRemembered(this.#requests.settle(intent.requestKey, time), answered);
+    }
     const requestKey = "requestKey" in intent ? intent.requestKey : undefined;
     if (requestKey === undefined) return this.#execute(intent, moment, answered);
     const inner = answered.kind === "keyed" ? answered.answer : answered;
-    return this.#requests.once(requestKey, bodyOf(intent), time, {
-      execute: () => this.#execute(intent, moment, inner),
+    let isRepeat = true;
+    const result = this.#requests.once(requestKey, bodyOf(intent), time, {
+      execute: () => {
+        isRepeat = false;
+        return this.#execute(intent, moment, inner);
+      },
       remember: withoutPrevious,
     });
+    return isRepeat ? asRemembered(result, answered) : result;
   }
 
   #execute(
@@ -448,7 +456,18 @@ function withoutPrevious<Result extends KvResult>(result: Result): Result {
   return isLeftOut ? { ...result, previous: "omitted" } : result;
 }
 
-function inNumbers(result: KvResult): KvResult {
+/**
+ * A large answer is remembered without its records. The exact size depends on the encoding, so from
+ * half of the limit on, production chooses.
+ */
+function asRemembered(fate: KvResult, answered: KvResult): KvResult {
+  if (fate.kind !== "keyed" || isSameResult(fate, answered)) return fate;
+  const isLarge = jsonOf(fate.answer).length > ANSWER_BYTES_MAX / 2;
+  return isLarge ? { ...fate, answer: inNumbers(fate.answer) } : fate;
+}
+
+function inNumbers(result: Answer): Answer {
+  if (result.kind === "condition-failed") return { ...result, current: "omitted" };
   if (result.kind === "transaction") return { ...result, results: "omitted" };
   const isAbsent = result.kind === "record" && result.record === undefined;
   return isAbsent ? result : { kind: "record", record: "omitted" };

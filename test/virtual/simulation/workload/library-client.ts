@@ -405,7 +405,6 @@ export class LibraryClient implements Client {
 /** Returns the bytes as the specification has them. These clients never write JSON. */
 function shownOf(entry: Entry): ShownRecord {
   if (entry.type === "json") throw new Violation("a record of type json is shown");
-  if (entry.type === "text") return entry;
   return { ...entry, value: Buffer.from(entry.value).toString("latin1") };
 }
 
