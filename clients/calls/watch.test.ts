@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_HEADER } from "../contract.ts";
+import { keepingJsonText } from "../encoding/json-text.ts";
 import { AbortedError, ClientClosedError, CompactedError } from "../errors.ts";
 import { KvClient } from "../kv-client.ts";
 import type { WatchOptions } from "../options.ts";
 import { FakeClock } from "../testing/fake-clock.ts";
 import { FakeCluster, failure } from "../testing/fake-cluster.ts";
 import { harness, rejection } from "../testing/harness.ts";
-import type { Fetch, StreamReader } from "../transport/http-try.ts";
+import type { Fetch, FetchResponse, StreamReader } from "../transport/http-try.ts";
 import type { WatchEvent } from "./watch-message.ts";
 
 /** The events on a connection, which then ends or hangs. */
@@ -58,6 +59,22 @@ class Connection implements StreamReader {
   }
 }
 
+function streamOf(reader: StreamReader): FetchResponse {
+  return {
+    status: 200,
+    headers: { get: (name) => (name === CLUSTER_HEADER ? "the-cluster" : null) },
+    text: async () => "",
+    arrayBuffer: async () => new ArrayBuffer(0),
+    body: { getReader: () => reader },
+  };
+}
+
+function signalAt(clock: FakeClock, delayMs: number): AbortSignal {
+  const controller = new AbortController();
+  clock.after(delayMs, () => controller.abort());
+  return controller.signal;
+}
+
 function clientOf(...scripts: readonly Script[]) {
   const asked: string[] = [];
   const connections: Connection[] = [];
@@ -70,20 +87,14 @@ function clientOf(...scripts: readonly Script[]) {
     if (script === undefined) throw new TypeError("refused");
     const connection = new Connection(script);
     connections.push(connection);
-    return {
-      status: 200,
-      headers: { get: (name) => (name === CLUSTER_HEADER ? "the-cluster" : null) },
-      text: async () => "",
-      arrayBuffer: async () => new ArrayBuffer(0),
-      body: { getReader: () => connection },
-    };
+    return streamOf(connection);
   };
   const kv = new KvClient({ endpoints: ["n1:8001", "n2:8001"], fetch, clock, random: () => 0 });
   return { kv, clock, asked, connections };
 }
 
 async function take(
-  { kv, clock }: ReturnType<typeof clientOf>,
+  { kv, clock }: Pick<ReturnType<typeof clientOf>, "kv" | "clock">,
   options: WatchOptions,
   count: number,
 ): Promise<readonly WatchEvent[]> {
@@ -210,6 +221,26 @@ test("a silent connection, and a node without a leader, are left for another nod
   assert(client.connections.slice(0, 3).every(({ isCancelled }) => isCancelled));
   assert.equal(Math.round(client.clock.now()), 5_000 + 15_000);
 });
+
+for (const json of ["value", "text"] as const) {
+  test(`a first event may take a minute to arrive: json is ${json}`, async () => {
+    const clock = new FakeClock();
+    const connection = new Connection({ events: [change(5)], hangs: true });
+    const slow: StreamReader = {
+      read: async () => {
+        await new Promise<void>((resolve) => clock.after(3_000, resolve));
+        return connection.isCancelled ? {} : await connection.read();
+      },
+      cancel: () => connection.cancel(),
+    };
+    const plain: Fetch = async () => streamOf(slow);
+    const fetch = json === "text" ? keepingJsonText(plain) : plain;
+    const kv = new KvClient({ endpoints: "n1:8001", fetch, clock });
+    const [told] = await take({ kv, clock }, { from: 4, signal: signalAt(clock, 120_000) }, 1);
+    assert.equal(told?.kind, "change");
+    assert.ok(clock.now() > 60_000);
+  });
+}
 
 test("an AbortSignal and the end of the client end a watch that waits", async () => {
   const scripts = { events: [event("synced", { revision: 1 })], hangs: true };

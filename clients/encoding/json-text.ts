@@ -45,7 +45,11 @@ class EventLines implements StreamReader {
   async read(): Promise<{ readonly value?: Uint8Array | undefined }> {
     const { value } = (await this.#reader?.read()) ?? {};
     if (value === undefined) return {};
-    const lines = (this.#rest + this.#decoder.decode(value, { stream: true })).split("\n");
+    const text = this.#decoder.decode(value, { stream: true });
+    this.#rest += text;
+    // A long line is searched once, and not again for each of its chunks.
+    if (!text.includes("\n")) return { value: new Uint8Array() };
+    const lines = this.#rest.split("\n");
     this.#rest = lines.pop() ?? "";
     return { value: this.#encoder.encode(lines.map((line) => `${keptLine(line)}\n`).join("")) };
   }

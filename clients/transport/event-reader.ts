@@ -18,6 +18,7 @@ const SILENCE_MS = 15_000;
  * one may answer.
  */
 const PATIENCE_MS = 5_000;
+const COMMENT = ":";
 
 /** Ends with the connection, for any reason. */
 export async function* readEvents(
@@ -42,7 +43,8 @@ export async function* readEvents(
       const blocks = endsLine ? gathered.split("\n\n") : [];
       if (endsLine) gathered = blocks.pop() ?? "";
       const events = blocks.map(parseEvent).filter((event) => event !== undefined);
-      if (events.length > 0) patienceMs = SILENCE_MS;
+      // A large event may take long to arrive. Only comments use up the patience.
+      if (events.length > 0 || !text.startsWith(COMMENT)) patienceMs = SILENCE_MS;
       else if (patienceMs < SILENCE_MS) patienceMs -= clock.now() - startMs;
       yield* events;
     }
