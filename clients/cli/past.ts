@@ -1,9 +1,11 @@
 /** The commands for the history: the changes since a revision, and reverting one. */
+import type { Transaction } from "../calls/transaction.ts";
 import type { WatchedChange } from "../calls/watch-message.ts";
 import { LIMITS } from "../contract.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
 import { CompactedError } from "../errors.ts";
+import type { Condition } from "../options.ts";
 import { wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT } from "./context.ts";
@@ -67,7 +69,7 @@ async function* differencesOf(
 /** On the command line, a JSON value is the text that was stored. */
 function isSame(one: Entry, other: Entry): boolean {
   if (one.revision === other.revision) return true;
-  return one.type === other.type && shownValue(one) === shownValue(other);
+  return one.type === other.type && orderOf(textOf(one), textOf(other)) === 0;
 }
 
 /** Compares keys by their bytes. The end of a list comes last. */
@@ -131,32 +133,21 @@ export async function undo(
   if ((await client.admin.countCollections({ revision, changed: true, signal })) > 0) {
     return await refuse(`that revision also changed ${A_COLLECTION}; nothing changed`);
   }
-  const transactionOf = (batch: readonly Before[]) => {
-    const txn = client.txn();
-    for (const { key } of batch) txn.ifUnchanged({ start: key, end: afterKey(key) }, revision);
-    return txn;
-  };
   // Before the first of several is written, none may be in the way of the others.
   for (const batch of batches.length > 1 ? batches : []) {
-    const { succeeded } = await transactionOf(batch).commit({ signal });
+    const { succeeded } = await ifUnchanged(context, batch, revision).commit({ signal });
     if (!succeeded) return await refuse(WRITTEN_SINCE);
   }
   let done = 0;
   let written = revision;
   for (const batch of batches) {
-    const txn = transactionOf(batch);
-    for (const { key, entry } of batch) {
-      if (entry === undefined) txn.delete(key);
-      // On the command line, JSON is the text that was stored.
-      else txn.put(key, textOf(entry), { type: entry.type, ttlMs: entry.ttlMs });
-    }
-    const answer = await txn.commit({ signal });
-    if (!answer.succeeded) {
+    const restored = await restore(context, batch, revision);
+    if (restored === undefined) {
       const most = `; ${done} of ${keys.length} keys are as before`;
       return await refuse(`${WRITTEN_SINCE}${done === 0 ? "" : most}`);
     }
     done += batch.length;
-    written = answer.revision;
+    written = restored;
   }
   const summary = { keys: keys.map(jsonKey), revision: written };
   const text = `${keys.map(shown).join("\n")}\nas before, revision ${written}`;
@@ -176,6 +167,50 @@ function explainLoss(error: unknown, revision: number): never {
 interface Before {
   readonly key: Key;
   readonly entry: Entry | undefined;
+}
+
+function ifUnchanged({ client }: Context, batch: readonly Before[], revision: number): Transaction {
+  const txn = client.txn();
+  for (const { key } of batch) txn.ifUnchanged({ start: key, end: afterKey(key) }, revision);
+  return txn;
+}
+
+/** Returns the new revision, or undefined if one of the keys was written after `revision`. */
+async function restore(
+  context: Context,
+  batch: readonly Before[],
+  revision: number,
+): Promise<number | undefined> {
+  const { signal } = context;
+  const txn = ifUnchanged(context, batch, revision);
+  for (const { key, entry } of batch) {
+    if (entry === undefined) txn.delete(key);
+    else if (isLarge(entry)) return await restoreLarge(context, entry, revision);
+    // On the command line, JSON is the text that was stored.
+    else txn.put(key, textOf(entry), { type: entry.type, ttlMs: entry.ttlMs });
+  }
+  const answer = await txn.commit({ signal });
+  return answer.succeeded ? answer.revision : undefined;
+}
+
+/** A large value is a batch of its own. With its escapes, it may not fit into a transaction. */
+function isLarge(entry: Entry): boolean {
+  return textOf(entry).length > LIMITS.transactionBytesMax;
+}
+
+async function restoreLarge(
+  context: Context,
+  entry: Entry,
+  revision: number,
+): Promise<number | undefined> {
+  const { client, signal } = context;
+  const { key, type, ttlMs } = entry;
+  const check = ifUnchanged(context, [{ key, entry }], revision);
+  if (!(await check.commit({ signal })).succeeded) return undefined;
+  const exists = (await client.count({ start: key, end: afterKey(key), signal })) > 0;
+  const condition: Condition = exists ? { ifRevision: revision } : { ifAbsent: true };
+  const answer = await client.put(key, textOf(entry), { type, ttlMs, signal, ...condition });
+  return answer.ok ? answer.revision : undefined;
 }
 
 async function batchesBefore(

@@ -117,7 +117,10 @@ test("undo restores a large value that is kept, and says when a value is dropped
     return promisify(execFile)(process.execPath, [serverScript(), ...words]);
   };
   await assert.rejects(undo(at.kept), { code: 3, stderr: /no longer kept; use a backup/u });
+  // With its escapes, the bitmap is larger than the body of a transaction may be.
+  const bitmap = "\0".repeat(9 * MIB);
+  await put("big", bitmap);
   await undo(await put("big", `€${"g".repeat(9 * MIB)}`));
-  const { value } = JSON.parse((await ask(cluster, 1, "/v1/kv/big")).body);
-  assert.ok(value === "f".repeat(7 * MIB), `the value begins with ${value.slice(0, 100)}`);
+  const body = await (await fetch(`${cluster.urlOf(1)}/v1/kv/big?raw=true`)).text();
+  assert.ok(body === bitmap, `the value begins with ${JSON.stringify(body.slice(0, 100))}`);
 });
