@@ -85,7 +85,8 @@ export interface HttpTimeouts {
 
 export const HTTP_TIMEOUTS: HttpTimeouts = {
   headersMs: 5_000,
-  requestMs: 15_000,
+  // The largest value takes 64 s at the rate that the client expects.
+  requestMs: 75_000,
   checkMs: 1_000,
   keepAliveMs: 65_000,
   stalledMs: 60_000,
