@@ -17,6 +17,10 @@ const TYPED_BYTE = /\\x([0-9A-Fa-f]{2})/u;
 /** Node.js uses this character for arguments that are not UTF-8. */
 const REPLACEMENT = "\uFFFD";
 
+const ASCII_ESCAPES = Array.from({ length: 0x80 }, (_, byte) => hex(byte));
+const SHOWN_BYTES = Array.from({ length: 0x100 }, (_, byte) => escapeByte(byte));
+const SLICE_BYTES = 64 * 1024;
+
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -33,7 +37,7 @@ export function asText(bytes: Uint8Array): string | undefined {
 export function shown(value: Key): string {
   const text = typeof value === "string" ? value : asText(value);
   if (text !== undefined) return text.replaceAll(ESCAPED, escapeText);
-  return typeof value === "string" ? value : Array.from(value, escapeByte).join("");
+  return typeof value === "string" ? value : escapeBytes(value);
 }
 
 /** Shows a text with its line ends and tabs, but without other control characters. */
@@ -92,8 +96,20 @@ export function typedValue(typed: string): string {
   throw new UsageError("the value is not UTF-8; pass it on standard input: put KEY -");
 }
 
-function escapeText(text: string): string {
-  return Array.from(encoder.encode(text), hex).join("");
+/** A sparse bitmap is text with millions of NULs, so ASCII takes a shortcut. */
+function escapeText(character: string): string {
+  return (
+    ASCII_ESCAPES[character.charCodeAt(0)] ?? Array.from(encoder.encode(character), hex).join("")
+  );
+}
+
+/** Works in slices, since an array with a string for each byte of a large value fills the heap. */
+function escapeBytes(bytes: Uint8Array): string {
+  let text = "";
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+    text += Array.from(bytes.subarray(at, at + SLICE_BYTES), (byte) => SHOWN_BYTES[byte]).join("");
+  }
+  return text;
 }
 
 function escapeByte(byte: number): string {

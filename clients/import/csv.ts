@@ -65,7 +65,10 @@ type Place =
 export class TableReader {
   readonly #separation: Separation;
   #place: Place = "start";
+  /** The part of the cell that earlier texts had. */
   #cell = "";
+  /** Appending each character to a string would take 32 bytes for it. */
+  #characters: string[] = [];
   #cells: string[] = [];
   #line = 1;
   #startLine = 1;
@@ -86,6 +89,7 @@ export class TableReader {
         if (!isSecondHalf) yield this.#endRow();
       } else this.#unquoted(character);
     }
+    this.#join();
   }
 
   /** Returns the last row of a file without a final line end. */
@@ -96,7 +100,7 @@ export class TableReader {
 
   #quoted(character: string): void {
     if (character === '"') this.#place = "closed";
-    else this.#cell += character;
+    else this.#characters.push(character);
   }
 
   #unquoted(character: string): void {
@@ -104,17 +108,23 @@ export class TableReader {
     if (character === separator) {
       this.#endCell();
     } else if (character === '"' && this.#place !== "plain") {
-      if (this.#place === "closed") this.#cell += character;
+      if (this.#place === "closed") this.#characters.push(character);
       this.#place = "quoted";
     } else if (this.#place === "closed") {
       if (character !== " ") invalid(`line ${this.#line}: a quote within quotes must be doubled`);
     } else if (character !== " " || this.#place === "plain" || !isSpaced) {
-      this.#cell += character;
+      this.#characters.push(character);
       this.#place = "plain";
     }
   }
 
+  #join(): void {
+    this.#cell += this.#characters.join("");
+    this.#characters = [];
+  }
+
   #endCell(): void {
+    this.#join();
     this.#cells.push(this.#cell);
     this.#cell = "";
     this.#place = "start";

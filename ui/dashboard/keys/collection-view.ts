@@ -131,7 +131,7 @@ function elementTable(
       h("div", {}, h("b", {}, cell(field)), " ", cell(text)),
     );
     const cells = [id, name, value].flatMap((part) => (part === undefined ? [] : [cell(part)]));
-    const label = shown(bytesOf(id ?? name ?? value ?? "")).slice(0, 80);
+    const label = shown(startOf(bytesOf(id ?? name ?? value ?? ""))).slice(0, 80);
     // The key resets a confirmation if another element moves into the row.
     const button = h(sure, {
       text: "Remove",
@@ -167,9 +167,13 @@ function longText({ all }: { readonly all: ByteString }): ComponentChild {
     { type: "button", onClick: () => setWhole(true) },
     `Show all ${bytesText(all.length)}`,
   );
-  // A cut within a character would make all of the text look like bytes.
-  const start = all.slice(0, SHOWN_CHARACTERS).replace(/[\xC0-\xFF][\x80-\xBF]*$/u, "");
-  return [`${shown(start)}… `, button];
+  return [`${shown(startOf(all))}… `, button];
+}
+
+/** A cut within a character would make all of the text look like bytes. */
+function startOf(all: ByteString): ByteString {
+  if (all.length <= SHOWN_CHARACTERS) return all;
+  return all.slice(0, SHOWN_CHARACTERS).replace(/[\xC0-\xFF][\x80-\xBF]*$/u, "");
 }
 
 function table(

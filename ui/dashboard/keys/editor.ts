@@ -7,7 +7,7 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import { outcomeText, type Refused } from "../api.ts";
 import type { ByteString } from "../bytes.ts";
 import { bytesText, grouped } from "../words.ts";
-import { laidOut } from "./json-layout.ts";
+import { laidOut, SHOWN_BYTES_MAX } from "./json-layout.ts";
 import { readValue, type Value, writeValue } from "./record.ts";
 import { diffView, linesOf } from "./value-view.ts";
 
@@ -25,6 +25,11 @@ interface EditorProps {
   readonly done: () => void;
 }
 
+function hint(obstacle: "large" | "binary"): ComponentChild {
+  const text = `This value is ${obstacle}. You can replace it with a file or a text.`;
+  return h("p", { class: "hint" }, text);
+}
+
 export function editor({ target, value, done }: EditorProps): ComponentChild {
   const field = useRef<HTMLTextAreaElement>(null);
   const [type, setType] = useState<string>(value?.text === undefined ? TYPES[0][0] : value.type);
@@ -32,9 +37,11 @@ export function editor({ target, value, done }: EditorProps): ComponentChild {
   const [refused, setRefused] = useState<Refused>();
   const [theirs, setTheirs] = useState<Value>();
   const [isWriting, setWriting] = useState(false);
-  const laid = useMemo(() => laidOut(value?.text ?? "", value?.type ?? ""), [value]);
+  const isLarge = (value?.bytes.length ?? 0) > SHOWN_BYTES_MAX;
+  const before = isLarge ? undefined : value?.text;
+  const laid = useMemo(() => laidOut(before ?? "", value?.type ?? ""), [value]);
   const own = (): string => {
-    const typed = withLineEnds(field.current?.value ?? "", value?.text ?? "");
+    const typed = withLineEnds(field.current?.value ?? "", before ?? "");
     return type === value?.type ? laid.back(typed) : typed;
   };
   const write = async (revision: number): Promise<void> => {
@@ -59,7 +66,6 @@ export function editor({ target, value, done }: EditorProps): ComponentChild {
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) void write(began);
   };
-  const isOfBytes = value !== undefined && value.text === undefined;
   const text = {
     ref: field,
     defaultValue: laid.text,
@@ -73,8 +79,7 @@ export function editor({ target, value, done }: EditorProps): ComponentChild {
   return h(
     "form",
     { class: "editor", onSubmit },
-    isOfBytes &&
-      h("p", { class: "hint" }, "This value is binary. You can replace it with a file or a text."),
+    value !== undefined && before === undefined && hint(isLarge ? "large" : "binary"),
     h("textarea", text),
     refused &&
       conflict({

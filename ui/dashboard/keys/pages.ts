@@ -98,5 +98,5 @@ export async function countOf(prefix: ByteString): Promise<string | Refused> {
 
 /** Returns the folder of a key or a prefix: everything up to its last `/` or `:`. */
 export function folderOf(key: ByteString): ByteString {
-  return key.replace(/[^/:]*$/u, "");
+  return key.slice(0, Math.max(key.lastIndexOf("/"), key.lastIndexOf(":")) + 1);
 }
