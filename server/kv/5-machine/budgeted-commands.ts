@@ -92,8 +92,10 @@ export class BudgetedCommands {
       if (part.kind === "block") this.work += part.steps.length * 2 * WORK.change;
       const execute = (): StepResult | BlockDone => this.#execute(part, author, budget);
       const { collections, usage } = this.#state.executor;
-      const planned = part.kind === "block" && !usage.isLimited ? plannedWritesOf(part) : undefined;
-      return planned === undefined ? execute() : collections.withCachedHeads(planned, execute);
+      const planned = part.kind === "block" ? plannedWritesOf(part) : undefined;
+      if (planned === undefined) return execute();
+      const isUnderQuota = usage.isLimited && planned.some(({ key }) => usage.covers(key));
+      return isUnderQuota ? execute() : collections.withCachedHeads(planned, execute);
     });
     return { kind: "run", results };
   }

@@ -35,6 +35,7 @@ import type { Used } from "../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import type { CommandLimits } from "../3-execution/transaction/limits.ts";
 import { Draft } from "../4-views/draft/draft.ts";
+import { LongDraft } from "../4-views/draft/long-draft.ts";
 import { nestedBytes, refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
 import { Meter } from "../4-views/dry-run/meter.ts";
 import { Level5Draft } from "../4-views/level-5/draft.ts";
@@ -138,7 +139,8 @@ export class PresentState implements KvReader {
     const { executor } = this.#state;
     const moment = { time: clusterTime, wallMs, index: 0, author };
     if (budget === undefined) return new Level5Draft(executor, moment, roomBytes);
-    return new Draft(executor, moment, new Meter(budget, isLong ? "script" : "short"), roomBytes);
+    if (isLong) return new LongDraft(executor, moment, new Meter(budget, "script"), roomBytes);
+    return new Draft(executor, moment, new Meter(budget, "short"), roomBytes);
   }
 
   get limits(): CommandLimits {

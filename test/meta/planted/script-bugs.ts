@@ -1,5 +1,5 @@
 /** Faults of scripts whose writes are postponed. */
-import { type PlantedBug, simulation } from "./planted-bug.ts";
+import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 export const SCRIPT_BUGS: readonly PlantedBug[] = [
   {
@@ -13,5 +13,29 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [simulation()],
+  },
+  {
+    number: 198,
+    title: "a long script merges pushes to different ends of a list",
+    edits: [
+      {
+        file: "server/kv/4-views/draft/merged-step.ts",
+        find: " && next.end === first.end",
+        replace: "",
+      },
+    ],
+    finders: [simulation("long-commands")],
+  },
+  {
+    number: 199,
+    title: "the postponed writes of a long script do not count against the budget",
+    edits: [
+      {
+        file: "server/kv/4-views/draft/long-draft.ts",
+        find: "if (!hasRoom) this.postponed.executeAll();",
+        replace: "",
+      },
+    ],
+    finders: [testFile("test/virtual/limits/long-scripts.test.ts")],
   },
 ];

@@ -2,94 +2,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { FakeGateway } from "../../../server/api/http/testing/fake-gateway.ts";
-import { encode, Talker } from "../../../server/api/resp/testing/talker.ts";
-import { textOf } from "../../../server/kv/1-store/bytes/byte-range.ts";
-import { EngineStore } from "../../../server/kv/1-store/engine-store/engine-store.ts";
-import { SkipListEngine } from "../../../server/kv/1-store/engines/skip-list.ts";
-import type { OpenStore } from "../../../server/kv/1-store/records/record-store.ts";
+import { encode } from "../../../server/api/resp/testing/talker.ts";
 import { Collections } from "../../../server/kv/3-execution/collections/collections.ts";
 import { Draft } from "../../../server/kv/4-views/draft/draft.ts";
 import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
 import { PostponedSteps } from "../../../server/kv/4-views/draft/postponed-steps.ts";
-import { KvStateMachine, LEVEL_6 } from "../../../server/kv/index.ts";
-
-const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
-
-/** `H`, `L`, `X` and `S` are keys that mostly have this type. `K` is any key, `N` a number. */
-const WRITES = [
-  "hset H N N",
-  "hset H N x N N",
-  "hincrby H N N",
-  "hincrby H N 9223372036854775807",
-  "hdel H N",
-  "hsetnx H N N",
-  "lpush L N",
-  "rpush L N N",
-  "lpushx L N",
-  "lpop L",
-  "lrem L 0 N",
-  "rpoplpush L L",
-  "linsert L before N N",
-  "ltrim L 1 N",
-  "set S N",
-  "incr S",
-  "xadd X * a N",
-  "xadd X maxlen N * a N",
-  "xadd X maxlen ~ N * a N",
-  "xtrim X maxlen N",
-  "xadd X nomkstream * a N",
-  "set S N px 90000",
-  "set S N nx",
-  "del K",
-  "pexpire K 80000",
-];
-const READS = ["hgetall H", "lrange L 0 -1", "xrange X - +", "get S", "type K", "pttl K", "llen L"];
-const RARE = [
-  "rename K K",
-  "copy K K replace",
-  "del K K",
-  "dbsize",
-  "keys *",
-  "mget K K",
-  "mset K 1 K 2",
-  "select 1",
-  "sort L store K",
-  "blpop L 0",
-  "memory usage K",
-  "flushdb",
-  "move K 1",
-  "xadd X 18446744073709551615-18446744073709551614 a 1",
-];
-/** Meets a limit, so the script is undone. */
-const UNDOING = "redis.call('set', '', 1)";
-
-function drawScript(random: SeededRandom, rarity: number): string {
-  const one = (items: readonly string[]): string => items[random.below(items.length)] ?? "";
-  const fill = (letter: string): string => {
-    if (letter === "N") return String(random.below(4));
-    return (letter === "K" || random.below(25) === 0 ? one([..."HLXS"]) : letter) + random.below(3);
-  };
-  const lines = Array.from({ length: 1 + random.below(30) }, () => {
-    const commands = random.below(rarity) === 0 ? RARE : random.below(5) === 0 ? READS : WRITES;
-    const words = one(commands).replaceAll(/[A-Z]/gu, fill).replaceAll(" ", "', '");
-    const isIgnored = commands === WRITES && random.below(4) > 0;
-    return `r[#r + 1] = {pcall(function() ${isIgnored ? "" : "return"} redis.call('${words}') end)}`;
-  });
-  return `local r = {} ${lines.join("\n")} ${random.below(5) === 0 ? UNDOING : ""} return r`;
-}
-
-function talkerWith(open?: OpenStore): Talker {
-  const machine = new KvStateMachine({ openStore: open });
-  const talker = new Talker(new FakeGateway(machine));
-  talker.gateway.raiseLevel(LEVEL_6);
-  return talker;
-}
+import { LEVEL_8 } from "../../../server/kv/index.ts";
+import {
+  drawScript,
+  historyOf,
+  openEngineStore,
+  setSystem,
+  talkerWith,
+} from "./postponed-scripts.ts";
 
 /** Returns the replies and the hash after each pipeline of scripts, and then the history. */
 async function outcomesOf(seed: number): Promise<readonly string[]> {
   const random = new SeededRandom(seed);
   const talker = talkerWith(seed % 2 === 0 ? openEngineStore : undefined);
+  if (seed > 2) await setSystem(talker, "quota/X1", "1500 0 0 0");
   const outcomes: string[] = [];
   for (let left = 20; left > 0; left -= 1) {
     // Most rare commands turn the cache of heads off.
@@ -99,12 +30,8 @@ async function outcomesOf(seed: number): Promise<readonly string[]> {
     );
     outcomes.push(await talker.say(scripts.join("")), talker.gateway.machine.hash.value);
   }
-  talker.gateway.reader.withCollections.changesAfter(
-    0,
-    ({ kind, key, revision }) => outcomes.push(`${revision} ${kind} ${textOf(key)}`) > 0,
-  );
   assert.deepEqual(talker.gateway.logged, []);
-  return outcomes;
+  return [...outcomes, ...historyOf(talker)];
 }
 
 for (const seed of [1, 2, 3, 4]) {
@@ -146,3 +73,22 @@ test("on an engine, a script finds a long value again after it has postponed a w
     return redis.call('append', 'a', 'w')`;
   assert.equal(await talker.command("EVAL", script, "0"), ":2001\r\n");
 });
+
+for (const [policy, reply] of [
+  ["", /^-OOM /u],
+  [" allkeys", /^:1\r/u],
+] as const) {
+  test(`the quota "0 1 0 0${policy}" slows only scripts that write its keys`, async ({ mock }) => {
+    const talker = talkerWith(undefined, LEVEL_8);
+    await setSystem(talker, "quota/cache:", `0 1 0 0${policy}`);
+    const postponed = mock.method(PostponedSteps.prototype, "add");
+    const cached = mock.method(Collections.prototype, "withCachedHeads");
+    const script = "for i = 1, 40 do redis.call('rpush', KEYS[1], i) end return 1";
+    for (const key of ["jobs", "cache:a"]) {
+      assert.equal(await talker.command("EVAL", script, "1", key), ":1\r\n");
+      assert.deepEqual([postponed.mock.callCount(), cached.mock.callCount()], [40, 1]);
+    }
+    assert.match(await talker.command("EVAL", script, "1", "cache:b"), reply);
+    assert.equal(await talker.command("LLEN", "jobs"), ":40\r\n");
+  });
+}

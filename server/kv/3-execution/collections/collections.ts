@@ -166,7 +166,11 @@ export class Collections {
 
   // ---- Heads -----------------------------------------------------------------------------------
 
-  /** `work` must stay within one revision. Quotas do not see the sizes of cached heads. */
+  get hasCachedHeads(): boolean {
+    return this.#cache !== undefined;
+  }
+
+  /** `work` must stay within one revision, and must not grow a key that a quota covers. */
   withCachedHeads<Result>(planned: readonly PlannedWrite[], work: () => Result): Result {
     const cache = new HeadCache(this.heads, planned);
     this.#cache = cache;

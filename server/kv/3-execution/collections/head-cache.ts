@@ -1,6 +1,7 @@
 /**
  * A write-back cache for heads while the effects of scripts are applied, which may change the same
- * few collections hundreds of times. Each such step changes its keys, so the cache can look ahead.
+ * few collections hundreds of times. Nearly every such step changes its keys (for the exceptions,
+ * see 4-views/draft/long-draft.ts), so the cache can look ahead.
  *
  * The first write of a head goes to the store, which therefore always has the right keys and
  * revisions. The last write goes there at once, too, since the order of changes decides which

@@ -74,6 +74,11 @@ export class Usage {
     return this.#counted.length > 0;
   }
 
+  /** Whether some quota counts this key. */
+  covers(key: ByteRange): boolean {
+    return this.#counted.some(({ start }) => beginsWith(key, start));
+  }
+
   get used(): readonly Used[] {
     return this.#counted.map(({ start: _start, rules: _rules, ...used }) => used);
   }

@@ -401,7 +401,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   #do(operation: Operation, revision: number): OperationResult {
-    return this.usage.isLimited && this.usage.refusesGrowth(this, grownBy(this, operation))
+    const mayBeRefused = this.usage.isLimited && !this.collections.hasCachedHeads;
+    return mayBeRefused && this.usage.refusesGrowth(this, grownBy(this, operation))
       ? OVER_QUOTA
       : this.#operations.do(operation, revision);
   }

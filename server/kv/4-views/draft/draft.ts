@@ -33,7 +33,7 @@ import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { type CommandLimits, limitsOf } from "../../3-execution/transaction/limits.ts";
 import type { Moment } from "../../3-execution/transaction/moment.ts";
 import { withRoom } from "../../3-execution/transaction/result-room.ts";
-import { namedIn } from "../dry-run/bounds.ts";
+import { namedBy, namedIn } from "../dry-run/bounds.ts";
 import type { Meter } from "../dry-run/meter.ts";
 import { Overlay } from "../dry-run/overlay.ts";
 import { keyReader } from "../reader/key-reader.ts";
@@ -47,6 +47,7 @@ import {
   canAdd,
   elementsChangedBy,
   isBounded,
+  isPlainDelete,
   isReplacing,
   kindChangedBy,
   UNREFUSABLE_BYTES_MAX,
@@ -83,6 +84,7 @@ export class Draft {
   readonly #overlay: Overlay;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
+  readonly #hasQuotas: boolean;
   /** The quota usage at the last `keep`. */
   readonly #keptUsage = new Usage();
   /** The limit that the members' memory sets on a step's result, and on the conditions. */
@@ -90,10 +92,10 @@ export class Draft {
   /** The limit that the members' memory sets on the encoded steps. */
   readonly #effectsBytesMax: number;
   /** The time that stream operations use, both in the draft and in the log. */
-  readonly #now: StreamTime;
-  readonly #steps = new DraftSteps();
-  readonly #kinds: Effects["kinds"][number][] = [];
-  readonly #postponed = new PostponedSteps((step) => this.#catchUp(step));
+  protected readonly now: StreamTime;
+  protected readonly steps = new DraftSteps();
+  protected readonly kinds: Effects["kinds"][number][] = [];
+  protected readonly postponed = new PostponedSteps((step) => this.catchUp(step));
   /** The number of keys and elements that the steps name. */
   #named = 0;
   /** The total size of the steps' results. */
@@ -110,7 +112,7 @@ export class Draft {
     const { changeBytes, encodedBytes } = commandRoomOf(roomBytes);
     meter.heldBytesMax = changeBytes;
     this.#effectsBytesMax = encodedBytes;
-    this.#now = { time, wallMs };
+    this.now = { time, wallMs };
     const overlay = new Overlay(executor, moment, time, meter);
     this.#overlay = overlay;
     this.meter = meter;
@@ -118,6 +120,7 @@ export class Draft {
     this.#store = overlay.values;
     this.#heads = overlay.heads;
     this.executor = overlay.executor;
+    this.#hasQuotas = overlay.usage.isLimited;
     this.#keptUsage.copyFrom(overlay.usage);
     this.author = author;
   }
@@ -168,13 +171,13 @@ export class Draft {
   }
 
   hasChanged(key: ByteString): boolean {
-    if (this.#postponed.lastOf(key) !== undefined) return true;
+    if (this.postponed.lastOf(key) !== undefined) return true;
     return this.#store.hasChanged(key) || this.#heads.hasChanged(key);
   }
 
   /** The number of steps that changed something. */
   get stepCount(): number {
-    return this.#steps.count;
+    return this.steps.count;
   }
 
   get hasReadRanges(): boolean {
@@ -195,7 +198,7 @@ export class Draft {
    * garbage collection.
    */
   get withCollections(): Omit<KeyReader, "changesAfter"> {
-    this.#postponed.executeAll();
+    this.postponed.executeAll();
     const { records, collections, expiring, revision } = this.executor;
     const reader = keyReader(() => ({ records, collections, expiring }));
     const store = this.#store;
@@ -219,7 +222,7 @@ export class Draft {
 
   /** Executes the postponed steps of a key, and returns the key as bytes. */
   #rangeOf(key: ByteString): ByteRange {
-    this.#postponed.execute(key);
+    this.postponed.execute(key);
     return this.#overlay.lastKey.set(passingRangeOf(key), key);
   }
 
@@ -254,15 +257,15 @@ export class Draft {
 
   /** Executes a step, and adds it to the effects if it has changed something. */
   protected doStep(wanted: Step<Bytes>): StepResult {
-    const key = this.#postponed.executeBefore(wanted);
-    this.#steps.write(atTime(wanted, this.#now));
-    const step = this.#withKey(this.#steps.read(this.#steps.offset), key);
+    const key = this.postponed.executeBefore(wanted);
+    this.steps.write(atTime(wanted, this.now));
+    const step = this.#withKey(this.steps.read(this.steps.offset), key);
     const changes = this.#changes();
     // The log also executes the step in a block: completely, or not at all.
     const result = this.execute({ kind: "block", compares: [], steps: [step] });
     if (result === STOPPED || this.#changes() === changes) return result;
-    this.bytes += this.#steps.add(wanted);
-    this.#kinds.push(result.kind);
+    this.bytes += this.steps.add(wanted);
+    this.kinds.push(result.kind);
     this.count(step);
     return result;
   }
@@ -271,7 +274,7 @@ export class Draft {
   protected count(step: Step): void {
     const { left } = this.executor;
     this.#answerBytes += left.limits.answerBytesMax - left.answerBytes;
-    this.#limitEffects(namedIn(step));
+    this.limitEffects(namedIn(step));
   }
 
   /** Postpones a step whose result is not needed. Returns false if the step needs `do` instead. */
@@ -280,27 +283,35 @@ export class Draft {
     const key = keyOf(step);
     if (step.kind !== "operation" || key === undefined) return false;
     const { operation } = step;
-    if ((operation.kind === "take" || isPlainDelete(operation)) && this.#isAbsent(key)) return true;
-    // A long script may come near the budget, so its steps must be counted exactly.
-    if (meter.extent !== "short" || this.#overlay.usage.isLimited) return false;
-    const contents = this.#contentsFor(key, operation);
+    if ((operation.kind === "take" || isPlainDelete(operation)) && this.isAbsent(key)) return true;
+    if (this.isUnderQuota(key)) return false;
+    const contents = this.contentsFor(key, operation, kindChangedBy);
     if (contents === undefined && !isReplacing(operation)) return false;
-    const size = this.#steps.write(atTime(step, this.#now));
+    const size = this.steps.write(atTime(step, this.now));
     if (size > UNREFUSABLE_BYTES_MAX) return false;
-    this.#postponed.add({ key, offset: this.#steps.offset, contents });
-    this.bytes += this.#steps.add(step);
-    this.#kinds.push(undefined);
-    const named = namedIn(step);
+    this.postponed.add({ key, offset: this.steps.offset, contents });
+    this.bytes += this.steps.add(step);
+    this.kinds.push(undefined);
+    const named = namedBy(operation);
     meter.keyChanged(size);
     if (contents !== undefined) meter.spend(elementsChangedBy(operation, named) * WORK.change);
-    this.#limitEffects(named);
+    this.limitEffects(named);
     return true;
   }
 
+  /** A quota can refuse any write of its keys. */
+  protected isUnderQuota(key: ByteString): boolean {
+    return this.#hasQuotas && this.#overlay.usage.covers(passingRangeOf(key));
+  }
+
   /** Returns the collection that an operation changes; undefined if it might be refused. */
-  #contentsFor(key: ByteString, operation: Operation<Bytes>): Contents | undefined {
-    let contents = this.#postponed.lastOf(key)?.contents;
-    const kind = kindChangedBy(operation, contents === undefined);
+  protected contentsFor(
+    key: ByteString,
+    operation: Operation<Bytes>,
+    kindOf: typeof kindChangedBy,
+  ): Contents | undefined {
+    let contents = this.postponed.lastOf(key)?.contents;
+    const kind = kindOf(operation, contents === undefined);
     if (kind === undefined) return undefined;
     if (contents === undefined) {
       const range = this.#rangeOf(key);
@@ -312,12 +323,14 @@ export class Draft {
     return contents.kind === kind && isBounded(operation, contents) ? contents : undefined;
   }
 
-  #catchUp({ offset, key }: Postponed): void {
-    const { meter } = this;
-    const step = this.#withKey(this.#steps.read(offset), key);
-    meter.without(() =>
-      this.executor.executeAlone(step, this.author, limitsOf(meter.budget, false)),
-    );
+  /** The step was counted when it was postponed. */
+  protected catchUp(step: Postponed): void {
+    this.meter.without(() => this.executePostponed(step));
+  }
+
+  protected executePostponed({ offset, key }: Postponed): StepResult | BlockDone {
+    const step = this.#withKey(this.steps.read(offset), key);
+    return this.executor.executeAlone(step, this.author, limitsOf(this.meter.budget, false));
   }
 
   /** Plain deletes cannot be refused, so the log only needs those whose keys exist. */
@@ -335,15 +348,15 @@ export class Draft {
     return { kind: "transaction", succeeded: true, revision, results };
   }
 
-  #isAbsent(text: ByteString): boolean {
-    if (this.#postponed.lastOf(text)?.contents !== undefined) return false;
+  protected isAbsent(text: ByteString): boolean {
+    if (this.postponed.lastOf(text)?.contents !== undefined) return false;
     const key = this.#rangeOf(text);
     return (this.#store.find(key) ?? this.executor.collections.find(key)) === undefined;
   }
 
   /** Executes a read of this key. Reads are not logged, so the operation is not encoded. */
   read(key: ByteString, operation: Operation): StepResult {
-    this.#postponed.execute(key);
+    this.postponed.execute(key);
     return this.execute(this.#withKey({ kind: "operation", operation }, key));
   }
 
@@ -370,8 +383,13 @@ export class Draft {
     return undefined;
   }
 
+  /** How many more bytes the encoded steps of a long script may have. */
+  protected get effectsRoomBytes(): number {
+    return Math.min(EFFECTS_BYTES_MAX, this.#effectsBytesMax) - this.bytes;
+  }
+
   /** The log executes all steps as one block, so the limits on entries and results apply. */
-  #limitEffects(named: number): void {
+  protected limitEffects(named: number): void {
     const { meter } = this;
     this.#named += named;
     const most = namedMaxOf(meter.budget);
@@ -390,8 +408,8 @@ export class Draft {
   keep(): void {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.keep();
     this.#keptUsage.copyFrom(this.#overlay.usage);
-    this.#steps.keep();
-    this.#postponed.keep();
+    this.steps.keep();
+    this.postponed.keep();
     this.meter.restart();
   }
 
@@ -400,9 +418,9 @@ export class Draft {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.undo();
     if (this.hasSeenTooMuch) for (const store of [this.#store, this.#heads]) store.forgetSeen();
     this.#overlay.usage.copyFrom(this.#keptUsage);
-    this.#steps.undo();
-    this.#postponed.undo(this.#steps.offset);
-    this.#kinds.length = this.#steps.count;
+    this.steps.undo();
+    this.postponed.undo(this.steps.offset);
+    this.kinds.length = this.steps.count;
     this.meter.restart();
   }
 
@@ -418,7 +436,7 @@ export class Draft {
     const values = this.#store;
     const heads = this.#heads;
     const hasRead = this.seenCount > 0 || this.hasReadRanges;
-    if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
+    if (!hasRead && this.steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     const require = (key: ByteString, operand: number): void => {
       // Looking up `operand` may have found the first expired record, so this is checked per key.
@@ -431,11 +449,7 @@ export class Draft {
       if (!values.seen.has(key)) require(key, revision || values.revisionOf(key));
     }
     const context = this.author === 0 ? {} : { principal: this.author };
-    const command = encodeEffects(compares, this.#steps, context, this.isTried);
-    return { command, kinds: this.#kinds };
+    const command = encodeEffects(compares, this.steps, context, this.isTried);
+    return { command, kinds: this.kinds };
   }
-}
-
-function isPlainDelete(operation: Operation<Bytes>): boolean {
-  return operation.kind === "delete" && isReplacing(operation);
 }

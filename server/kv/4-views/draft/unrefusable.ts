@@ -1,6 +1,6 @@
 /**
- * Recognizes the writes that can be postponed (postponed-steps.ts). If such a write is small and
- * there is no quota, its key alone shows that it will not be refused, and its work is known.
+ * Recognizes the writes that can be postponed (postponed-steps.ts). If such a write is small and no
+ * quota covers it, its key alone shows that it will not be refused, and its work is known.
  */
 
 import { type Bytes, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
@@ -24,6 +24,10 @@ export function isReplacing(operation: Operation<Bytes>): boolean {
   if (operation.kind !== "put" && operation.kind !== "delete") return false;
   if (operation.condition.kind !== "none" || operation.wantPrevious) return false;
   return operation.kind === "delete" || ["none", "ttl"].includes(operation.expiry.kind);
+}
+
+export function isPlainDelete(operation: Operation<Bytes>): boolean {
+  return operation.kind === "delete" && isReplacing(operation);
 }
 
 /**
@@ -58,6 +62,22 @@ export function kindChangedBy(
     default:
       return undefined;
   }
+}
+
+/**
+ * The same for an operation that may change nothing: a removal by name, or an addition of elements
+ * that may exist. After an addition, the collection is certain to exist.
+ */
+export function kindPerhapsChangedBy(operation: Operation<Bytes>): Head["kind"] | undefined {
+  if (operation.kind !== "take" && operation.kind !== "set-elements") return undefined;
+  const { of } = operation;
+  if (of === "list" || of === "stream") return undefined;
+  if (operation.kind === "take") {
+    return operation.pick.by === "name" && operation.shows === "count" ? of : undefined;
+  }
+  const { when, than, replaces } = operation;
+  if (when === "present" || than !== "any" || replaces === true) return undefined;
+  return of === "hash" && when === "always" ? undefined : of;
 }
 
 /** Whether a stream has ids left, and the operation trims few entries. True for other kinds. */

@@ -55,7 +55,7 @@ export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
   return part.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
 }
 
-function namedBy<Text>(operation: Operation<Text>): number {
+export function namedBy<Text>(operation: Operation<Text>): number {
   switch (operation.kind) {
     case "set-elements":
       return operation.elements.length;

@@ -166,6 +166,16 @@ export class Meter {
     if (this.#heldBytes + bytes > this.heldBytesMax) this.hold(Number.POSITIVE_INFINITY);
   }
 
+  /** Whether so many more keys and elements, written bytes and held bytes would be allowed. */
+  hasRoomFor(count: number, bytes: number, heldBytes: number): boolean {
+    const { elementsMax, bytesMax } = this.budget;
+    return (
+      Math.max(this.#keys, this.#elements) + count <= elementsMax &&
+      this.#bytes + bytes <= bytesMax &&
+      this.#heldBytes + heldBytes <= this.heldBytesMax
+    );
+  }
+
   /** Stops a command before it collects more elements than it may change. */
   expect(count: number): void {
     const amount = this.#elements + count;
