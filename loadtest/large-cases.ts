@@ -28,6 +28,11 @@ function loop(body: string, calls = 1): LargeCase["commands"] {
   return (n) => [["EVAL", `for i = 1, ARGV[1] do ${body} end`, 0, n / calls]];
 }
 
+const MOVE_ALL = `for _, job in ipairs(redis.call('ZRANGEBYSCORE', 'a', '-inf', '+inf')) do
+    redis.call('ZREM', 'a', job) redis.call('RPUSH', 'b', job)
+  end
+  return redis.call('LLEN', 'b')`;
+
 export const SCRIPTS: readonly LargeCase[] = [
   { name: "script of SET", commands: loop("redis.call('SET', 'key:' .. i, 'value')") },
   { name: "script of HSET", commands: loop("redis.call('HSET', 'a', 'key:' .. i, 'value')") },
@@ -39,6 +44,11 @@ export const SCRIPTS: readonly LargeCase[] = [
     name: "script of LPOP and RPUSH",
     before: list,
     commands: loop("redis.call('RPUSH', 'b', redis.call('LPOP', 'a'))", 2),
+  },
+  {
+    name: "script that moves all jobs",
+    before: (n) => sorted(n / 2),
+    commands: () => [["EVAL", MOVE_ALL, 0]],
   },
 ];
 
