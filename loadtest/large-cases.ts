@@ -28,8 +28,8 @@ function loop(body: string, calls = 1): LargeCase["commands"] {
   return (n) => [["EVAL", `for i = 1, ARGV[1] do ${body} end`, 0, n / calls]];
 }
 
-const MOVE_ALL = `for _, job in ipairs(redis.call('ZRANGEBYSCORE', 'a', '-inf', '+inf')) do
-    redis.call('ZREM', 'a', job) redis.call('RPUSH', 'b', job)
+const MOVE_ALL = `for _, job in ipairs(redis.call('ZRANGE', 'a', 0, -1)) do
+    redis.call('ZREM', 'a', job) redis.call('LPUSH', 'b', job)
   end
   return redis.call('LLEN', 'b')`;
 
@@ -47,7 +47,7 @@ export const SCRIPTS: readonly LargeCase[] = [
   },
   {
     name: "script that moves all jobs",
-    before: (n) => sorted(n / 2),
+    before: (n) => [["ZADD", "a", ...each(n / 2, (at) => [at, `job:${at}`])]],
     commands: () => [["EVAL", MOVE_ALL, 0]],
   },
 ];

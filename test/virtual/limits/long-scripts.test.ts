@@ -107,6 +107,17 @@ test("only the log executes the writes that a long script does not read", async 
   assert.equal(await talker.command("DBSIZE"), ":51\r\n");
 });
 
+test("the length of a list is known without its postponed pushes", async (t) => {
+  makeAllLong(t);
+  const talker = talkerWith();
+  await talker.command("RPUSH", "l", "1");
+  const tried = t.mock.method(DraftElements.prototype, "put");
+  const script = `for i = 1, 5 do redis.call('rpush', 'l', i) end redis.call('lpush', 'l', 1, 2)
+    return redis.call('llen', 'l')`;
+  assert.equal(await run(talker, script), ":8\r\n");
+  assert.equal(tried.mock.callCount(), 0);
+});
+
 test("keys change in the order of their last writes", async (t) => {
   makeAllLong(t);
   const talker = talkerWith();

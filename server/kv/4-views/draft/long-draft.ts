@@ -86,6 +86,8 @@ export class LongDraft extends Draft {
     if (isUncertain) this.#uncertainSteps += 1;
     if (this.#open.length === OPEN_STEPS_MAX) this.#encodeOpenSteps();
     const step = new MergedStep(key, contents, operation, bytes);
+    const before = this.postponed.lastOf(key);
+    if (before instanceof MergedStep) step.named = before.named;
     this.#open.push(step);
     this.postponed.add(step);
     this.#noteWrite(step, named);
@@ -95,6 +97,7 @@ export class LongDraft extends Draft {
   #noteWrite(step: MergedStep, named: number): void {
     this.#writes += 1;
     step.position = this.#writes;
+    step.named += named;
     this.limitEffects(named);
   }
 
@@ -123,6 +126,20 @@ export class LongDraft extends Draft {
     }
     this.#open = [];
     this.limitEffects(0);
+  }
+
+  /** The only postponed writes of a list are pushes, so its length is known without them. */
+  override read(key: ByteString, operation: Operation): StepResult {
+    const last = this.postponed.lastOf(key);
+    if (
+      !(last instanceof MergedStep) ||
+      last.contents?.kind !== "list" ||
+      !isListLength(operation)
+    ) {
+      return super.read(key, operation);
+    }
+    const length = last.contents.length + last.named;
+    return { kind: "elements", length, count: length, items: [], isMore: false };
   }
 
   protected override catchUp(step: Postponed): void {
@@ -168,4 +185,9 @@ export class LongDraft extends Draft {
 function changesIn(result: StepResult | BlockDone): number {
   if (result.kind === "changed") return result.created + result.changed;
   return result.kind === "elements" ? result.count : 0;
+}
+
+function isListLength(read: Operation): boolean {
+  if (read.kind !== "elements" || read.of !== "list" || read.shows !== "count") return false;
+  return read.pick.by === "rank" && read.pick.first === 0 && read.pick.last === -1;
 }

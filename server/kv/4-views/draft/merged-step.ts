@@ -28,6 +28,8 @@ export class MergedStep implements Postponed {
   offset = Number.POSITIVE_INFINITY;
   /** The position of its last write among those of the script. */
   position = 0;
+  /** How many elements this step and the postponed steps of its key before it name. */
+  named = 0;
   /** Whether the step stands for several writes, each of one element. */
   isMerged = false;
   #writes: Write[];
