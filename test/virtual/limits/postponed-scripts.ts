@@ -13,7 +13,7 @@ import { KvStateMachine, LEVEL_6 } from "../../../server/kv/index.ts";
 export const openEngineStore: OpenStore = (...parts) =>
   new EngineStore(new SkipListEngine(), ...parts);
 
-/** `H`, `L`, `X`, `S`, `T` and `Z` are keys that mostly have this type. `K` is any key, `N` a number. */
+/** `K` is any key, and `N` a number. Each other capital is a key that mostly has one type. */
 const WRITES = [
   "hset H N N",
   "hset H N x N N",
