@@ -97,12 +97,19 @@ export interface Storage {
    */
   hasRoom(bytes: number): boolean;
 
-  /** Writes a snapshot beside the old one, chunk by chunk, and renames it. */
+  /**
+   * Writes a snapshot beside the old one, chunk by chunk, and renames it. Fails before it writes
+   * anything if the disk has less than `freeBytesMin` free.
+   */
   saveSnapshot(
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
+    freeBytesMin?: number,
   ): void;
+
+  /** Checks a snapshot that no start has read, in the background. Damage sets `needsSnapshot`. */
+  verifySnapshot(): void;
 
   /**
    * Opens the newest snapshot file for sending; undefined if that is not possible now. A snapshot

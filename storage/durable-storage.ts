@@ -232,14 +232,19 @@ export class DurableStorage implements Storage {
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
+    freeBytesMin = 0,
   ): void {
     if (this.#failed) return;
     assert(!this.#saving, "one snapshot is saved at a time");
     this.#saving = true;
-    this.#snapshots.save(description, chunks, (error) => {
+    this.#snapshots.save(description, chunks, freeBytesMin, (error) => {
       this.#saving = false;
       if (!this.#failed) done(error);
     });
+  }
+
+  verifySnapshot(): void {
+    this.#snapshots.verify();
   }
 
   openSnapshot(): SnapshotSource | undefined {

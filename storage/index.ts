@@ -13,7 +13,13 @@ export { DurableStorage, openStorage, type StorageOptions } from "./durable-stor
 export { ByteReader, type ByteRules } from "./encoding/byte-reader.ts";
 export { ByteWriter } from "./encoding/byte-writer.ts";
 export { asBuffer, viewOf } from "./encoding/bytes.ts";
-export { checksum, checksumStep, checksumWord } from "./encoding/checksum.ts";
+export {
+  checksum,
+  checksumFactor,
+  checksumStep,
+  checksumWord,
+  multiplyChecksum,
+} from "./encoding/checksum.ts";
 export {
   decodeEntry,
   ENTRY_HEADER_BYTES,

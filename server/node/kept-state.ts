@@ -6,12 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { SnapshotMetadata } from "../../raft/index.ts";
-import {
-  FileSystemError,
-  type Identity,
-  NodeFileSystem,
-  StorageFailedError,
-} from "../../storage/index.ts";
+import { FileSystemError, NodeFileSystem, StorageFailedError } from "../../storage/index.ts";
 import { chooseEngine } from "../kv/1-store/engines/choose-engine.ts";
 import {
   LastingEngines,
@@ -20,18 +15,23 @@ import {
 import { EngineStore, type KvStateMachine, type OpenStore, openMemoryStore } from "../kv/index.ts";
 import { UNSAVED_BYTES_MAX } from "../platform/memory.ts";
 import type { StateKeeper } from "../replica/index.ts";
+import { ImageFile, type ImagePlace, identifyBuild } from "./image-file.ts";
 import type { NodeContext } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
+const BUILD = identifyBuild();
+
 type StoreContext = Pick<NodeContext, "log" | "fail"> & {
   readonly config: Pick<ServerConfig, "engine" | "data">;
-  readonly storage: Pick<Identity, "clusterId" | "nodeId">;
+  readonly storage: ImagePlace;
 };
 
 export interface ChosenStore {
   readonly openStore: OpenStore;
   /** Undefined for a store that is filled anew at each start. */
   readonly engines: LastingEngines | undefined;
+  /** Only the store in memory writes an image, but every start removes one. */
+  readonly image: ImageFile;
 }
 
 /** The engines of a process that may end because of what it went on with. */
@@ -57,10 +57,15 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
   const { clusterId, nodeId } = storage;
   const directory = join(data, "engine");
   const choice = chooseEngine(engine, directory);
-  if (choice.kind === "memory") return { openStore: openMemoryStore, engines: undefined };
+  const image = new ImageFile(storage, choice.kind === "memory" ? BUILD : undefined, log);
+  if (choice.kind === "memory") return { openStore: openMemoryStore, engines: undefined, image };
   if (choice.kind === "engine") {
     const { open } = choice;
-    return { openStore: (sum, ends) => new EngineStore(open(), sum, ends), engines: undefined };
+    return {
+      openStore: (sum, ends) => new EngineStore(open(), sum, ends),
+      engines: undefined,
+      image,
+    };
   }
   const fileSystem = new NodeFileSystem();
   const { files } = choice;
@@ -87,7 +92,7 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
       fail(error);
     },
   });
-  return { openStore: lastingStore(engines), engines };
+  return { openStore: lastingStore(engines), engines, image };
 }
 
 export function lastingStore(engines: LastingEngines, nearBytesMax?: number): OpenStore {

@@ -20,7 +20,13 @@ import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
 import { MEMORY_BYTES, memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
-import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
+import {
+  type Quota,
+  Replica,
+  type ReplicatedMachine,
+  type StateImages,
+  type StateKeeper,
+} from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
 import { floorShareFor, stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
@@ -42,6 +48,7 @@ export const GRACE_MS = 4_000;
 interface Served {
   readonly machine: ReplicatedMachine<KvResult>;
   readonly keeper?: StateKeeper | undefined;
+  readonly images?: StateImages | undefined;
   /**
    * The store that the protocols read. It is the state machine itself, if that is a key-value
    * store.
@@ -53,7 +60,7 @@ interface Served {
   readonly stateBytesMax?: number | undefined;
 }
 
-export const serve: Serve = (context, storage, { openStore, engines }, ends) => {
+export const serve: Serve = (context, storage, { openStore, engines, image }, ends) => {
   const { config, log } = context;
   const stateBytesMax = stateLimit(config);
   const history = historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax));
@@ -62,6 +69,7 @@ export const serve: Serve = (context, storage, { openStore, engines }, ends) => 
   return serveMachine(context, storage, ends, {
     machine,
     keeper: engines && new KeptState(machine, engines),
+    images: image.of(machine),
     store: machine,
     acceptsCommand: isSupportedCommand,
     quota: new StateQuota(machine, stateBytesMax),
@@ -73,7 +81,7 @@ export function serveMachine(
   context: NodeContext,
   storage: DurableStorage,
   { diverged, calledBack }: MemberEnds,
-  { machine, keeper, store, acceptsCommand, quota, stateBytesMax }: Served,
+  { machine, keeper, images, store, acceptsCommand, quota, stateBytesMax }: Served,
 ): Mode {
   const { config, clock, random, log, insight, discovery } = context;
   const { identity } = storage;
@@ -104,6 +112,7 @@ export function serveMachine(
     storage,
     machine,
     keeper,
+    images,
     acceptsCommand,
     featureLevelMax: FEATURE_LEVEL_MAX,
     levelRisesAlone: config.autoUpgrade,

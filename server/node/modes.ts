@@ -48,6 +48,7 @@ export class Modes implements NodeName {
       return context.serve(context, opened.storage, store, this.#ends);
     }
     store.engines?.close(() => {});
+    store.image.discard();
     return repair(context, opened.survey, () => this.#serve());
   }
 
@@ -151,9 +152,9 @@ export class Modes implements NodeName {
   readonly #ends: MemberEnds = { diverged: this.#diverged, calledBack: this.#calledBack };
 }
 
-/** Lets the start continue from the state that the store's engine has saved. */
-function optionsWith({ engines }: ChosenStore, { storage }: NodeContext): StorageOptions {
-  return { ...storage, findKept: () => engines?.found?.metadata };
+/** Lets the start continue from an image, or from the state that the store's engine has saved. */
+function optionsWith({ engines, image }: ChosenStore, { storage }: NodeContext): StorageOptions {
+  return { ...storage, findKept: () => image.take() ?? engines?.found?.metadata };
 }
 
 /**

@@ -23,6 +23,7 @@ import {
   preferMemory,
   shrinkAfterStart,
 } from "./garbage.ts";
+import { distrustImage } from "./image-file.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -64,7 +65,11 @@ export async function runServer(sources: OptionSources, codeCache: CacheOutcome)
   };
   process.on("uncaughtException", (error) => {
     log.error({ stack: error.stack }, "an invariant is broken");
-    fail(error);
+    try {
+      distrustImage(config.data);
+    } finally {
+      fail(error);
+    }
   });
   let end = (): void => {};
   const removed = new Promise<void>((resolve) => {
@@ -89,10 +94,10 @@ export async function runServer(sources: OptionSources, codeCache: CacheOutcome)
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node
     // would hear of it only afterwards, and a start may be cut short anywhere.
     await Promise.race([stopSignal(log), removed]);
-    stopCollecting();
     stopShrinking();
     const handOverMs = LEAVING_ELECTION_TIMEOUTS * config.electionTimeoutMs;
     await stopServer(server, handOverMs + STOP_PATIENCE_MS, log);
+    stopCollecting();
     return 0;
   } catch (error) {
     if (!(error instanceof Error)) throw error;

@@ -1,6 +1,6 @@
 /**
  * Ends a replica: normally in order, after it has transferred leadership and answered the pending
- * requests, or at once if its state differs from the majority's.
+ * requests and prepared the next start, or at once if its state differs from the majority's.
  */
 
 import type { Divergence } from "./health/state-guard.ts";
@@ -13,6 +13,8 @@ import type { Parts } from "./parts.ts";
 export const LEAVING_ELECTION_TIMEOUTS = 2;
 /** The longest pause of the grace period. Supervisors commonly kill a process after 30 s. */
 const PAUSE_MS_MAX = 20_000;
+/** How long a stop saves the state at most, as a part of its grace period. */
+const SAVING_MS_MAX = 3_000;
 
 export class Ending<Result> {
   readonly #options: ReplicaOptions<Result>;
@@ -83,7 +85,7 @@ export class Ending<Result> {
         return;
       }
       wait.cancel();
-      this.#end();
+      this.#end(Math.min(SAVING_MS_MAX, endsMs - now()));
     });
   }
 
@@ -101,7 +103,7 @@ export class Ending<Result> {
     // A replica that is closing already ends at its next tick.
     if (this.#parts.requests.service.isStopping || this.#loop.isClosed) return;
     this.#waiting?.push(then);
-    this.#end();
+    this.#end(0);
   }
 
   get #isBusy(): boolean {
@@ -110,8 +112,8 @@ export class Ending<Result> {
     return mustHandOver || requests.writes.size > 0;
   }
 
-  #end(): void {
-    const { requests, changes, members, stateGuard } = this.#parts;
+  #end(savingMs: number): void {
+    const { requests, changes, members, stateGuard, nextStart } = this.#parts;
     this.#loop.close();
     requests.abandon(stateGuard.trust === "fenced" ? "fenced" : "stopping");
     changes.abandon();
@@ -124,8 +126,8 @@ export class Ending<Result> {
         for (const done of waiting) done();
       });
     this.#loop.transport.close(() => {
-      if (keeper === undefined) closeStorage();
-      else keeper.close(closeStorage);
+      if (keeper !== undefined) keeper.close(closeStorage);
+      else nextStart.stop(this.#loop, stateGuard.trustsState ? savingMs : 0, closeStorage);
     });
   }
 }

@@ -68,6 +68,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     stateGuard.tick(nowMs, appliedIndex);
     commits.tick(requestMs, node.commitIndex, node.lastIndex);
     snapshotter.tick();
+    this.#parts.nextStart.tick(this.#loop, requests.reads.isCaughtUp && stateGuard.trustsState);
     const isDue = this.#loop.isApplyPostponed || this.#parts.checkpoints?.isRetryDue === true;
     if (isDue || node.hasReady()) this.#begin(isResting);
   }
@@ -85,7 +86,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     this.#tickedAtMs = nowMs;
     this.#parts.longWork.excuse(nowMs);
     this.#parts.node.tick(nowMs);
-    this.#tidy();
+    if (!this.#parts.nextStart.isSavingImage) this.#tidy();
   }
 
   /**

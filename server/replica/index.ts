@@ -9,10 +9,12 @@ export type { CalledBack } from "./members/recall.ts";
 export type { StartDoubt } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export type {
+  ImageOrder,
   MembershipView,
   Quota,
   ReplicaLog,
   ReplicatedMachine,
+  StateImages,
   StateKeeper,
 } from "./options.ts";
 export { Replica } from "./replica.ts";

@@ -70,6 +70,8 @@ export class Loop<Result> {
   readonly #unsubscribe: (() => void) | undefined;
   #appliedIndex: LogIndex;
   #appliedChecksum: number;
+  /** While the start replays the log, the last entry that the disk knows as committed. */
+  #replayedTo: LogIndex | undefined;
   /** The applied index of which the listeners know. */
   #announcedIndex: LogIndex;
   readonly #listeners: (() => void)[] = [];
@@ -96,6 +98,8 @@ export class Loop<Result> {
     this.#appliedIndex = restored.snapshot?.index ?? 0;
     this.#appliedChecksum = restored.snapshot?.entryChecksum ?? 0;
     this.#announcedIndex = this.#appliedIndex;
+    this.#replayedTo = restored.hardState.commitIndex;
+    this.#endReplayAt(this.#appliedIndex);
     this.#chain = new EntryChain(restored);
     const applier = {
       isLong: (entry: Entry) => options.machine.isLong?.(entry) === true,
@@ -118,6 +122,11 @@ export class Loop<Result> {
   /** The number of writes that are not durable yet. */
   get flushes(): number {
     return this.#persists.size;
+  }
+
+  /** The checksum of the last applied entry. */
+  get appliedChecksum(): number {
+    return this.#appliedChecksum;
   }
 
   get isClosed(): boolean {
@@ -364,6 +373,7 @@ export class Loop<Result> {
 
   #restoring(): void {
     const { shortcuts, checkpoints } = this.#parts;
+    this.#endReplayAt(Number.POSITIVE_INFINITY);
     shortcuts.requests.installing(this.#now());
     checkpoints?.replacingState();
   }
@@ -397,6 +407,13 @@ export class Loop<Result> {
     });
   }
 
+  /** A node serves only after these entries, so no client meets work that the replay has left. */
+  #endReplayAt(index: LogIndex): void {
+    if (this.#replayedTo === undefined || index < this.#replayedTo) return;
+    this.#replayedTo = undefined;
+    this.#options.machine.setStarting?.(false);
+  }
+
   /** Returns how many entries were applied. */
   #apply(offered: readonly Entry[], isLong: boolean): number {
     const { node, requests, snapshotter, changes, stateGuard, checkpoints } = this.#parts;
@@ -415,6 +432,7 @@ export class Loop<Result> {
     this.#appliedIndex = last.index;
     this.#appliedChecksum = entryChecksum(last);
     node.applied(last.index);
+    this.#endReplayAt(last.index);
     const longWrites = isLong ? commandsWithin(this.#now() - fromMs) : 0;
     const writes = machine.revision - revisionBefore + longWrites;
     const commandCount = snapshotter.applied(entries, writes);

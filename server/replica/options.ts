@@ -47,6 +47,12 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   applyShort?(entries: readonly Entry[], answer: OnResult<Result>): number;
   /** Whether writes leave old versions faster than the snapshot that keeps them is written. */
   readonly isSnapshotBehind?: boolean;
+  /**
+   * True while a start restores the state and replays the log. A restore may then take long in one
+   * step. Entries may leave some work for later ones, and for the call with false. Does not change
+   * the state.
+   */
+  setStarting?(isStarting: boolean): void;
   /** Does a little background work. Called on each tick; does not change the state. */
   tidy?(): void;
 }
@@ -73,6 +79,29 @@ export interface StateKeeper {
   hurry(): void;
   /** Aborts the current work. Calls `done` when nothing changes on the disk any more. */
   close(done: () => void): void;
+}
+
+/**
+ * Saves the state of a machine as a copy of its memory, which a start loads faster than a snapshot.
+ * Like the data of a `StateKeeper`, the image may be deleted at any time.
+ */
+export interface StateImages extends Pick<StateKeeper, "found" | "resume" | "discard"> {
+  /**
+   * Returns how long it takes to load the current state from a snapshot, and to copy it to or from
+   * an image. Returns undefined if this state can have no image.
+   */
+  estimate(): { readonly loadMs: number; readonly copyMs: number } | undefined;
+  /** Replaces the image. Only one call of `save` or `remove` may run at a time. */
+  save(order: ImageOrder, done: (error: Error | undefined) => void): void;
+  remove(done: () => void): void;
+}
+
+export interface ImageOrder {
+  readonly metadata: SnapshotMetadata;
+  /** How much must stay free on the disk. */
+  readonly spareBytes: number;
+  /** Is asked before each step, and must be true once the machine has changed in any way. */
+  readonly isCancelled: () => boolean;
 }
 
 /** Receives reports of what the replica does. They never contain keys or values. */
@@ -169,6 +198,8 @@ export interface ReplicaOptions<Result> {
   readonly storage: Storage;
   readonly machine: ReplicatedMachine<Result>;
   readonly keeper?: StateKeeper | undefined;
+  /** For a machine without a keeper. */
+  readonly images?: StateImages | undefined;
   /**
    * Returns false for a command that some member does not support at this feature level. In the log
    * it would stop that member, so it is refused before.

@@ -19,6 +19,7 @@ import { Lender } from "./repair/lender.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
 import { Checkpoints } from "./snapshots/checkpoints.ts";
+import { NextStart } from "./snapshots/next-start.ts";
 import { ShortcutOffers, ShortcutRequests } from "./snapshots/shortcut.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
@@ -30,6 +31,7 @@ export interface Parts<Result> {
   readonly requests: Requests<Result>;
   readonly longWork: LongWork;
   readonly snapshotter: Snapshotter<Result>;
+  readonly nextStart: NextStart;
   readonly leaderDuties: LeaderDuties<Result>;
   readonly featureLevels: FeatureLevels<Result>;
   readonly bootstrap: Bootstrap;
@@ -124,10 +126,19 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
 
 /** Builds the snapshots, and the parts with which a lagging follower gets one. */
 function buildCatchingUp<Result>(
-  { storage, machine, keeper, log, clock, timing, snapshots: policy }: ReplicaOptions<Result>,
+  {
+    storage,
+    machine,
+    keeper,
+    images,
+    log,
+    clock,
+    timing,
+    snapshots: policy,
+  }: ReplicaOptions<Result>,
   { askTurn, tell }: Owner,
   parts: Pick<Parts<Result>, "node" | "requests" | "longWork" | "restored">,
-): Pick<Parts<Result>, "snapshotter" | "lag" | "shortcuts"> {
+): Pick<Parts<Result>, "snapshotter" | "nextStart" | "lag" | "shortcuts"> {
   const { node, longWork, restored } = parts;
   const { electionTimeoutMs, requestTimeoutMs } = timing;
   const snapshotter = new Snapshotter({
@@ -148,7 +159,8 @@ function buildCatchingUp<Result>(
   const wantSnapshot = (): void => snapshotter.want();
   const requests = new ShortcutRequests({ node, self, lag, requestTimeoutMs, tell, askTurn });
   const offers = new ShortcutOffers({ node, storage, requestTimeoutMs, wantSnapshot, tell });
-  return { snapshotter, lag, shortcuts: { requests, offers } };
+  const nextStart = new NextStart({ node, storage, snapshotter, images, policy, clock, log });
+  return { snapshotter, nextStart, lag, shortcuts: { requests, offers } };
 }
 
 /** Builds the checks for a node whose disk is empty, or was empty at its start. */
@@ -188,14 +200,12 @@ function buildStart<Result>(
 }
 
 /** Restores the saved state if possible, otherwise the newest snapshot. */
-function restoreState<Result>({
-  storage,
-  machine,
-  keeper,
-  log,
-}: ReplicaOptions<Result>): RestoredState {
+function restoreState<Result>(options: ReplicaOptions<Result>): RestoredState {
+  const { storage, machine, log } = options;
+  const keeper = options.keeper ?? options.images;
   const { restored, aheadOfSnapshot } = storage;
   const index = keeper?.found?.index;
+  machine.setStarting?.(true);
   if (keeper !== undefined && aheadOfSnapshot !== undefined) {
     keeper.resume();
     log.info({ index }, "continuing with the saved state");

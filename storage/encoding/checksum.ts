@@ -7,10 +7,14 @@ import { crc32 } from "node:zlib";
 import { getUint8, getUint32 } from "./bytes.ts";
 
 const SHORT_BYTES = 128;
+/** The highest bit is the coefficient of x^0. */
+const POLYNOMIAL = 0xedb88320 | 0;
+const ONE = 1 << 31;
+const ONE_BYTE = ONE >>> 8;
 /** Tables for a byte that is followed by none, one, two or three other bytes. */
 const TABLE_0 = Int32Array.from({ length: 256 }, (_, byte) => {
   let sum = byte;
-  for (let bit = 0; bit < 8; bit += 1) sum = (sum >>> 1) ^ (sum & 1 ? 0xedb88320 : 0);
+  for (let bit = 0; bit < 8; bit += 1) sum = (sum >>> 1) ^ (sum & 1 ? POLYNOMIAL : 0);
   return sum;
 });
 const TABLE_1 = TABLE_0.map(oneByteOn);
@@ -49,6 +53,32 @@ export function checksumWord(sum: number, word: number): number {
 /** Adds one byte that is not in a buffer. A sum begins as -1 and is inverted at the end. */
 export function checksumStep(sum: number, byte: number): number {
   return lookUp(TABLE_0, sum ^ byte) ^ (sum >>> 8);
+}
+
+/**
+ * Returns the factor by which so many bytes multiply the checksum of the bytes before them. A
+ * CRC-32 is a remainder of polynomials, so two can be joined without their bytes, as in zlib's
+ * `crc32_combine`: the first times the factor of the second, plus the second.
+ */
+export function checksumFactor(byteCount: number): number {
+  let factor = ONE;
+  let square = ONE_BYTE;
+  for (let rest = byteCount; rest > 0; rest >>>= 1) {
+    if ((rest & 1) === 1) factor = multiplyChecksum(factor, square);
+    square = multiplyChecksum(square, square);
+  }
+  return factor;
+}
+
+/** Returns the product as a signed integer. */
+export function multiplyChecksum(sum: number, factor: number): number {
+  let product = 0;
+  let shifted = factor;
+  for (let rest = sum | 0; rest !== 0; rest <<= 1) {
+    product ^= shifted & (rest >> 31);
+    shifted = (shifted >>> 1) ^ (POLYNOMIAL & -(shifted & 1));
+  }
+  return product;
 }
 
 function oneByteOn(sum: number): number {

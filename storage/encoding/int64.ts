@@ -23,7 +23,8 @@ export function nextInt64(value: Int64): Int64 {
 export function int64At(view: DataView, offset: number): Int64 {
   const high = view.getUint32(offset + 4, true);
   if (high >= UNSAFE_HIGH) return int64Of(view.getBigInt64(offset, true));
-  return high * TWO_32 + view.getUint32(offset, true);
+  const low = view.getUint32(offset, true);
+  return high === 0 ? low : high * TWO_32 + low;
 }
 
 export function setInt64(view: DataView, offset: number, value: Int64): void {

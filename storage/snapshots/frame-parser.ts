@@ -4,7 +4,12 @@
  * meaning of a description depends on the kind of file.
  */
 import { asBuffer, getUint32 } from "../encoding/bytes.ts";
-import { checksum, checksumOfFirst } from "../encoding/checksum.ts";
+import {
+  checksum,
+  checksumFactor,
+  checksumOfFirst,
+  multiplyChecksum,
+} from "../encoding/checksum.ts";
 import { CorruptionError, MalformedError } from "../errors.ts";
 import {
   decodeFooter,
@@ -127,7 +132,8 @@ export class FrameParser<Description> {
   #frame(frame: Buffer): void {
     const offset = this.#offset;
     const payload = frame.subarray(FRAME_HEADER_BYTES);
-    if (checksum(payload) !== getUint32(frame, 12)) {
+    const ofPayload = checksum(payload);
+    if (ofPayload !== getUint32(frame, 12)) {
       throw this.#corrupt(offset + FRAME_HEADER_BYTES, "a frame fails its checksum");
     }
     if (getUint32(frame, 4) !== this.#frames) throw this.#corrupt(offset, "a frame is missing");
@@ -138,7 +144,9 @@ export class FrameParser<Description> {
       throw error;
     }
     this.#frames += 1;
-    this.#checksum = checksum(frame, this.#checksum);
+    const withHeader = checksum(frame.subarray(0, FRAME_HEADER_BYTES), this.#checksum);
+    this.#checksum =
+      (multiplyChecksum(withHeader, checksumFactor(payload.length)) ^ ofPayload) >>> 0;
     this.#offset += frame.length;
   }
 

@@ -177,6 +177,7 @@ export class SnapshotStore {
   save(
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
+    freeBytesMin: number,
     tell: (error: Error | undefined) => void,
   ): void {
     const done = this.#jobs.begin(tell);
@@ -191,7 +192,15 @@ export class SnapshotStore {
     const fileSystem = this.#fileSystem;
     const clock = this.#clock;
     const file = { fileSystem, path: temporary, writer: this.#identity, clock };
-    writeSnapshot(file, description, chunks, this.#isCancelled, written);
+    const write = (): void => writeSnapshot(file, description, chunks, this.#isCancelled, written);
+    if (freeBytesMin === 0) {
+      write();
+      return;
+    }
+    fileSystem.freeBytes(this.#directory, (freeBytes) => {
+      if (freeBytes >= freeBytesMin) write();
+      else done(new Error(`it needs ${freeBytesMin} free bytes, and the disk has ${freeBytes}`));
+    });
   }
 
   /** Counts as a job until it ends. A transfer that begins too late has ended from the start. */
@@ -263,6 +272,10 @@ export class SnapshotStore {
       if (error instanceof FileSystemError && isAllocationFailure(error)) return undefined;
       throw error;
     }
+  }
+
+  verify(): void {
+    if (this.#newest?.isUnread === true) this.#examine(this.#newest);
   }
 
   /** Checks the snapshot for the first time. The caller must ask again later. */

@@ -14,6 +14,8 @@ import { parseFailure, SnapshotParser } from "./snapshot-parser.ts";
 const SYNC_STEP_BYTES = 8 * 1024 * 1024;
 /** The size of a chunk. Restoring several in one step would block everything else. */
 const READ_BYTES = 64 * 1024;
+/** A start reads more at once, so that few frames are cut and have to be copied. */
+const START_READ_BYTES = 1024 * 1024;
 /** What is read back in one step. Its checksums take less time than writing one chunk. */
 const READ_BACK_BYTES = 512 * 1024;
 /**
@@ -201,22 +203,27 @@ export function readSnapshotBytes(
 
 /** The synchronous version for starts. Throws errors. */
 export function readSnapshotBytesSync(file: File, parser: SnapshotParser): DescribedSnapshot {
-  feedSync(file, parser, () => false);
+  feedSync(file, parser, START_READ_BYTES, () => false);
   return parser.end();
 }
 
 /** Reads only the description. Throws errors. */
 export function readDescriptionSync(file: File, parser: SnapshotParser): DescribedSnapshot {
-  feedSync(file, parser, () => parser.description !== undefined);
+  feedSync(file, parser, READ_BYTES, () => parser.description !== undefined);
   return parser.description ?? parser.end();
 }
 
-function feedSync(file: File, parser: SnapshotParser, isEnough: () => boolean): void {
-  const buffer = Buffer.allocUnsafeSlow(READ_BYTES);
-  for (let at = 0; !isEnough(); at += READ_BYTES) {
+function feedSync(
+  file: File,
+  parser: SnapshotParser,
+  stepBytes: number,
+  isEnough: () => boolean,
+): void {
+  const buffer = Buffer.allocUnsafeSlow(stepBytes);
+  for (let at = 0; !isEnough(); at += stepBytes) {
     const bytesRead = file.readSync(buffer, at);
     parser.feed(buffer.subarray(0, bytesRead));
-    if (bytesRead < READ_BYTES) break;
+    if (bytesRead < stepBytes) break;
   }
 }
 

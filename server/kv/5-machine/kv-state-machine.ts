@@ -38,6 +38,7 @@ import {
   holdAll,
   keepAll,
   oldBytesOf,
+  setAllFilling,
 } from "../3-execution/collections/all-stores.ts";
 import type { HandOver } from "../3-execution/coordination/coordinator.ts";
 import { KeyedAnswers, noKeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
@@ -103,6 +104,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #commands: Commands;
   /** Commands beyond this revision are not executed. */
   #revisionMax = Number.POSITIVE_INFINITY;
+  #isStarting = false;
   #onHandOver: (told: HandOver | undefined) => void = () => {};
 
   constructor({
@@ -191,7 +193,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   get sessionCount(): number {
-    return this.#sessions.size;
+    return this.#state.sessions.size;
   }
 
   get leaseCount(): number {
@@ -244,6 +246,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return count;
   }
 
+  /** See `ReplicatedMachine`. */
+  setStarting(isStarting: boolean): void {
+    this.#isStarting = isStarting;
+    setAllFilling(this.#executor, isStarting);
+  }
+
   /** Whether applying this entry next is long work. */
   isLong(entry: Entry): boolean {
     if (!hasBudget(this.#state)) return false;
@@ -265,8 +273,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#state.clusterTime = entry.time;
     this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
     const isTimeAlone = bringsTimeAlone(entry);
-    this.#sessions.removeExpired(entry.time, isTimeAlone);
-    if (isTimeAlone) this.#keyedAnswers.removeDue(entry);
+    this.#state.sessions.removeExpired(entry.time, isTimeAlone);
+    if (isTimeAlone) this.#state.keyedAnswers.removeDue(entry);
     const { time, index } = entry;
     const moment = { time, wallMs: wallClockOf(entry), index, author: 0 };
     this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
@@ -307,7 +315,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const dropping = dropped === undefined ? [] : [encodeDropValues(dropped)];
     if (revision !== undefined) return [encodeCompaction(revision), ...dropping];
     if (dropping.length > 0) return dropping;
-    return this.#sessions.surplus(now, this.#system.setting(SESSIONS_MAX));
+    return this.#state.sessions.surplus(now, this.#system.setting(SESSIONS_MAX));
   }
 
   /** See `ReplicatedMachine`. */
@@ -340,9 +348,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   nextDeadline(): number | undefined {
     const next = Math.min(
-      this.#sessions.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.#state.sessions.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#executor.nextDeadline ?? Number.POSITIVE_INFINITY,
-      this.#keyedAnswers.nextDeadline ?? Number.POSITIVE_INFINITY,
+      this.#state.keyedAnswers.nextDeadline ?? Number.POSITIVE_INFINITY,
     );
     return Number.isFinite(next) ? next : undefined;
   }
@@ -384,9 +392,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Captures everything but the records, for a store whose engine keeps them. Data that the engine
-   * has only in memory is written to it before this returns. Returns undefined for a store without
-   * an engine.
+   * Captures everything but the records, which an engine or an image keeps. Data that an engine has
+   * only in memory is written to it before this returns.
    */
   captureBesideRecords(): HeldState | undefined {
     const kept = keepAll(this.#executor, this.#state.featureLevel >= COLLECTIONS_LEVEL);
@@ -397,11 +404,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     );
   }
 
+  get stores(): Pick<RecordExecutor, "collections" | "records"> {
+    return this.#executor;
+  }
+
   #capture(held: CapturedRecords, onRelease: () => void): KvStateCapture {
     const parts = {
       summary: { ...this.#numbers, hash: this.hash },
-      sessions: this.#sessions,
-      keyedAnswers: this.#keyedAnswers,
+      sessions: this.#state.sessions,
+      keyedAnswers: this.#state.keyedAnswers,
       leases: this.#executor.leases,
       book: this.#executor.book,
       system: this.#executor.system,
@@ -409,26 +420,23 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return captureState(parts, held, onRelease);
   }
 
-  /** Closes the store. This machine must not be used afterwards. */
+  /** Closes the stores. This machine must not be used afterwards, unless it is restored. */
   close(): void {
-    this.#closeStores();
-  }
-
-  #closeStores(): void {
     this.#holders.releaseChanges();
     closeAll(this.#executor);
   }
 
   /** `openStore` opens a store that has the records already: see `captureBesideRecords`. */
   beginRestore(openStore = this.#openStore): StateRestore {
-    const reader = new StateReader(openStore, ({ featureLevel }) => {
-      checkFeatureLevel(featureLevel, this.#featureLevelMax);
-    });
+    const reader = new StateReader(openStore, this.#checkLevel, this.#isStarting);
     return {
       chunk: (bytes) => reader.push(bytes),
       end: () => this.#replace(reader.finish()),
     };
   }
+
+  readonly #checkLevel = ({ featureLevel }: StateNumbers): void =>
+    checkFeatureLevel(featureLevel, this.#featureLevelMax);
 
   readonly #handOver = (told: HandOver): void => this.#onHandOver(told);
 
@@ -438,14 +446,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   get #system(): SystemReader {
     return this.#executor.system;
-  }
-
-  get #sessions(): Sessions {
-    return this.#state.sessions;
-  }
-
-  get #keyedAnswers(): KeyedAnswers {
-    return this.#state.keyedAnswers;
   }
 
   get #compactedRevision(): number {
@@ -472,11 +472,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { summary, sessions, sessionIndex, keyedAnswers, sum } = restored;
     this.#state.clusterTime = summary.clusterTime;
     this.#sum = sum;
-    this.#closeStores();
+    this.close();
     this.#state.executor = new RecordExecutor(restored, this.#handOver, this.#executor.limits);
     this.#state.sessions = new Sessions(this.#sessionLimits, sum, sessions, sessionIndex);
     this.#state.keyedAnswers = new KeyedAnswers(keyedAnswers);
     this.#setFeatureLevel(summary.featureLevel);
+    setAllFilling(this.#executor, this.#isStarting);
     this.#onHandOver(undefined);
   }
 
@@ -490,7 +491,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #setFeatureLevel(level: number): void {
     this.#state.featureLevel = level;
-    this.#sessions.atLevel(level);
+    this.#state.sessions.atLevel(level);
     this.#executor.atLevel(level);
     this.#commands.atLevel(level);
   }

@@ -4,7 +4,8 @@
  * keeps starts short, and a large one is not saved for a few changes.
  *
  * For any size of the state, a start should not replay entries for longer than about a second. This
- * rule weighs time: at most a tenth of it may be used for snapshots.
+ * rule weighs time: at most a tenth of it may be used for snapshots. Pauses and stops have
+ * their own rules (next-start.ts).
  */
 import type { SnapshotPolicy } from "../options.ts";
 
@@ -49,7 +50,14 @@ const REPLAY_MS_PER_BYTE = 3e-6;
 const REPLAY_MS_MAX = 1_000;
 const ELAPSED_PER_SAVING = 10;
 
-function replayMs({ commands, entryBytes }: Writes): number {
+/** The time that such a core needs to load a byte of a snapshot with small records. */
+const LOAD_MS_PER_BYTE = 1.5e-5;
+
+export function loadMs({ snapshotBytes }: Growth): number {
+  return snapshotBytes * LOAD_MS_PER_BYTE;
+}
+
+export function replayMs({ commands, entryBytes }: Writes): number {
   return commands * REPLAY_MS_PER_COMMAND + entryBytes * REPLAY_MS_PER_BYTE;
 }
 
@@ -63,7 +71,7 @@ export function isStarved(writes: Writes, elapsedMs: number): boolean {
   return replayMs(writes) > REPLAY_MS_MAX + elapsedMs / 2;
 }
 
-function isSeldom({ elapsedMs, savingMs }: Growth): boolean {
+export function isSeldom({ elapsedMs, savingMs }: Pick<Growth, "elapsedMs" | "savingMs">): boolean {
   return elapsedMs >= ELAPSED_PER_SAVING * savingMs;
 }
 

@@ -21,7 +21,7 @@ import {
 import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
 import { retention } from "./log-retention.ts";
 import { RetryPause } from "./retry-pause.ts";
-import { isStarved, snapshotReason } from "./snapshot-due.ts";
+import { type Growth, isStarved, replayMs, snapshotReason } from "./snapshot-due.ts";
 import { WritePace } from "./write-pace.ts";
 
 interface Deps<Result> {
@@ -49,6 +49,13 @@ interface Since {
   readonly logBytesBefore: number;
 }
 
+interface Taking {
+  readonly index: LogIndex;
+  /** What was applied between the last snapshot and this one. */
+  readonly before: Since;
+  readonly listeners: (() => void)[];
+}
+
 interface Restoring {
   readonly onChunk: (bytes: Uint8Array) => void;
   readonly ended: (error: Error | undefined) => void;
@@ -69,7 +76,8 @@ export class Snapshotter<Result> {
   #held: { readonly metadata: SnapshotMetadata; readonly entriesBefore: number } | undefined;
   #limitHits = 0;
   #isWanted = false;
-  #isTaking = false;
+  #taking: Taking | undefined;
+  #workMs = 0;
   #isInstalling = false;
   #received: ReceivedSnapshot | undefined;
 
@@ -88,6 +96,20 @@ export class Snapshotter<Result> {
   /** Whether another state is being installed. */
   get isInstalling(): boolean {
     return this.#isInstalling;
+  }
+
+  get isTaking(): boolean {
+    return this.#taking !== undefined;
+  }
+
+  /** The index of the newest snapshot, which may be unfinished; 0 without one. */
+  get newestIndex(): LogIndex {
+    return Math.max(this.#taking?.index ?? 0, this.#deps.storage.snapshot?.metadata.index ?? 0);
+  }
+
+  /** The time that a start would need to replay everything that this process has applied. */
+  get workMs(): number {
+    return this.#workMs;
   }
 
   /** How often the log was truncated although a connected follower still needed it. */
@@ -112,34 +134,55 @@ export class Snapshotter<Result> {
   applied(entries: readonly Entry[], revisions = 0): number {
     const { applied } = this.#since;
     const before = applied.commands;
+    const bytesBefore = applied.bytes;
     for (const entry of entries) applied.add(entry);
     const commands = applied.commands - before;
     applied.addWrites(Math.max(0, revisions - commands));
+    this.#workMs += replayMs({
+      commands: applied.commands - before,
+      entryBytes: applied.bytes - bytesBefore,
+    });
     return commands;
   }
 
   /** A lagging follower needs a newer snapshot (shortcut.ts). It asks again if necessary. */
   want(): void {
-    this.#isWanted = !this.#isTaking;
+    this.#isWanted = !this.isTaking;
   }
 
   /** Returns why a snapshot is due now, or undefined. */
   reasonNow(isCaughtUp: boolean): string | undefined {
-    const { policy, storage, now, isKept } = this.#deps;
-    const { applied, logBytesBefore } = this.#since;
-    const { entries, commands, bytes } = applied;
-    // Once a leader's snapshot is accepted, the log no longer describes the applied state.
-    if (this.#isTaking || this.#isInstalling || entries === 0) return undefined;
-    if (now() < this.#notBeforeMs) return undefined;
+    const { policy, storage } = this.#deps;
+    if (!this.mayTake) return undefined;
     if (storage.needsSnapshot) return "the last one is of no use";
     if (this.#beganScattered) return "a log in many small segments";
-    const { snapshotBytes, bytesWritten } = storage.statistics;
     // Clients wait for a node that has not caught up since its start, so its snapshot can wait. The
     // log that it replays is long already, and only what it receives makes the next start longer.
-    if (!isCaughtUp && bytesWritten < policy.everyBytes) return undefined;
-    const growth = {
-      commands,
-      entryBytes: bytes,
+    if (!isCaughtUp && storage.statistics.bytesWritten < policy.everyBytes) return undefined;
+    return snapshotReason(this.#growthOf(this.#since), policy);
+  }
+
+  get mayTake(): boolean {
+    // Once a leader's snapshot is accepted, the log no longer describes the applied state.
+    if (this.isTaking || this.#isInstalling || this.#since.applied.entries === 0) return false;
+    return this.#deps.now() >= this.#notBeforeMs;
+  }
+
+  /** What a start would replay now, which includes what an unfinished snapshot has. */
+  get growth(): Growth {
+    const before = this.#taking?.before;
+    if (before === undefined) return this.#growthOf(this.#since);
+    const applied = new EntryWeight();
+    for (const since of [before, this.#since]) applied.addAll(since.applied);
+    return this.#growthOf({ ...before, applied });
+  }
+
+  #growthOf({ applied, logBytesBefore }: Since): Growth {
+    const { storage, now, isKept } = this.#deps;
+    const { snapshotBytes, bytesWritten } = storage.statistics;
+    return {
+      commands: applied.commands,
+      entryBytes: applied.bytes,
       logBytes: bytesWritten - logBytesBefore,
       snapshotBytes,
       elapsedMs: now() - this.#lastBeganMs,
@@ -147,21 +190,29 @@ export class Snapshotter<Result> {
       isKept,
       isWanted: this.#isWanted,
     };
-    return snapshotReason(growth, policy);
   }
 
-  /** Fixes the current state in this turn, and writes it in the background. */
-  take(index: LogIndex, entryChecksum: number, reason: string): void {
+  /** `listener` is called when the snapshot that is being taken has ended, in whichever way. */
+  onTaken(listener: () => void): void {
+    this.#taking?.listeners.push(listener);
+  }
+
+  /**
+   * Fixes the current state in this turn, and writes it in the background, unless the disk has less
+   * than `freeBytesMin` free.
+   */
+  take(index: LogIndex, entryChecksum: number, reason: string, freeBytesMin = 0): void {
     const { node, storage, machine, log, now, askTurn } = this.#deps;
     const metadata: SnapshotMetadata = { ...node.snapshotMetadata(index), entryChecksum };
     const capture = machine.capture();
     const before = this.#since;
-    this.#isTaking = true;
+    const listeners: (() => void)[] = [];
+    this.#taking = { index, before, listeners };
     this.#isWanted = false;
     this.#beginAnew();
     this.#lastBeganMs = now();
-    storage.saveSnapshot({ metadata, summary: capture.summary }, capture.chunks(), (error) => {
-      this.#isTaking = false;
+    const saved = (error: Error | undefined): void => {
+      this.#taking = undefined;
       this.#lastTookMs = now() - this.#lastBeganMs;
       capture.release();
       this.#notBeforeMs = now() + this.#pause.after(error);
@@ -169,12 +220,19 @@ export class Snapshotter<Result> {
       if (error !== undefined) {
         this.#failed(before, index);
         log.warn({ index, error: error.message }, "could not save a snapshot; keeping the log");
-        return;
+      } else {
+        this.#beganScattered = false;
+        this.#compact(metadata, before.applied.entries);
+        log.info({ index, term: metadata.term, reason }, "saved a snapshot");
       }
-      this.#beganScattered = false;
-      this.#compact(metadata, before.applied.entries);
-      log.info({ index, term: metadata.term, reason }, "saved a snapshot");
-    });
+      for (const tell of listeners) tell();
+    };
+    storage.saveSnapshot(
+      { metadata, summary: capture.summary },
+      capture.chunks(),
+      saved,
+      freeBytesMin,
+    );
   }
 
   /** Keeps a received file until the core decides about it. */
@@ -238,7 +296,7 @@ export class Snapshotter<Result> {
   }
 
   #isBehind(): boolean {
-    if (!this.#isTaking) return false;
+    if (!this.isTaking) return false;
     const { machine, now } = this.#deps;
     const { commands, bytes: entryBytes } = this.#since.applied;
     return (

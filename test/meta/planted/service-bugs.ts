@@ -66,7 +66,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
       {
         file: "server/kv/5-machine/snapshot/state-reader.ts",
         find: "records.begin(summary.revision);",
-        replace: "records.begin(this.#lastRecord?.revision ?? 0);",
+        replace: "records.begin(0);",
       },
     ],
     finders: [simulation()],

@@ -36,11 +36,11 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/5-machine/snapshot/state-reader.ts",
-        find: "this.#lastRecord = this.#store.load(key, value, numbers);",
+        find: "this.#store.load(key, value, numbers);",
         replace:
           "const isWork = this.#section === SECTION_ELEMENTS && key.bytes[key.from + 11] === 4;\n" +
           "    if (isWork && (key.bytes[key.from + 16] ?? 0) > 2) return;\n" +
-          "    this.#lastRecord = this.#store.load(key, value, numbers);",
+          "    this.#store.load(key, value, numbers);",
       },
       {
         file: "server/kv/5-machine/snapshot/state-reader.ts",

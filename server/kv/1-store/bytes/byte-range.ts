@@ -8,7 +8,7 @@ import { databaseOf, keyIn } from "../records/database.ts";
 import type { ByteString } from "../records/record.ts";
 import { equalBytes } from "./equal-bytes.ts";
 import { recentText } from "./recent-texts.ts";
-import { areWordsWorthIt, wordsOf } from "./words.ts";
+import { areWordsWorthIt, knownWordsOf, wordsOf } from "./words.ts";
 
 export interface ByteRange {
   readonly bytes: Buffer;
@@ -181,7 +181,16 @@ export function compareRanges(a: ByteRange, b: ByteRange, skipped = 0): number {
   if (common - skipped > SHORT_BYTES) {
     return a.bytes.compare(b.bytes, b.from + skipped, b.to, a.from + skipped, a.to);
   }
-  for (let at = skipped; at < common; at += 1) {
+  const words = a.bytes === b.bytes ? knownWordsOf(a.bytes) : undefined;
+  let at = skipped;
+  if (words !== undefined) {
+    while (
+      at + 4 <= common &&
+      words.getInt32(a.from + at, true) === words.getInt32(b.from + at, true)
+    )
+      at += 4;
+  }
+  for (; at < common; at += 1) {
     const difference = (a.bytes[a.from + at] ?? 0) - (b.bytes[b.from + at] ?? 0);
     if (difference !== 0) return difference;
   }

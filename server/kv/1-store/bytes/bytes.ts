@@ -14,6 +14,7 @@ import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { SnapshotFormatError } from "../errors.ts";
 import type { ByteString } from "../records/record.ts";
 import { type ByteRange, copyRange } from "./byte-range.ts";
+import { beginReading } from "./words.ts";
 
 export { asBuffer, viewOf } from "../../../../storage/index.ts";
 
@@ -44,6 +45,12 @@ export function writeBytes(buffer: Buffer, bytes: ByteString | Uint8Array, offse
   if (typeof bytes !== "string") buffer.set(bytes, offset);
   else if (length > SHORT_BYTES) buffer.write(bytes, offset, "latin1");
   else for (let i = 0; i < length; i += 1) buffer[offset + i] = charCodeAt.call(bytes, i);
+}
+
+/** The four bytes must exist. */
+export function readUint32(buffer: Buffer, offset: number): number {
+  const low = (buffer[offset] ?? 0) | ((buffer[offset + 1] ?? 0) << 8);
+  return (low | ((buffer[offset + 2] ?? 0) << 16) | ((buffer[offset + 3] ?? 0) << 24)) >>> 0;
 }
 
 /** The result may exceed 2^53 in invalid data, so the caller must use Number.isSafeInteger. */
@@ -203,7 +210,7 @@ export class FieldReader {
   /** Selects a range, so that one reader can read a million items. */
   reset(buffer: Buffer, start: number, end: number): void {
     assert(start >= 0 && start <= end && end <= buffer.length, "a range lies in its buffer");
-    if (buffer !== this.#buffer) this.#view = viewOf(buffer);
+    if (buffer !== this.#buffer) this.#view = beginReading(buffer);
     this.#buffer = buffer;
     this.#at = start;
     this.#end = end;
@@ -227,7 +234,11 @@ export class FieldReader {
 
   uint(): number {
     const at = this.#advance(8);
-    const value = this.#view.getUint32(at, true) + this.#view.getUint32(at + 4, true) * TWO_32;
+    const low = this.#view.getUint32(at, true);
+    const high = this.#view.getUint32(at + 4, true);
+    // The product would turn a small integer into a number on the heap.
+    if (high === 0) return low;
+    const value = low + high * TWO_32;
     if (value > Number.MAX_SAFE_INTEGER) {
       throw new SnapshotFormatError("an integer is above 2^53 - 1");
     }

@@ -29,3 +29,35 @@ export function wordsOf(bytes: Uint8Array): DataView {
   view = viewOf(bytes);
   return view;
 }
+
+/** The buffer of the snapshot or the command that is being read, which has a view anyway. */
+let read = buffer;
+let readView = view;
+
+/** Returns a view of a buffer from which many keys and values will be taken. */
+export function beginReading(bytes: Uint8Array): DataView {
+  read = bytes;
+  readView = viewOf(bytes);
+  return readView;
+}
+
+/** Returns a view only if that costs nothing, so it pays even for a few bytes. */
+export function knownWordsOf(bytes: Uint8Array): DataView | undefined {
+  return bytes === read ? readView : undefined;
+}
+
+/** Copies between two different buffers. Returns the offset after the copy. */
+export function copyWords(
+  source: DataView,
+  from: number,
+  to: number,
+  target: DataView,
+  at: number,
+): number {
+  const distance = at - from;
+  let next = from;
+  for (; next + 4 <= to; next += 4)
+    target.setInt32(next + distance, source.getInt32(next, true), true);
+  for (; next < to; next += 1) target.setUint8(next + distance, source.getUint8(next));
+  return to + distance;
+}

@@ -8,6 +8,7 @@
  */
 import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
+import { knownWordsOf } from "../bytes/words.ts";
 import type { ByteString } from "../records/record.ts";
 
 /**
@@ -128,13 +129,15 @@ export class HashSum {
   bytes({ bytes, from, to }: ByteRange): void {
     let a = mixA(this.#a, to - from);
     let b = mixB(this.#b, to - from);
+    const words = knownWordsOf(bytes);
     let at = from;
     for (; at + 4 <= to; at += 4) {
       const word =
+        words?.getInt32(at, true) ??
         (bytes[at] ?? 0) |
-        ((bytes[at + 1] ?? 0) << 8) |
-        ((bytes[at + 2] ?? 0) << 16) |
-        ((bytes[at + 3] ?? 0) << 24);
+          ((bytes[at + 1] ?? 0) << 8) |
+          ((bytes[at + 2] ?? 0) << 16) |
+          ((bytes[at + 3] ?? 0) << 24);
       a = mixA(a, word);
       b = mixB(b, word);
     }

@@ -3,12 +3,13 @@
  * its tables, too. Without its eight secret random bytes, nobody can find keys with equal hashes or
  * equal low bits, so users cannot slow down a node with colliding keys.
  *
- * - Hashes never leave the process, and do not affect the contents of a table.
+ * - Hashes leave the process only in the node's own image, and do not affect a table's contents.
  * - A table always uses the secret with which it was created.
  */
 import { randomBytes } from "node:crypto";
 import type { Random } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
+import { knownWordsOf } from "../bytes/words.ts";
 
 export interface HashSecret {
   readonly low: number;
@@ -28,6 +29,12 @@ export function drawHashSecret(random: Random): void {
   secret = { low: random.below(2 ** 32) | 0, high: random.below(2 ** 32) | 0 };
 }
 
+/** Continues with the secret of an image, so that a key needs one hash for all tables. */
+export function adoptHashSecret(low: number, high: number): HashSecret {
+  if (low !== secret.low || high !== secret.high) secret = { low: low | 0, high: high | 0 };
+  return secret;
+}
+
 const CONSTANT_2 = 0x6c796765;
 const CONSTANT_3 = 0x74656462;
 const CLOSING_ROUNDS = 3;
@@ -38,6 +45,7 @@ export function keyedHash({ bytes, from, to }: ByteRange, { low, high }: HashSec
   let v1 = high;
   let v2 = low ^ CONSTANT_2;
   let v3 = high ^ CONSTANT_3;
+  const words = knownWordsOf(bytes);
   const length = to - from;
   const lastAt = to - (length & 3);
   const end = lastAt + 4 * (1 + CLOSING_ROUNDS);
@@ -45,10 +53,11 @@ export function keyedHash({ bytes, from, to }: ByteRange, { low, high }: HashSec
     let word = 0;
     if (at < lastAt) {
       word =
+        words?.getInt32(at, true) ??
         (bytes[at] ?? 0) |
-        ((bytes[at + 1] ?? 0) << 8) |
-        ((bytes[at + 2] ?? 0) << 16) |
-        ((bytes[at + 3] ?? 0) << 24);
+          ((bytes[at + 1] ?? 0) << 8) |
+          ((bytes[at + 2] ?? 0) << 16) |
+          ((bytes[at + 3] ?? 0) << 24);
     } else if (at === lastAt) {
       word = length << 24;
       if (at < to) word |= bytes[at] ?? 0;

@@ -41,10 +41,7 @@ export const ITEM_KINDS = { record: 1, session: 2, answer: 3, numbers: 4 } as co
 
 /** The caller adds the item to the sum or subtracts it. */
 export function hashRecord(sum: HashSum, record: HashedRecord): void {
-  const { key, valueBytes } = record;
-  sum.begin(ITEM_KINDS.record);
-  sum.bytes(key);
-  hashFields(sum, record, valueBytes);
+  hashParts(sum, record.key, record.valueBytes, record);
 }
 
 /** Adds a record to the sum, or subtracts it, with the factor of its key's database. */
@@ -62,6 +59,18 @@ export function stateHash(sum: HashSum, numbers: StateNumbers): StateHash {
   sum.uint(numbers.featureLevel);
   sum.uint(numbers.clusterTime);
   return { version: HASH_VERSION, value: sum.valueWithItem() };
+}
+
+/** Like `hashRecord`, for a record that is not stored yet. */
+export function hashParts(
+  sum: HashSum,
+  key: ByteRange,
+  value: ByteRange,
+  numbers: RecordNumbers,
+): void {
+  sum.begin(ITEM_KINDS.record);
+  sum.bytes(key);
+  hashFields(sum, numbers, value);
 }
 
 /** Hashes all fields of a record but its key. */

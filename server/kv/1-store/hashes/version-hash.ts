@@ -4,10 +4,12 @@
  * when the version is moved.
  */
 import { assert } from "../../../../raft/index.ts";
+import type { ByteRange } from "../bytes/byte-range.ts";
 import { deletionCode } from "../records/record-codec.ts";
+import type { RecordNumbers } from "../records/record-store.ts";
 import type { Version } from "../records/version.ts";
 import { HashSum } from "./hash-sum.ts";
-import { hashRecord } from "./state-hash.ts";
+import { hashParts, hashRecord } from "./state-hash.ts";
 
 export interface HashedVersion extends Version {
   readonly laneA: number;
@@ -23,6 +25,17 @@ const hash = new HashSum();
 
 export function setHash(version: HashedVersion): void {
   hashVersion(version);
+  version.setLanes(hash.itemA, hash.itemB);
+}
+
+/** The same from the parts that were just written, which costs less than reading them back. */
+export function setRecordHash(
+  version: HashedVersion,
+  key: ByteRange,
+  value: ByteRange,
+  numbers: RecordNumbers,
+): void {
+  hashParts(hash, key, value, numbers);
   version.setLanes(hash.itemA, hash.itemB);
 }
 

@@ -9,6 +9,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type { TreeOfItem } from "./replaced-pieces.ts";
 
 const MIB = 1024 * 1024;
@@ -58,6 +59,7 @@ export class Chunk {
   readonly #longValues = new Map<number, LongValue>();
   /** The total size of the long values, without those in pieces. */
   longBytes = 0;
+  #piecedCount = 0;
   /** Ascending offsets of some of the items, at which a search can begin (see item-log.ts). */
   readonly marks: number[] = [];
   /** Items are stored without gaps from the beginning up to here. */
@@ -91,11 +93,40 @@ export class Chunk {
   keepLong(offset: number, value: LongValue): void {
     this.#longValues.set(offset, value);
     this.longBytes += bytesOf(value);
+    if ("root" in value) this.#piecedCount += 1;
   }
 
   dropLong(offset: number): void {
-    this.longBytes -= bytesOf(this.longValueAt(offset));
+    const value = this.longValueAt(offset);
+    this.longBytes -= bytesOf(value);
+    if ("root" in value) this.#piecedCount -= 1;
     this.#longValues.delete(offset);
+  }
+
+  get hasPieces(): boolean {
+    return this.#piecedCount > 0;
+  }
+
+  /** The chunk must have no pieces. */
+  *image(): ImageParts {
+    yield numbersPart([this.used, this.dead, Number(this.isSettled), ...this.marks]);
+    yield { bytes: this.bytes, gap: { from: this.used, to: this.bytes.length } };
+    yield numbersPart([...this.#longValues.keys()]);
+    for (const bytes of this.#longValues.values()) {
+      assert(!("root" in bytes), "an image has no pieces");
+      yield { bytes };
+    }
+  }
+
+  static fromImage(number: number, image: ImageReader): Chunk {
+    const [used = 0, dead = 0, settled, ...marks] = image.numbers();
+    const chunk = new Chunk(number, image.bytes());
+    chunk.used = used;
+    chunk.dead = dead;
+    chunk.isSettled = settled === 1;
+    chunk.marks.push(...marks);
+    for (const offset of image.numbers()) chunk.keepLong(offset, image.bytes());
+    return chunk;
   }
 
   hasRoomFor(byteCount: number): boolean {
@@ -150,6 +181,21 @@ export class Chunks {
     this.#freeNumbers.push(chunk.number);
     this.#byteCount -= chunk.bytes.length;
     this.#memory.giveBack(chunk.bytes);
+  }
+
+  *image(): ImageParts {
+    yield numbersPart(this.#chunks.slice(1).map((chunk) => Number(chunk !== undefined)));
+    for (const chunk of this.#chunks) if (chunk !== undefined) yield* chunk.image();
+  }
+
+  resume(image: ImageReader): void {
+    for (const isOpen of image.numbers()) {
+      const number = this.#chunks.length;
+      const chunk = isOpen === 1 ? Chunk.fromImage(number, image) : undefined;
+      this.#chunks.push(chunk);
+      if (chunk === undefined) this.#freeNumbers.push(number);
+      else this.#byteCount += chunk.bytes.length;
+    }
   }
 
   chunkAt(position: number): Chunk {

@@ -5,9 +5,12 @@
  * - The index consists of several tables, so that a resize blocks the event loop only for a part
  *   of the keys.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, isEqual } from "../bytes/byte-range.ts";
-import { type HashSecret, hashSecret, keyedHash } from "../hashes/keyed-hash.ts";
+import { viewOf } from "../bytes/bytes.ts";
+import { adoptHashSecret, type HashSecret, hashSecret, keyedHash } from "../hashes/keyed-hash.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type { KeyOfSlot } from "./slots.ts";
 
 const TABLE_BITS = 6;
@@ -43,7 +46,7 @@ export function forgetHash(): void {
 
 export class HashIndex {
   readonly #keys: KeyOfSlot;
-  readonly #secret = hashSecret();
+  #secret = hashSecret();
   readonly #tables = Array.from({ length: 2 ** TABLE_BITS }, () => new SlotTable());
 
   constructor(keys: KeyOfSlot) {
@@ -70,6 +73,17 @@ export class HashIndex {
   remove(key: ByteRange, slot: number): void {
     const hash = keyedHash(key, this.#secret);
     this.#table(hash).remove(hash, slot);
+  }
+
+  *image(): ImageParts {
+    yield numbersPart([this.#secret.low, this.#secret.high]);
+    for (const table of this.#tables) yield* table.image();
+  }
+
+  resume(image: ImageReader): void {
+    const [low = 0, high = 0] = image.numbers();
+    this.#secret = adoptHashSecret(low, high);
+    for (const table of this.#tables) table.resume(image);
   }
 
   /** Chooses a table by the highest bits of the hash, since the tables use the lowest bits. */
@@ -152,6 +166,19 @@ export class SlotTable {
     if (isEmptied) this.#resize(this.places / 2);
   }
 
+  *image(): ImageParts {
+    yield numbersPart([this.#taken]);
+    if (this.#taken > 0) yield { bytes: new Uint8Array(this.#pairs.buffer) };
+  }
+
+  resume(image: ImageReader): void {
+    const [taken = 0] = image.numbers();
+    if (taken === 0) return;
+    this.#taken = taken;
+    this.#pairs = viewOf(image.bytes());
+    this.#mask = this.#pairs.byteLength / PAIR_BYTES - 1;
+  }
+
   #freePlace(hash: number): number {
     const mask = this.#mask;
     let at = hash & mask;
@@ -161,9 +188,10 @@ export class SlotTable {
 
   #resize(places: number): void {
     const old = this.#pairs;
+    const oldBytes = old.byteLength;
     this.#pairs = pairsOf(places);
     this.#mask = places - 1;
-    for (let at = 0; at < old.byteLength; at += PAIR_BYTES) {
+    for (let at = 0; at < oldBytes; at += PAIR_BYTES) {
       const hash = old.getInt32(at, true);
       if (hash !== 0) this.#put(this.#freePlace(hash), hash, old.getInt32(at + 4, true));
     }

@@ -2,8 +2,10 @@
  * The newest versions in the order of their revisions: the history that can still be read. Trimming
  * examines them from the oldest on and leaves settled items, one chunk after the other.
  */
+
 import { assert } from "../../../../raft/index.ts";
-import type { Chunk, Chunks } from "./chunk.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
+import { type Chunk, type Chunks, positionOf } from "./chunk.ts";
 import { Item, type ItemSpace } from "./item.ts";
 
 /** The distance between the places in a chunk at which a scan can begin. */
@@ -43,6 +45,17 @@ export class ItemLog implements ItemSpace {
   #hasRoom(chunk: Chunk, byteCount: number): boolean {
     const { chunkBytesMax } = this.#chunks.limits;
     return chunk.hasRoomFor(byteCount) && chunk.longBytes < LONG_PART_MAX * chunkBytesMax;
+  }
+
+  *image(): ImageParts {
+    yield numbersPart([this.#trimmed, ...this.#log.map((chunk) => positionOf(chunk, 0))]);
+  }
+
+  /** The chunks must be resumed already. */
+  resume(image: ImageReader): void {
+    const [trimmed = 0, ...positions] = image.numbers();
+    this.#trimmed = trimmed;
+    for (const position of positions) this.#log.push(this.#chunks.chunkAt(position));
   }
 
   /** The size of all items that are not settled. */

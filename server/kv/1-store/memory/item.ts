@@ -20,6 +20,7 @@
 import { assert } from "../../../../raft/index.ts";
 import { type Int64, int64At, setInt64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf, wholeOf } from "../bytes/byte-range.ts";
+import { copyWords, knownWordsOf } from "../bytes/words.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
@@ -46,6 +47,8 @@ const HEADER_BYTES = 56;
 const LEASE = 56;
 const EXPIRES_AT = 64;
 const DEADLINE_BYTES = 16;
+/** Beyond this length, native code copies faster. */
+const WORDWISE_BYTES_MAX = 256;
 const TWO_32 = 2 ** 32;
 const TWO_48 = 2 ** 48;
 
@@ -266,7 +269,7 @@ function keyOffsetOf(item: Item): number {
 }
 
 /** The numbers that records and deletions have in common. */
-export type Times = Omit<RecordNumbers, "type">;
+type Times = Omit<RecordNumbers, "type">;
 
 /** Provides the chunk for the next item. */
 export interface ItemSpace {
@@ -295,7 +298,7 @@ export function writeItem(
   const byteCount = itemBytes(flags, keyLength, valueLength);
   const chunk = space.chunkFor(byteCount);
   const offset = chunk.extend(byteCount);
-  const { bytes, view } = chunk;
+  const { view } = chunk;
   view.setUint8(offset + FLAGS, flags);
   view.setUint16(offset + KEY_LENGTH, keyLength, true);
   writeNumbers(view, offset, code, valueLength, times);
@@ -307,10 +310,17 @@ export function writeItem(
     view.setFloat64(offset + EXPIRES_AT, expiresAt, true);
     keyOffset += DEADLINE_BYTES;
   }
-  copyRange(key, bytes, keyOffset);
-  if ((flags & IS_LONG) === 0) copyRange(value, bytes, keyOffset + keyLength);
+  copyInto(chunk, keyOffset, key);
+  if ((flags & IS_LONG) === 0) copyInto(chunk, keyOffset + keyLength, value);
   else chunk.keepLong(offset, value instanceof PiecedValue ? { root: value.root } : copyOf(value));
   return new Item(chunk, offset);
+}
+
+function copyInto(chunk: Chunk, at: number, source: ByteRange): void {
+  const { from, to } = source;
+  const words = to - from > WORDWISE_BYTES_MAX ? undefined : knownWordsOf(source.bytes);
+  if (words === undefined) copyRange(source, chunk.bytes, at);
+  else copyWords(words, from, to, chunk.view, at);
 }
 
 function writeNumbers(
@@ -362,6 +372,15 @@ function itemBytes(flags: number, keyLength: number, valueLength: number): numbe
   const besideKey = (flags & IS_LONG) === 0 ? valueLength : 0;
   const byteCount = HEADER_BYTES + deadlineBytes + keyLength + besideKey;
   return (byteCount + UNIT_BYTES - 1) & -UNIT_BYTES;
+}
+
+/** Visits the items of a chunk that are the current record of their key. */
+export function visitRecords(chunk: Chunk, visit: (record: Item) => void): void {
+  for (let offset = 0; offset < chunk.used; ) {
+    const item = new Item(chunk, offset);
+    if (!item.isDead && !item.isDeletion && item.next === 0) visit(item);
+    offset += item.byteCount;
+  }
 }
 
 /** Returns all items in no particular order. Throws if a chunk is inconsistent. */

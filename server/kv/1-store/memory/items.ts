@@ -83,6 +83,11 @@ export class Items implements KeyOfSlot {
     item.distance = 1;
   }
 
+  /** Called for the items of the log from an image, oldest first. */
+  resumeMilestone(item: Item): void {
+    if (item.distance === 0) this.#milestones.add(item.slot, item.revision, item.position);
+  }
+
   get milestoneCount(): number {
     return this.#milestones.size;
   }

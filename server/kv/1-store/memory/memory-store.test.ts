@@ -6,6 +6,7 @@ import type { RecordView } from "../records/record-store.ts";
 import { FAMILIES, runModel, STORES } from "../records/testing/run-model.ts";
 import { Items } from "./items.ts";
 import { MemoryStore } from "./memory-store.ts";
+import { KeyTree } from "./tree.ts";
 
 for (const [name, habits] of Object.entries(FAMILIES)) {
   test(`the store gives the same answers as the model: ${name}`, () => {
@@ -119,4 +120,33 @@ test("chunk numbers are reused, and a store that runs out of them throws", () =>
   assert.throws(() => {
     for (let n = 0; n < 100; n += 1) write(store, n, "v".repeat(100));
   }, /last position/);
+});
+
+test("a store that is filled inserts its keys in batches, and leaves none for a later read", () => {
+  const store = new MemoryStore(new HashSum());
+  const batches = mock.method(KeyTree.prototype, "insertSorted");
+  const fill = (keys: readonly string[]): number[] => {
+    store.setFilling(true);
+    for (const key of keys) {
+      store.put(rangeOf(key), rangeOf("v"), {
+        type: "text",
+        revision: store.revision + 1,
+        ...PLAIN,
+      });
+    }
+    store.setFilling(false);
+    const sizes = batches.mock.calls.map(({ arguments: [slots] }) => slots.length);
+    batches.mock.resetCalls();
+    return sizes;
+  };
+  try {
+    const short = Array.from({ length: 70_000 }, (_, n) => `key-${(n * 7_919) % 70_000}`);
+    assert.deepEqual(fill(short), [65_536, 4_464]);
+    const long = Array.from({ length: 300 }, (_, n) => `${(n * 7) % 300}`.padStart(16_384, "k"));
+    assert.deepEqual(fill(long), [256, 44]);
+    store.check();
+    assert.equal(batches.mock.callCount(), 0);
+  } finally {
+    batches.mock.restore();
+  }
 });

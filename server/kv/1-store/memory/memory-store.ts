@@ -21,9 +21,16 @@
 
 import { assert } from "../../../../raft/index.ts";
 import { progressed } from "../../../platform/progress.ts";
-import { type ByteRange, compareRanges, wholeOf } from "../bytes/byte-range.ts";
-import type { Summing } from "../hashes/hash-sum.ts";
-import { assertIntact, setHash } from "../hashes/version-hash.ts";
+import { type ByteRange, wholeOf } from "../bytes/byte-range.ts";
+import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import { setHash, setRecordHash } from "../hashes/version-hash.ts";
+import {
+  FIRST_STORE,
+  type ImageParts,
+  type ImageReader,
+  numbersPart,
+  type StoreImages,
+} from "../image/image-parts.ts";
 import { PackedStore } from "../packed/packed-store.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
 import { Holds } from "../records/holds.ts";
@@ -48,9 +55,10 @@ import type {
   Written,
 } from "../records/record-store.ts";
 import { changeOf, isUnseen, NOBODY, numbersOfWrite, recordBytes } from "../records/version.ts";
+import { checkItems } from "./check-items.ts";
 import { type ChunkLimits, type ChunkMemory, Chunks } from "./chunk.ts";
 import { Cleaner } from "./cleaner.ts";
-import { allItems, type Item, type Times, writeItem } from "./item.ts";
+import { type Item, visitRecords, writeItem } from "./item.ts";
 import { ItemLog } from "./item-log.ts";
 import { Items } from "./items.ts";
 import { Keys } from "./keys.ts";
@@ -61,14 +69,14 @@ import { Slots } from "./slots.ts";
 /** A scan with this revision visits no deleted keys. */
 const PRESENT = Number.POSITIVE_INFINITY;
 const NOTHING = wholeOf(Buffer.alloc(0));
-/** Examining this many changes takes about a millisecond. */
-const CHANGES_COUNTED_MAX = 5_000;
 
 export interface StoreOptions {
   readonly memory?: ChunkMemory | undefined;
   readonly limits?: ChunkLimits | undefined;
   /** Is told about all records with an expiry or a lease. */
   readonly ends?: EndingRecords | undefined;
+  /** The store continues from its image, and so do those beside it. */
+  readonly images?: StoreImages<ImageReader> | undefined;
 }
 
 export const openMemoryStore: OpenStore = (sum, ends) => new MemoryStore(sum, { ends });
@@ -91,8 +99,14 @@ export class MemoryStore implements LoadedStore {
   #recordBytes = 0;
   #revision = 0;
   #compactedRevision = 0;
+  #isFilling = false;
+  /** The sum over the hashes of the records. */
+  #laneA = 0;
+  #laneB = 0;
+  readonly #beside = new Map<number, MemoryStore | PackedStore>();
+  readonly #images: StoreImages<ImageReader> | undefined;
 
-  constructor(sum: Summing, { memory, limits, ends }: StoreOptions = {}) {
+  constructor(sum: Summing, { memory, limits, ends, images }: StoreOptions = {}) {
     this.#sum = sum;
     this.#ends = ends;
     this.#chunks = new Chunks(memory, limits);
@@ -101,6 +115,9 @@ export class MemoryStore implements LoadedStore {
     this.#keys = new Keys(slots, this.#items);
     this.#log = new ItemLog(this.#chunks);
     this.#cleaner = new Cleaner(this.#chunks, this.#items);
+    this.#images = images;
+    const image = images?.get(FIRST_STORE);
+    if (image !== undefined) this.resume(image);
   }
 
   get size(): number {
@@ -138,31 +155,10 @@ export class MemoryStore implements LoadedStore {
     return slot === 0 ? undefined : this.#items.newestOf(slot);
   }
 
-  /**
-   * Counts the keys of an earlier revision: the current keys, minus those created since, plus those
-   * deleted since. Returns undefined if there were too many changes.
-   */
-  readonly #countAt = (range: KeyRange, revision: number): number | undefined => {
-    const seen = new Set<number>();
-    let count: number | undefined = this.#keys.count(range);
-    let left = CHANGES_COUNTED_MAX;
-    this.#log.scanAfter(revision, (item) => {
-      left -= 1;
-      if (left < 0) count = undefined;
-      if (count === undefined) return false;
-      if (item.isDead || seen.has(item.slot) || !isWithin(item.key, range)) return true;
-      seen.add(item.slot);
-      if (!this.#items.newestOf(item.slot).isDeletion) count -= 1;
-      if (this.#items.previousOf(item)?.isDeletion === false) count += 1;
-      return true;
-    });
-    return count;
-  };
-
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     const newest = this.#newestOf(key);
     const numbers = numbersOfWrite(newest, written);
-    return this.#write(newest, key, value, valueTypeCode(written.type), numbers);
+    return this.#write(newest, key, value, numbers);
   }
 
   advance(revision: number): void {
@@ -176,26 +172,37 @@ export class MemoryStore implements LoadedStore {
     const { createRevision, version } = newest;
     const { cause, time, principal } = by;
     const times = { revision, createRevision, version, lease: 0, expiresAt: 0, time, principal };
-    this.#write(newest, key, NOTHING, deletionCode(cause), times);
+    this.advance(revision);
+    const deletion = writeItem(this.#log, key, NOTHING, deletionCode(cause), times);
+    setHash(deletion);
+    if (this.#replaced !== undefined) this.#notePieces(newest, deletion);
+    this.#replace(newest, deletion);
+    this.#cleaner.work(deletion.byteCount);
   }
 
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     progressed();
     const item = writeItem(this.#cleaner, key, value, valueTypeCode(numbers.type), numbers);
-    setHash(item);
+    setRecordHash(item, key, value, numbers);
     this.#keys.add(key, item, true);
     this.#count(item, 1);
     if (value instanceof PiecedValue) this.#notePieces(undefined, item);
     return item;
   }
 
+  setFilling(isFilling: boolean): void {
+    this.#isFilling = isFilling;
+    this.#keys.insertWaiting();
+  }
+
   begin(revision: number): void {
+    this.#keys.insertWaiting();
     this.#revision = revision;
     this.#compactedRevision = revision;
   }
 
   replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
-    this.#write(this.#newestOf(key), key, value, valueTypeCode(numbers.type), numbers);
+    this.#write(this.#newestOf(key), key, value, numbers);
   }
 
   at(revision: number): RecordView {
@@ -204,7 +211,7 @@ export class MemoryStore implements LoadedStore {
   }
 
   #viewOf(revision: number): PastView {
-    return new PastView(this.#keys, this.#items, revision, this.#countAt);
+    return new PastView(this.#keys, this.#items, this.#log, revision);
   }
 
   hold(revision: number): HeldView {
@@ -330,28 +337,60 @@ export class MemoryStore implements LoadedStore {
 
   close(): void {}
 
-  beside(_place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): LoadedStore {
-    return isOfPresent ? new PackedStore(sum) : new MemoryStore(sum, { ends });
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): LoadedStore {
+    const store = isOfPresent ? new PackedStore(sum) : new MemoryStore(sum, { ends });
+    const image = this.#images?.get(place);
+    if (image !== undefined) store.resume(image);
+    this.#beside.set(place, store);
+    return store;
+  }
+
+  hasBeside(place: number): boolean {
+    return this.#images?.has(place) === true;
+  }
+
+  noteNumbers(): Lanes {
+    return { a: this.#laneA, b: this.#laneB };
+  }
+
+  /** The pieces of values are a graph of objects, which an image does not have. */
+  images(): StoreImages<ImageParts> | undefined {
+    const stores = new Map(this.#beside).set(FIRST_STORE, this);
+    for (const store of stores.values()) {
+      if (#chunks in store && store.#chunks.all.some((chunk) => chunk?.hasPieces)) return undefined;
+    }
+    return new Map([...stores].map(([place, store]) => [place, store.image()]));
+  }
+
+  *image(): ImageParts {
+    yield numbersPart([this.#revision, this.#compactedRevision]);
+    yield* this.#chunks.image();
+    yield* this.#log.image();
+    yield* this.#keys.image();
+  }
+
+  /** Sizes, hash and deadlines are derived from the items again. The store must be empty. */
+  resume(image: ImageReader): void {
+    const [revision = 0, compactedRevision = 0] = image.numbers();
+    this.#revision = revision;
+    this.#compactedRevision = compactedRevision;
+    this.#chunks.resume(image);
+    this.#log.resume(image);
+    this.#keys.resume(image);
+    this.#log.scanAfter(-1, (item) => {
+      if (!item.isDead) this.#items.resumeMilestone(item);
+      return true;
+    });
+    this.#ends?.collect?.();
+    for (const chunk of this.#chunks.all) {
+      if (chunk !== undefined) visitRecords(chunk, (record) => this.#count(record, 1));
+    }
+    this.#ends?.build?.();
   }
 
   /** Checks everything. Throws if an invariant does not hold. */
   check(): void {
-    const keys = this.#keys.check();
-    let newest = 0;
-    let milestones = 0;
-    for (const item of allItems(this.#chunks)) {
-      if (item.isDead) continue;
-      assertIntact(item);
-      const { chunk, position, previous } = item;
-      assert(previous === 0 || !chunk.isSettled, "a settled item has no older version");
-      assert(previous === 0 || this.#items.at(previous).next === position, "links lead both ways");
-      if (item.next === 0) newest += 1;
-      if (item.distance === 0) milestones += 1;
-      const link = item.next === 0 ? this.#items.newestOf(item.slot) : this.#items.at(item.next);
-      const linked = item.next === 0 ? link.position : link.previous;
-      assert(linked === position, "a living version can be reached");
-    }
-    assert(newest === keys, "each key has one newest version");
+    checkItems(this.#chunks, this.#items, this.#keys);
     let living = 0;
     this.scan({ start: NOTHING, end: undefined }, ({ key }) => {
       assert(this.find(key) !== undefined, "what is marked as living has a record");
@@ -359,26 +398,17 @@ export class MemoryStore implements LoadedStore {
       return true;
     });
     assert(living === this.#size, "each record is marked as living");
-    assert(milestones === this.#items.milestoneCount, "a milestone is one in both places");
   }
 
-  #write(
-    newest: Item | undefined,
-    key: ByteRange,
-    value: ByteRange,
-    code: number,
-    times: Times,
-  ): Item {
-    const { revision } = times;
-    assert(revision >= this.#revision, "revisions never fall");
-    this.#revision = revision;
-    const item = writeItem(this.#log, key, value, code, times);
-    setHash(item);
+  #write(newest: Item | undefined, key: ByteRange, value: ByteRange, numbers: RecordNumbers): Item {
+    this.advance(numbers.revision);
+    const item = writeItem(this.#log, key, value, valueTypeCode(numbers.type), numbers);
+    setRecordHash(item, key, value, numbers);
     if (this.#replaced !== undefined || value instanceof PiecedValue)
       this.#notePieces(newest, item);
-    if (newest === undefined) this.#keys.add(key, item);
+    if (newest === undefined) this.#keys.add(key, item, this.#isFilling);
     else this.#replace(newest, item);
-    if (!item.isDeletion) this.#count(item, 1);
+    this.#count(item, 1);
     this.#cleaner.work(item.byteCount);
     return item;
   }
@@ -426,7 +456,11 @@ export class MemoryStore implements LoadedStore {
   #count(record: Item, sign: 1 | -1): void {
     this.#size += sign;
     this.#recordBytes += sign * recordBytes(record.keyLength, record.valueLength);
-    this.#sum.addHashed(sign * record.laneA, sign * record.laneB);
+    const laneA = sign * record.laneA;
+    const laneB = sign * record.laneB;
+    this.#laneA = (this.#laneA + laneA) | 0;
+    this.#laneB = (this.#laneB + laneB) | 0;
+    this.#sum.addHashed(laneA, laneB);
     if (!record.hasDeadline && this.#ends?.wantsAll !== true) return;
     if (sign === 1) this.#ends?.add(record);
     else this.#ends?.remove(record);
@@ -452,8 +486,4 @@ export class MemoryStore implements LoadedStore {
     item.die();
     this.#cleaner.closeIfDead(item.chunk);
   }
-}
-
-function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
-  return compareRanges(key, start) >= 0 && (end === undefined || compareRanges(key, end) < 0);
 }

@@ -1,5 +1,5 @@
 /** The records at an earlier revision, found from the newest version of each key. */
-import type { ByteRange } from "../bytes/byte-range.ts";
+import { type ByteRange, compareRanges } from "../bytes/byte-range.ts";
 import {
   countByScan,
   type KeyRange,
@@ -8,27 +8,49 @@ import {
   type StoredRecord,
   type Visit,
 } from "../records/record-store.ts";
+import type { ItemLog } from "./item-log.ts";
 import type { Items } from "./items.ts";
 import type { Keys } from "./keys.ts";
 
-/** Returns undefined if scanning costs less. */
-type CountAt = (range: KeyRange, revision: number) => number | undefined;
+/** Examining this many changes takes about a millisecond. */
+const CHANGES_COUNTED_MAX = 5_000;
 
 export class PastView implements RecordView {
   readonly revision: number;
   readonly #keys: Keys;
   readonly #items: Items;
-  readonly #count: CountAt;
+  readonly #log: ItemLog;
 
-  constructor(keys: Keys, items: Items, revision: number, count: CountAt) {
+  constructor(keys: Keys, items: Items, log: ItemLog, revision: number) {
     this.#keys = keys;
     this.#items = items;
     this.revision = revision;
-    this.#count = count;
+    this.#log = log;
   }
 
   count(range: KeyRange): number {
-    return this.#count(range, this.revision) ?? countByScan(this, range);
+    return this.#countByChanges(range) ?? countByScan(this, range);
+  }
+
+  /**
+   * Counts the current keys, minus those created since, plus those deleted since. Returns undefined
+   * if there were so many changes that scanning costs less.
+   */
+  #countByChanges(range: KeyRange): number | undefined {
+    const seen = new Set<number>();
+    let count: number | undefined = this.#keys.count(range);
+    let left = CHANGES_COUNTED_MAX;
+    this.#log.scanAfter(this.revision, (item) => {
+      left -= 1;
+      if (left < 0) count = undefined;
+      if (count === undefined) return false;
+      if (item.isDead || seen.has(item.slot) || !isWithin(item.key, range)) return true;
+      seen.add(item.slot);
+      if (!this.#items.newestOf(item.slot).isDeletion) count -= 1;
+      if (this.#items.previousOf(item)?.isDeletion === false) count += 1;
+      return true;
+    });
+    return count;
   }
 
   find(key: ByteRange): StoredRecord | undefined {
@@ -43,4 +65,8 @@ export class PastView implements RecordView {
       return passOver === undefined || passOver(this.#items.newestOf(slot).key);
     });
   }
+}
+
+function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
+  return compareRanges(key, start) >= 0 && (end === undefined || compareRanges(key, end) < 0);
 }

@@ -6,8 +6,11 @@
  * - Slot 0 is never used: 0 means none.
  * - A free slot contains the number of the next free one, as a negative number.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
+import { viewOf } from "../bytes/bytes.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 
 const PAGE_BITS = 12;
 const PAGE_SLOTS = 2 ** PAGE_BITS;
@@ -24,6 +27,11 @@ export class Slots {
   readonly #pages: DataView[] = [];
   #count = 1;
   #firstFree = 0;
+
+  /** All slots that were ever taken are below this one. A free slot is taken before a new one. */
+  get end(): number {
+    return this.#count;
+  }
 
   take(position: number): number {
     const slot = this.#firstFree === 0 ? this.#count : this.#firstFree;
@@ -53,6 +61,18 @@ export class Slots {
 
   move(slot: number, position: number): void {
     this.#page(slot).setInt32((slot & PAGE_MASK) * SLOT_BYTES, position, true);
+  }
+
+  *image(): ImageParts {
+    yield numbersPart([this.#count, this.#firstFree, this.#pages.length]);
+    for (const page of this.#pages) yield { bytes: new Uint8Array(page.buffer) };
+  }
+
+  resume(image: ImageReader): void {
+    const [count = 1, firstFree = 0, pageCount = 0] = image.numbers();
+    this.#count = count;
+    this.#firstFree = firstFree;
+    while (this.#pages.length < pageCount) this.#pages.push(viewOf(image.bytes()));
   }
 
   #get(slot: number): number {

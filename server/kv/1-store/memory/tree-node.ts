@@ -8,8 +8,10 @@
  *   children.
  * - The slot of an entry is negative if its key is deleted, or if all keys below it are.
  */
+
 import { assert, InvariantError } from "../../../../raft/index.ts";
 import { type ByteRange, compareRanges, sharedLength } from "../bytes/byte-range.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type { KeyOfSlot } from "./slots.ts";
 
 export const ENTRIES_MAX = 64;
@@ -35,6 +37,32 @@ export class TreeNode {
   constructor(keys: KeyOfSlot, children: TreeNode[] | undefined) {
     this.#keys = keys;
     this.children = children;
+  }
+
+  /** Returns a leaf with these living keys, which are given in order. */
+  static leafOf(keys: KeyOfSlot, slots: Int32Array): TreeNode {
+    const leaf = new TreeNode(keys, undefined);
+    for (let index = 0; index < slots.length; index += 1) leaf.#setSlot(index, slots[index] ?? 0);
+    leaf.#count = slots.length;
+    leaf.#living = slots.length;
+    leaf.#share(leaf.#sharedByAll());
+    return leaf;
+  }
+
+  /** For a leaf. */
+  *image(): ImageParts {
+    yield numbersPart([this.#shared, this.#lastDeletion]);
+    yield { bytes: this.#bytes.subarray(0, this.#count * ENTRY_BYTES) };
+  }
+
+  static fromImage(keys: KeyOfSlot, image: ImageReader): TreeNode {
+    const leaf = new TreeNode(keys, undefined);
+    const [shared = 0, lastDeletion = 0] = image.numbers();
+    leaf.#shared = shared;
+    leaf.#lastDeletion = lastDeletion;
+    leaf.#count = image.bytes().copy(leaf.#bytes) / ENTRY_BYTES;
+    leaf.#living = leaf.livingBefore(leaf.#count);
+    return leaf;
   }
 
   get count(): number {
@@ -95,9 +123,8 @@ export class TreeNode {
     return this.#lastDeletion;
   }
 
-  /** Needs no maximum, because revisions never decrease. */
   sawDeletion(revision: number): void {
-    this.#lastDeletion = revision;
+    this.#lastDeletion = Math.max(this.#lastDeletion, revision);
   }
 
   setLiving(index: number, isLiving: boolean): void {

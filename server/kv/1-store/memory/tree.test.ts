@@ -8,8 +8,8 @@ import { KeyTree } from "./tree.ts";
 class KeyTable {
   readonly keys = new Map<number, string>();
 
-  added(slot: number, isLast = false) {
-    return { key: this.keyOf(slot), slot, isLast };
+  added(slot: number) {
+    return { key: this.keyOf(slot), slot };
   }
 
   keyOf(slot: number) {
@@ -141,7 +141,7 @@ test("a scan skips keys that were deleted long before its revision", () => {
   const count = 20_000;
   for (let n = 1; n <= count; n += 1) {
     table.keys.set(n, String(n).padStart(6, "0"));
-    tree.insert(table.added(n, true));
+    tree.insert(table.added(n));
     if (n > 10) tree.markDeleted(n - 10, n);
   }
   const last = Array.from({ length: 10 }, (_, n) => String(count - 9 + n).padStart(6, "0"));
@@ -166,20 +166,28 @@ test("a key without the common prefix can be inserted at any size of the tree", 
   }
 });
 
-test("sorted keys are appended without a search, and other keys can be inserted later", () => {
+test("sorted batches are appended or merged, and other keys can be inserted later", () => {
   for (const [family, keyNumber] of Object.entries(FAMILIES)) {
-    const all = Array.from({ length: 3_000 }, (_, n) => keyNumber(n));
+    const all = Array.from({ length: 9_000 }, (_, n) => keyNumber(n));
     const sorted = [...new Set(all)].sort((a, b) => (a < b ? -1 : 1));
     const table = new KeyTable();
     const tree = new KeyTree(table);
-    const add = (at: number, isLast: boolean): void => {
-      table.keys.set(at + 1, sorted[at] ?? "");
-      tree.insert(table.added(at + 1, isLast));
-    };
-    for (let at = 0; at < sorted.length; at += 2) add(at, true);
-    assert.equal(tree.check(), Math.ceil(sorted.length / 2), family);
-    for (let at = 1; at < sorted.length; at += 2) add(at, false);
-    assert.equal(tree.check(), sorted.length);
+    for (const [at, key] of sorted.entries()) table.keys.set(at + 1, key);
+    const left = new Set(table.keys.keys());
+    const take = (isTaken: (slot: number) => boolean): number[] =>
+      [...left].filter((slot) => isTaken(slot) && left.delete(slot));
+    const batches = [
+      take((slot) => slot === 40),
+      take((slot) => slot % 2 === 0 && slot > 40 && slot < sorted.length / 2),
+      take((slot) => slot % 50 === 1),
+      take((slot) => slot % 7 !== 0),
+    ];
+    for (const batch of batches) {
+      tree.insertSorted(Int32Array.from(batch));
+      tree.check();
+    }
+    for (const slot of left) tree.insert(table.added(slot));
+    assert.equal(tree.check(), sorted.length, family);
     assert.deepEqual(keysOf(tree, table), sorted);
   }
 });

@@ -13,7 +13,8 @@
 
 import { assert } from "../../../../raft/index.ts";
 import { progressed } from "../../../platform/progress.ts";
-import { type ByteRange, sharedLength } from "../bytes/byte-range.ts";
+import { type ByteRange, compareRanges, sharedLength } from "../bytes/byte-range.ts";
+import type { ImageParts, ImageReader } from "../image/image-parts.ts";
 import type { KeyOfSlot } from "./slots.ts";
 import { ENTRIES_MAX, TreeNode } from "./tree-node.ts";
 
@@ -39,8 +40,14 @@ export interface SlotRange {
 interface Added {
   readonly key: ByteRange;
   readonly slot: number;
-  /** The key comes after all others, so no search is needed. */
-  readonly isLast: boolean;
+  /** Greater keys that are inserted next. Those that fall into the same leaf are taken along. */
+  readonly following?: Run | undefined;
+}
+
+/** Slots in the order of their keys, of which those from `next` on are not in the tree yet. */
+interface Run {
+  readonly slots: Int32Array;
+  next: number;
 }
 
 export class KeyTree {
@@ -54,9 +61,69 @@ export class KeyTree {
 
   /** The key must not be in the tree yet. */
   insert(added: Added): void {
+    const right = this.#insert(this.#root, added, 0);
+    if (right !== undefined) this.#grow(right);
+  }
+
+  /**
+   * Inserts new keys that are given in order. Each leaf is looked for once, and the keys after the
+   * greatest of the tree fill new leaves without any search.
+   */
+  insertSorted(slots: Int32Array): void {
+    const run: Run = { slots, next: 0 };
+    const appendedFrom = this.#countBelowGreatest(slots);
+    // A few keys at a time would leave nearly empty leaves.
+    const end = slots.length - appendedFrom < KEPT_AT_END ? slots.length : appendedFrom;
+    while (run.next < end) {
+      progressed();
+      const slot = slots[run.next++] ?? 0;
+      this.insert({ key: this.#keys.keyOf(slot), slot, following: run });
+    }
+    for (let from = end; from < slots.length; from += KEPT_AT_END) {
+      progressed(KEPT_AT_END);
+      this.#appendLeaf(TreeNode.leafOf(this.#keys, slots.subarray(from, from + KEPT_AT_END)));
+    }
+  }
+
+  /** Only the leaves are written. They must be the last parts of their store. */
+  *image(node = this.#root): ImageParts {
+    if (node.children !== undefined) for (const child of node.children) yield* this.image(child);
+    else if (node.count > 0) yield* node.image();
+  }
+
+  resume(image: ImageReader): void {
+    while (!image.isAtEnd) this.#appendLeaf(TreeNode.fromImage(this.#keys, image));
+  }
+
+  #countBelowGreatest(slots: Int32Array): number {
+    if (this.#root.count === 0 || slots.length === 0) return 0;
+    const greatest = this.#keys.keyOf(this.#root.greatest);
+    const isBelow = (slot: number): boolean => compareRanges(this.#keys.keyOf(slot), greatest) < 0;
+    return isBelow(slots[0] ?? 0) ? slots.findLastIndex(isBelow) + 1 : 0;
+  }
+
+  #appendLeaf(leaf: TreeNode): void {
+    if (this.#root.count === 0) {
+      this.#root = leaf;
+      return;
+    }
+    const right = this.#append(this.#root, leaf);
+    if (right !== undefined) this.#grow(right);
+  }
+
+  /** Returns the new right sibling of `node`, if it gets one. */
+  #append(node: TreeNode, leaf: TreeNode): TreeNode | undefined {
+    if (node.children === undefined) return leaf;
+    node.admit(this.#keys.keyOf(leaf.greatest), 0);
+    node.sawDeletion(leaf.lastDeletion);
+    const last = node.count - 1;
+    const before = node.childAt(last).living;
+    return this.#adopt(node, last, before, this.#append(node.childAt(last), leaf));
+  }
+
+  /** Puts a new root above the old one and its new sibling. */
+  #grow(right: TreeNode): void {
     const old = this.#root;
-    const right = this.#insert(old, added, added.isLast ? this.#sharedWithLast(added.key) : 0);
-    if (right === undefined) return;
     this.#root = new TreeNode(this.#keys, []);
     for (const [index, child] of [old, right].entries()) {
       this.#root.insert(index, child.least, this.#keys.keyOf(child.least), child);
@@ -128,28 +195,47 @@ export class KeyTree {
     return this.#check(this.#root).keys;
   }
 
-  /**
-   * The prefix that a key shares with the greatest key is valid as `known` in every node on the
-   * path to the greatest key.
-   */
-  #sharedWithLast(key: ByteRange): number {
-    return this.#root.count === 0 ? 0 : sharedLength(this.#keys.keyOf(this.#root.greatest), key);
-  }
-
   /** Returns the new right sibling if `node` was split. */
   #insert(node: TreeNode, added: Added, known: number): TreeNode | undefined {
-    const { key, isLast } = added;
+    const { key, following } = added;
     node.admit(key, known);
     const shared = key.to - key.from;
     if (node.children === undefined) {
-      const index = isLast ? node.count : node.countBelow(key, false, shared);
-      return add(node, index, added, undefined);
+      const right = add(node, node.countBelow(key, false, shared), added, undefined);
+      if (following !== undefined && right === undefined) this.#fill(node, key, following);
+      return right;
     }
-    const index = isLast ? node.count - 1 : childIndexOf(node, key, shared);
+    const index = childIndexOf(node, key, shared);
     const child = node.childAt(index);
     const before = child.living;
-    const right = this.#insert(child, added, isLast ? known : node.knownAt(index, key));
-    node.changeLiving(child.living - before);
+    return this.#adopt(node, index, before, this.#insert(child, added, node.knownAt(index, key)));
+  }
+
+  /**
+   * Inserts the next keys of the run that are below the greatest of the leaf. They lie between two
+   * keys of the leaf, so they have the shared prefix of every node above it.
+   */
+  #fill(leaf: TreeNode, inserted: ByteRange, run: Run): void {
+    for (; run.next < run.slots.length && leaf.count < ENTRIES_MAX; run.next += 1) {
+      const slot = run.slots[run.next] ?? 0;
+      const key = this.#keys.keyOf(slot);
+      const index = leaf.countBelow(key, false, sharedLength(inserted, key));
+      if (index === leaf.count) return;
+      leaf.insert(index, slot, key, undefined);
+    }
+  }
+
+  /**
+   * Updates `node` after keys were added below a child, which had `livingBefore` living keys and
+   * may have a new `right` sibling. Returns the new right sibling if `node` was split.
+   */
+  #adopt(
+    node: TreeNode,
+    index: number,
+    livingBefore: number,
+    right: TreeNode | undefined,
+  ): TreeNode | undefined {
+    node.changeLiving(node.childAt(index).living - livingBefore);
     node.update(index);
     if (right === undefined) return undefined;
     const { least } = right;

@@ -66,6 +66,14 @@ export class Branch {
     return key.rankIn(this.#separators, this.#abbreviated);
   }
 
+  /** Adds a child whose keys begin with `separator`, after all others. */
+  append(child: TreeNode, separator: ByteString): void {
+    this.children.push(child);
+    this.counts.push(child.count);
+    this.#separators.push(separator);
+    this.#abbreviated.push(...abbreviate([separator]));
+  }
+
   /** Splits or merges a child that has changed, if its size requires that. */
   balance(index: number, countMax: number): void {
     const fullness = this.childAt(index).fullness(countMax);

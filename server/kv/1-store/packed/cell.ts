@@ -19,7 +19,7 @@ import {
   wholeOf,
 } from "../bytes/byte-range.ts";
 import { HashSum, type Summing } from "../hashes/hash-sum.ts";
-import { hashFields, ITEM_KINDS } from "../hashes/state-hash.ts";
+import { hashParts } from "../hashes/state-hash.ts";
 import type { ByteString, KvRecord, ValueType } from "../records/record.ts";
 import { valueTypeCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../records/record-store.ts";
@@ -40,12 +40,6 @@ const INLINE_VALUE_BYTES = 4_096;
 
 /** Scratch space for hashing one record; its sum is not used. */
 const hash = new HashSum();
-
-function hashCell(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
-  hash.begin(ITEM_KINDS.record);
-  hash.bytes(key);
-  hashFields(hash, numbers, value);
-}
 
 /** Returns the offset of the key's suffix in the cell at `at`. Both lengths are below 2^14. */
 export function suffixAt(page: Buffer, at: number): number {
@@ -105,7 +99,7 @@ export class NewCell {
     if (!this.isLong) body += lengthOf(value);
     this.#bodyBytes = body;
     this.plainBytes = varintBytes(lengthOf(key)) + varintBytes(body) + lengthOf(key) + body;
-    hashCell(key, value, numbers);
+    hashParts(hash, key, value, numbers);
     this.laneA = hash.itemA;
     this.laneB = hash.itemB;
   }
@@ -114,13 +108,16 @@ export class NewCell {
     const { bytes, from, to } = this.key;
     const { revision, createRevision, version } = this.#numbers;
     let at = writeVarint(page, writeVarint(page, offset, to - from), this.#bodyBytes);
-    for (let next = from + prefixLength; next < to; next += 1) page[at++] = bytes[next] ?? 0;
+    copyRange({ bytes, from: from + prefixLength, to }, page, at);
+    at += to - from - prefixLength;
     page[at] = this.#flags;
     const hashAt = hashIn(page, at);
     at = writeVarint(page, at + 1, revision);
     if (at < hashAt) at = writeVarint(page, writeVarint(page, at, createRevision), version);
-    if ((this.#flags & HAS_WHOLE_HASH) === 0) at = page.writeUInt16LE(this.laneA & 0xffff, at);
-    else at = page.writeInt32LE(this.laneB, page.writeInt32LE(this.laneA, at));
+    if ((this.#flags & HAS_WHOLE_HASH) === 0) {
+      page[at++] = this.laneA;
+      page[at++] = this.laneA >>> 8;
+    } else at = page.writeInt32LE(this.laneB, page.writeInt32LE(this.laneA, at));
     if (!this.isLong) copyRange(this.value, page, at);
   }
 }
@@ -221,7 +218,7 @@ export class Cell implements StoredRecord {
       sum.addHashed(-page.readInt32LE(at), -page.readInt32LE(at + LANE_BYTES));
       return;
     }
-    hashCell(key, this.valueBytes, this);
+    hashParts(hash, key, this.valueBytes, this);
     assert((hash.itemA & 0xffff) === page.readUInt16LE(at), "a version is what was written");
     sum.addHashed(-hash.itemA, -hash.itemB);
   }

@@ -8,9 +8,13 @@
  *   memory.
  * - No cell changes in a page that a hold shares. So a copy of a leaf needs only its own slots.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, copyRange, lengthOf, sharedLength, textOf } from "../bytes/byte-range.ts";
+import { viewOf } from "../bytes/bytes.ts";
 import { equalBytes } from "../bytes/equal-bytes.ts";
+import { copyWords } from "../bytes/words.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type { ByteString } from "../records/record.ts";
 import { Cell, keyAt, lengthAt, type NewCell, plainBytesAt, suffixAt } from "./cell.ts";
 import type { Pages } from "./pages.ts";
@@ -60,6 +64,54 @@ export class Leaf {
     this.epoch = pages.epoch;
   }
 
+  /**
+   * Returns a leaf that collects sorted cells for `takeAll`. Its page has no prefix and room for a
+   * full leaf, so the cells are moved only once. It is in no tree, and its page is not counted.
+   */
+  static collector(pages: Pages): Leaf {
+    const leaf = new Leaf(pages);
+    leaf.#page = Buffer.allocUnsafeSlow(PAGE_BYTES_MAX);
+    leaf.#slots = leaf.#page;
+    leaf.#cellsAt = PAGE_BYTES_MAX;
+    return leaf;
+  }
+
+  /** Moves the cells of a collector to a new leaf. */
+  takeAll(): Leaf {
+    const leaf = this.#pack([[this, 0, this.count]]);
+    this.count = 0;
+    this.#cellsAt = PAGE_BYTES_MAX;
+    this.#plainBytes = 0;
+    this.#longValues = undefined;
+    return leaf;
+  }
+
+  *image(): ImageParts {
+    const long =
+      this.#longValues?.flatMap((bytes, index) => (bytes ? [{ bytes, index }] : [])) ?? [];
+    const sizes = [this.count, this.#prefixLength, this.#cellsAt, this.#plainBytes];
+    yield numbersPart([...sizes, ...long.map(({ index }) => index)]);
+    yield { bytes: this.#page, gap: { from: SLOT_BYTES * this.count, to: this.#cellsAt } };
+    yield* long;
+  }
+
+  static fromImage(pages: Pages, image: ImageReader): Leaf {
+    const leaf = new Leaf(pages);
+    const [count = 0, prefixLength = 0, cellsAt = 0, plainBytes = 0, ...long] = image.numbers();
+    leaf.count = count;
+    leaf.#page = pages.adopt(image.bytes());
+    leaf.#slots = leaf.#page;
+    leaf.#pageEpoch = leaf.epoch;
+    leaf.#prefixLength = prefixLength;
+    leaf.#cellsAt = cellsAt;
+    leaf.#plainBytes = plainBytes;
+    for (const index of long) {
+      leaf.#longValues ??= new Array(count);
+      leaf.#longValues[index] = pages.adopt(image.bytes());
+    }
+    return leaf;
+  }
+
   /** Above 1, the leaf must be split. */
   fullness(countMax: number): number {
     return Math.max(this.count / countMax, this.#plainBytes / PLAIN_BYTES_MAX);
@@ -100,8 +152,7 @@ export class Leaf {
   }
 
   /**
-   * `isLast`: this is the last leaf of the tree, where new collections and snapshots add their
-   * records.
+   * `isLast`: this is the last leaf of the tree, where new collections add their records.
    */
   insert(index: number, cell: NewCell, isLast = false): void {
     const freeBytes = this.#cellsAt - SLOT_BYTES * (this.count + 1);
@@ -317,7 +368,8 @@ export class Leaf {
 
   #appendWithNewPrefix(source: Leaf, from: number, to: number): void {
     const page = source.#page;
-    const target = this.#page;
+    const words = viewOf(page);
+    const target = viewOf(this.#page);
     const restored = Math.max(0, source.#prefixLength - this.#prefixLength);
     const dropped = Math.max(0, this.#prefixLength - source.#prefixLength);
     for (let index = from; index < to; index += 1) {
@@ -325,9 +377,9 @@ export class Leaf {
       const suffix = suffixAt(page, offset);
       const plainBytes = plainBytesAt(page, offset);
       this.#cellsAt -= plainBytes - this.#prefixLength;
-      let at = copyBytes(page, offset, suffix, target, this.#cellsAt);
-      at = copyBytes(page, page.length - restored, page.length, target, at);
-      copyBytes(page, suffix + dropped, offset + plainBytes - source.#prefixLength, target, at);
+      let at = copyWords(words, offset, suffix, target, this.#cellsAt);
+      at = copyWords(words, page.length - restored, page.length, target, at);
+      copyWords(words, suffix + dropped, offset + plainBytes - source.#prefixLength, target, at);
       this.#link(this.count++);
     }
   }
@@ -337,8 +389,6 @@ function usedBytes(count: number, plainBytes: number, prefixLength: number): num
   return plainBytes + count * (SLOT_BYTES - prefixLength) + prefixLength;
 }
 
-/** Returns the offset after the copy. */
-function copyBytes(bytes: Buffer, from: number, to: number, target: Buffer, at: number): number {
+function copyBytes(bytes: Buffer, from: number, to: number, target: Buffer, at: number): void {
   copyRange({ bytes, from, to }, target, at);
-  return at + to - from;
 }

@@ -6,10 +6,12 @@
  * A hold keeps the root that the tree had when the hold began. A write copies the nodes on its path
  * that a hold shares.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
-import { type ByteRange, lengthOf } from "../bytes/byte-range.ts";
-import type { Summing } from "../hashes/hash-sum.ts";
+import { type ByteRange, lengthOf, textOf } from "../bytes/byte-range.ts";
+import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type {
   HeldView,
   LoadedStore,
@@ -34,6 +36,9 @@ const OVERHEAD_BYTES = 12;
 /** Keys of elements are much shorter (3-execution/collections/element-key.ts). */
 const KEY_BYTES_MAX = 4_096;
 
+/** Leaves room for later records, and for one more cell of the largest size. */
+const LOADED_FULLNESS = 0.7;
+
 /** The path from a node up to the root. */
 interface Path {
   readonly branch: Branch;
@@ -53,8 +58,13 @@ export class PackedStore extends TreeView implements LoadedStore {
   recordBytes = 0;
   readonly savedBytes = recordBytes(0, 0) - OVERHEAD_BYTES;
   readonly #sum: Summing;
+  /** The sum over the hashes of the records. */
+  #laneA = 0;
+  #laneB = 0;
   readonly #pages: Pages;
   readonly #countMax: number;
+  /** The records from `load` that are not in the tree yet. */
+  #loaded: Leaf | undefined;
 
   /** `countMax` is the number of records in a full leaf. */
   constructor(sum: Summing, countMax = LEAF_RECORDS_MAX) {
@@ -93,9 +103,15 @@ export class PackedStore extends TreeView implements LoadedStore {
     return this.#write(open, index, new NewCell(key, value, numbersOfWrite(current, written)));
   }
 
+  /** The records can be read after `begin`. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
-    const open = this.#open(undefined);
-    return this.#write(open, ~open.leaf.count, new NewCell(key, value, numbers));
+    this.#loaded ??= Leaf.collector(this.#pages);
+    const leaf = this.#loaded;
+    if (leaf.fullness(this.#countMax) >= LOADED_FULLNESS) this.#append(leaf.takeAll());
+    const cell = new NewCell(key, value, numbers);
+    this.#add(cell);
+    leaf.insert(leaf.count, cell);
+    return leaf.at(leaf.count - 1);
   }
 
   remove(key: ByteRange, revision: number): void {
@@ -115,6 +131,8 @@ export class PackedStore extends TreeView implements LoadedStore {
   }
 
   begin(revision: number): void {
+    if (this.#loaded !== undefined) this.#append(this.#loaded.takeAll());
+    this.#loaded = undefined;
     this.revision = revision;
   }
 
@@ -138,6 +156,31 @@ export class PackedStore extends TreeView implements LoadedStore {
         release();
       },
     };
+  }
+
+  noteNumbers(): Lanes {
+    return { a: this.#laneA, b: this.#laneB };
+  }
+
+  /** Adds a record's hash, or the negative of it. */
+  addHashed(a: number, b: number): void {
+    this.#laneA = (this.#laneA + a) | 0;
+    this.#laneB = (this.#laneB + b) | 0;
+    this.#sum.addHashed(a, b);
+  }
+
+  *image(): ImageParts {
+    yield numbersPart([this.revision, this.recordBytes, this.#laneA, this.#laneB]);
+    yield* leafImages(this.root);
+  }
+
+  /** The store must be empty. */
+  resume(image: ImageReader): void {
+    const [revision = 0, recordBytes = 0, laneA = 0, laneB = 0] = image.numbers();
+    this.revision = revision;
+    this.recordBytes = recordBytes;
+    this.addHashed(laneA, laneB);
+    while (!image.isAtEnd) this.#append(Leaf.fromImage(this.#pages, image));
   }
 
   batch(work: () => void): void {
@@ -181,21 +224,35 @@ export class PackedStore extends TreeView implements LoadedStore {
 
   /** `index` is a result of `Leaf.search`. */
   #write({ leaf, path, isLast }: OpenLeaf, index: number, cell: NewCell): Cell {
-    assert(lengthOf(cell.key) <= KEY_BYTES_MAX, "the key of an element fits into a page");
-    progressed(stepsFor(lengthOf(cell.value)));
+    this.#add(cell);
     const isNew = index < 0;
     if (isNew) leaf.insert(~index, cell, isLast);
     else leaf.replace(index, cell);
     const record = leaf.at(isNew ? ~index : index);
-    this.recordBytes += recordBytes(lengthOf(cell.key), lengthOf(cell.value));
-    this.#sum.addHashed(cell.laneA, cell.laneB);
     this.#balance(path, isNew ? 1 : 0);
     return record;
   }
 
+  /** Adds a leaf whose keys come after all others. */
+  #append(leaf: Leaf): void {
+    const separator = textOf(leaf.at(0).key);
+    const { path } = this.#open(undefined);
+    if (path !== undefined) path.branch.append(leaf, separator);
+    else if (this.size === 0) this.root = leaf;
+    else this.root = new Branch(this.#pages, [this.root, leaf], [separator]);
+    this.#balance(path?.above, leaf.count);
+  }
+
+  #add(cell: NewCell): void {
+    assert(lengthOf(cell.key) <= KEY_BYTES_MAX, "the key of an element fits into a page");
+    progressed(stepsFor(lengthOf(cell.value)));
+    this.recordBytes += recordBytes(lengthOf(cell.key), lengthOf(cell.value));
+    this.addHashed(cell.laneA, cell.laneB);
+  }
+
   #subtract(key: ByteRange, record: Cell): void {
     this.recordBytes -= recordBytes(lengthOf(key), lengthOf(record.valueBytes));
-    record.subtractFrom(this.#sum, key);
+    record.subtractFrom(this, key);
   }
 
   /** Corrects the nodes above a leaf whose number of records has changed by `growth`. */
@@ -212,6 +269,11 @@ export class PackedStore extends TreeView implements LoadedStore {
       this.root = new Branch(this.#pages, [left, right], [separator]);
     } else if (root.kind === "branch" && root.children.length === 1) this.root = root.childAt(0);
   }
+}
+
+function* leafImages(node: TreeNode): ImageParts {
+  if (node.kind === "branch") for (const child of node.children) yield* leafImages(child);
+  else if (node.count > 0) yield* node.image();
 }
 
 function unsupported(): never {

@@ -40,8 +40,13 @@ export class Pages {
   }
 
   allocate(byteCount: number): Buffer {
-    this.byteCount += byteCount + OBJECT_BYTES;
-    return Buffer.allocUnsafeSlow(byteCount);
+    return this.adopt(Buffer.allocUnsafeSlow(byteCount));
+  }
+
+  /** Counts a buffer that enters the present tree. */
+  adopt(bytes: Buffer): Buffer {
+    this.byteCount += bytes.length + OBJECT_BYTES;
+    return bytes;
   }
 
   /** Called when a buffer that was created in `epoch` leaves the present tree. */

@@ -1,11 +1,11 @@
 /**
  * The checksum of a value in the hash of the state (records/record-codec.ts), computed from the
- * checksums of its pieces. A CRC-32 is a remainder of polynomials, so two of them can be joined
- * without their bytes, as in zlib's `crc32_combine`.
+ * checksums of its pieces.
  */
 
 import { isAscii } from "node:buffer";
 import { crc32 } from "node:zlib";
+import { checksumFactor, multiplyChecksum } from "../../../../storage/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
 
@@ -15,11 +15,6 @@ export interface Checksum {
   /** The factor by which these bytes multiply the CRC-32 of the bytes before them. */
   readonly factor: number;
 }
-
-/** The highest bit is the coefficient of x^0. */
-const POLYNOMIAL = 0xedb88320 | 0;
-const ONE = 1 << 31;
-const ONE_BYTE = ONE >>> 8;
 
 /** Bytes beyond ASCII are converted in slices, so that a large value is not copied as a whole. */
 const SLICE_BYTES = 64 * 1024;
@@ -54,35 +49,15 @@ export function crcOf({ bytes, from, to }: ByteRange): number {
 
 export function checksumOfPiece(piece: Buffer): Checksum {
   const encoded = inUtf8(piece);
-  return { crc: crc32(encoded) | 0, factor: factorOf(encoded.length) };
+  return { crc: crc32(encoded) | 0, factor: checksumFactor(encoded.length) };
 }
 
 export function joinChecksums(parts: readonly { readonly checksum: Checksum }[]): Checksum {
   let crc = 0;
-  let factor = ONE;
+  let factor = checksumFactor(0);
   for (const { checksum } of parts) {
-    crc = multiply(crc, checksum.factor) ^ checksum.crc;
-    factor = multiply(factor, checksum.factor);
+    crc = multiplyChecksum(crc, checksum.factor) ^ checksum.crc;
+    factor = multiplyChecksum(factor, checksum.factor);
   }
   return { crc, factor };
-}
-
-function factorOf(length: number): number {
-  let factor = ONE;
-  let square = ONE_BYTE;
-  for (let rest = length; rest > 0; rest >>>= 1) {
-    if ((rest & 1) === 1) factor = multiply(factor, square);
-    square = multiply(square, square);
-  }
-  return factor;
-}
-
-function multiply(a: number, b: number): number {
-  let product = 0;
-  let shifted = b;
-  for (let rest = a; rest !== 0; rest <<= 1) {
-    product ^= shifted & (rest >> 31);
-    shifted = (shifted >>> 1) ^ (POLYNOMIAL & -(shifted & 1));
-  }
-  return product;
 }

@@ -11,6 +11,7 @@
 
 import { type ByteRange, isWholeDatabase, rangeIn } from "../bytes/byte-range.ts";
 import { addLanes, inDatabase, type Lanes, type Summing } from "../hashes/hash-sum.ts";
+import type { ImageParts, StoreImages } from "../image/image-parts.ts";
 import { inPieces } from "../pieces/pieced-value.ts";
 import { DATABASE_COUNT } from "./database.ts";
 import { changeIn, DatabaseView, namesOf, recordIn } from "./database-view.ts";
@@ -48,6 +49,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   readonly #others: LoadedStore[] = [];
   /** For each held view, the revision after which replaced values are still readable in it. */
   readonly #valueHolds = new Holds();
+  #isFilling = false;
 
   constructor(zero: LoadedStore, source: OtherStores) {
     super([zero]);
@@ -66,6 +68,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     if (known !== undefined) return known;
     const store = this.#source.open(database);
     compactTo(store, this.compactedRevision);
+    store.setFilling?.(this.#isFilling);
     this.views[database] = store;
     this.#others.push(store);
     return store;
@@ -221,6 +224,11 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return this.zero.load(key, value, numbers);
   }
 
+  setFilling(isFilling: boolean): void {
+    this.#isFilling = isFilling;
+    for (const store of this.views) store?.setFilling?.(isFilling);
+  }
+
   begin(revision: number): void {
     this.zero.begin(revision);
   }
@@ -235,6 +243,10 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
       return lanes && { a: inDatabase(database, lanes.a), b: inDatabase(database, lanes.b) };
     });
     return zero && others.reduce<Lanes>(addLanes, zero);
+  }
+
+  images(): StoreImages<ImageParts> | undefined {
+    return this.zero.images?.();
   }
 
   beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore {

@@ -19,6 +19,7 @@ import { asBuffer } from "../bytes/bytes.ts";
 import { SkipListEngine } from "../engines/skip-list.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import { PackedStore } from "../packed/packed-store.ts";
+import { type Change, CollectedEntries } from "./collected-entries.ts";
 import { LONG_KEY_BYTES_MAX, weightOfKey } from "./key-length.ts";
 
 const NUMBER_BYTES = 8;
@@ -35,6 +36,7 @@ const WRITTEN = {
   time: 0,
   principal: 0,
 } as const;
+const LOADED = { ...WRITTEN, createRevision: WRITTEN.revision, version: 1 } as const;
 
 export interface NumberedKey {
   readonly number: Int64;
@@ -48,6 +50,12 @@ export interface NumberedKeys {
   add(number: Int64, key: ByteRange): void;
   /** Removes a key that was added before. */
   remove(number: Int64, key: ByteRange): void;
+  /**
+   * Lets an empty index collect the following changes, and sort them all at once. That is several
+   * times faster, but blocks for as long. `build` or the first read ends it.
+   */
+  collect?(): void;
+  build?(): void;
   /** Returns the key with the lowest number, from `lowest` on. */
   first(lowest?: Int64): NumberedKey | undefined;
   /** Returns copies of all keys with this number. The caller of `add` limits how many there are. */
@@ -66,14 +74,16 @@ export class NumberedKeysInMemory implements NumberedKeys {
   /** The entries of longer keys. */
   readonly #longEntries = new SkipListEngine();
   #longCount = 0;
+  #collected: CollectedEntries | undefined;
 
   get size(): number {
+    this.build();
     return this.#entries.size + this.#longCount;
   }
 
   add(number: Int64, key: ByteRange): void {
     if (key.to - key.from <= PACKED_KEY_BYTES_MAX) {
-      this.#entries.put(this.#entryOf(number, key), NOTHING, WRITTEN);
+      this.#change(this.#entryOf(number, key), 1);
       return;
     }
     this.#longEntries.put(longEntryOf(number, key), NOTHING.bytes);
@@ -82,11 +92,31 @@ export class NumberedKeysInMemory implements NumberedKeys {
 
   remove(number: Int64, key: ByteRange): void {
     if (key.to - key.from <= PACKED_KEY_BYTES_MAX) {
-      this.#entries.remove(this.#entryOf(number, key), WRITTEN.revision);
+      this.#change(this.#entryOf(number, key), -1);
       return;
     }
     this.#longEntries.delete(longEntryOf(number, key));
     this.#longCount -= 1;
+  }
+
+  #change(entry: ByteRange, change: Change): void {
+    if (this.#collected !== undefined) {
+      this.#collected.push(entry, change);
+      if (this.#collected.isFull) this.build();
+    } else if (change === 1) this.#entries.put(entry, NOTHING, WRITTEN);
+    else this.#entries.remove(entry, WRITTEN.revision);
+  }
+
+  collect(): void {
+    if (this.#entries.size === 0) this.#collected ??= new CollectedEntries();
+  }
+
+  build(): void {
+    const collected = this.#collected;
+    if (collected === undefined) return;
+    this.#collected = undefined;
+    collected.forEachSorted((entry) => this.#entries.load(entry, NOTHING, LOADED));
+    this.#entries.begin(WRITTEN.revision);
   }
 
   first(lowest: Int64 = 0): NumberedKey | undefined {
@@ -111,6 +141,7 @@ export class NumberedKeysInMemory implements NumberedKeys {
   }
 
   #from(lowest: Int64, countMax: number, highest: Int64 = Number.POSITIVE_INFINITY): NumberedKey[] {
+    this.build();
     const found: NumberedKey[] = [];
     const start = wholeOf(Buffer.alloc(NUMBER_BYTES));
     writeSorted(start.bytes, lowest, 0);

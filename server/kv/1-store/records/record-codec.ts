@@ -10,6 +10,7 @@ import { unreachable } from "../../../../raft/index.ts";
 import { checksumStep, checksumWord } from "../../../../storage/index.ts";
 import { type ByteRange, isEqual, lengthOf } from "../bytes/byte-range.ts";
 import type { Reader, Writer } from "../bytes/format.ts";
+import { knownWordsOf } from "../bytes/words.ts";
 import { crcOf } from "../pieces/checksum.ts";
 import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
 import type { RecordNumbers, StoredRecord } from "./record-store.ts";
@@ -27,14 +28,16 @@ const SHORT_BYTES = 240;
 export function checksumOf(value: ByteRange): number {
   if (value.to - value.from > SHORT_BYTES) return value.checksum ?? crcOf(value);
   const { bytes, from, to } = value;
+  const words = knownWordsOf(bytes);
   let sum = -1;
   let at = from;
   for (; at + 4 <= to; at += 4) {
     const word =
+      words?.getInt32(at, true) ??
       (bytes[at] ?? 0) |
-      ((bytes[at + 1] ?? 0) << 8) |
-      ((bytes[at + 2] ?? 0) << 16) |
-      ((bytes[at + 3] ?? 0) << 24);
+        ((bytes[at + 1] ?? 0) << 8) |
+        ((bytes[at + 2] ?? 0) << 16) |
+        ((bytes[at + 3] ?? 0) << 24);
     if ((word & BEYOND_ASCII) !== 0) break;
     sum = checksumWord(sum, word);
   }

@@ -11,6 +11,7 @@
 
 import { type ByteRange, textOf } from "../bytes/byte-range.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import type { ImageParts, StoreImages } from "../image/image-parts.ts";
 import type { HistorySizes } from "./history-sizes.ts";
 import type { NumberedKeys } from "./numbered-keys.ts";
 import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
@@ -148,6 +149,9 @@ export interface EndingRecords {
    * Called by a store that keeps both indexes beside its records. They may have entries already.
    */
   keepWith?(byDeadline: NumberedKeys, byLease: NumberedKeys): void;
+  /** Called before and after all records of a store are added at once (numbered-keys.ts). */
+  collect?(): void;
+  build?(): void;
   add(record: StoredRecord): void;
   /** The record was replaced or deleted. */
   remove(record: StoredRecord): void;
@@ -246,15 +250,25 @@ export interface LoadedStore extends RecordStore {
   batch(work: () => void): void;
   /** Adds a record of a snapshot, sorted by key, with its original numbers. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord;
+  /**
+   * True while many writes follow for which no client waits, as at a start. The store may then
+   * update its sorted indexes in batches, until the call with false. Every read gives the same.
+   */
+  setFilling?(isFilling: boolean): void;
   /** Called after the last `load`, with the revision to which the loaded records belong. */
   begin(revision: number): void;
   /** Like `put`, for a write with known numbers that was applied before, in this order. */
   replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void;
   /**
-   * For a store whose engine may survive the process: writes data that is only in memory to the
-   * engine. Returns the sum over the hashes of the records, or undefined for other stores.
+   * Returns the sum over the hashes of the records. A store with an engine first writes the data
+   * that is only in memory to the engine, which may survive the process.
    */
   noteNumbers?(): Lanes | undefined;
+  /**
+   * For a store in memory: returns the images of this store and of those beside it, which are valid
+   * until any of them is written or trimmed. Returns undefined if one of them can have none.
+   */
+  images?(): StoreImages<ImageParts> | undefined;
   /**
    * Opens another store in the same engine, which reopens the data of an earlier process as this
    * store does. `place` identifies the store, from 0 to 31.

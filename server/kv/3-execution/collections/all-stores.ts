@@ -1,8 +1,13 @@
 /** Functions that act on the stores of values, heads and elements together. */
 
 import { addLanes, type Lanes } from "../../1-store/hashes/hash-sum.ts";
-import type { HeldView, RecordStore, RecordView } from "../../1-store/records/record-store.ts";
-import type { KeyStores } from "./collections.ts";
+import type {
+  HeldView,
+  LoadedStore,
+  RecordStore,
+  RecordView,
+} from "../../1-store/records/record-store.ts";
+import type { Collections, KeyStores } from "./collections.ts";
 
 /** The history of values and heads, seen as one. */
 export type History = Pick<
@@ -35,6 +40,15 @@ export function oldBytesOf({ records, collections }: KeyStores): number {
   const of = (store: RecordStore): number =>
     (store.oldBytes ?? store.historyBytes - store.recordBytes) + (store.replacedPieces?.total ?? 0);
   return of(records) + of(collections.heads) + of(collections.elements);
+}
+
+/** See `LoadedStore.setFilling`. */
+export function setAllFilling(
+  { records, collections }: { readonly records: LoadedStore; readonly collections: Collections },
+  isFilling: boolean,
+): void {
+  records.setFilling?.(isFilling);
+  collections.heads.setFilling?.(isFilling);
 }
 
 /** Makes older revisions unreadable. */
@@ -86,8 +100,8 @@ const NO_RECORDS: HeldView = {
 };
 
 /**
- * Writes data that is only in memory to the engine. Returns a stand-in for the records, which has
- * only their hash, since they stay in the engine. Returns undefined without an engine.
+ * Writes data that is only in memory to an engine. Returns a stand-in for the records, which has
+ * only their hash, since they stay in the engine or in an image.
  */
 export function keepAll(
   { records, collections }: KeyStores,

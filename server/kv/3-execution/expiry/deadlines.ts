@@ -34,6 +34,7 @@ export class Deadlines implements EndingRecords, Expiring {
   readonly #database: number;
   /** The indexes of the other databases, sorted by database, so all replicas use the same order. */
   readonly #others: Deadlines[] = [];
+  #isCollecting = false;
 
   constructor(usage = new Usage(), role: RecordRole = "value", database = 0) {
     this.#database = database;
@@ -44,9 +45,21 @@ export class Deadlines implements EndingRecords, Expiring {
   /** Returns the deadlines for the new store of another database. */
   open(database: number): Deadlines {
     const other = new Deadlines(this.usage, this.#role, database);
+    if (this.#isCollecting) other.collect();
     this.#others.push(other);
     this.#others.sort((a, b) => a.#database - b.#database);
     return other;
+  }
+
+  /** See `NumberedKeys`. */
+  collect(): void {
+    this.#isCollecting = true;
+    for (const index of [this.#byDeadline, this.#byLease, ...this.#others]) index.collect?.();
+  }
+
+  build(): void {
+    this.#isCollecting = false;
+    for (const index of [this.#byDeadline, this.#byLease, ...this.#others]) index.build?.();
   }
 
   get next(): number | undefined {

@@ -2,12 +2,12 @@
  * Restores a state from a snapshot's chunks. Chunks may be cut anywhere; incomplete parts wait for
  * the next one. Nothing is visible before `finish`, which refuses an incomplete stream.
  *
- * Items are sorted by key, so the trees are built bottom-up, which is faster than a million inserts
- * and fills the nodes better.
+ * Records are sorted by key, so the trees are built leaf by leaf, which is faster than a million
+ * inserts and fills the nodes better. The keys of the history, and the deadlines, are sorted first.
  */
 
-import { compareRanges } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, FieldReader } from "../../1-store/bytes/bytes.ts";
+import { type ByteRange, compareRanges, copyOf } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer, FieldReader, readUint32 } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
@@ -16,7 +16,8 @@ import type { DatabaseStore } from "../../1-store/records/database-store.ts";
 import { OrderedMap } from "../../1-store/records/ordered-map.ts";
 import { PinnableMap } from "../../1-store/records/pinnable-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { LoadedStore, OpenStore, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
+import { setAllFilling } from "../../3-execution/collections/all-stores.ts";
 import { type Collections, openKeys } from "../../3-execution/collections/collections.ts";
 import { Book } from "../../3-execution/coordination/book.ts";
 import { LeaseTable } from "../../3-execution/coordination/lease-table.ts";
@@ -88,7 +89,10 @@ export class StateReader {
   /** The newest revisions of keyed answers and of elements, which are really log indexes. */
   #newestAnswer = 0;
   #newestElement = 0;
-  #lastRecord: StoredRecord | undefined;
+  /** The key of the previous record in this section. */
+  #lastKey: ByteRange | undefined;
+  /** The store for the records of this section, once it has one. */
+  #store: Pick<LoadedStore, "load"> | undefined;
   readonly #sessions = new SortedItems();
   readonly #sessionIndex = new SessionIndex();
   /** The sum in hash version 1, starting with the sessions section of a 0.1.0 snapshot. */
@@ -114,13 +118,18 @@ export class StateReader {
   /** Throws if this build cannot use the state. Called before anything is read. */
   readonly #check: (summary: StateSummary) => void;
 
-  constructor(open: OpenStore, check: (summary: StateSummary) => void) {
+  /** `mayBlock`: nobody waits for the event loop, so `finish` may take long. */
+  constructor(open: OpenStore, check: (summary: StateSummary) => void, mayBlock = false) {
     const keys = openKeys(open, this.#sum);
     this.#records = keys.records;
     this.#heads = keys.heads;
     this.#collections = keys.collections;
     this.#deadlines = keys.deadlines;
     this.#check = check;
+    setAllFilling(keys, true);
+    if (!mayBlock) return;
+    keys.deadlines.collect();
+    keys.collections.deadlines.collect();
   }
 
   push(bytes: Uint8Array): void {
@@ -128,12 +137,18 @@ export class StateReader {
   }
 
   #pushInOne(chunk: Buffer): void {
-    if (this.#pendingBytes + chunk.length < this.#neededBytes) {
-      this.#keep(chunk);
-      return;
+    let rest = chunk;
+    // Only the part that began in an earlier chunk is joined, so that the others need no copy.
+    while (this.#pendingBytes > 0 && rest.length > 0) {
+      const missing = this.#neededBytes - this.#pendingBytes;
+      this.#keep(rest.subarray(0, missing));
+      rest = rest.subarray(missing);
+      if (this.#pendingBytes === this.#neededBytes) this.#readParts(Buffer.concat(this.#pending));
     }
-    // Runs once for each complete part: an item may come in hundreds of chunks.
-    const buffer = this.#pendingBytes === 0 ? chunk : Buffer.concat([...this.#pending, chunk]);
+    if (rest.length > 0) this.#readParts(rest);
+  }
+
+  #readParts(buffer: Buffer): void {
     let at = 0;
     let end = this.#partEnd(buffer, at);
     while (!this.#isDone() && end <= buffer.length) {
@@ -144,6 +159,7 @@ export class StateReader {
     if (this.#isDone() && at < buffer.length) {
       throw new SnapshotFormatError("bytes follow the end of the state");
     }
+    this.#lastKey &&= copyOf(this.#lastKey);
     this.#pending = [];
     this.#pendingBytes = 0;
     this.#neededBytes = this.#isDone() ? 0 : end - at;
@@ -160,6 +176,9 @@ export class StateReader {
     if (this.#hasHistory) records.advance(summary.revision);
     else records.begin(summary.revision);
     const collections = this.#collections;
+    setAllFilling({ records, collections }, false);
+    this.#deadlines.build();
+    collections.deadlines.build();
     if (this.#sectionCount >= SECTION_ELEMENTS) {
       collections.heads.advance(summary.revision);
       // An engine may have had the elements already.
@@ -210,7 +229,7 @@ export class StateReader {
     if (this.#summary === undefined) return at + STATE_HEADER_BYTES;
     if (this.#itemsLeft === 0) return at + SECTION_HEADER_BYTES;
     if (at + ITEM_LENGTH_BYTES > buffer.length) return at + ITEM_LENGTH_BYTES;
-    return at + ITEM_LENGTH_BYTES + buffer.readUInt32LE(at);
+    return at + ITEM_LENGTH_BYTES + readUint32(buffer, at);
   }
 
   #part(buffer: Buffer, at: number, end: number): void {
@@ -268,7 +287,8 @@ export class StateReader {
     this.#parts = partsOfSection(type);
     const isOfValues = this.#parts.like === SECTION_KEYS || this.#parts.like === SECTION_HISTORY;
     this.#hasPieces = isOfValues && (this.#summary?.featureLevel ?? 0) >= LEVEL_8;
-    this.#lastRecord = undefined;
+    this.#lastKey = undefined;
+    this.#store = undefined;
     this.#version = version;
     this.#itemsLeft = isUncounted ? UNCOUNTED : count;
   }
@@ -301,9 +321,10 @@ export class StateReader {
 
   #record(): void {
     const { key, numbers, value } = readKeyItem(this.#reader, this.#hasPieces);
-    const last = this.#lastRecord;
-    if (last !== undefined && compareRanges(last.key, key) >= 0) throw notInOrder();
-    this.#lastRecord = this.#store.load(key, value, numbers);
+    if (this.#lastKey !== undefined && compareRanges(this.#lastKey, key) >= 0) throw notInOrder();
+    this.#lastKey = key;
+    this.#store ??= this.#storeOfSection();
+    this.#store.load(key, value, numbers);
     if (this.#section === SECTION_KEYED_ANSWERS) {
       this.#newestAnswer = Math.max(this.#newestAnswer, numbers.revision);
     } else if (this.#section === SECTION_ELEMENTS) {
@@ -311,8 +332,7 @@ export class StateReader {
     }
   }
 
-  /** The store for the records of this section. */
-  get #store(): Pick<LoadedStore, "load"> {
+  #storeOfSection(): Pick<LoadedStore, "load"> {
     const { database, like } = this.#parts;
     switch (like) {
       case SECTION_KEYS:

@@ -366,6 +366,7 @@ export class WatchedStorage implements Storage {
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
+    freeBytesMin?: number,
   ): void {
     const { index } = description.metadata;
     const hash = new SnapshotHash(description.summary);
@@ -373,14 +374,19 @@ export class WatchedStorage implements Storage {
       hash.add(chunk);
       this.#eyes.clock.work(cost.savingChunk(chunk.length));
     });
-    this.#storage.saveSnapshot(description, watched, (error) => {
+    const saved = (error: Error | undefined): void => {
       if (error === undefined) {
         this.#eyes.log.snapshotDurable(index);
         this.#eyes.ledger.snapshot(this.#eyes.nodeId, index, hash.text);
         this.#eyes.onSaved(index);
       }
       done(error);
-    });
+    };
+    this.#storage.saveSnapshot(description, watched, saved, freeBytesMin);
+  }
+
+  verifySnapshot(): void {
+    this.#storage.verifySnapshot();
   }
 
   openSnapshot(): SnapshotSource | undefined {

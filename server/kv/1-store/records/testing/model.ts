@@ -8,6 +8,8 @@ import type { SeededRandom } from "../../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf } from "../../bytes/byte-range.ts";
 import { HashSum } from "../../hashes/hash-sum.ts";
 import { hashRecord } from "../../hashes/state-hash.ts";
+import { ImageDecoder, imageChunks } from "../../image/image-codec.ts";
+import { type ImageParts, ImageReader } from "../../image/image-parts.ts";
 import { editedValue, inPieces, PiecedValue } from "../../pieces/pieced-value.ts";
 import type { KvRecord } from "../record.ts";
 import type {
@@ -23,6 +25,8 @@ import { recordBytes } from "../version.ts";
 /** A store that may check its own invariants. */
 export interface CheckedStore extends LoadedStore {
   check?(): void;
+  image?(): ImageParts;
+  resume?(image: ImageReader): void;
 }
 
 export type OpenCheckedStore = (sum: HashSum) => CheckedStore;
@@ -122,6 +126,8 @@ export class ModelledStore {
     while (this.#holds.length > 0) this.#release();
     this.#sum = new HashSum();
     const loaded = this.#open(this.#sum);
+    // The later steps meet keys that still wait for the tree, as in the replay of a log.
+    loaded.setFilling?.(true);
     this.#at(this.#compacted).scan({ start: rangeOf(""), end: undefined }, (record) => {
       loaded.load(record.key, copyOfValue(record), record);
       return true;
@@ -137,6 +143,19 @@ export class ModelledStore {
     loaded.advance(this.#revision);
     this.#store.close();
     this.#store = loaded;
+  }
+
+  /** Continues with a store that was resumed from an image of this one, if it can have one. */
+  resumeImage(): void {
+    const parts = this.#habits.hasPieces === true ? undefined : this.#store.image?.();
+    if (parts === undefined) return;
+    const decoder = new ImageDecoder();
+    for (const chunk of imageChunks([[0, parts]])) decoder.push(chunk);
+    while (this.#holds.length > 0) this.#release();
+    this.#sum = new HashSum();
+    this.#store = this.#open(this.#sum);
+    this.#store.resume?.(new ImageReader(decoder.sections.get(0) ?? []));
+    this.check();
   }
 
   /** Releases all holds and removes the whole history, so that only current records remain. */

@@ -152,6 +152,7 @@ export function runModel(
     for (let step = 1; step <= steps; step += 1) {
       store.step();
       if (step % 500 === 0) store.check();
+      if (step % 700 === 0) store.resumeImage();
       if (step % 1_100 === 0) store.restart();
     }
     store.settle();

@@ -1,0 +1,194 @@
+/**
+ * The file with an image of the state in memory (docs/design/start.md). It is only a cache: any
+ * doubt about it makes a start read the snapshot and the log instead.
+ *
+ * - The file names its cluster, its node, its last entry and the build that wrote it. The storage
+ *   accepts it only if the log has that entry.
+ * - A start removes the file that it reads. So a state that makes the node fail is not read again,
+ *   and no image outlives a repair.
+ */
+import { rmSync, statSync } from "node:fs";
+import type { SnapshotMetadata } from "../../raft/index.ts";
+import {
+  type Identity,
+  readStateFileSync,
+  removeStateFileSync,
+  type StateFile,
+  type StorageOptions,
+  saveStateFile,
+} from "../../storage/index.ts";
+import { ImageDecoder, imageChunks, type Section } from "../kv/1-store/image/image-codec.ts";
+import { ImageReader } from "../kv/1-store/image/image-parts.ts";
+import { MemoryStore } from "../kv/1-store/memory/memory-store.ts";
+import type { KvStateMachine } from "../kv/index.ts";
+import type { ImageOrder, ReplicaLog, StateImages } from "../replica/index.ts";
+import { readVersion } from "./version.ts";
+
+const NAME = "image";
+/** Sessions, leases and the like, as in a snapshot. The lower sections are those of the stores. */
+const REST_SECTION = 64;
+/** What a slow core needs to load a record of a snapshot, and to copy a byte of an image. */
+const LOAD_MS_PER_RECORD = 0.002;
+const COPY_MS_PER_BYTE = 1.5e-6;
+/** Fewer records are loaded from a snapshot within a fifth of a second. */
+const RECORDS_MIN = 100_000;
+/** The indexes of a record, which `memoryBytes` leaves out. */
+const INDEX_BYTES_PER_RECORD = 48;
+
+export type ImagePlace = Pick<StorageOptions, "fileSystem" | "directory" | "clusterId" | "nodeId">;
+type Machine = Pick<
+  KvStateMachine,
+  "beginRestore" | "captureBesideRecords" | "memoryBytes" | "stores"
+>;
+
+/**
+ * Identifies the code of this process. Must be called at the start, because an upgrade may replace
+ * the files later. Returns undefined inside a bundle that does not know its file.
+ */
+export function identifyBuild(): string | undefined {
+  try {
+    const { size, mtimeMs } = statSync(new URL(import.meta.url));
+    return `${readVersion()} ${size} ${mtimeMs}`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** For a process that ends because of a broken invariant: its image may have the cause. */
+export function distrustImage(directory: string): void {
+  rmSync(`${directory}/${NAME}`, { force: true });
+}
+
+export class ImageFile {
+  readonly #file: StateFile;
+  readonly #writer: Identity;
+  readonly #build: string | undefined;
+  readonly #log: ReplicaLog;
+  #found:
+    | { readonly metadata: SnapshotMetadata; readonly sections: Map<number, Buffer[]> }
+    | undefined;
+
+  /** Without a `build`, an image is only removed. */
+  constructor(place: ImagePlace, build: string | undefined, log: ReplicaLog) {
+    const { fileSystem, directory, clusterId, nodeId } = place;
+    this.#file = { fileSystem, directory, name: NAME };
+    this.#writer = { clusterId, nodeId, incarnation: 0 };
+    this.#build = build;
+    this.#log = log;
+  }
+
+  /** Reads the file into memory and removes it. Returns the last entry of a usable image. */
+  take(): SnapshotMetadata | undefined {
+    const { fileSystem, directory } = this.#file;
+    this.#found = undefined;
+    if (!fileSystem.listSync(directory).includes(NAME)) return undefined;
+    const reason = this.#read();
+    removeStateFileSync(this.#file);
+    if (reason !== undefined) this.#log.info({ reason }, "ignoring the image of the state");
+    return this.found;
+  }
+
+  /** Returns why the file cannot be used. */
+  #read(): string | undefined {
+    const decoder = new ImageDecoder();
+    let isOfThisBuild: boolean | undefined;
+    const described = readStateFileSync(this.#file, (chunk) => {
+      // The first chunk names the build, because another build may encode all others differently.
+      if (isOfThisBuild === true) decoder.push(chunk);
+      isOfThisBuild ??= Buffer.from(chunk).toString() === this.#build;
+    });
+    if (described === undefined) return "it is damaged";
+    const { clusterId, nodeId } = described.writer;
+    const isOwn = clusterId === this.#writer.clusterId && nodeId === this.#writer.nodeId;
+    if (!isOwn) return "another node wrote it";
+    if (isOfThisBuild !== true) return "another build or engine wrote it";
+    this.#found = { metadata: described.metadata, sections: decoder.sections };
+    return undefined;
+  }
+
+  get found(): SnapshotMetadata | undefined {
+    return this.#found?.metadata;
+  }
+
+  /** Frees the memory of an image that was read. */
+  discard(): void {
+    this.#found = undefined;
+  }
+
+  #resume(machine: Machine): void {
+    const sections = this.#found?.sections;
+    if (sections === undefined) throw new Error("no image was found");
+    this.#found = undefined;
+    const rest = sections.get(REST_SECTION) ?? [];
+    sections.delete(REST_SECTION);
+    const images = new Map([...sections].map(([place, parts]) => [place, new ImageReader(parts)]));
+    const restore = machine.beginRestore((sum, ends) => new MemoryStore(sum, { ends, images }));
+    for (const bytes of rest) restore.chunk(bytes);
+    restore.end();
+  }
+
+  #save(machine: Machine, order: ImageOrder, done: (error: Error | undefined) => void): void {
+    const { fileSystem, directory } = this.#file;
+    const { metadata, isCancelled } = order;
+    const neededBytes = imageBytesOf(machine) + order.spareBytes;
+    fileSystem.freeBytes(directory, (freeBytes) => {
+      if (freeBytes < neededBytes) {
+        done(new Error(`it needs ${neededBytes} free bytes, and the disk has ${freeBytes}`));
+        return;
+      }
+      const stores = isCancelled() ? undefined : machine.stores.records.images?.();
+      const rest = stores && machine.captureBesideRecords();
+      if (stores === undefined || rest === undefined) {
+        done(new Error("the state has changed"));
+        return;
+      }
+      const chunks = this.#chunks([...stores, [REST_SECTION, partsOf(rest.chunks())]]);
+      const description = { metadata, summary: rest.summary };
+      saveStateFile(this.#file, this.#writer, description, chunks, isCancelled, (error) => {
+        rest.release();
+        done(error);
+      });
+    });
+  }
+
+  *#chunks(sections: readonly Section[]): IterableIterator<Uint8Array> {
+    yield Buffer.from(this.#build ?? "");
+    yield* imageChunks(sections);
+  }
+
+  /** A file that stays is harmless, because the next start compares it with the log. */
+  #remove(done: () => void): void {
+    const { fileSystem, directory } = this.#file;
+    fileSystem.unlink(`${directory}/${NAME}`, done);
+  }
+
+  /** Returns undefined if this process writes no images. */
+  of(machine: Machine): StateImages | undefined {
+    if (this.#build === undefined) return undefined;
+    return {
+      found: this.found,
+      resume: () => this.#resume(machine),
+      discard: () => this.discard(),
+      estimate: () => {
+        if (recordCountOf(machine) < RECORDS_MIN) return undefined;
+        if (machine.stores.records.images?.() === undefined) return undefined;
+        const copyMs = imageBytesOf(machine) * COPY_MS_PER_BYTE;
+        return { copyMs, loadMs: recordCountOf(machine) * LOAD_MS_PER_RECORD };
+      },
+      save: (order, done) => this.#save(machine, order, done),
+      remove: (done) => this.#remove(done),
+    };
+  }
+}
+
+function recordCountOf({ stores: { records, collections } }: Machine): number {
+  return records.size + collections.heads.size + collections.elements.size;
+}
+
+function imageBytesOf(machine: Machine): number {
+  return machine.memoryBytes + recordCountOf(machine) * INDEX_BYTES_PER_RECORD;
+}
+
+function* partsOf(chunks: Iterable<Uint8Array>): Section[1] {
+  for (const bytes of chunks) yield { bytes };
+}

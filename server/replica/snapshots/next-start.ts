@@ -1,0 +1,224 @@
+/**
+ * Shortens the next start when that delays no client: in a pause of the writes, and at a stop. A
+ * large state is saved as an image. Where that is not possible, a snapshot replaces a long log.
+ *
+ * - An image is a copy of memory that is written in steps. So it is abandoned when an entry is
+ *   applied, and the state machine is not tidied meanwhile.
+ * - Neither begins without free space for itself and for the log, and an image is removed when a
+ *   snapshot or the log needs its space.
+ */
+import type { Clock, LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import type { Storage } from "../../../storage/index.ts";
+import type { ReplicaLog, SnapshotPolicy, StateImages } from "../options.ts";
+import { isSeldom, loadMs, replayMs } from "./snapshot-due.ts";
+import type { Snapshotter } from "./snapshotter.ts";
+
+const PAUSE_MS = 3_000;
+/**
+ * The writes that end a pause, as the time to replay them: about a thousand small ones. Compactions
+ * and renewals of leases go on in most pauses.
+ */
+const PAUSE_WORK_MS = 4;
+/** A start must become shorter by this time, and by this part of what remains of it. */
+const GAIN_MS_MIN = 200;
+const GAIN_PART_MIN = 1 / 8;
+
+export interface AppliedEntry {
+  readonly appliedIndex: LogIndex;
+  readonly appliedChecksum: number;
+}
+
+interface Deps {
+  readonly node: Pick<RaftNode, "snapshotMetadata">;
+  readonly storage: Pick<Storage, "hasRoom" | "verifySnapshot">;
+  readonly snapshotter: Pick<
+    Snapshotter<unknown>,
+    | "growth"
+    | "isInstalling"
+    | "isTaking"
+    | "mayTake"
+    | "newestIndex"
+    | "onTaken"
+    | "take"
+    | "workMs"
+  >;
+  readonly images: StateImages | undefined;
+  readonly policy: SnapshotPolicy;
+  readonly clock: Pick<Clock, "now" | "after">;
+  readonly log: ReplicaLog;
+}
+
+/** Lets a kind of work take at most a tenth of the time. */
+class Share {
+  #beganMs: MonotonicMs = 0;
+  #tookMs = 0;
+
+  isLeft(nowMs: MonotonicMs): boolean {
+    return isSeldom({ elapsedMs: nowMs - this.#beganMs, savingMs: this.#tookMs });
+  }
+
+  used(beganMs: MonotonicMs, endedMs: MonotonicMs): void {
+    this.#beganMs = beganMs;
+    this.#tookMs = endedMs - beganMs;
+  }
+}
+
+export class NextStart {
+  readonly #deps: Deps;
+  /** The current stretch with few writes. Each attempt that fails in it waits for the next one. */
+  #quiet: { readonly sinceMs: MonotonicMs; readonly workMs: number };
+  readonly #ruledOut = new Set<"image" | "snapshot">();
+  readonly #imageShare = new Share();
+  readonly #snapshotShare = new Share();
+  /** The image on the disk, with the snapshotter's `workMs` at its entry. */
+  #image: { readonly index: LogIndex; readonly workMs: number } | undefined;
+  /** Set while the file of the image is written or removed. Is called afterwards. */
+  #afterFile: (() => void) | undefined;
+  #isSavingImage = false;
+  #isEnded = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#quiet = { sinceMs: deps.clock.now(), workMs: 0 };
+  }
+
+  get isSavingImage(): boolean {
+    return this.#isSavingImage;
+  }
+
+  /** `isServing`: the node has caught up since its start, and trusts its state. */
+  tick(applied: AppliedEntry, isServing: boolean): void {
+    const { snapshotter, storage, clock } = this.#deps;
+    const nowMs = clock.now();
+    if (snapshotter.workMs - this.#quiet.workMs >= PAUSE_WORK_MS) {
+      this.#quiet = { sinceMs: nowMs, workMs: snapshotter.workMs };
+      this.#ruledOut.clear();
+    }
+    if (this.#afterFile !== undefined) return;
+    if (this.#image !== undefined && (!this.#hasImage || !storage.hasRoom(0))) this.#removeImage();
+    else if (isServing && nowMs - this.#quiet.sinceMs >= PAUSE_MS) this.#usePause(applied, nowMs);
+  }
+
+  #usePause(applied: AppliedEntry, nowMs: MonotonicMs): void {
+    const { storage, images, clock } = this.#deps;
+    // A start from an image has not read the snapshot, which must be intact when the image is gone.
+    if (images?.found !== undefined) storage.verifySnapshot();
+    if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(Number.POSITIVE_INFINITY)) {
+      this.#saveImage(applied, "a pause");
+    } else if (this.#snapshotShare.isLeft(nowMs) && this.#isSnapshotDue(Number.POSITIVE_INFINITY)) {
+      this.#takeSnapshot(applied, "a pause", () => this.#snapshotShare.used(nowMs, clock.now()));
+    }
+  }
+
+  /**
+   * Saves what is worth it and may end within `limitMs`. Nothing may be applied any more. When
+   * `done` is called, no image is written, but the caller has to abandon an unfinished snapshot.
+   */
+  stop(applied: AppliedEntry, limitMs: number, done: () => void): void {
+    const { clock, snapshotter } = this.#deps;
+    const endsMs = clock.now() + limitMs;
+    const end = (): void => {
+      if (this.#isEnded) return;
+      this.#isEnded = true;
+      limit.cancel();
+      if (this.#afterFile === undefined) done();
+      else this.#afterFile = done;
+    };
+    const limit = clock.after(limitMs, end);
+    const next = (): void => {
+      if (this.#isEnded) return;
+      const leftMs = endsMs - clock.now();
+      if (leftMs <= 0) end();
+      else if (this.#afterFile !== undefined) this.#afterFile = next;
+      else if (this.#isImageDue(leftMs)) this.#saveImage(applied, "a stop", next);
+      else if (this.#isSnapshotDue(leftMs)) this.#takeSnapshot(applied, "a stop", next);
+      else if (snapshotter.isTaking && this.#isLogLong(leftMs)) snapshotter.onTaken(next);
+      else end();
+    };
+    this.#ruledOut.clear();
+    next();
+  }
+
+  /** A start cannot use an image that is older than the newest snapshot. */
+  get #hasImage(): boolean {
+    return this.#image !== undefined && this.#image.index >= this.#deps.snapshotter.newestIndex;
+  }
+
+  #isImageDue(limitMs: number): boolean {
+    const { images, snapshotter } = this.#deps;
+    if (this.#ruledOut.has("image") || snapshotter.isInstalling) return false;
+    const sinceMs = this.#hasImage ? snapshotter.workMs - (this.#image?.workMs ?? 0) : undefined;
+    if (sinceMs !== undefined && sinceMs < GAIN_MS_MIN) return false;
+    const estimate = images?.estimate();
+    if (estimate === undefined || estimate.copyMs >= limitMs) return false;
+    return isWorthIt(sinceMs ?? estimate.loadMs - estimate.copyMs, estimate.copyMs);
+  }
+
+  #isSnapshotDue(limitMs: number): boolean {
+    if (this.#ruledOut.has("snapshot") || !this.#deps.snapshotter.mayTake) return false;
+    return this.#isLogLong(limitMs);
+  }
+
+  /** Saving a snapshot takes longer than loading it, so a large one is not begun for a stop. */
+  #isLogLong(limitMs: number): boolean {
+    const { snapshotter, policy } = this.#deps;
+    if (this.#hasImage) return false;
+    const { growth } = snapshotter;
+    if (growth.isKept || growth.commands < policy.everyEntries) return false;
+    return loadMs(growth) < limitMs && isWorthIt(replayMs(growth), loadMs(growth));
+  }
+
+  /** The space for the next snapshot if every write has added data, and for the log until then. */
+  get #neededBytes(): number {
+    const { snapshotter, policy } = this.#deps;
+    const { snapshotBytes, entryBytes } = snapshotter.growth;
+    return snapshotBytes + 2 * entryBytes + policy.everyBytes;
+  }
+
+  #takeSnapshot(applied: AppliedEntry, reason: string, then: () => void): void {
+    const { snapshotter } = this.#deps;
+    this.#ruledOut.add("snapshot");
+    snapshotter.take(applied.appliedIndex, applied.appliedChecksum, reason, this.#neededBytes);
+    snapshotter.onTaken(then);
+  }
+
+  #saveImage(applied: AppliedEntry, reason: string, then = (): void => {}): void {
+    const { node, images, snapshotter, clock, log } = this.#deps;
+    const { appliedIndex: index, appliedChecksum: entryChecksum } = applied;
+    const { workMs } = snapshotter;
+    const beganMs = clock.now();
+    const isCancelled = (): boolean =>
+      this.#isEnded || applied.appliedIndex !== index || snapshotter.isInstalling;
+    const metadata = { ...node.snapshotMetadata(index), entryChecksum };
+    this.#afterFile = then;
+    this.#isSavingImage = true;
+    images?.save({ metadata, spareBytes: this.#neededBytes, isCancelled }, (error) => {
+      this.#isSavingImage = false;
+      this.#imageShare.used(beganMs, clock.now());
+      if (error === undefined) {
+        this.#image = { index, workMs };
+        log.info({ index, reason }, "saved an image of the state");
+      } else if (!isCancelled()) {
+        this.#ruledOut.add("image");
+        log.warn({ index, error: error.message }, "could not save an image of the state");
+      }
+      this.#fileDone();
+    });
+  }
+
+  #removeImage(): void {
+    this.#image = undefined;
+    this.#afterFile = () => {};
+    this.#deps.images?.remove(() => this.#fileDone());
+  }
+
+  #fileDone(): void {
+    const then = this.#afterFile;
+    this.#afterFile = undefined;
+    then?.();
+  }
+}
+
+function isWorthIt(gainMs: number, remainingMs: number): boolean {
+  return gainMs >= Math.max(GAIN_MS_MIN, GAIN_PART_MIN * remainingMs);
+}
