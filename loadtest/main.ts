@@ -18,6 +18,7 @@ const BENCH = comparison(
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
+    "npm run bench -- restart measures starts with a million keys, beside Redis.\n\n" +
     "npm run bench -- counts counts the calls and instructions of fixed work.\n\n" +
     "npm run bench -- --micro [--save] measures parser, commands, log and state beside a loop that " +
     "never changes. It ends with code 1 when one takes 15 % more than was saved.",
@@ -30,6 +31,7 @@ const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   footprint: ["memory and idle time of small nodes", () => import("./footprint.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./large.ts")],
   million: ["a million keys under writes: memory, log, starts", () => import("./million.ts")],
+  restart: ["starts with many keys, beside Redis", () => import("./restart/restart.ts")],
   "--beyond-memory": ["four times the data that memory holds", () => import("./beyond-memory.ts")],
 };
 
@@ -58,7 +60,7 @@ async function main(args: readonly string[]): Promise<number | undefined> {
           "micro",
           rest.filter((each) => each !== "--micro"),
         );
-      if (["footprint", "goals", "large", "million"].includes(rest[0] ?? ""))
+      if (["footprint", "goals", "large", "million", "restart"].includes(rest[0] ?? ""))
         return await main(rest);
       return await BENCH.start(
         { command: "npm run bench --", about: "this store beside others" },

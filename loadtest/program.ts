@@ -1,6 +1,6 @@
 /**
  * Finds and starts foreign programs, and kills them when this process exits. Their output is kept
- * only to explain a crash.
+ * only to explain a crash, or to see that they are ready.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
@@ -55,6 +55,11 @@ export class Program {
 
   get pid(): number {
     return this.#child.pid ?? 0;
+  }
+
+  /** Whether the end of the output has this text. */
+  hasPrinted(text: string): boolean {
+    return this.#text.includes(text);
   }
 
   assertAlive(): void {
