@@ -33,10 +33,10 @@ const FLOOR_SHARE_MIN = 1 / 8;
 /**
  * Returns the share of the usual memory for the history and the log's tail, given the setting
  * `--state-bytes-max`. Only the operator's choice shortens the history, never a small default.
- * The share falls faster than the limit, because the rest of the process does not shrink.
+ * The share falls twice as fast as the limit, because the rest of the process does not shrink.
  */
 export function floorShareFor(stateBytesMax = SMALL_STATE_BYTES): number {
-  return Math.min(1, Math.max(FLOOR_SHARE_MIN, (stateBytesMax / SMALL_STATE_BYTES) ** 2));
+  return Math.min(1, Math.max(FLOOR_SHARE_MIN, (2 * stateBytesMax) / SMALL_STATE_BYTES - 1));
 }
 
 /**
