@@ -34,7 +34,7 @@ export const RUN = program({
   words: "[PART ...]",
   options: {
     seconds: count("how long idle nodes rest, and how long they are then measured", 30),
-    writes: count("writes of the load; the default fills the history", 600_000),
+    writes: count("writes of the load; the default fills the history", 300_000),
     beside: path("FILE", "the raft-kv.cjs of another build, which does the same at the same time"),
   },
   run: async ({ seconds, writes, beside }, named) => {

@@ -121,9 +121,13 @@ export function shrinkAfterStart({ clock, activeMs, preferMemory }: StartParts):
     if (isWanted !== isPreferred) preferMemory(isWanted);
     isPreferred = isWanted;
   });
-  return () => timer.cancel();
+  return () => {
+    timer.cancel();
+    if (isPreferred) preferMemory(false);
+  };
 }
 
+/** Node.js stops using its precompiled modules after this, even when the flag is reset. */
 export function preferMemory(isPreferred: boolean): void {
   const isOperatorsChoice = process.execArgv.some((flag) => /optimize[-_]for[-_]size/u.test(flag));
   if (!isOperatorsChoice) setFlagsFromString(`--${isPreferred ? "" : "no-"}optimize-for-size`);

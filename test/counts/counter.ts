@@ -10,9 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import * as z from "zod";
-import { BUNDLING, LUA } from "../../scripts/build-command.mjs";
+import { BUNDLING, buildCommand, LUA } from "../../scripts/build-command.mjs";
 import { isTestSupport } from "../meta/tidy/layout.ts";
 import type { Workload } from "./workloads.ts";
 
@@ -46,6 +46,26 @@ export async function withBundle(
     copyFileSync(join(ROOT, LUA), join(directory, "lua.wasm"));
     await build({ ...BUNDLING, entryPoints: [`test/counts/${name}.ts`], outfile });
     await use(outfile);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Builds the command with the comments that name its files, which a release lacks. */
+export async function withReadableCommand(use: (script: string) => Promise<void>): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-counts-"));
+  const home = join(directory, "dist", "bin");
+  const readable: Plugin = {
+    name: "readable",
+    setup({ initialOptions }) {
+      initialOptions.minifyWhitespace = false;
+      initialOptions.lineLimit = 0;
+    },
+  };
+  try {
+    copyFileSync(join(ROOT, "package.json"), join(directory, "package.json"));
+    await buildCommand(home, [readable]);
+    await use(join(home, "raft-kv.cjs"));
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

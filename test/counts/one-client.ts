@@ -15,7 +15,14 @@ import { startEtcd } from "../../loadtest/peers.ts";
 import { findProgram } from "../../loadtest/program.ts";
 import type { ServiceProcess } from "../../loadtest/service-process.ts";
 import { type Places, type System, systemOf, whyMissing } from "../../loadtest/systems.ts";
-import { type Called, calledIn, totalOf, UNOPTIMIZED, withBundle } from "./counter.ts";
+import {
+  type Called,
+  calledIn,
+  totalOf,
+  UNOPTIMIZED,
+  withBundle,
+  withReadableCommand,
+} from "./counter.ts";
 
 const SERVER = fileURLToPath(new URL("../../dist/bin/raft-kv.cjs", import.meta.url));
 const REQUESTS = 1_000;
@@ -48,7 +55,9 @@ export async function countOneClient(places: Omit<Places, "store">, show: Show):
   for (const [name, script] of Object.entries(builds)) {
     if (script === undefined) continue;
     await countEvents(name, clients, systemOf(await startCluster(script)));
-    await withBundle("probe", (probe) => countCalls(name, clients, { script, probe }, show));
+    const countIn = (counted: string): Promise<void> =>
+      withBundle("probe", (probe) => countCalls(name, clients, { script: counted, probe }, show));
+    await (script === SERVER ? withReadableCommand(countIn) : countIn(script));
   }
   const noEtcd = whyMissing({ kind: "etcd" }, { ...places, store: undefined });
   if (noEtcd === undefined) await countEvents("etcd", clients, await startEtcd(places.etcd));

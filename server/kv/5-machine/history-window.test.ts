@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HistoryWindow, historyLimits } from "./history-window.ts";
 
+const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 const DELETED_BYTES = 1_000;
 
@@ -21,3 +22,17 @@ for (const ageMs of [5 * MINUTE_MS, Number.POSITIVE_INFINITY]) {
     assert.deepEqual(counted, [0, 0, 0, 0, 0, DELETED_BYTES, DELETED_BYTES]);
   });
 }
+
+test("readers and snapshots of a small node may pin as much as those of a default node", () => {
+  const usual = new HistoryWindow(historyLimits(64 * MIB));
+  const small = new HistoryWindow(historyLimits(64 * MIB, 1 / 8));
+  const isOverrunAt = (mib: number): boolean =>
+    small.isOverrun({
+      historyBytes: mib * MIB,
+      revision: 1,
+      compactedRevision: 0,
+      revisionBefore: () => 0,
+    });
+  assert.deepEqual([127, 129].map(isOverrunAt), [false, true]);
+  assert.equal(small.roomOfSnapshot(0), usual.roomOfSnapshot(0));
+});

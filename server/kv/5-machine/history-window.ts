@@ -21,6 +21,11 @@ export interface HistoryLimits {
   readonly ageMsMax: number;
   /** The size in memory, including the overhead of versions. */
   readonly bytesMax: number;
+  /**
+   * By how much a small node has lowered `bytesMax`. Readers and snapshots may still pin as much as
+   * on other nodes, since the leader decides how long the history is.
+   */
+  readonly loweredBytes?: number;
   /** Limits the startup time: a restart replays every kept change, however small. */
   readonly revisionsMax: number;
   /** The limits on the size while there is no maximum age. */
@@ -30,6 +35,8 @@ export interface HistoryLimits {
 /** With the smallest values, this many revisions take 32 MiB. */
 const REVISIONS_MAX = 420_000;
 
+const FLOOR_BYTES = 32 * MIB;
+
 /** The factor for `endless`. With that much history, startup takes about four seconds longer. */
 const ENDLESS_TIMES = 4;
 
@@ -38,12 +45,13 @@ const ENDLESS_TIMES = 4;
  * history at startup (64 MiB per second). A small node has only `floorShare` of the lower bound.
  */
 export function historyLimits(stateBytesMax: number, floorShare = 1): HistoryLimits {
-  const bytesMax = Math.min(Math.max(stateBytesMax / 10, floorShare * 32 * MIB), 64 * MIB);
+  const bytesMax = Math.min(Math.max(stateBytesMax / 10, floorShare * FLOOR_BYTES), 64 * MIB);
   const endless = {
     bytesMax: Math.min(Math.max(stateBytesMax / 4, bytesMax), ENDLESS_TIMES * 64 * MIB),
     revisionsMax: ENDLESS_TIMES * REVISIONS_MAX,
   };
-  return { ageMsMax: 5 * 60 * 1000, bytesMax, revisionsMax: REVISIONS_MAX, endless };
+  const loweredBytes = Math.max(0, FLOOR_BYTES - bytesMax);
+  return { ageMsMax: 5 * 60 * 1000, bytesMax, loweredBytes, revisionsMax: REVISIONS_MAX, endless };
 }
 
 /** How many samples of time and revision are kept within the maximum age. */
@@ -80,12 +88,12 @@ export class HistoryWindow {
 
   /** Whether so much history is kept that readers of compacted revisions must be aborted. */
   isOverrun(records: History, ageMsMax = this.#limits.ageMsMax): boolean {
-    return records.historyBytes > HELD_PART_MAX * this.#sizesFor(ageMsMax).bytesMax;
+    return records.historyBytes > this.#heldBytesMax(this.#sizesFor(ageMsMax).bytesMax);
   }
 
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
   roomOfSnapshot(stateBytes: number): number {
-    return Math.max(scaled(HELD_PART_MAX * this.#limits.bytesMax), stateBytes / 4);
+    return Math.max(scaled(this.#heldBytesMax(this.#limits.bytesMax)), stateBytes / 4);
   }
 
   /**
@@ -153,6 +161,10 @@ export class HistoryWindow {
     const tooLong = isTooLong ? records.revision - Math.floor(revisionsMax * (1 - STEP_PART)) : 0;
     const revision = Math.max(tooOld, tooMuch, tooLong);
     return revision > records.compactedRevision ? revision : undefined;
+  }
+
+  #heldBytesMax(bytesMax: number): number {
+    return HELD_PART_MAX * (bytesMax + (this.#limits.loweredBytes ?? 0));
   }
 
   #sizesFor(ageMsMax: number): HistoryLimits["endless"] {

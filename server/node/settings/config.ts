@@ -265,7 +265,7 @@ export const serverSchema = z.strictObject({
   stateBytesMax: byteCount(MIB, ENGINE_BYTES_MAX).optional().meta({
     title: "BYTES",
     description:
-      "The limit for all keys and values, plus 256 bytes per key. Beyond it, only deletes succeed. Default: 30 % of the memory available to the node.",
+      "The limit for all keys and values, plus 256 bytes per key. Beyond it, only deletes succeed. Below 128MiB, it also shortens the history. Default: 30 % of the memory available to the node.",
   }),
   maxConnections: integer(1, 65_536)
     .optional()
