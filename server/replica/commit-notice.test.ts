@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
 import { CommitNotice } from "./commit-notice.ts";
 
-function setUp() {
+function setUp(tickMs = 10) {
   const clock = new ManualClock();
   const toldAtMs: number[] = [];
   const node = {
@@ -15,7 +15,7 @@ function setUp() {
       node.isCommitUntold = false;
     },
   };
-  const notice = new CommitNotice({ node, clock, tickMs: 10, turn: () => {} });
+  const notice = new CommitNotice({ node, clock, tickMs, turn: () => {} });
   const pass = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += 0.5) clock.advance(0.5);
   };
@@ -41,6 +41,14 @@ test("a series of writes needs one notice, at its end, and a lone write gets its
   write();
   pass(10);
   assert.deepEqual(toldAtMs, [13.5, 21.5 + 1]);
+});
+
+test("the notice after a series waits no longer than a short tick", () => {
+  const { toldAtMs, pass, write } = setUp(2);
+  write();
+  write();
+  pass(10);
+  assert.deepEqual(toldAtMs, [2 + 2]);
 });
 
 test("a heartbeat that carries the commit index does not begin a series", () => {

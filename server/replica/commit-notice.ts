@@ -31,8 +31,8 @@ export class CommitNotice {
 
   /** Called at the end of a turn, unless the notice is left to the tick. */
   update(): void {
-    const { node } = this.#deps;
-    if (node.isCommitUntold) this.#tellAfter(this.#waitMs);
+    const { node, tickMs } = this.#deps;
+    if (node.isCommitUntold) this.#tellAfter(Math.min(this.#waitMs, tickMs));
     else if (this.#timer !== undefined) {
       this.cancel();
       this.#waitMs = node.lastIndex > this.#lastIndex ? SERIES_WAIT_MS : WAIT_MS;

@@ -1,6 +1,6 @@
 /**
  * Receives the messages of other members and the ticks of the timer. Each input only changes the
- * node or its pending requests, and asks the loop for a turn.
+ * node or its pending requests, and asks the loop for a turn, which may run at once.
  */
 import {
   type Clock,

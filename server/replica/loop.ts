@@ -50,8 +50,8 @@ import { TurnTiming } from "./turn-timing.ts";
  * and the commit index waits for the next append or tick.
  */
 const BUSY_COMMANDS = 4;
-/** A slower disk leaves time to apply entries during a flush, and watches must not wait for it. */
-const QUICK_FLUSH_MS = 2;
+/** Such a flush leaves time to apply entries meanwhile, and watches must not wait for its end. */
+const SLOW_FLUSH_MS = 2;
 
 const ROOM_LOOK_MS = 2;
 
@@ -79,8 +79,8 @@ export class Loop<Result> {
   readonly #commitNotice: CommitNotice;
   #isBusy = false;
   #isTurning = false;
-  /** How long the last write of entries took. */
-  #flushMs = 0;
+  /** Whether the last write of entries took `SLOW_FLUSH_MS` or more. */
+  #isDiskSlow = false;
   #isApplyPostponed = false;
   #isClosed = false;
   #isAwaitingRoom = false;
@@ -169,8 +169,10 @@ export class Loop<Result> {
   hurry(): void {
     const { node } = this.#parts;
     const isTurnAhead = this.#isTurning || this.#timing.isAsked;
-    const awaitsOthers = node.role === "leader" && node.commitIndex < node.lastIndex;
-    if (this.#isBusy || isTurnAhead || awaitsOthers || this.#persists.size > 0) {
+    // A leader expects more acknowledgements. Appends that follow should share a slow flush.
+    const isLeader = node.role === "leader";
+    const awaitsMore = isLeader ? node.commitIndex < node.lastIndex : this.#isDiskSlow;
+    if (this.#isBusy || isTurnAhead || awaitsMore || this.#persists.size > 0) {
       this.askTurn();
       return;
     }
@@ -181,7 +183,6 @@ export class Loop<Result> {
   turn(): void {
     if (this.#isClosed) return;
     this.#isTurning = true;
-    this.#isApplyPostponed = false;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
     requests.startTurn(this.transport);
@@ -232,8 +233,8 @@ export class Loop<Result> {
     if (ready.snapshot !== undefined) this.#install(ready.snapshot.index);
     this.#persist(ready);
     this.#committed.add(ready.committedEntries);
-    this.#isApplyPostponed = this.#mayPostponeApply(ready);
-    if (!this.#isApplyPostponed) this.#applySome();
+    if (this.#mayPostponeApply(ready)) this.#isApplyPostponed = true;
+    else this.#applySome();
     for (const read of ready.logReads) this.#readBack(read);
     this.#parts.lag.ready(ready);
     requests.reads.ready(ready);
@@ -243,16 +244,18 @@ export class Loop<Result> {
 
   /**
    * An append also says that the entry before is committed. The leader waits for the
-   * acknowledgement, so a follower without readers applies that entry afterwards.
+   * acknowledgement, so a follower applies that entry afterwards, unless a read waits.
    */
   #mayPostponeApply({ entries, messagesAfterSync, committedEntries }: Ready): boolean {
-    if (this.#isBusy || this.#flushMs >= QUICK_FLUSH_MS || this.#persists.size !== 1) return false;
+    if (this.#isBusy || this.#isDiskSlow || this.#isApplyPostponed) return false;
+    if (this.#persists.size !== 1) return false;
     if (entries.length === 0 || messagesAfterSync.length === 0) return false;
     return committedEntries.length > 0 && this.#parts.requests.reads.size === 0;
   }
 
   /** A small command may have a large result, so a leader applies no faster than it can answer. */
   #applySome(): void {
+    this.#isApplyPostponed = false;
     if (this.#parts.shortcuts.requests.isAwaiting) return;
     if (this.transport.isBehindWithResults?.() !== true) this.#committed.applySome();
     else if (!this.#isAwaitingRoom) {
@@ -317,7 +320,7 @@ export class Loop<Result> {
       barrier: false,
       finish: () => {
         if (this.#isClosed) return;
-        if (entries.length > 0) this.#flushMs = this.#now() - begunMs;
+        if (entries.length > 0) this.#isDiskSlow = this.#now() - begunMs >= SLOW_FLUSH_MS;
         this.#parts.node.synced(persistSequence);
         this.#explained.durable(entries.at(-1)?.index ?? 0, this.#now);
         this.#send(messagesAfterSync);

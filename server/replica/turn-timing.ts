@@ -1,5 +1,5 @@
 /**
- * Determines when the next turn of the loop runs.
+ * Determines when a turn runs that the loop has asked for, instead of running it at once.
  *
  * A turn runs after the first pass of the event loop without more input. So a single request does
  * not wait, and one among many shares its flush and its messages with those that arrive shortly

@@ -4,6 +4,7 @@ import { encodePut } from "../../server/kv/index.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../server/platform/limits.ts";
 import { Inbox } from "../../server/replica/inbox.ts";
 import { Loop } from "../../server/replica/loop.ts";
+import type { PeerMessage } from "../../server/replica/peer/index.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 
 const MIB = 1024 * 1024;
@@ -121,16 +122,17 @@ function appendToHeldDisk(t: TestContext, before: (follower: GuardedNode) => voi
   assert.equal(follower.machine.revision, revision - 1);
   const { storage } = follower;
   const { persist } = storage;
-  let release: (() => void) | undefined;
+  let start: ((end: (done: () => void) => void) => void) | undefined;
   t.mock.method(storage, "persist", (...[batch, done]: Parameters<typeof persist>) => {
-    release = () => persist.call(storage, batch, done);
+    start = (end) => persist.call(storage, batch, () => end(done));
   });
   before(follower);
   const command = encodePut({ key: "next", value: Buffer.alloc(1), type: "text" });
   cluster.leader.replica.submit(command, true, () => {});
-  cluster.until("the follower flushes", () => release !== undefined);
+  cluster.until("the follower flushes", () => start !== undefined);
   const isApplied = (): boolean => follower.machine.revision === revision;
-  return { cluster, follower, isApplied, release: () => release?.() };
+  const release = (end = (done: () => void): void => done()): void => start?.(end);
+  return { cluster, follower, isApplied, release };
 }
 
 test("a follower acknowledges an entry before it applies the previous one", (t) => {
@@ -153,6 +155,30 @@ test("a follower whose disk hangs applies committed entries at its next tick", (
   cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
   cluster.run(TICK_MS + 1);
   assert.equal(isApplied(), true);
+});
+
+test("a follower postpones applying only once, even if the next append is there already", (t) => {
+  const { cluster, follower, isApplied, release } = appendToHeldDisk(t);
+  const { revision } = follower.machine;
+  assert.equal(isApplied(), false);
+  // The flush ends after the next append was read, and before the turn.
+  let finish: (() => void) | undefined;
+  release((done) => {
+    finish = done;
+  });
+  cluster.until("the entry is durable", () => finish !== undefined);
+  const { message } = Inbox.prototype;
+  t.mock.method(Inbox.prototype, "message", function (this: Inbox<unknown>, taken: PeerMessage) {
+    message.call(this, taken);
+    if (taken.kind !== "raft" || taken.envelope.to !== follower.id) return;
+    if (taken.envelope.message.kind !== "append-entries") return;
+    finish?.();
+    finish = undefined;
+  });
+  cluster.write(1);
+  cluster.until("the flush has ended", () => finish === undefined);
+  cluster.run(0.2);
+  assert.ok(follower.machine.revision > revision);
 });
 
 test("a follower with a waiting read applies committed entries during its flush", (t) => {

@@ -66,7 +66,7 @@ export class InboundStream {
 
   /** Does work for the next records while nobody waits for it. */
   prepare(): void {
-    this.#opener.tags.prepare();
+    this.#opener.prepare();
   }
 
   /** Called once a second. Ticks are counted, not timed, so a stall of this process is one tick. */

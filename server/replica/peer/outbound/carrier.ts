@@ -27,8 +27,8 @@ export interface Carrier {
   ask(): void;
   /** Called once a second, to notice a peer that does not answer. */
   tick(): void;
-  /** Closes it. No event is reported afterwards. */
   /** Does work for the next `send` while nobody waits for it. */
   prepare?(): void;
+  /** Closes it. No event is reported afterwards. */
   close(): void;
 }

@@ -79,7 +79,7 @@ export class StreamCarrier implements Carrier {
   }
 
   prepare(): void {
-    this.#sealer.tags.prepare();
+    this.#sealer.prepare();
   }
 
   ask(): void {

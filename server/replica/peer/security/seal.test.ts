@@ -53,7 +53,7 @@ test("the nonce of a record is its number, whenever ciphers are prepared", () =>
   const sealer = new RecordSealer(KEY);
   const opener = new RecordOpener(KEY);
   for (let number = 0; number < 300; number += 1) {
-    for (const { tags } of [sealer, opener]) if (random.below(3) === 0) tags.prepare();
+    for (const end of [sealer, opener]) if (random.below(3) === 0) end.prepare();
     const contents = Buffer.from("the same in each record");
     const record = Buffer.concat([Buffer.alloc(RECORD_PREFIX_BYTES), contents]);
     sealer.seal(record);

@@ -45,16 +45,20 @@ export interface SessionKeys {
 
 /** Seals one direction of a stream. */
 export class RecordSealer {
-  readonly tags: RecordTags;
+  readonly #tags: RecordTags;
 
   constructor(key: Buffer) {
-    this.tags = new RecordTags(key);
+    this.#tags = new RecordTags(key);
+  }
+
+  prepare(): void {
+    this.#tags.prepare();
   }
 
   /** Writes the prefix into the space at the start of `record`. */
   seal(record: Buffer): void {
     record.writeUInt32LE(record.length - RECORD_PREFIX_BYTES, 0);
-    record.set(this.tags.next(record), LENGTH_BYTES);
+    record.set(this.#tags.next(record), LENGTH_BYTES);
   }
 
   /** Copies contents of any size into as many records as necessary. */
@@ -74,15 +78,19 @@ export class RecordOpener implements Framing {
   readonly prefixBytes = RECORD_PREFIX_BYTES;
   readonly bodyBytesMin = 0;
   readonly bodyBytesMax = RECORD_BYTES_MAX;
-  readonly tags: RecordTags;
+  readonly #tags: RecordTags;
 
   constructor(key: Buffer) {
-    this.tags = new RecordTags(key);
+    this.#tags = new RecordTags(key);
+  }
+
+  prepare(): void {
+    this.#tags.prepare();
   }
 
   open(record: Buffer): Buffer {
     const received = record.subarray(LENGTH_BYTES, RECORD_PREFIX_BYTES);
-    if (!timingSafeEqual(this.tags.next(record), received)) {
+    if (!timingSafeEqual(this.#tags.next(record), received)) {
       throw new PeerProtocolError("a record does not match its seal");
     }
     return record.subarray(RECORD_PREFIX_BYTES);
