@@ -130,8 +130,8 @@ async function bundleWorker(outfile: string): Promise<void> {
     // CommonJS packages import Node's own modules with `require`.
     banner: {
       js:
-        'import { createRequire } from "node:module";' +
-        "const require = createRequire(import.meta.url);",
+        'import { createRequire as requireFrom } from "node:module";' +
+        "const require = requireFrom(import.meta.url);",
     },
   });
 }
