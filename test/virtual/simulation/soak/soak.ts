@@ -127,6 +127,8 @@ async function bundleWorker(outfile: string): Promise<void> {
     platform: "node",
     target: "node20",
     logLevel: "warning",
+    // The bundle lies outside the project, and must still find Lua's WebAssembly.
+    define: { "import.meta.url": JSON.stringify(import.meta.url) },
     // CommonJS packages import Node's own modules with `require`.
     banner: {
       js:
