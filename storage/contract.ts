@@ -97,15 +97,17 @@ export interface Storage {
    */
   hasRoom(bytes: number): boolean;
 
-  /**
-   * Writes a snapshot beside the old one, chunk by chunk, and renames it. Fails before it writes
-   * anything if the disk has less than `freeBytesMin` free.
-   */
+  /** Whether the log could not prepare its next segment. Writes may still fit for a while. */
+  readonly isShortOfSpace: boolean;
+
+  /** Tells how much the disk has free; infinite if that is unknown. */
+  freeBytes(done: (bytes: number) => void): void;
+
+  /** Writes a snapshot beside the old one, chunk by chunk, and renames it. */
   saveSnapshot(
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
-    freeBytesMin?: number,
   ): void;
 
   /** Checks a snapshot that no start has read, in the background. Damage sets `needsSnapshot`. */

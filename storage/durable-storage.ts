@@ -232,15 +232,22 @@ export class DurableStorage implements Storage {
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
-    freeBytesMin = 0,
   ): void {
     if (this.#failed) return;
     assert(!this.#saving, "one snapshot is saved at a time");
     this.#saving = true;
-    this.#snapshots.save(description, chunks, freeBytesMin, (error) => {
+    this.#snapshots.save(description, chunks, (error) => {
       this.#saving = false;
       if (!this.#failed) done(error);
     });
+  }
+
+  get isShortOfSpace(): boolean {
+    return this.#pool.isStarved;
+  }
+
+  freeBytes(done: (bytes: number) => void): void {
+    this.#options.fileSystem.freeBytes(this.#options.directory, done);
   }
 
   verifySnapshot(): void {

@@ -10,6 +10,7 @@ import {
   FEATURE_LEVEL_MAX,
   KvStateMachine,
   keyIn,
+  rangeOf,
 } from "../kv/index.ts";
 import { captureChunks, LogWriter } from "../kv/testing/entries.ts";
 import { Samples } from "../kv/testing/samples.ts";
@@ -166,4 +167,44 @@ test("a state has no image as long as it has a value in pieces", () => {
   log.apply(encodeCompaction(log.machine.revision));
   log.machine.tidy();
   assert.equal(disk.save(log.machine), "saved");
+});
+
+function withSecrets(): LogWriter {
+  const log = begun();
+  log.apply(encodePut({ key: "b", value: "SECRET value", type: "text" }));
+  for (const key of ["kept", "list"]) {
+    const values = [key === "list" ? "SECRET element" : "plain"];
+    log.apply(encodeOperation({ kind: "push", key, values, end: "last", onlyExisting: false }, {}));
+  }
+  return log;
+}
+
+test("a value or an element that was damaged in memory is not saved", () => {
+  for (const kind of ["records", "elements"] as const) {
+    const { machine } = withSecrets();
+    const { records, collections } = machine.stores;
+    const store = kind === "records" ? records : collections.elements;
+    store.scan({ start: rangeOf(""), end: undefined }, ({ valueBytes: { bytes, from } }) => {
+      bytes.writeUInt8(bytes.readUInt8(from) ^ 1, from);
+      return false;
+    });
+    assert.throws(() => new Disk().save(machine), /what was written/u);
+  }
+});
+
+test("an image has no bytes of values and elements that were deleted and compacted", () => {
+  const disk = new Disk();
+  const log = withSecrets();
+  const secrets = (): number => {
+    disk.save(log.machine);
+    return disk.fileSystem.bytesOf(PATH).toString("latin1").split("SECRET").length - 1;
+  };
+  assert.equal(secrets(), 2);
+  const range = { start: "b", end: "c", limit: 9, withCollections: true };
+  log.apply(encodeOperation({ kind: "delete-range", ...range }, {}));
+  log.apply(encodeOperation({ kind: "delete-range", ...range, start: "l", end: "m" }, {}));
+  log.apply(encodeCompaction(log.machine.revision));
+  log.tick();
+  log.machine.tidy();
+  assert.equal(secrets(), 0);
 });

@@ -7,7 +7,8 @@
  * - A start removes the file that it reads. So a state that makes the node fail is not read again,
  *   and no image outlives a repair.
  */
-import { rmSync, statSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { closeSync, openSync, readSync, rmSync } from "node:fs";
 import type { SnapshotMetadata } from "../../raft/index.ts";
 import {
   type Identity,
@@ -22,7 +23,6 @@ import { ImageReader } from "../kv/1-store/image/image-parts.ts";
 import { MemoryStore } from "../kv/1-store/memory/memory-store.ts";
 import type { KvStateMachine } from "../kv/index.ts";
 import type { ImageOrder, ReplicaLog, StateImages } from "../replica/index.ts";
-import { readVersion } from "./version.ts";
 
 const NAME = "image";
 /** Sessions, leases and the like, as in a snapshot. The lower sections are those of the stores. */
@@ -30,6 +30,7 @@ const REST_SECTION = 64;
 /** What a slow core needs to load a record of a snapshot, and to copy a byte of an image. */
 const LOAD_MS_PER_RECORD = 0.002;
 const COPY_MS_PER_BYTE = 1.5e-6;
+const HASH_MS_PER_RECORD = 0.0007;
 /** Fewer records are loaded from a snapshot within a fifth of a second. */
 const RECORDS_MIN = 100_000;
 /** The indexes of a record, which `memoryBytes` leaves out. */
@@ -42,19 +43,34 @@ type Machine = Pick<
 >;
 
 /**
- * Identifies the code of this process. Must be called at the start, because an upgrade may replace
- * the files later. Returns undefined inside a bundle that does not know its file.
+ * Identifies the code of this process by the bytes of its bundle. Must be called at the start,
+ * because an upgrade may replace the file later. Returns undefined without a readable bundle.
  */
 export function identifyBuild(): string | undefined {
   try {
-    const { size, mtimeMs } = statSync(new URL(import.meta.url));
-    return `${readVersion()} ${size} ${mtimeMs}`;
+    const url = new URL(import.meta.url);
+    return /\/image-file\.[cm]?[jt]s$/u.test(url.pathname) ? undefined : digestOf(url);
   } catch {
     return undefined;
   }
 }
 
-/** For a process that ends because of a broken invariant: its image may have the cause. */
+/** Reads small pieces, because the allocator would keep the memory of a large one. */
+function digestOf(url: URL): string {
+  const file = openSync(url, "r");
+  try {
+    const hash = createHash("sha256");
+    const piece = Buffer.allocUnsafeSlow(64 * 1024);
+    for (let count = readSync(file, piece); count > 0; count = readSync(file, piece)) {
+      hash.update(piece.subarray(0, count));
+    }
+    return hash.digest("hex");
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Removes the image unread, because the state that it has may be wrong. */
 export function distrustImage(directory: string): void {
   rmSync(`${directory}/${NAME}`, { force: true });
 }
@@ -173,7 +189,8 @@ export class ImageFile {
         if (recordCountOf(machine) < RECORDS_MIN) return undefined;
         if (machine.stores.records.images?.() === undefined) return undefined;
         const copyMs = imageBytesOf(machine) * COPY_MS_PER_BYTE;
-        return { copyMs, loadMs: recordCountOf(machine) * LOAD_MS_PER_RECORD };
+        const saveMs = copyMs + recordCountOf(machine) * HASH_MS_PER_RECORD;
+        return { copyMs, saveMs, loadMs: recordCountOf(machine) * LOAD_MS_PER_RECORD };
       },
       save: (order, done) => this.#save(machine, order, done),
       remove: (done) => this.#remove(done),

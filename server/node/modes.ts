@@ -14,6 +14,7 @@ import type { NodeName } from "../api/http/index.ts";
 import type { Admission, Applicant } from "../replica/discovery/talk.ts";
 import type { CalledBack, Divergence } from "../replica/index.ts";
 import { answerCall } from "./called-back.ts";
+import { distrustImage } from "./image-file.ts";
 import { type ChosenStore, chooseStore } from "./kept-state.ts";
 import type { MemberEnds, Mode, NodeContext } from "./mode.ts";
 import { ModeGateway } from "./mode-gateway.ts";
@@ -133,6 +134,7 @@ export class Modes implements NodeName {
       return;
     }
     this.#hasReseeded = true;
+    distrustImage(storage.directory);
     setAside(storage, term);
     log.warn({ index }, "kept the files of the state as evidence; asking the leader for its state");
     this.#serve();

@@ -87,10 +87,10 @@ export interface StateKeeper {
  */
 export interface StateImages extends Pick<StateKeeper, "found" | "resume" | "discard"> {
   /**
-   * Returns how long it takes to load the current state from a snapshot, and to copy it to or from
-   * an image. Returns undefined if this state can have no image.
+   * Returns how long it takes to load the current state from a snapshot, to copy it from an image,
+   * and to save one. Returns undefined if this state can have no image.
    */
-  estimate(): { readonly loadMs: number; readonly copyMs: number } | undefined;
+  estimate(): Readonly<Record<"copyMs" | "loadMs" | "saveMs", number>> | undefined;
   /** Replaces the image. Only one call of `save` or `remove` may run at a time. */
   save(order: ImageOrder, done: (error: Error | undefined) => void): void;
   remove(done: () => void): void;

@@ -177,7 +177,6 @@ export class SnapshotStore {
   save(
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
-    freeBytesMin: number,
     tell: (error: Error | undefined) => void,
   ): void {
     const done = this.#jobs.begin(tell);
@@ -192,15 +191,7 @@ export class SnapshotStore {
     const fileSystem = this.#fileSystem;
     const clock = this.#clock;
     const file = { fileSystem, path: temporary, writer: this.#identity, clock };
-    const write = (): void => writeSnapshot(file, description, chunks, this.#isCancelled, written);
-    if (freeBytesMin === 0) {
-      write();
-      return;
-    }
-    fileSystem.freeBytes(this.#directory, (freeBytes) => {
-      if (freeBytes >= freeBytesMin) write();
-      else done(new Error(`it needs ${freeBytesMin} free bytes, and the disk has ${freeBytes}`));
-    });
+    writeSnapshot(file, description, chunks, this.#isCancelled, written);
   }
 
   /** Counts as a job until it ends. A transfer that begins too late has ended from the start. */

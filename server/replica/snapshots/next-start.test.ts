@@ -17,7 +17,7 @@ const POLICY = {
   heldBytesMax: 256 * MIB,
   memoryBytesMax: 16 * MIB,
 };
-const LARGE_STATE = { loadMs: 2_000, copyMs: 200 };
+const LARGE_STATE = { loadMs: 2_000, copyMs: 200, saveMs: 900 };
 
 /** The parts around a `NextStart`. Files are finished by the test. */
 class Bench {
@@ -27,7 +27,8 @@ class Bench {
   appliedIndex = 1;
   readonly appliedChecksum = 0;
   isServing = true;
-  hasRoom = true;
+  isShortOfSpace = false;
+  free = Number.POSITIVE_INFINITY;
   readonly isInstalling = false;
   newestIndex = 0;
   workMs = 0;
@@ -54,7 +55,7 @@ class Bench {
     const warn = (): void => void this.events.push("warned");
     this.nextStart = new NextStart({
       node: { snapshotMetadata: (index) => ({ index }) as SnapshotMetadata },
-      storage: { hasRoom: () => this.hasRoom, verifySnapshot: () => {} },
+      storage: this,
       snapshotter: this,
       images,
       policy: POLICY,
@@ -77,10 +78,16 @@ class Bench {
     return !this.isTaking;
   }
 
-  take(_index: number, _checksum: number, reason: string, freeBytesMin = 0): void {
-    this.events.push(freeBytesMin > POLICY.everyBytes ? `snapshot for ${reason}` : "snapshot");
+  take(_index: number, _checksum: number, reason: string): void {
+    this.events.push(`snapshot for ${reason}`);
     this.#listeners = [];
   }
+
+  freeBytes(done: (bytes: number) => void): void {
+    done(this.free);
+  }
+
+  verifySnapshot(): void {}
 
   onTaken(listener: () => void): void {
     this.#listeners?.push(listener);
@@ -160,16 +167,39 @@ test("a large state gets one image in place of a snapshot, and another after man
   assert.deepEqual(bench.wait(3_100), ["image"]);
 });
 
-test("an entry abandons an image, which is tried again in a tenth of the time at most", () => {
+test("a trickle of writes abandons one image at most, and gets a snapshot", () => {
+  for (const [gapMs, images] of [
+    [500, 0],
+    [1_200, 1],
+  ] as const) {
+    const bench = new Bench(LARGE_STATE);
+    bench.write(LONG_LOG);
+    const events: string[] = [];
+    for (let round = 0; round < 100; round += 1) {
+      events.push(...bench.wait(gapMs));
+      bench.write(1);
+      if (bench.nextStart.isSavingImage) bench.endImage();
+      if (bench.isTaking) bench.endSnapshot();
+    }
+    assert.equal(events.filter((event) => event === "image").length, images);
+    assert.equal(events.filter((event) => event === "snapshot for a pause").length, 1);
+    assert.deepEqual(bench.wait(2_000), ["image"]);
+  }
+});
+
+test("an image that is far behind does not keep a snapshot from being taken", () => {
   const bench = new Bench(LARGE_STATE);
-  bench.write(LONG_LOG);
-  assert.deepEqual(bench.wait(4_100), ["image"]);
-  bench.write(1);
+  bench.wait(3_100);
   bench.endImage();
-  assert.deepEqual(bench.wait(1_000), ["snapshot for a pause"]);
-  bench.endSnapshot();
-  assert.deepEqual(bench.wait(7_000), []);
-  assert.deepEqual(bench.wait(2_000), ["image"]);
+  bench.write(LONG_LOG);
+  assert.deepEqual(bench.wait(3_500, 1), ["snapshot for a pause"]);
+});
+
+test("without space for it and for the log, no snapshot is begun", () => {
+  const bench = new Bench();
+  bench.free = POLICY.everyBytes;
+  bench.write(LONG_LOG);
+  assert.deepEqual([...bench.wait(10_000), ...bench.stop()], ["stopped"]);
 });
 
 test("what fails in a pause is tried again only in the next one", () => {
@@ -184,15 +214,15 @@ test("what fails in a pause is tried again only in the next one", () => {
   assert.deepEqual(bench.wait(3_100), ["image"]);
 });
 
-test("an image is removed after a newer snapshot, and when the log has no room", () => {
+test("an image is removed after a newer snapshot, and when the log is short of space", () => {
   const bench = new Bench(LARGE_STATE);
-  bench.wait(3_000);
+  bench.wait(3_100);
   bench.endImage();
   bench.write(1);
   bench.endSnapshot();
-  assert.deepEqual(bench.wait(200), ["removed", "image"]);
+  assert.deepEqual(bench.wait(1_100), ["removed", "image"]);
   bench.endImage();
-  bench.hasRoom = false;
+  bench.isShortOfSpace = true;
   assert.deepEqual(bench.wait(100), ["removed"]);
 });
 
@@ -214,7 +244,7 @@ test("a stop lets the current snapshot of a long log end", () => {
   const bench = new Bench();
   bench.write(LONG_LOG);
   bench.take(2, 0, "many entries");
-  assert.deepEqual(bench.stop(), ["snapshot"]);
+  assert.deepEqual(bench.stop(), ["snapshot for many entries"]);
   bench.endSnapshot();
   assert.deepEqual(bench.events, ["stopped"]);
 });
@@ -229,7 +259,7 @@ test("a stop gives up at its limit, and begins nothing that cannot end before it
     bench.endSnapshot(false);
     assert.deepEqual(bench.events, ["stopped"]);
   }
-  const huge = new Bench({ loadMs: 40_000, copyMs: 4_000 });
+  const huge = new Bench({ loadMs: 40_000, copyMs: 2_000, saveMs: 9_000 });
   huge.snapshotBytes = 2_000 * MIB;
   huge.write(100 * LONG_LOG);
   assert.deepEqual(huge.stop(), ["stopped"]);

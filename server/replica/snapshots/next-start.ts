@@ -19,6 +19,7 @@ const PAUSE_MS = 3_000;
  * and renewals of leases go on in most pauses.
  */
 const PAUSE_WORK_MS = 4;
+const DOUBLINGS_MAX = 8;
 /** A start must become shorter by this time, and by this part of what remains of it. */
 const GAIN_MS_MIN = 200;
 const GAIN_PART_MIN = 1 / 8;
@@ -30,7 +31,7 @@ export interface AppliedEntry {
 
 interface Deps {
   readonly node: Pick<RaftNode, "snapshotMetadata">;
-  readonly storage: Pick<Storage, "hasRoom" | "verifySnapshot">;
+  readonly storage: Pick<Storage, "freeBytes" | "isShortOfSpace" | "verifySnapshot">;
   readonly snapshotter: Pick<
     Snapshotter<unknown>,
     | "growth"
@@ -67,12 +68,16 @@ export class NextStart {
   readonly #deps: Deps;
   /** The current stretch with few writes. Each attempt that fails in it waits for the next one. */
   #quiet: { readonly sinceMs: MonotonicMs; readonly workMs: number };
+  /** The last entry that was applied, and when. */
+  #still: { readonly index: LogIndex; readonly sinceMs: MonotonicMs };
+  /** How many images in a row were abandoned. Each doubles the wait for the next attempt. */
+  #abandoned = 0;
   readonly #ruledOut = new Set<"image" | "snapshot">();
   readonly #imageShare = new Share();
   readonly #snapshotShare = new Share();
   /** The image on the disk, with the snapshotter's `workMs` at its entry. */
   #image: { readonly index: LogIndex; readonly workMs: number } | undefined;
-  /** Set while the file of the image is written or removed. Is called afterwards. */
+  /** Set while the disk is asked, or an image is written or removed. Is called afterwards. */
   #afterFile: (() => void) | undefined;
   #isSavingImage = false;
   #isEnded = false;
@@ -80,6 +85,7 @@ export class NextStart {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#quiet = { sinceMs: deps.clock.now(), workMs: 0 };
+    this.#still = { index: 0, sinceMs: this.#quiet.sinceMs };
   }
 
   get isSavingImage(): boolean {
@@ -90,23 +96,28 @@ export class NextStart {
   tick(applied: AppliedEntry, isServing: boolean): void {
     const { snapshotter, storage, clock } = this.#deps;
     const nowMs = clock.now();
+    const index = applied.appliedIndex;
+    if (index !== this.#still.index) this.#still = { index, sinceMs: nowMs };
     if (snapshotter.workMs - this.#quiet.workMs >= PAUSE_WORK_MS) {
       this.#quiet = { sinceMs: nowMs, workMs: snapshotter.workMs };
       this.#ruledOut.clear();
     }
     if (this.#afterFile !== undefined) return;
-    if (this.#image !== undefined && (!this.#hasImage || !storage.hasRoom(0))) this.#removeImage();
+    if (this.#image !== undefined && (!this.#hasImage || storage.isShortOfSpace))
+      this.#removeImage();
     else if (isServing && nowMs - this.#quiet.sinceMs >= PAUSE_MS) this.#usePause(applied, nowMs);
   }
 
   #usePause(applied: AppliedEntry, nowMs: MonotonicMs): void {
-    const { storage, images, clock } = this.#deps;
+    const { storage } = this.#deps;
+    // An image is begun only if it could have been written since the last entry.
+    const stillMs = nowMs - this.#still.sinceMs;
     // A start from an image has not read the snapshot, which must be intact when the image is gone.
-    if (images?.found !== undefined) storage.verifySnapshot();
-    if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(Number.POSITIVE_INFINITY)) {
+    storage.verifySnapshot();
+    if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(stillMs / 2 ** this.#abandoned)) {
       this.#saveImage(applied, "a pause");
     } else if (this.#snapshotShare.isLeft(nowMs) && this.#isSnapshotDue(Number.POSITIVE_INFINITY)) {
-      this.#takeSnapshot(applied, "a pause", () => this.#snapshotShare.used(nowMs, clock.now()));
+      this.#takeSnapshot(applied, "a pause");
     }
   }
 
@@ -150,7 +161,7 @@ export class NextStart {
     const sinceMs = this.#hasImage ? snapshotter.workMs - (this.#image?.workMs ?? 0) : undefined;
     if (sinceMs !== undefined && sinceMs < GAIN_MS_MIN) return false;
     const estimate = images?.estimate();
-    if (estimate === undefined || estimate.copyMs >= limitMs) return false;
+    if (estimate === undefined || estimate.saveMs >= limitMs) return false;
     return isWorthIt(sinceMs ?? estimate.loadMs - estimate.copyMs, estimate.copyMs);
   }
 
@@ -162,10 +173,11 @@ export class NextStart {
   /** Saving a snapshot takes longer than loading it, so a large one is not begun for a stop. */
   #isLogLong(limitMs: number): boolean {
     const { snapshotter, policy } = this.#deps;
-    if (this.#hasImage) return false;
     const { growth } = snapshotter;
     if (growth.isKept || growth.commands < policy.everyEntries) return false;
-    return loadMs(growth) < limitMs && isWorthIt(replayMs(growth), loadMs(growth));
+    const afterImageMs = snapshotter.workMs - (this.#image?.workMs ?? 0);
+    const gainMs = this.#hasImage ? afterImageMs - loadMs(growth) : replayMs(growth);
+    return loadMs(growth) < limitMs && isWorthIt(gainMs, loadMs(growth));
   }
 
   /** The space for the next snapshot if every write has added data, and for the log until then. */
@@ -175,11 +187,22 @@ export class NextStart {
     return snapshotBytes + 2 * entryBytes + policy.everyBytes;
   }
 
-  #takeSnapshot(applied: AppliedEntry, reason: string, then: () => void): void {
-    const { snapshotter } = this.#deps;
-    this.#ruledOut.add("snapshot");
-    snapshotter.take(applied.appliedIndex, applied.appliedChecksum, reason, this.#neededBytes);
-    snapshotter.onTaken(then);
+  #takeSnapshot(applied: AppliedEntry, reason: string, then = (): void => {}): void {
+    const { snapshotter, storage } = this.#deps;
+    const { appliedIndex: index, appliedChecksum } = applied;
+    this.#afterFile = then;
+    storage.freeBytes((freeBytes) => {
+      if (applied.appliedIndex === index && !this.#isEnded) {
+        this.#ruledOut.add("snapshot");
+        if (freeBytes >= this.#neededBytes && snapshotter.mayTake) {
+          const { clock } = this.#deps;
+          const beganMs = clock.now();
+          snapshotter.take(index, appliedChecksum, reason);
+          snapshotter.onTaken(() => this.#snapshotShare.used(beganMs, clock.now()));
+        }
+      }
+      this.#fileDone();
+    });
   }
 
   #saveImage(applied: AppliedEntry, reason: string, then = (): void => {}): void {
@@ -194,11 +217,13 @@ export class NextStart {
     this.#isSavingImage = true;
     images?.save({ metadata, spareBytes: this.#neededBytes, isCancelled }, (error) => {
       this.#isSavingImage = false;
-      this.#imageShare.used(beganMs, clock.now());
+      const isAbandoned = error !== undefined && isCancelled();
+      this.#abandoned = isAbandoned ? Math.min(this.#abandoned + 1, DOUBLINGS_MAX) : 0;
+      if (!isAbandoned) this.#imageShare.used(beganMs, clock.now());
       if (error === undefined) {
         this.#image = { index, workMs };
         log.info({ index, reason }, "saved an image of the state");
-      } else if (!isCancelled()) {
+      } else if (!isAbandoned) {
         this.#ruledOut.add("image");
         log.warn({ index, error: error.message }, "could not save an image of the state");
       }

@@ -197,11 +197,8 @@ export class Snapshotter<Result> {
     this.#taking?.listeners.push(listener);
   }
 
-  /**
-   * Fixes the current state in this turn, and writes it in the background, unless the disk has less
-   * than `freeBytesMin` free.
-   */
-  take(index: LogIndex, entryChecksum: number, reason: string, freeBytesMin = 0): void {
+  /** Fixes the current state in this turn, and writes it in the background. */
+  take(index: LogIndex, entryChecksum: number, reason: string): void {
     const { node, storage, machine, log, now, askTurn } = this.#deps;
     const metadata: SnapshotMetadata = { ...node.snapshotMetadata(index), entryChecksum };
     const capture = machine.capture();
@@ -227,12 +224,7 @@ export class Snapshotter<Result> {
       }
       for (const tell of listeners) tell();
     };
-    storage.saveSnapshot(
-      { metadata, summary: capture.summary },
-      capture.chunks(),
-      saved,
-      freeBytesMin,
-    );
+    storage.saveSnapshot({ metadata, summary: capture.summary }, capture.chunks(), saved);
   }
 
   /** Keeps a received file until the core decides about it. */

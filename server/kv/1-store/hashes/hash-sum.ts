@@ -53,6 +53,10 @@ export class HashSum {
   #a = 0;
   #b = 0;
 
+  get isZero(): boolean {
+    return this.#sumA === 0 && this.#sumB === 0;
+  }
+
   /** Returns another sum that begins with the current value. */
   fork(): HashSum {
     const fork = new HashSum();

@@ -107,10 +107,10 @@ export class Chunk {
     return this.#piecedCount > 0;
   }
 
-  /** The chunk must have no pieces. */
-  *image(): ImageParts {
+  /** `copy` stands for the bytes of the chunk, which must have no pieces. */
+  *image(copy: Buffer): ImageParts {
     yield numbersPart([this.used, this.dead, Number(this.isSettled), ...this.marks]);
-    yield { bytes: this.bytes, gap: { from: this.used, to: this.bytes.length } };
+    yield { bytes: copy, gap: { from: this.used, to: this.bytes.length } };
     yield numbersPart([...this.#longValues.keys()]);
     for (const bytes of this.#longValues.values()) {
       assert(!("root" in bytes), "an image has no pieces");
@@ -183,9 +183,15 @@ export class Chunks {
     this.#memory.giveBack(chunk.bytes);
   }
 
-  *image(): ImageParts {
+  /** `copyItems` writes the items of a chunk to the same offsets of the buffer. */
+  *image(copyItems: (chunk: Chunk, copy: Buffer) => void): ImageParts {
+    const scratch = Buffer.allocUnsafeSlow(this.limits.chunkBytesMax);
     yield numbersPart(this.#chunks.slice(1).map((chunk) => Number(chunk !== undefined)));
-    for (const chunk of this.#chunks) if (chunk !== undefined) yield* chunk.image();
+    for (const chunk of this.#chunks) {
+      if (chunk === undefined) continue;
+      copyItems(chunk, scratch);
+      yield* chunk.image(scratch.subarray(0, chunk.bytes.length));
+    }
   }
 
   resume(image: ImageReader): void {

@@ -21,6 +21,7 @@ import { assert } from "../../../../raft/index.ts";
 import { type Int64, int64At, setInt64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf, wholeOf } from "../bytes/byte-range.ts";
 import { copyWords, knownWordsOf } from "../bytes/words.ts";
+import { assertIntact } from "../hashes/version-hash.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
@@ -372,6 +373,17 @@ function itemBytes(flags: number, keyLength: number, valueLength: number): numbe
   const besideKey = (flags & IS_LONG) === 0 ? valueLength : 0;
   const byteCount = HEADER_BYTES + deadlineBytes + keyLength + besideKey;
   return (byteCount + UNIT_BYTES - 1) & -UNIT_BYTES;
+}
+
+/** Copies a chunk for an image. Living items are hashed again; dead ones lose key and value. */
+export function copyItems(chunk: Chunk, copy: Buffer): void {
+  chunk.bytes.copy(copy, 0, 0, chunk.used);
+  for (let offset = 0; offset < chunk.used; ) {
+    const item = new Item(chunk, offset);
+    offset += item.byteCount;
+    if (!item.isDead) assertIntact(item);
+    else for (let at = keyOffsetOf(item); at < offset; at += 1) copy[at] = 0;
+  }
 }
 
 /** Visits the items of a chunk that are the current record of their key. */

@@ -58,7 +58,7 @@ import { changeOf, isUnseen, NOBODY, numbersOfWrite, recordBytes } from "../reco
 import { checkItems } from "./check-items.ts";
 import { type ChunkLimits, type ChunkMemory, Chunks } from "./chunk.ts";
 import { Cleaner } from "./cleaner.ts";
-import { type Item, visitRecords, writeItem } from "./item.ts";
+import { copyItems, type Item, visitRecords, writeItem } from "./item.ts";
 import { ItemLog } from "./item-log.ts";
 import { Items } from "./items.ts";
 import { Keys } from "./keys.ts";
@@ -364,7 +364,7 @@ export class MemoryStore implements LoadedStore {
 
   *image(): ImageParts {
     yield numbersPart([this.#revision, this.#compactedRevision]);
-    yield* this.#chunks.image();
+    yield* this.#chunks.image(copyItems);
     yield* this.#log.image();
     yield* this.#keys.image();
   }

@@ -91,8 +91,21 @@ export class Leaf {
       this.#longValues?.flatMap((bytes, index) => (bytes ? [{ bytes, index }] : [])) ?? [];
     const sizes = [this.count, this.#prefixLength, this.#cellsAt, this.#plainBytes];
     yield numbersPart([...sizes, ...long.map(({ index }) => index)]);
-    yield { bytes: this.#page, gap: { from: SLOT_BYTES * this.count, to: this.#cellsAt } };
+    yield { bytes: this.#withoutGaps(), gap: { from: SLOT_BYTES * this.count, to: this.#cellsAt } };
     yield* long;
+  }
+
+  /** Returns a copy of the page with zeros in place of removed cells. */
+  #withoutGaps(): Buffer {
+    const page = this.#page;
+    const copy = Buffer.alloc(page.length);
+    page.copy(copy, 0, 0, SLOT_BYTES * this.count);
+    page.copy(copy, page.length - this.#prefixLength, page.length - this.#prefixLength);
+    for (let index = 0; index < this.count; index += 1) {
+      const at = this.#offsetOf(index);
+      copyBytes(page, at, at + plainBytesAt(page, at) - this.#prefixLength, copy, at);
+    }
+    return copy;
   }
 
   static fromImage(pages: Pages, image: ImageReader): Leaf {

@@ -10,7 +10,8 @@
 import { assert } from "../../../../raft/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type ByteRange, lengthOf, textOf } from "../bytes/byte-range.ts";
-import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import { HashSum, type Lanes, type Summing } from "../hashes/hash-sum.ts";
+import { addRecord } from "../hashes/state-hash.ts";
 import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type {
   HeldView,
@@ -171,7 +172,10 @@ export class PackedStore extends TreeView implements LoadedStore {
 
   *image(): ImageParts {
     yield numbersPart([this.revision, this.recordBytes, this.#laneA, this.#laneB]);
-    yield* leafImages(this.root);
+    const sum = new HashSum();
+    sum.addHashed(-this.#laneA, -this.#laneB);
+    yield* leafImages(this.root, sum);
+    assert(sum.isZero, "the elements in memory are what was written");
   }
 
   /** The store must be empty. */
@@ -271,9 +275,13 @@ export class PackedStore extends TreeView implements LoadedStore {
   }
 }
 
-function* leafImages(node: TreeNode): ImageParts {
-  if (node.kind === "branch") for (const child of node.children) yield* leafImages(child);
-  else if (node.count > 0) yield* node.image();
+/** Hashes all records again, and adds them to `sum`. */
+function* leafImages(node: TreeNode, sum: HashSum): ImageParts {
+  if (node.kind === "branch") for (const child of node.children) yield* leafImages(child, sum);
+  else if (node.count > 0) {
+    for (let index = 0; index < node.count; index += 1) addRecord(sum, node.at(index));
+    yield* node.image();
+  }
 }
 
 function unsupported(): never {

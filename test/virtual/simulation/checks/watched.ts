@@ -366,7 +366,6 @@ export class WatchedStorage implements Storage {
     description: SnapshotDescription,
     chunks: IterableIterator<Uint8Array>,
     done: (error: Error | undefined) => void,
-    freeBytesMin?: number,
   ): void {
     const { index } = description.metadata;
     const hash = new SnapshotHash(description.summary);
@@ -382,7 +381,15 @@ export class WatchedStorage implements Storage {
       }
       done(error);
     };
-    this.#storage.saveSnapshot(description, watched, saved, freeBytesMin);
+    this.#storage.saveSnapshot(description, watched, saved);
+  }
+
+  get isShortOfSpace(): boolean {
+    return this.#storage.isShortOfSpace;
+  }
+
+  freeBytes(done: (bytes: number) => void): void {
+    this.#storage.freeBytes(done);
   }
 
   verifySnapshot(): void {
