@@ -1,6 +1,7 @@
 /**
  * Collects garbage when the process nears its memory. V8 looks at its heap alone, which may be half
- * empty while data, garbage and dead buffers together fill the container.
+ * empty while data, garbage and dead buffers together fill the container. Also tells V8 how far the
+ * heap may grow, and to return the garbage of a start.
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

@@ -1,6 +1,7 @@
 /**
  * The store that `--engine` asks for; and a state of which an engine keeps the records, so that a
- * start goes on with it instead of reading a snapshot.
+ * start goes on with it instead of reading a snapshot. The store in memory gets an image for that
+ * (image-file.ts).
  */
 
 import { randomUUID } from "node:crypto";

@@ -1,5 +1,5 @@
 /**
- * Ends a replica: normally in order, after it has transferred leadership and answered the pending
+ * Ends a replica: normally in order, after it has transferred leadership, answered the pending
  * requests and prepared the next start, or at once if its state differs from the majority's.
  */
 
