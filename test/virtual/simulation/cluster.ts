@@ -317,7 +317,7 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
     })),
   };
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
-  const { mixesEngines, promotesLearners, long } = shape;
+  const { mixesEngines, promotesLearners, long, hasImages = false } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  return { initialConfiguration, timing, snapshots, storage, long, ...limits };
+  return { initialConfiguration, timing, snapshots, storage, long, hasImages, ...limits };
 }

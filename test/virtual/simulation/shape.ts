@@ -48,6 +48,8 @@ export interface Shape {
   readonly hasLongKeys?: boolean;
   /** Whether clients grow some values beyond 64 KiB, and edit them. */
   readonly hasLargeValues?: boolean;
+  /** Whether nodes with the store in memory save an image of it at each stop, and in pauses. */
+  readonly hasImages?: boolean;
   /** Undefined means the budget and the parts of production, which no client reaches. */
   readonly long?: LongShape | undefined;
 }

@@ -51,6 +51,7 @@ const STORE_USES = [
   "script had run before",
   "draft of short scripts",
   "draft of a long script",
+  "went on with an image",
 ];
 
 /** Enough for any election without faults. */

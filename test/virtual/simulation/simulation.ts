@@ -13,7 +13,7 @@ import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts"
 import { healAndAgree } from "./checks/liveness.ts";
 import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
 import { Cluster } from "./cluster.ts";
-import { fork } from "./environment/chance.ts";
+import { chance, fork } from "./environment/chance.ts";
 import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
 import { drawLongShape, drawShape, drawsLargeValues, drawsLongKeys } from "./shape.ts";
 import type { Tally } from "./tally.ts";
@@ -78,7 +78,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const hasLong = faults.includes("long-commands") || faults.includes("interrupted-work");
   const long = hasLong ? drawLongShape(seed) : undefined;
   const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
-  const shape = { ...drawn, ...sizes, nodes, mixesEngines, long };
+  const hasImages = chance(fork(seed, "images"), 0.5);
+  const shape = { ...drawn, ...sizes, nodes, mixesEngines, hasImages, long };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)

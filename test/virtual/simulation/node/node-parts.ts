@@ -50,6 +50,7 @@ export interface NodeSettings {
   readonly history: HistoryLimits;
   readonly long?: LongShape | undefined;
   readonly mixesEngines: boolean;
+  readonly hasImages?: boolean;
   readonly promotesLearners: boolean;
   readonly storage: Pick<StorageOptions, "segmentBytes" | "batchBytesMax">;
   readonly diskMsMax: number;

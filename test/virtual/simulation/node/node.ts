@@ -17,11 +17,12 @@ import {
   openMemoryStore,
   TrialRules,
 } from "../../../../server/kv/index.ts";
+import { ImageFile } from "../../../../server/node/image-file.ts";
 import { openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
 import { rebuildOf } from "../../../../server/node/repair/repairing-replica.ts";
 import type { Divergence } from "../../../../server/replica/health/state-guard.ts";
 import type { CalledBack } from "../../../../server/replica/members/recall.ts";
-import type { MembershipView } from "../../../../server/replica/options.ts";
+import type { MembershipView, ReplicaLog } from "../../../../server/replica/options.ts";
 import type { Claim, TransportEvents } from "../../../../server/replica/peer/index.ts";
 import { Replica } from "../../../../server/replica/replica.ts";
 import {
@@ -53,6 +54,7 @@ import { STEP_MS_MAX } from "../environment/work.ts";
 import { DiskFaults } from "../faults/disk-faults.ts";
 import { type LastingStore, lastingStoreOf } from "./lasting-store.ts";
 import { longRulesOf } from "./long-parts.ts";
+import { imagesOf } from "./memory-images.ts";
 import {
   CLUSTER_ID,
   type NodeSettings,
@@ -230,10 +232,17 @@ export class SimulatedNode {
   #open(clock: SimulatedClock): void {
     if (this.settings.founding !== undefined) this.#recall = findRecall(this.#place(clock));
     const lasting = this.#lastingStore(clock);
-    const options = { ...this.#storageOptions(clock), findKept: lasting?.findKept };
+    const place = this.#storageOptions(clock);
+    const hasImages = lasting === undefined && this.settings.hasImages === true;
+    const image = hasImages ? new ImageFile(place, "simulated", this.#log) : undefined;
+    const options = { ...place, findKept: image ? () => image.take() : lasting?.findKept };
     const opened = openOrSurvey(options, this.#initialConfiguration);
-    if (opened.kind === "whole") this.#process = this.#serve(clock, opened.storage, lasting);
+    if (opened.kind === "whole") this.#process = this.#serve(clock, opened.storage, lasting, image);
     else this.#beginRepair(clock, options, opened.survey);
+  }
+
+  get #log(): ReplicaLog {
+    return { info: this.#watch.log, warn: this.#watch.log, error: this.#watch.log };
   }
 
   get #initialConfiguration(): Configuration {
@@ -301,7 +310,12 @@ export class SimulatedNode {
     return lastingStoreOf({ disk: this.faults.engines, fileSystem, clock, nodeId, tally, mint });
   }
 
-  #serve(clock: SimulatedClock, storage: Storage, lasting: LastingStore | undefined): Process {
+  #serve(
+    clock: SimulatedClock,
+    storage: Storage,
+    lasting: LastingStore | undefined,
+    image: ImageFile | undefined,
+  ): Process {
     this.#enter(storage.identity.clusterId);
     const { ledger, network, longSteps } = this.#around;
     const { timing, flow, snapshots, sessionLimits, history, founding, long } = this.settings;
@@ -342,6 +356,7 @@ export class SimulatedNode {
       storage: watched,
       machine,
       keeper: lasting?.keeperOf(machine),
+      images: imagesOf(image, machine, this.#around.tally),
       acceptsCommand: isSupportedCommand,
       trials: new TrialRules(machine.reader, clocks),
       longRules: longRulesOf(machine.reader, long),
@@ -357,7 +372,7 @@ export class SimulatedNode {
         opened.port = port;
         return new SimulatedTransport(network, port, timing.heartbeatMs);
       },
-      log: { info: this.#watch.log, warn: this.#watch.log, error: this.#watch.log },
+      log: this.#log,
       onDiverged: (divergence) => this.#beginAgain(clock, divergence),
       onCalledBack: (call) => this.#calledBack(clock, call),
     });
