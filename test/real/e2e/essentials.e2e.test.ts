@@ -30,8 +30,8 @@ let kv: KvClient;
 
 before(async () => {
   cluster = await startCluster({ nodes: 3 });
-  await cluster.settled(PATIENCE_MS);
   kv = clientOf(cluster);
+  await cluster.settled(PATIENCE_MS);
 });
 
 after(async () => {
