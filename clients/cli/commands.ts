@@ -53,7 +53,7 @@ const CONDITIONS = {
 } as const satisfies OptionTexts;
 
 const ALLOW =
-  "rights for all keys and locks with a prefix: read, write and lock, separated by commas, as in read,write:shop/, or read,write@1: for database 1; repeat for several prefixes";
+  "rights for all keys and locks with a prefix: read, write, lock and add, separated by commas, as in read,write:shop/, or read,write@1: for database 1; repeat for several prefixes";
 const DRY_RUN = "only show the result; change nothing";
 
 export const COMMANDS = {
