@@ -195,7 +195,7 @@ async function restore(
 
 /** A large value is a batch of its own. With its escapes, it may not fit into a transaction. */
 function isLarge(entry: Entry): boolean {
-  return textOf(entry).length > LIMITS.transactionBytesMax;
+  return textOf(entry).length > BATCH_BYTES;
 }
 
 async function restoreLarge(
@@ -205,9 +205,10 @@ async function restoreLarge(
 ): Promise<number | undefined> {
   const { client, signal } = context;
   const { key, type, ttlMs } = entry;
+  // The check comes second, so that it confirms the count.
+  const exists = (await client.count({ start: key, end: afterKey(key), signal })) > 0;
   const check = ifUnchanged(context, [{ key, entry }], revision);
   if (!(await check.commit({ signal })).succeeded) return undefined;
-  const exists = (await client.count({ start: key, end: afterKey(key), signal })) > 0;
   const condition: Condition = exists ? { ifRevision: revision } : { ifAbsent: true };
   const answer = await client.put(key, textOf(entry), { type, ttlMs, signal, ...condition });
   return answer.ok ? answer.revision : undefined;
