@@ -5,7 +5,6 @@ import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown } from "../bytes.ts";
 import { clockTime, grouped } from "../words.ts";
 import { editor } from "./editor.ts";
-import { SHOWN_BYTES_MAX } from "./json-layout.ts";
 import {
   deleteValue,
   historyOf,
@@ -177,8 +176,7 @@ function past({ target, value, old, again }: PastProps): ComponentChild {
     if (typeof outcome === "number") again();
     else setRefused(outcome);
   };
-  const isLarge = Math.max(old.bytes.length, present?.bytes.length ?? 0) > SHOWN_BYTES_MAX;
-  const before = present && !isLarge ? linesOf(present) : undefined;
+  const before = present && linesOf(present);
   const after = linesOf(old);
   return h(
     "div",

@@ -16,7 +16,7 @@ const DIFF_LINES_MAX = 2_000;
 export function valueView({ value }: { readonly value: Value }): ComponentChild {
   const [isWhole, setWhole] = useState(false);
   const { bytes } = value;
-  const text = useMemo(() => linesOf(value), [value]);
+  const text = useMemo(() => linesOf(value) ?? value.text, [value]);
   const isLong =
     text === undefined ? bytes.length > FIRST_ROWS * ROW_BYTES : text.length > FIRST_BYTES;
   const shown =
@@ -47,9 +47,9 @@ export function valueView({ value }: { readonly value: Value }): ComponentChild 
   );
 }
 
-/** Returns formatted text, or undefined for binary values. */
+/** Returns formatted text for a comparison, or undefined for a binary or large value. */
 export function linesOf({ text, type }: Pick<Value, "text" | "type">): string | undefined {
-  return text === undefined ? undefined : laidOut(text, type).text;
+  return text === undefined || text.length > SHOWN_BYTES_MAX ? undefined : laidOut(text, type).text;
 }
 
 /** Formats sixteen bytes per row, in hexadecimal and as text. */
