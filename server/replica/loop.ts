@@ -50,6 +50,8 @@ import { TurnTiming } from "./turn-timing.ts";
  * and the commit index waits for the next append or tick.
  */
 const BUSY_COMMANDS = 4;
+/** A busy client also sends small batches, so only this many in a row show lone writes. */
+const LONE_BATCHES = 8;
 /** Such a flush leaves time to apply entries meanwhile, and watches must not wait for its end. */
 const SLOW_FLUSH_MS = 2;
 
@@ -78,6 +80,8 @@ export class Loop<Result> {
   readonly #timing: TurnTiming;
   readonly #commitNotice: CommitNotice;
   #isBusy = false;
+  /** How many of the last applied batches in a row had fewer writes than `BUSY_COMMANDS`. */
+  #smallBatches = LONE_BATCHES;
   #isTurning = false;
   /** Whether the last write of entries took `SLOW_FLUSH_MS` or more. */
   #isDiskSlow = false;
@@ -165,6 +169,10 @@ export class Loop<Result> {
     this.#timing.ask(isLast);
   }
 
+  get #hasLoneWrites(): boolean {
+    return this.#smallBatches >= LONE_BATCHES;
+  }
+
   /** Runs a turn at once if the node handles only one write. Otherwise asks for a turn. */
   hurry(): void {
     const { node } = this.#parts;
@@ -172,7 +180,7 @@ export class Loop<Result> {
     // A leader expects more acknowledgements. Appends that follow should share a slow flush.
     const isLeader = node.role === "leader";
     const awaitsMore = isLeader ? node.commitIndex < node.lastIndex : this.#isDiskSlow;
-    if (this.#isBusy || isTurnAhead || awaitsMore || this.#persists.size > 0) {
+    if (!this.#hasLoneWrites || isTurnAhead || awaitsMore || this.#persists.size > 0) {
       this.askTurn();
       return;
     }
@@ -229,7 +237,7 @@ export class Loop<Result> {
     this.#chain.append(ready.entries);
     this.#send(ready.messages);
     // The followers begin first, since their way to the disk is longer than this node's.
-    if (ready.entries.length > 0 && !this.#isBusy) this.transport.flush?.();
+    if (ready.entries.length > 0 && this.#hasLoneWrites) this.transport.flush?.();
     if (ready.snapshot !== undefined) this.#install(ready.snapshot.index);
     this.#persist(ready);
     this.#committed.add(ready.committedEntries);
@@ -247,7 +255,7 @@ export class Loop<Result> {
    * acknowledgement, so a follower applies that entry afterwards, unless a read waits.
    */
   #mayPostponeApply({ entries, messagesAfterSync, committedEntries }: Ready): boolean {
-    if (this.#isBusy || this.#isDiskSlow || this.#isApplyPostponed) return false;
+    if (!this.#hasLoneWrites || this.#isDiskSlow || this.#isApplyPostponed) return false;
     if (this.#persists.size !== 1) return false;
     if (entries.length === 0 || messagesAfterSync.length === 0) return false;
     return committedEntries.length > 0 && this.#parts.requests.reads.size === 0;
@@ -441,6 +449,9 @@ export class Loop<Result> {
     const commandCount = snapshotter.applied(entries, writes);
     checkpoints?.applied(commandCount + longWrites);
     this.#isBusy = commandCount >= BUSY_COMMANDS;
+    // The pipelined writes or scripts of one connection are a single command.
+    const isSmall = !this.#isBusy && writes < BUSY_COMMANDS;
+    this.#smallBatches = isSmall ? this.#smallBatches + 1 : 0;
     this.#parts.lag.applied(last.index);
     this.#parts.shortcuts.requests.applied(entries);
     requests.entriesApplied(entries, last.index);
