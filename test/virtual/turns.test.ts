@@ -111,8 +111,11 @@ test("a single write takes two turns of each node, and waits only for the first 
 });
 
 /** Makes a write whose append tells a follower that the write before is committed. */
-function appendToHeldDisk(t: TestContext, before: (follower: GuardedNode) => void = () => {}) {
-  const cluster = new GuardedCluster(1);
+function appendToHeldDisk(
+  t: TestContext,
+  before: (follower: GuardedNode) => void = () => {},
+  cluster = new GuardedCluster(1),
+) {
   const [follower] = cluster.followers;
   assert.ok(follower !== undefined);
   cluster.run(100);
@@ -134,6 +137,16 @@ function appendToHeldDisk(t: TestContext, before: (follower: GuardedNode) => voi
   const release = (end = (done: () => void): void => done()): void => start?.(end);
   return { cluster, follower, isApplied, release };
 }
+
+test("a small batch shortly after a busy one does not count as a lone write", (t) => {
+  const cluster = new GuardedCluster(1);
+  const command = encodePut({ key: "busy", value: Buffer.alloc(1), type: "text" });
+  let answered = 0;
+  for (let at = 0; at < 8; at += 1) cluster.leader.replica.submit(command, true, () => answered++);
+  cluster.until("all are answered", () => answered === 8);
+  cluster.write(2);
+  assert.equal(appendToHeldDisk(t, undefined, cluster).isApplied(), true);
+});
 
 test("a follower acknowledges an entry before it applies the previous one", (t) => {
   const { cluster, follower, isApplied, release } = appendToHeldDisk(t);
