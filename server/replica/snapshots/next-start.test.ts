@@ -187,6 +187,14 @@ test("a trickle of writes abandons one image at most, and gets a snapshot", () =
   }
 });
 
+test("between time entries, an image begins early enough to be finished", () => {
+  const bench = new Bench({ ...LARGE_STATE, saveMs: 2_200 });
+  bench.wait(5_000);
+  bench.write(1);
+  bench.endImage();
+  assert.deepEqual(bench.wait(500), ["image"]);
+});
+
 test("an image that is far behind does not keep a snapshot from being taken", () => {
   const bench = new Bench(LARGE_STATE);
   bench.wait(3_100);

@@ -68,8 +68,8 @@ export class NextStart {
   readonly #deps: Deps;
   /** The current stretch with few writes. Each attempt that fails in it waits for the next one. */
   #quiet: { readonly sinceMs: MonotonicMs; readonly workMs: number };
-  /** The last entry that was applied, and when. */
-  #still: { readonly index: LogIndex; readonly sinceMs: MonotonicMs };
+  /** The last entry that was applied, when, and how long after the one before. */
+  #still: { readonly index: LogIndex; readonly sinceMs: MonotonicMs; readonly gapMs: number };
   /** How many images in a row were abandoned. Each doubles the wait for the next attempt. */
   #abandoned = 0;
   readonly #ruledOut = new Set<"image" | "snapshot">();
@@ -85,7 +85,7 @@ export class NextStart {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#quiet = { sinceMs: deps.clock.now(), workMs: 0 };
-    this.#still = { index: 0, sinceMs: this.#quiet.sinceMs };
+    this.#still = { index: 0, sinceMs: this.#quiet.sinceMs, gapMs: 0 };
   }
 
   get isSavingImage(): boolean {
@@ -97,7 +97,9 @@ export class NextStart {
     const { snapshotter, storage, clock } = this.#deps;
     const nowMs = clock.now();
     const index = applied.appliedIndex;
-    if (index !== this.#still.index) this.#still = { index, sinceMs: nowMs };
+    if (index !== this.#still.index) {
+      this.#still = { index, sinceMs: nowMs, gapMs: nowMs - this.#still.sinceMs };
+    }
     if (snapshotter.workMs - this.#quiet.workMs >= PAUSE_WORK_MS) {
       this.#quiet = { sinceMs: nowMs, workMs: snapshotter.workMs };
       this.#ruledOut.clear();
@@ -110,8 +112,7 @@ export class NextStart {
 
   #usePause(applied: AppliedEntry, nowMs: MonotonicMs): void {
     const { storage } = this.#deps;
-    // An image is begun only if it could have been written since the last entry.
-    const stillMs = nowMs - this.#still.sinceMs;
+    const stillMs = this.#expectedStillMs(nowMs);
     // A start from an image has not read the snapshot, which must be intact when the image is gone.
     storage.verifySnapshot();
     if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(stillMs / 2 ** this.#abandoned)) {
@@ -119,6 +120,16 @@ export class NextStart {
     } else if (this.#snapshotShare.isLeft(nowMs) && this.#isSnapshotDue(Number.POSITIVE_INFINITY)) {
       this.#takeSnapshot(applied, "a pause");
     }
+  }
+
+  /**
+   * Estimates the time until the next entry. Time entries and renewals come at intervals, so the
+   * next gap is probably like the last one. A longer gap may last as long again.
+   */
+  #expectedStillMs(nowMs: MonotonicMs): number {
+    const { sinceMs, gapMs } = this.#still;
+    const passedMs = nowMs - sinceMs;
+    return Math.max(passedMs, gapMs - passedMs);
   }
 
   /**
