@@ -158,9 +158,10 @@ function requireGrowingLists(cluster: Cluster): void {
   promised("not-linearizable", fault === undefined, () => `${fault}`);
 }
 
-/** All members have the same state by now, also if the leader has just been lost. */
+/** The members have agreed on one state by now, but one that joined since may still be empty. */
 function readerOf({ members }: Cluster): KvReader {
-  const reader = members.find(({ process }) => process !== undefined)?.process?.machine.reader;
+  const machines = members.flatMap(({ process }) => process?.machine ?? []);
+  const reader = machines.sort((one, other) => other.appliedIndex - one.appliedIndex)[0]?.reader;
   require(reader !== undefined, () => "no member is left to read the lists from");
   return reader;
 }

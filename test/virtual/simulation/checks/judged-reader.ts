@@ -190,8 +190,8 @@ export class JudgedReader implements KvReader {
     return this.#reader.at(revision);
   }
 
-  changesAfter(revision: number, visit: VisitChange): void {
-    this.#reader.changesAfter(revision, visit);
+  changesAfter(...asked: Parameters<KvReader["changesAfter"]>): void {
+    this.#reader.changesAfter(...asked);
   }
 
   holdChanges(after: number): HeldChanges {
