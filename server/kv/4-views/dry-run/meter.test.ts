@@ -1,13 +1,13 @@
 /**
- * What the meter counts decides whether a command in a log of feature level 6 was executed,
- * deferred or refused. So no digest here may ever change, not even because an operation has become
- * cheaper.
+ * What the meter counts decides whether a command in a log of feature level 6 or higher was
+ * executed, deferred or refused. So no digest here may ever change, not even because an operation
+ * has become cheaper.
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
@@ -17,16 +17,19 @@ import { ENCODINGS } from "../../2-commands/command/operation-encodings.ts";
 import { SAMPLE_COMMANDS, sampleWith } from "../../2-commands/command/testing/sample-commands.ts";
 import { sampleOperation } from "../../2-commands/command/testing/sample-operations.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
+import type { KvResult } from "../../2-commands/results/result.ts";
 import { drawOnList } from "../../3-execution/collections/testing/list-draws.ts";
 import { ModelledCollections } from "../../3-execution/collections/testing/model.ts";
 import { drawOnStream } from "../../3-execution/collections/testing/stream-draws.ts";
-import { DEFAULT_BUDGET } from "../../3-execution/system/budget.ts";
+import { budgetAt, DEFAULT_BUDGET } from "../../3-execution/system/budget.ts";
 import { emptyRecords, RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { boundOf, namedIn } from "./bounds.ts";
 import { Meter, shortWorkOf } from "./meter.ts";
 
+const KIB = 1024;
+const MIB = 1024 * KIB;
 const STORES: Readonly<Record<string, OpenStore>> = {
   memory: openMemoryStore,
   engine: (...parts) => new EngineStore(new SkipListEngine(), ...parts),
@@ -39,24 +42,24 @@ class Recorder {
   readonly #calls: unknown[] = [];
   #index = 0;
 
-  constructor(t: TestContext, open: OpenStore) {
+  constructor(t: TestContext, open: OpenStore, level = LEVEL_6) {
     this.#executor = new RecordExecutor(emptyRecords(new HashSum(), open), () => {});
-    this.#executor.atLevel(LEVEL_6);
+    this.#executor.atLevel(level);
     const calls = this.#calls;
     for (const name of ["spend", "expect", "keyChanged"] as const) {
-      const original = Meter.prototype[name];
-      Meter.prototype[name] = function (amount) {
+      const original: Meter["keyChanged"] = Meter.prototype[name];
+      Meter.prototype[name] = function (amount: number, surplusBytes?: number) {
         calls.push(name, amount);
-        original.call(this, amount);
+        original.call(this, amount, surplusBytes);
       };
       t.after(() => Object.assign(Meter.prototype, { [name]: original }));
     }
   }
 
   /** In a long entry, even the smallest step is metered. */
-  execute(name: string, bytes: Buffer, isLong: boolean): void {
+  execute(name: string, bytes: Buffer, isLong: boolean): KvResult | undefined {
     const command = decodeCommand(bytes);
-    if (command.kind !== "run" && command.kind !== "nested") return;
+    if (command.kind !== "run" && command.kind !== "nested") return undefined;
     const executor = this.#executor;
     const index = ++this.#index;
     const commands = Object.assign(new BudgetedCommands({ executor }), { isLong });
@@ -71,6 +74,7 @@ class Recorder {
     const texts = this.#texts.get(name) ?? [];
     texts.push(outcomeOf(() => [this.#calls.splice(0), commands.work, bounds, result]));
     this.#texts.set(name, texts);
+    return result;
   }
 
   digests(): Readonly<Record<string, string>> {
@@ -140,6 +144,60 @@ for (const [store, open] of Object.entries(STORES)) {
     for (const [kind] of released) assert.ok(kind in digests, kind);
   });
 }
+
+/** Executes the operation in an ordinary entry and in a long one. Returns the kinds of results. */
+function inBothEntries(recorder: Recorder, name: string, operation: Operation<string>): string {
+  const command = encodeRun([{ kind: "operation", operation }], {});
+  const kinds = [false, true].map((isLong) => {
+    const result = recorder.execute(name, command, isLong);
+    return result?.kind === "run" ? result.results[0]?.kind : result?.kind;
+  });
+  return kinds.join(" ");
+}
+
+const DIGESTS_OF_LEVEL_8 = {
+  edit: "75184690fe789be8",
+  "large write": "bc200d5e763c564c",
+  "long key": "5ccc0d5c7e67d473",
+};
+
+for (const [store, open] of Object.entries(STORES)) {
+  test(`long keys, edits and large writes keep their work at level 8 (${store})`, (t) => {
+    const recorder = new Recorder(t, open, LEVEL_8);
+    const writing = { kind: "set-range", value: "v", onlyLength: true } as const;
+    for (const length of [1_024, 1_025, 1_087, 1_088, 16_384]) {
+      const key = "k".repeat(length);
+      const written = inBothEntries(recorder, "long key", { ...writing, key, offset: 0 });
+      assert.equal(written, "number number");
+      assert.equal(inBothEntries(recorder, "long key", { kind: "get", key }), "record record");
+    }
+    for (const offset of [64 * KIB - 1, 64 * KIB, 0, 70_000]) {
+      const edits: readonly Operation<string>[] = [
+        { ...writing, key: "edited", offset },
+        { kind: "set-bit", key: "edited", offset, bit: 1 },
+        { kind: "append", key: "edited", value: "", onlyLength: true },
+      ];
+      for (const edit of edits)
+        assert.equal(inBothEntries(recorder, "edit", edit), "number number");
+    }
+    const gap = { ...writing, key: "large", offset: 4 * MIB + 1 };
+    assert.equal(inBothEntries(recorder, "large write", gap), "deferred number");
+    assert.deepEqual(recorder.digests(), DIGESTS_OF_LEVEL_8);
+  });
+}
+
+test("from level 8 on, a write above 4 MiB counts 64 KiB less against the budget", () => {
+  const budget = budgetAt(LEVEL_8, { setting: () => undefined });
+  for (const [written, counted] of [
+    [4 * MIB, 4 * MIB],
+    [4 * MIB + 1, 4 * MIB + 1 - 64 * KIB],
+  ] as const) {
+    const meter = new Meter(budget, "long");
+    meter.keyChanged(written);
+    assert.equal(meter.hasRoomFor(0, 32 * MIB - counted, 0), true);
+    assert.equal(meter.hasRoomFor(0, 32 * MIB - counted + 1, 0), false);
+  }
+});
 
 test("the meter keeps the amounts of work at which it defers and refuses", () => {
   assert.deepEqual(DEFAULT_BUDGET, { elementsMax: 200_000, bytesMax: 33_554_432 });
