@@ -1,10 +1,11 @@
 /** The watchers that cannot take more data now, and their unsent data in the account of memory. */
 import type { Holding, MemoryAccount } from "../../platform/memory-account.ts";
+import { lengthOf } from "./format.ts";
 import type { Watcher } from "./watcher.ts";
 
 interface Unsent {
   readonly holding: Holding;
-  readonly held: Buffer | undefined;
+  readonly held: readonly Buffer[];
 }
 
 export class Backlog {
@@ -22,14 +23,12 @@ export class Backlog {
 
   /** The watcher may be shed at once. */
   add(watcher: Watcher): void {
-    const { unsentBytes, held } = watcher.subscriber;
+    const { unsentBytes, held = [] } = watcher.subscriber;
     this.delete(watcher);
     const holding = this.#memory.open("http-watches").waitsForClient(() => this.#shed(watcher));
     this.#unsent.set(watcher, { holding, held });
-    if (held !== undefined) {
-      holding.addShared(held.length);
-      this.#countHolders(held, 1);
-    }
+    holding.addShared(lengthOf(held));
+    this.#countHolders(held, 1);
     holding.add(unsentBytes);
   }
 
@@ -38,13 +37,18 @@ export class Backlog {
     if (unsent === undefined) return;
     this.#unsent.delete(watcher);
     unsent.holding.close();
-    if (unsent.held !== undefined) this.#countHolders(unsent.held, -1);
+    this.#countHolders(unsent.held, -1);
   }
 
-  #countHolders(held: Buffer, more: 1 | -1): void {
-    const before = this.#holders.get(held) ?? 0;
-    if (before + more === 0) this.#holders.delete(held);
-    else this.#holders.set(held, before + more);
-    if (before === 0 || before + more === 0) this.#memory.count("http-watches", more * held.length);
+  /** The account is told last, because it may shed a watcher, which changes the holders again. */
+  #countHolders(held: readonly Buffer[], more: 1 | -1): void {
+    let bytes = 0;
+    for (const buffer of held) {
+      const before = this.#holders.get(buffer) ?? 0;
+      if (before + more === 0) this.#holders.delete(buffer);
+      else this.#holders.set(buffer, before + more);
+      if (before === 0 || before + more === 0) bytes += more * buffer.length;
+    }
+    this.#memory.count("http-watches", bytes);
   }
 }

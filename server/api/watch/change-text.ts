@@ -8,8 +8,8 @@ import {
   keyToJsonFields,
   type RecordChange,
   recordToJson,
-  valueToJsonFields,
 } from "../../kv/index.ts";
+import { type Format, type Json, valueFields } from "./format.ts";
 
 /** A longer previous value is omitted. */
 const PREVIOUS_BYTES_MAX = 64 * 1024;
@@ -17,8 +17,9 @@ const PREVIOUS_BYTES_MAX = 64 * 1024;
 export class ChangeText {
   readonly key: ByteString;
   readonly #change: RecordChange;
-  #plain: string | undefined;
-  #withPrevious: string | undefined;
+  /** The object without its end. */
+  #opened: Map<Format, Json> | undefined;
+  #previous: string | undefined;
 
   constructor(change: RecordChange) {
     this.#change = change;
@@ -43,25 +44,22 @@ export class ChangeText {
     return this.#change.kind === "put" ? this.#change.record.time : this.#change.time;
   }
 
-  get plain(): string {
-    this.#plain ??= `{${this.#fields()}}`;
-    return this.#plain;
+  toJson(format: Format, withPrevious: boolean): Json {
+    this.#opened ??= new Map();
+    const opened = this.#opened.get(format) ?? this.#open(format);
+    this.#opened.set(format, opened);
+    if (!withPrevious) return [...opened, "}"];
+    this.#previous ??= this.#previousField();
+    return [...opened, format.rewrite(this.#previous), "}"];
   }
 
-  get withPrevious(): string {
-    this.#withPrevious ??= `${this.plain.slice(0, -1)}${this.#previousField()}}`;
-    return this.#withPrevious;
-  }
-
-  #fields(): string {
+  #open(format: Format): Json {
     const change = this.#change;
     const key = keyToJsonFields(this.key);
-    if (change.kind === "delete") return `"type":"delete","cause":"${change.cause}",${key}`;
+    if (change.kind === "delete") return [`{"type":"delete","cause":"${change.cause}",${key}`];
     const record = change.record.copy();
-    const value = valueToJsonFields(record, "valueType");
-    const { createRevision, version } = record;
-    const numbers = `"createRevision":${createRevision},"version":${version}`;
-    return `"type":"put","cause":"write",${key},${value},${numbers}`;
+    const numbers = `"createRevision":${record.createRevision},"version":${record.version}`;
+    return [`{"type":"put","cause":"write",${key},`, valueFields(format, record), `,${numbers}`];
   }
 
   #previousField(): string {

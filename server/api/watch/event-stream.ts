@@ -3,7 +3,7 @@
  * the revision to resume from, and a browser sends the last one when it reconnects. So an event has
  * no id if resuming after it would miss a change.
  */
-import type { Format } from "./messages.ts";
+import type { Format } from "./format.ts";
 import type { Subscriber } from "./subscriber.ts";
 
 /** The output of the events. */
@@ -26,10 +26,9 @@ const LINE_ENDS = /[\r\n]+/gu;
 
 export const EVENT_FORMAT: Format = {
   name: "events",
-  message: (json, revision) => {
-    const id = revision === undefined ? "" : `id: ${revision}\n`;
-    return `${id}event: change\ndata: ${json.replace(LINE_ENDS, " ")}\n\n`;
-  },
+  before: (revision) => `${revision === undefined ? "" : `id: ${revision}\n`}event: change\ndata: `,
+  after: "\n\n",
+  rewrite: (json) => json.replace(LINE_ENDS, " "),
 };
 
 const COMMENT = Buffer.from(":\n\n");
@@ -37,8 +36,9 @@ const COMMENT = Buffer.from(":\n\n");
 const PIECE_BYTES = 64 * 1024;
 
 export class EventStream implements Subscriber {
-  /** The messages of which the sink has only got `#written` bytes. */
-  held: Buffer | undefined;
+  /** The messages of which the sink has only got `#written` bytes of the buffer `#next`. */
+  held: readonly Buffer[] = [];
+  #next = 0;
   #written = 0;
   readonly #sink: EventSink;
 
@@ -50,26 +50,25 @@ export class EventStream implements Subscriber {
     return this.#sink.unsentBytes;
   }
 
-  changes(messages: Buffer): boolean {
-    if (messages.length <= PIECE_BYTES) return this.#sink.write(messages);
+  changes(messages: readonly Buffer[]): boolean {
+    const [only] = messages;
+    if (messages.length === 1 && only !== undefined && only.length <= PIECE_BYTES) {
+      return this.#sink.write(only);
+    }
     this.held = messages;
-    this.#written = 0;
     return this.writeRest();
   }
 
   /** Must be called when the sink is drained. Returns whether it can take further events. */
   writeRest(): boolean {
-    while (this.held !== undefined) {
-      const piece = this.held.subarray(this.#written, this.#written + PIECE_BYTES);
-      this.#written += piece.length;
-      if (this.#written === this.held.length) this.held = undefined;
+    for (let piece = this.#takePiece(); piece !== undefined; piece = this.#takePiece()) {
       if (!this.#sink.write(piece)) return false;
     }
     return true;
   }
 
-  records(messages: Buffer): boolean {
-    return this.#sink.write(messages);
+  records(messages: readonly Buffer[]): boolean {
+    return this.changes(messages);
   }
 
   synced(revision: number): boolean {
@@ -93,13 +92,24 @@ export class EventStream implements Subscriber {
   }
 
   end(): void {
-    if (this.held !== undefined) this.#sink.write(this.held.subarray(this.#written));
-    this.held = undefined;
+    while (!this.writeRest());
     this.#sink.end();
   }
 
   abort(): void {
     this.#sink.destroy?.();
+  }
+
+  #takePiece(): Buffer | undefined {
+    const buffer = this.held[this.#next];
+    if (buffer === undefined) return undefined;
+    const piece = buffer.subarray(this.#written, this.#written + PIECE_BYTES);
+    this.#written += piece.length;
+    if (this.#written < buffer.length) return piece;
+    this.#written = 0;
+    this.#next = (this.#next + 1) % this.held.length;
+    if (this.#next === 0) this.held = [];
+    return piece;
   }
 
   #send(event: string, data: object, id: number | string): boolean {

@@ -6,13 +6,14 @@
  * watchers each write to a socket contains more changes.
  */
 import type { ChangeText } from "./change-text.ts";
+import { joinSmall, lengthOf } from "./format.ts";
 import { Messages } from "./messages.ts";
 import { textFor, type Wanted } from "./wanted.ts";
 import type { Watcher } from "./watcher.ts";
 
 interface Message {
   readonly revision: number;
-  readonly bytes: Buffer;
+  readonly bytes: readonly Buffer[];
 }
 
 export class Feed {
@@ -28,7 +29,7 @@ export class Feed {
   /** The last change, since a key may match several parts of a query. */
   #latest: ChangeText | undefined;
   /** The data for the last watcher, because the next one usually needs the same. */
-  #joined: { readonly after: number; readonly bytes: Buffer | undefined } | undefined;
+  #joined: { readonly after: number; readonly bytes: readonly Buffer[] | undefined } | undefined;
 
   constructor(wanted: Wanted, revision: number) {
     this.wanted = wanted;
@@ -51,9 +52,7 @@ export class Feed {
     if (change.revision <= this.#since || change === this.#latest) return 0;
     this.#latest = change;
     const text = textFor(this.wanted, change);
-    if (text === undefined) return 0;
-    this.#messages.add(change, text);
-    return text.length;
+    return text === undefined ? 0 : this.#messages.add(change, text);
   }
 
   /** Returns by how many bytes the tail has grown. */
@@ -64,7 +63,7 @@ export class Feed {
     if (bytes === undefined) return 0;
     this.#tail.push({ revision, bytes });
     this.#joined = undefined;
-    return bytes.length;
+    return lengthOf(bytes);
   }
 
   beginRound(): void {
@@ -80,12 +79,12 @@ export class Feed {
     return this.#forget(left === -1 ? this.#tail.length : left);
   }
 
-  /** Returns all messages after `revision`, which must not be below `since`, as one buffer. */
-  after(revision: number): Buffer | undefined {
+  /** Returns all messages after `revision`, which must not be below `since`. */
+  after(revision: number): readonly Buffer[] | undefined {
     if (this.#joined?.after !== revision) {
       const first = this.#tail.findIndex((message) => message.revision > revision);
       const wanted = first === -1 ? [] : this.#tail.slice(first).map(({ bytes }) => bytes);
-      const bytes = wanted.length > 1 ? Buffer.concat(wanted) : wanted[0];
+      const bytes = wanted.length > 1 ? joinSmall(wanted.flat()) : wanted[0];
       this.#joined = { after: revision, bytes };
     }
     return this.#joined?.bytes;
@@ -104,7 +103,7 @@ export class Feed {
     let byteCount = 0;
     for (const { revision, bytes } of this.#tail.splice(0, count)) {
       this.#since = revision;
-      byteCount += bytes.length;
+      byteCount += lengthOf(bytes);
     }
     this.#joined = undefined;
     return byteCount;

@@ -247,9 +247,10 @@ function hasLargeChange(text: string): boolean {
 }
 
 /** Returns streams whose sockets take one write at a time, after a change of a megabyte. */
-function streamsBehindLargeChange(node: WatchedNode, count: number) {
-  const wanted = wantedOf({ prefixes: [""] }, { format: EVENT_FORMAT });
-  const streams = Array.from({ length: count }, () => {
+function streamsBehindLargeChange(node: WatchedNode, count: number, areDistinct = false) {
+  const streams = Array.from({ length: count }, (_, at) => {
+    const keys = areDistinct ? [`own/${at}`] : [];
+    const wanted = wantedOf({ keys, prefixes: [""] }, { format: EVENT_FORMAT });
     const sink = {
       text: "",
       unsentBytes: 0,
@@ -280,6 +281,45 @@ test("a large revision counts once for all its watchers, whose sockets get it in
       while (!events.writeRest());
       assert.ok(hasLargeChange(sink.text));
       node.hub.leave(watcher);
+    }
+  }
+});
+
+test("a large value is encoded once for watchers with different queries", () => {
+  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 3_000_000 });
+  const streams = streamsBehindLargeChange(node, 12, true);
+  assert.ok(node.memory.bytes < 2 * LARGE.length, `${node.memory.bytes} bytes`);
+  for (const { sink, events } of streams) {
+    assert.equal(sink.hasEnded, false);
+    while (!events.writeRest());
+    assert.ok(hasLargeChange(sink.text));
+  }
+});
+
+test("large and small JSON values lose their line ends only in an event stream", () => {
+  const node = new WatchedNode();
+  const values = ['{\n"a": 1}', `[\r\n"${"é".repeat(100_000)}"\n]`];
+  const heard = (format: Wanted["format"], start: Start): Buffer[] => {
+    const written: Buffer[] = [];
+    const write = (bytes: Uint8Array): boolean => written.push(Buffer.from(bytes)) > 0;
+    const wanted = wantedOf({ prefixes: [""] }, { format, previous: true });
+    node.hub.join(wanted, start, new EventStream({ write, end() {}, unsentBytes: 0 }));
+    node.settle();
+    return written;
+  };
+  const formats = [EVENT_FORMAT, Listener.format];
+  const live = formats.map((format) => heard(format, NOW));
+  for (const value of [...values, ...values]) {
+    node.apply(encodePut({ key: `k${value.length}`, value: Buffer.from(value), type: "json" }));
+  }
+  node.settle();
+  const starts: Start[] = [{ kind: "snapshot" }, { kind: "after", revision: 0, orSnapshot: false }];
+  for (const pair of [live, ...starts.map((start) => formats.map((one) => heard(one, start)))]) {
+    const [events, polled] = pair.map((written) => Buffer.concat(written).toString());
+    for (const value of values) {
+      assert.ok(polled?.includes(`"value":${value},"valueType":"json"`));
+      assert.ok(events?.includes(`"value":${value.replace(/[\r\n]+/gu, " ")},"valueType":"json"`));
+      assert.equal(events?.includes(value), false);
     }
   }
 });

@@ -2,7 +2,7 @@
  * A watch that ends with its first changes, or after some time without any, for clients that cannot
  * read a stream. The answer contains the revision to continue from.
  */
-import type { Format } from "./messages.ts";
+import { type Format, lengthOf } from "./format.ts";
 import type { Subscriber } from "./subscriber.ts";
 import type { Start } from "./watcher.ts";
 
@@ -13,13 +13,18 @@ export type Polled =
   /** This node could not answer. */
   | { readonly kind: "nothing" };
 
-export const POLL_FORMAT: Format = { name: "poll", message: (json) => `${json},` };
+export const POLL_FORMAT: Format = {
+  name: "poll",
+  before: () => "",
+  after: ",",
+  rewrite: (json) => json,
+};
 
 export class LongPoll implements Subscriber {
   readonly unsentBytes = 0;
   readonly #answer: (polled: Polled) => void;
   readonly #reserve: (bytes: number) => boolean;
-  readonly #messages: Buffer[] = [];
+  #messages: readonly Buffer[] = [];
   #bytes = 0;
   /** There were no changes up to this revision. */
   #revision: number | undefined;
@@ -34,13 +39,16 @@ export class LongPoll implements Subscriber {
     if (start.kind === "after") this.#revision = start.revision;
   }
 
-  changes(messages: Buffer, revision: number | undefined): boolean {
-    this.#bytes += messages.length;
+  changes(messages: readonly Buffer[], revision: number | undefined): boolean {
+    this.#bytes += lengthOf(messages);
     if (!this.#reserve(this.#bytes)) return false;
-    this.#messages.push(revision === undefined ? messages : messages.subarray(0, -",".length));
+    this.#messages = this.#messages.concat(messages);
     // A part of a revision is useless without the others.
     if (revision === undefined) return true;
-    this.#answer({ kind: "events", events: this.#messages, revision });
+    const events = this.#messages.map((buffer, at, { length }) =>
+      at < length - 1 ? buffer : buffer.subarray(0, -POLL_FORMAT.after.length),
+    );
+    this.#answer({ kind: "events", events, revision });
     return false;
   }
 

@@ -4,14 +4,7 @@
  * revision is complete.
  */
 import type { ChangeText } from "./change-text.ts";
-
-/** The message format of a protocol. */
-export interface Format {
-  /** A unique name of the format. */
-  readonly name: string;
-  /** `revision` is undefined for all parts of a revision except the last. */
-  message(json: string, revision: number | undefined): string;
-}
+import { encodeMessage, type Format, type Json, joinSmall, lengthOf } from "./format.ts";
 
 const PART_LENGTH_MAX = 1024 * 1024;
 
@@ -19,7 +12,7 @@ export class Messages {
   readonly #format: Format;
   #revision = 0;
   #time = 0;
-  #changes: string[] = [];
+  #changes: Json[] = [];
   #length = 0;
   /** The number of completed parts of this revision. */
   #parts = 0;
@@ -34,12 +27,15 @@ export class Messages {
     return this.#parts > 0;
   }
 
-  add({ revision, time }: ChangeText, text: string): void {
+  /** Returns the length of the encoded change. */
+  add({ revision, time }: ChangeText, text: Json): number {
+    const length = lengthOf(text);
     this.#revision = revision;
     this.#time = time;
-    if (this.#length > 0 && this.#length + text.length > PART_LENGTH_MAX) this.#finish(false);
+    if (this.#length > 0 && this.#length + length > PART_LENGTH_MAX) this.#finish(false);
     this.#changes.push(text);
-    this.#length += text.length;
+    this.#length += length;
+    return length;
   }
 
   /** All changes of the revision were added, if there were any. */
@@ -49,12 +45,11 @@ export class Messages {
   }
 
   /** Returns the completed messages; undefined if there are none. */
-  take(): Buffer | undefined {
+  take(): readonly Buffer[] | undefined {
     if (this.#finished.length === 0) return undefined;
-    const bytes =
-      (this.#finished.length === 1 && this.#finished[0]) || Buffer.concat(this.#finished);
+    const messages = joinSmall(this.#finished);
     this.#finished = [];
-    return bytes;
+    return messages;
   }
 
   #finish(isLast: boolean): void {
@@ -62,10 +57,8 @@ export class Messages {
     this.#parts += 1;
     const part = isWhole ? "" : `,"part":${this.#parts},"last":${isLast}`;
     const head = `"revision":${this.#revision},"time":${this.#time}${part}`;
-    const json = `{${head},"changes":[${this.#changes.join(",")}]}`;
-    this.#finished.push(
-      Buffer.from(this.#format.message(json, isLast ? this.#revision : undefined)),
-    );
+    const completed = isLast ? this.#revision : undefined;
+    this.#finished.push(...encodeMessage(this.#format, completed, head, this.#changes));
     this.#changes = [];
     this.#length = 0;
   }

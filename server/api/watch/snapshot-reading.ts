@@ -8,8 +8,8 @@ import {
   type KvReader,
   type KvRecord,
   keyToJsonFields,
-  valueToJsonFields,
 } from "../../kv/index.ts";
+import { encodeMessage, type Format, type Json, valueFields } from "./format.ts";
 import { type Span, spansOf } from "./interest.ts";
 import type { Wanted } from "./wanted.ts";
 
@@ -17,7 +17,7 @@ const PAGE = { limit: 250, bytesMax: 64 * 1024 } as const;
 
 export class SnapshotReading {
   readonly revision: number;
-  readonly #format: Wanted["format"];
+  readonly #format: Format;
   /** The unread spans. */
   readonly #spans: Span[];
 
@@ -27,7 +27,7 @@ export class SnapshotReading {
     this.#spans = types === "delete" ? [] : [...spansOf(interest)];
   }
 
-  next(reader: KvReader): Buffer | "end" | "compacted" {
+  next(reader: KvReader): readonly Buffer[] | "end" | "compacted" {
     const past = reader.at(this.revision);
     if (typeof past === "string") return "compacted";
     for (let span = this.#spans.shift(); span !== undefined; span = this.#spans.shift()) {
@@ -39,17 +39,17 @@ export class SnapshotReading {
     return "end";
   }
 
-  #write(items: readonly { readonly key: ByteString; readonly record: KvRecord }[]): Buffer {
-    const changes = items.map(({ key, record }) => recordText(key, record)).join(",");
-    const json = `{"revision":${this.revision},"snapshot":true,"changes":[${changes}]}`;
-    return Buffer.from(this.#format.message(json, undefined));
+  #write(items: readonly { readonly key: ByteString; readonly record: KvRecord }[]): Buffer[] {
+    const changes = items.map(({ key, record }) => recordText(this.#format, key, record));
+    const fields = `"revision":${this.revision},"snapshot":true`;
+    return encodeMessage(this.#format, undefined, fields, changes);
   }
 }
 
 /** Each record contains its revision, unlike a change, whose message has it. */
-function recordText(key: ByteString, record: KvRecord): string {
+function recordText(format: Format, key: ByteString, record: KvRecord): Json {
   const { revision, createRevision, version } = record;
-  const value = valueToJsonFields(record, "valueType");
+  const start = `{"type":"put","cause":"write",${keyToJsonFields(key)},`;
   const numbers = `"revision":${revision},"createRevision":${createRevision},"version":${version}`;
-  return `{"type":"put","cause":"write",${keyToJsonFields(key)},${value},${numbers}}`;
+  return [start, valueFields(format, record), `,${numbers}}`];
 }

@@ -4,11 +4,11 @@
  */
 export interface Subscriber {
   /** Messages up to and including `revision`; undefined if they end with a part of a revision. */
-  changes(messages: Buffer, revision: number | undefined): boolean;
+  changes(messages: readonly Buffer[], revision: number | undefined): boolean;
   /**
    * Existing records. There is no revision to resume from, because the snapshot is not complete.
    */
-  records(messages: Buffer): boolean;
+  records(messages: readonly Buffer[]): boolean;
   /** All records that existed when the watch began were sent. */
   synced(revision: number): boolean;
   /** There were no changes up to `revision`, as far as this node knows. */
@@ -26,5 +26,5 @@ export interface Subscriber {
   /** The size of the data that was not sent yet. */
   readonly unsentBytes: number;
   /** Messages that it is still sending, besides those. Other subscribers may have the same. */
-  readonly held?: Buffer | undefined;
+  readonly held?: readonly Buffer[];
 }

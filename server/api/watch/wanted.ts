@@ -1,7 +1,7 @@
 /** The query of a watcher: which changes it receives, and in which format. */
 import type { ChangeText } from "./change-text.ts";
+import type { Format, Json } from "./format.ts";
 import type { Interest } from "./interest.ts";
-import type { Format } from "./messages.ts";
 
 export interface Wanted {
   readonly interest: Interest;
@@ -15,9 +15,9 @@ export interface Wanted {
  * Returns the encoded change, or undefined if the watcher does not want it. The key was checked
  * before.
  */
-export function textFor({ types, previous }: Wanted, change: ChangeText): string | undefined {
+export function textFor({ types, previous, format }: Wanted, change: ChangeText): Json | undefined {
   if (types !== "all" && types !== change.type) return undefined;
-  return previous ? change.withPrevious : change.plain;
+  return change.toJson(format, previous);
 }
 
 /** Returns the same name for watchers that receive the same messages. */

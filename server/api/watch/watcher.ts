@@ -13,6 +13,7 @@ import { progressed, stepsFor } from "../../platform/progress.ts";
 import { Bookmark, wholeAfter } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import type { Feed } from "./feed.ts";
+import { lengthOf } from "./format.ts";
 import { isOfInterest } from "./interest.ts";
 import { Messages } from "./messages.ts";
 import { SnapshotReading } from "./snapshot-reading.ts";
@@ -175,8 +176,7 @@ export class Watcher {
         }
         const text =
           isWanted && this.#droppedAt === undefined ? textFor(wanted, change) : undefined;
-        if (text !== undefined) messages.add(change, text);
-        return text?.length ?? 0;
+        return text === undefined ? 0 : messages.add(change, text);
       },
       endRevision: () => {
         if (this.#droppedAt === undefined) messages.endRevision();
@@ -189,7 +189,7 @@ export class Watcher {
     if (messages.isWithinRevision) place.keep(reader);
     else place.release();
     if (bytes !== undefined) {
-      progressed(stepsFor(bytes.length));
+      progressed(stepsFor(lengthOf(bytes)));
       const complete = messages.isWithinRevision ? undefined : revision;
       this.#told(this.subscriber.changes(bytes, complete), nowMs);
     }
@@ -231,7 +231,7 @@ export class Watcher {
       this.#revision = snapshot.revision;
       this.#sync(nowMs);
     } else {
-      progressed(stepsFor(portion.length));
+      progressed(stepsFor(lengthOf(portion)));
       this.#told(this.subscriber.records(portion), nowMs);
     }
     return "more";

@@ -30,13 +30,15 @@ export class Listener implements Subscriber {
   present: HeardMessage[] = [];
   readonly said: string[] = [];
 
-  changes(messages: Buffer, revision: number | undefined): boolean {
+  changes(buffers: readonly Buffer[], revision: number | undefined): boolean {
+    const messages = Buffer.concat(buffers);
     this.messages.push(...parse(messages));
     if (revision !== undefined) this.revision = revision;
     return this.#take(messages.length);
   }
 
-  records(messages: Buffer): boolean {
+  records(buffers: readonly Buffer[]): boolean {
+    const messages = Buffer.concat(buffers);
     this.present.push(...parse(messages));
     return this.#take(messages.length);
   }

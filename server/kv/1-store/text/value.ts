@@ -124,11 +124,15 @@ export function* recordToJsonPieces(
   yield* valueToJsonPieces(`{${keyToJsonFields(key)},`, record, after);
 }
 
+/** The name of the field with a value's type: `valueType` where `type` has another meaning. */
+type TypeField = "type" | "valueType";
+
 /** Returns the bytes of `valueToJsonFields` in pieces, between `before` and `after`. */
 export function* valueToJsonPieces(
   before: string,
   { type, value }: Pick<KvRecord, "type" | "value">,
   after: string,
+  typeField: TypeField = "type",
 ): IterableIterator<Buffer> {
   const shownAs = type === "binary" || isTextual(value) ? type : "binary";
   const quotes = shownAs === "json" ? "" : '"';
@@ -136,7 +140,7 @@ export function* valueToJsonPieces(
   for (let at = 0; at < value.length; at += PIECE_BYTES) {
     yield pieceToJson(value.slice(at, at + PIECE_BYTES), shownAs);
   }
-  yield Buffer.from(`${quotes},"type":"${shownAs}"${after}`);
+  yield Buffer.from(`${quotes},"${typeField}":"${shownAs}"${after}`);
 }
 
 const LINE_END = /[\r\n]/;
@@ -182,13 +186,10 @@ function pieceToJson(piece: ByteString, type: ValueType): Buffer {
   }
 }
 
-/**
- * `"value":…,"type":"…"`: JSON as it was sent, text as a string, anything else as base64.
- * `typeField` renames the second field for objects in which `type` has another meaning.
- */
+/** `"value":…,"type":"…"`: JSON as it was sent, text as a string, anything else as base64. */
 export function valueToJsonFields(
   { type, value }: Pick<KvRecord, "type" | "value">,
-  typeField: "type" | "valueType" = "type",
+  typeField: TypeField = "type",
 ): string {
   const text = type === "binary" ? undefined : textOf(value);
   if (text === undefined) {

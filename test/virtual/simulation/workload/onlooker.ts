@@ -176,11 +176,13 @@ class Connection implements Subscriber {
     this.#leave();
   }
 
-  changes(messages: Buffer): boolean {
+  changes(buffers: readonly Buffer[]): boolean {
+    const messages = Buffer.concat(buffers);
     return this.#send(messages.length, () => this.#onlooker.judge.changes(parse(messages)));
   }
 
-  records(messages: Buffer): boolean {
+  records(buffers: readonly Buffer[]): boolean {
+    const messages = Buffer.concat(buffers);
     return this.#send(messages.length, () => {
       this.#records ??= [];
       this.#records.push(...parse(messages).flatMap(({ changes }) => changes));
