@@ -373,3 +373,5 @@ export const REVISION_HEADER = "X-Raft-Kv-Revision";
 
 /** On the answer to a write with an Idempotency-Key: how long a repetition gets the same answer. */
 export const ANSWER_KEPT_HEADER = "X-Raft-Kv-Answer-Kept-Ms";
+/** On an answer with more than 4 MiB of values: about their size, before the JSON encoding. */
+export const VALUE_BYTES_HEADER = "X-Raft-Kv-Value-Bytes";

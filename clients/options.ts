@@ -16,7 +16,7 @@ export interface KvClientOptions {
   /**
    * The time limit for one call over all its attempts; 10 seconds by default, Infinity for none. If
    * thousands of calls run at once, some of them wait for their turn. This time does not count as
-   * long as other calls are answered. A write gets a second more for each MiB beyond 4 MiB.
+   * long as other calls are answered. Large values get a second for each MiB beyond 4 MiB.
    */
   readonly timeoutMs?: number | undefined;
   /** The same with a unit, such as "5s"; all times have these two spellings. */

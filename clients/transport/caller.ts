@@ -39,9 +39,6 @@ import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
-/** The client's time limit grows by about a second for each MiB that a write has beyond this. */
-const USUAL_BYTES_MAX = 4 * 1024 * 1024;
-const LARGE_BYTES_PER_MS = 1024;
 const CLOSE_TIMEOUT_MS = 1_000;
 const SESSIONS_PATH = `${API_PREFIX}/sessions`;
 
@@ -228,10 +225,8 @@ export class ClusterCaller {
 
   readonly #write: ClusterCaller["write"] = async (unguarded, options) => {
     const write = guard(unguarded, options);
-    const hasOwnLimit = options.timeoutMs !== undefined || options.timeout !== undefined;
-    const largeBytes = hasOwnLimit ? 0 : Math.max(0, (write.body?.length ?? 0) - USUAL_BYTES_MAX);
-    const timeoutMs = this.#timeoutMs(options) + largeBytes / LARGE_BYTES_PER_MS;
-    const operation = new Operation(this.clock, timeoutMs, options.signal);
+    const operation = this.#begin(options);
+    operation.allowFor(write.body?.length ?? 0);
     const result = await this.#slots.run(operation, () =>
       this.#options.session === false
         ? this.#writeOnce(write, operation)
@@ -245,8 +240,7 @@ export class ClusterCaller {
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.#checkOpen();
     const { waitMs = 0 } = call;
-    const timeoutMs = this.#timeoutMs(options) + waitMs;
-    const operation = this.#begin({ ...options, timeoutMs });
+    const operation = this.#begin(options, waitMs);
     const headers = () => ({ "content-type": "application/json" });
     const request = {
       ...call,
@@ -377,13 +371,10 @@ export class ClusterCaller {
     return new RoundRobin(this.endpoints, Math.floor(random() * this.endpoints.length));
   }
 
-  #begin(options: CallOptions): Operation {
-    return new Operation(this.clock, this.#timeoutMs(options), options.signal);
-  }
-
-  #timeoutMs({ timeoutMs, timeout }: CallOptions): number {
-    const { timeoutMs: defaultMs, timeout: byDefault } = this.#options;
-    return inMs(timeoutMs, timeout) ?? inMs(defaultMs, byDefault) ?? TIMEOUT_MS;
+  #begin({ timeoutMs, timeout, signal }: CallOptions, waitMs = 0): Operation {
+    const ownMs = inMs(timeoutMs, timeout);
+    const limitMs = ownMs ?? inMs(this.#options.timeoutMs, this.#options.timeout) ?? TIMEOUT_MS;
+    return new Operation(this.clock, limitMs + waitMs, signal, ownMs === undefined);
   }
 
   #checkOpen(): void {

@@ -15,8 +15,10 @@ import {
   errorBodySchema,
   type Outcome,
   sessionResponseSchema,
+  VALUE_BYTES_HEADER,
 } from "../contract.ts";
 import { onAbort } from "./aborts.ts";
+import type { Operation } from "./operation.ts";
 import { retryAfterMs } from "./retry.ts";
 
 /** The part of the global `fetch` that is used. */
@@ -98,6 +100,8 @@ export interface TryLimits {
   /** The limit until the answer begins. A body may take longer, within the whole limit. */
   readonly answerMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** The call, whose remaining time limits the body of the answer. */
+  readonly operation?: Operation | undefined;
   /** Calls `giveUp` if waiting for the node is useless. Returns a function that stops the check. */
   readonly watch?: ((giveUp: () => void) => () => void) | undefined;
 }
@@ -126,9 +130,11 @@ export async function sendOnce(
   try {
     const { signal } = controller;
     const response = await fetch(url, { method, headers, body, signal, redirect: "manual" });
-    if (limits.answerMs < limits.timeoutMs) {
+    const { operation } = limits;
+    if (operation !== undefined) {
       cancel();
-      cancel = clock.after(limits.timeoutMs - (clock.now() - startMs), giveUp);
+      operation.allowFor(Number(response.headers.get(VALUE_BYTES_HEADER)));
+      cancel = clock.after(operation.remainingMs(), giveUp);
     }
     return await readResponse(response, expects);
   } catch (cause) {

@@ -12,6 +12,9 @@ import { AbortedError, type KvClientError, TimeoutError } from "../errors.ts";
 import { onAbort } from "./aborts.ts";
 
 const NOBODY: readonly string[] = [];
+/** The client's time limit grows by about a second for each MiB that a transfer has beyond this. */
+const USUAL_BYTES_MAX = 4 * 1024 * 1024;
+const LARGE_BYTES_PER_MS = 1024;
 
 export class Operation {
   readonly signal: AbortSignal | undefined;
@@ -22,12 +25,16 @@ export class Operation {
   /** Addresses where another server answered since the last answer of a node of the cluster. */
   strangers: readonly string[] = NOBODY;
   readonly #clock: ClientClock;
-  readonly #timeoutMs: number;
+  #timeoutMs: number;
+  /** The size of the largest transfer that the time limit allows for. */
+  #bytes: number;
   #deadline: number;
   #isInDoubt = false;
   #awaited: Operation | undefined = undefined;
 
-  constructor(clock: ClientClock, timeoutMs: number, signal?: AbortSignal | undefined) {
+  /** `mayGrow`: the time limit is the client's default, and grows with a large transfer. */
+  constructor(clock: ClientClock, timeoutMs: number, signal?: AbortSignal, mayGrow = false) {
+    this.#bytes = mayGrow ? USUAL_BYTES_MAX : Infinity;
     this.signal = signal;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
@@ -50,6 +57,15 @@ export class Operation {
   /** Restarts the time limit. */
   restart(): void {
     this.#deadline = this.#clock.now() + this.#timeoutMs;
+  }
+
+  /** Extends the time limit for a large request or answer, once for all attempts. */
+  allowFor(bytes: number): void {
+    if (!(bytes > this.#bytes)) return;
+    const moreMs = (bytes - this.#bytes) / LARGE_BYTES_PER_MS;
+    this.#bytes = bytes;
+    this.#timeoutMs += moreMs;
+    this.#deadline += moreMs;
   }
 
   remainingMs(): number {

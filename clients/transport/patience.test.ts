@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { VALUE_BYTES_HEADER } from "../contract.ts";
 import type { KvClientOptions } from "../options.ts";
 import { FakeClock } from "../testing/fake-clock.ts";
 import { FakeCluster } from "../testing/fake-cluster.ts";
@@ -18,6 +19,8 @@ interface Line {
   readonly answerMs?: number;
   /** The time from the beginning of the answer to its end. */
   readonly bodyMs?: number;
+  /** The size of the values that the answer announces. */
+  readonly valueBytes?: number;
 }
 
 /**
@@ -30,14 +33,16 @@ function slow(line: (number: number) => Line, options: Partial<KvClientOptions> 
   const fetch: Fetch = async (url, init) => {
     if (!url.includes("/v1/kv/")) return await cluster.fetch(url, init);
     asked += 1;
-    const { answerMs = 0, bodyMs = 0 } = line(asked);
+    const { answerMs = 0, bodyMs = 0, valueBytes = 0 } = line(asked);
     await pause(clock, answerMs, init);
     const response = await cluster.fetch(url, init);
     const text = async () => {
       await pause(clock, bodyMs, init);
       return await response.text();
     };
-    return { ...response, text };
+    const get = (name: string) =>
+      name === VALUE_BYTES_HEADER ? String(valueBytes) : response.headers.get(name);
+    return { ...response, headers: { get }, text };
   };
   return { clock, cluster, client: harness({ clock, fetch, ...options }).client };
 }
@@ -58,6 +63,15 @@ test("the client's time limit grows with a large write, but a call's own limit d
   await clock.settle(client.put("a", MIB.repeat(6)));
   const limited = client.put("a", MIB.repeat(6), { timeoutMs: 10_000 });
   await assert.rejects(clock.settle(limited), /no answer within 10000 ms/u);
+});
+
+test("the client's time limit grows with a large answer, but a call's own limit does not", async () => {
+  const valueBytes = 30 * MIB.length;
+  const { clock, client } = slow((number) => ({ bodyMs: number < 3 ? 35_000 : NEVER, valueBytes }));
+  await clock.settle(client.get("a"));
+  const limited = client.get("a", { timeoutMs: 10_000 });
+  await assert.rejects(clock.settle(limited), /no answer within 10000 ms/u);
+  await assert.rejects(clock.settle(client.get("a")), /no answer within 36624 ms/u);
 });
 
 test("a large value takes the time that its line needs", async () => {

@@ -177,7 +177,7 @@ export class Requester {
     operation: Operation,
   ): TryLimits {
     const { tryTimeoutMs } = this.#parts.retry;
-    const common = { timeoutMs: operation.remainingMs(), signal: operation.signal };
+    const common = { timeoutMs: operation.remainingMs(), signal: operation.signal, operation };
     if (!isRepeatable) return { ...common, answerMs: Number.POSITIVE_INFINITY };
     // The connection may be dead although the node is healthy.
     const bodyMs = (body?.length ?? 0) / BODY_BYTES_PER_MS;

@@ -9,6 +9,7 @@ import {
   NODE_HEADER,
   REVISION_HEADER,
   SESSION_HEADER,
+  VALUE_BYTES_HEADER,
 } from "../../../../clients/contract.ts";
 
 const EXPOSED_HEADERS = [
@@ -20,6 +21,7 @@ const EXPOSED_HEADERS = [
   NODE_HEADER,
   REVISION_HEADER,
   ANSWER_KEPT_HEADER,
+  VALUE_BYTES_HEADER,
 ].join(", ");
 
 /** The headers that a browser may send after a preflight. */

@@ -53,7 +53,7 @@ export function listVersions(deps: Deps, request: RequestView, asked: HistoryReq
     const headers = readHeaders(revision, used);
     const pieces = versionsToJsonPieces(versions, hasMore, revision, deps.gateway.clocks);
     if (bytes <= LARGE_BYTES) return jsonAnswer(Buffer.concat([...pieces]).toString(), headers);
-    const answer = deps.answers.begin(request, "value", LIMITS.listBytesMax);
+    const answer = deps.answers.begin(request, "value", bytes);
     if (answer instanceof RequestRefusal) return refuse(request, answer);
     return answer.send(headers, jsonLine(pieces));
   });

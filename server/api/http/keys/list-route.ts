@@ -172,6 +172,9 @@ function answerPage({ gateway, work, answers }: Deps, granted: Granted): Answeri
         resolve(droppedResponse(gateway.reader.droppedRevision, presentCursor(listing)));
         return;
       }
+      // A single value may be larger than a page.
+      const bytes = page.items.reduce((sum, { record }) => sum + (record?.value.length ?? 0), 0);
+      answer.holdValues(Math.max(0, bytes - LIMITS.listBytesMax));
       resolve(answer.send(headers, jsonLine(pageToJsonPieces(page, listing, gateway.clocks))));
     });
   });

@@ -6,9 +6,10 @@ import {
   LIMITS,
   listKeysResponseSchema,
   listResponseSchema,
+  VALUE_BYTES_HEADER,
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { encodeDelete, encodePut, HISTORY_LEVEL, LEVEL_7 } from "../../../kv/index.ts";
+import { encodeDelete, encodePut, HISTORY_LEVEL, LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
@@ -328,4 +329,29 @@ test("streamed lists take turns with their large values", async () => {
   for (let pass = 0; pass < 600; pass += 1) await play(Promise.resolve());
   clock.advance(100);
   assert.equal((await play(Promise.race([rest, waiting])))[0], "third");
+});
+
+test("an answer with a value of many megabytes announces about its size", async () => {
+  useAccountOf(100_000_000);
+  gateway.raiseLevel(LEVEL_8);
+  const large = "v".repeat(6_000_000);
+  await put("small", "v".repeat(100_000));
+  await put("large", large);
+  await postToQueue("", large);
+  const announced = async (asked: Promise<Response>): Promise<number> => {
+    const { headers, body } = await asked;
+    await body?.cancel();
+    return Math.round(Number(headers.get(VALUE_BYTES_HEADER)) / 1_000_000);
+  };
+  assert.equal(await announced(get("/small")), 0);
+  assert.equal(await announced(get("?prefix=small")), 0);
+  for (const target of [
+    "/kv/large",
+    "/kv/large?raw",
+    "/kv?prefix=large",
+    "/kv/large?history=true",
+  ]) {
+    assert.equal(await announced(ask(target)), 6, target);
+  }
+  assert.equal(await announced(postToQueue("/claim")), 6);
 });

@@ -11,6 +11,7 @@
  * - A client that reads nothing at all is closed by the server's timeout (http-server.ts).
  */
 
+import { LIMITS, VALUE_BYTES_HEADER } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
 import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
@@ -160,13 +161,13 @@ export class LargeAnswer {
     if (this.#isWaitingForTurn) return false;
     const moreBytes = bytes - this.#valueBytes;
     if (moreBytes <= 0 || this.#holding.hasRoomFor(moreBytes)) {
-      this.#holdValues(bytes);
+      this.holdValues(bytes);
       return true;
     }
     const { turns } = this.#parts.memory;
     const start = (): void => {
       this.#isWaitingForTurn = false;
-      this.#holdValues(bytes);
+      this.holdValues(bytes);
       turns.ended();
     };
     this.#isWaitingForTurn = true;
@@ -178,7 +179,8 @@ export class LargeAnswer {
     return false;
   }
 
-  #holdValues(bytes: number): void {
+  /** Counts large values beyond the reserved room, without asking. */
+  holdValues(bytes: number): void {
     this.#valueBytes = bytes;
     this.#holding.resize(this.#bytes + this.#valueBytes);
   }
@@ -196,7 +198,10 @@ export class LargeAnswer {
     this.#holding.waitsForClient(() => this.giveUp());
     // Pieces are only created on request.
     const body = new ReadableStream(source, { highWaterMark: 0 });
-    return { status, headers, body };
+    // The length of the body is not known yet, but a client must know how long to wait for it.
+    const bytes = this.#bytes + this.#valueBytes;
+    const size = bytes > LIMITS.listBytesMax ? { [VALUE_BYTES_HEADER]: String(bytes) } : {};
+    return { status, headers: { ...headers, ...size }, body };
   }
 
   /** Releases the reserved room. */
