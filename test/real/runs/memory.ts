@@ -7,6 +7,7 @@ import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { ENGINES } from "../support/redis/large-cluster.ts";
 import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
+import { largestAttempts } from "./memory/largest.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
 import { GROUPS } from "./memory/redis-cases.ts";
@@ -16,7 +17,13 @@ import { etcdAttempts, httpAttempts } from "./memory/web.ts";
 /** The memory of each node in MiB. The first one leads. */
 const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512] } as const;
 const SHAPES = ["small", "mixed"] as const;
-const PARTS = [...Object.keys(GROUPS), "etcd", "http", "slow"];
+const OTHER_PARTS: Readonly<Record<string, typeof httpAttempts>> = {
+  etcd: etcdAttempts,
+  http: httpAttempts,
+  largest: largestAttempts,
+  slow: slowAttempts,
+};
+const PARTS = [...Object.keys(GROUPS), ...Object.keys(OTHER_PARTS)];
 const CROWD = 20;
 const LINES_SHOWN = 12;
 
@@ -74,8 +81,7 @@ async function runPart(
 ): Promise<void> {
   const cluster = await startWithMemories(script, memories, timeout, engine);
   const node = cluster.node(to);
-  const attempts =
-    { etcd: etcdAttempts, http: httpAttempts, slow: slowAttempts }[part] ?? redisAttempts;
+  const attempts = OTHER_PARTS[part] ?? redisAttempts;
   const peakTakers = cluster.nodes.map(({ id }) => {
     const { pid } = cluster.process(id);
     return engine === "disk" ? samplePeakMiB(pid) : () => takePeakMiB(pid);

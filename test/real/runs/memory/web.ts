@@ -19,7 +19,7 @@ const LARGE_VALUES = 14;
 /** A body with a few more values is refused before it is parsed. */
 const JSON_VALUES = 1_048_000;
 
-function* inBothWays(
+export function* inBothWays(
   title: string,
   prepare: Attempt["prepare"],
   send: Attempt["send"],
@@ -146,7 +146,7 @@ export async function* etcdAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     yield* call(name, "with a value", kv.PUT_REQUEST, { value });
 }
 
-function ask(
+export function ask(
   address: string,
   method: string,
   path: string,
