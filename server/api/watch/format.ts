@@ -1,6 +1,6 @@
 /**
  * Encodes messages in the format of a protocol. A large value is a buffer of its own, which the
- * messages of all queries share. So messages are a list of buffers, which begins and ends with text.
+ * messages of all queries share. So messages are a list of buffers, with text at both ends.
  */
 import {
   type KvRecord,

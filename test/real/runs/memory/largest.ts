@@ -1,4 +1,4 @@
-/** The largest value of a node of 512 MiB. Commands of the other parts have several smaller ones. */
+/** The largest value of a node of 512 MiB. The other parts send several smaller ones at once. */
 import type { ClusterNode } from "../../support/cluster-process.ts";
 import type { Attempt, Outcome } from "./attempt.ts";
 import { requestOf, send } from "./redis.ts";
