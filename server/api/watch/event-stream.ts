@@ -3,6 +3,7 @@
  * the revision to resume from, and a browser sends the last one when it reconnects. So an event has
  * no id if resuming after it would miss a change.
  */
+import { assert } from "../../../raft/index.ts";
 import type { Format } from "./format.ts";
 import type { Subscriber } from "./subscriber.ts";
 
@@ -51,6 +52,7 @@ export class EventStream implements Subscriber {
   }
 
   changes(messages: readonly Buffer[]): boolean {
+    assert(this.held.length === 0, "no message begins within another one");
     const [only] = messages;
     if (messages.length === 1 && only !== undefined && only.length <= PIECE_BYTES) {
       return this.#sink.write(only);

@@ -479,3 +479,20 @@ test("a watch waits for the node to be able to read, and ends when it never will
   assert.deepEqual([listener.hasEnded, keysHeard(listener)], [true, ["k"]]);
   assert.equal(node.hub.size, 0);
 });
+
+test("a watcher that blocks while it is due gets nothing until it has drained", () => {
+  const node = new WatchedNode();
+  const listener = listen(node, wantedOf({ prefixes: [""] }));
+  listener.isSlow = true;
+  node.refusal = { kind: "refused", reason: "no-leader", leader: undefined };
+  node.clock.advance(10_000);
+  node.settle();
+  assert.deepEqual(listener.said, ["synced", "idle"]);
+  node.refusal = undefined;
+  put(node, "k");
+  node.settle();
+  assert.deepEqual(keysHeard(listener), []);
+  listener.drain();
+  node.settle();
+  assert.deepEqual(keysHeard(listener), ["k"]);
+});

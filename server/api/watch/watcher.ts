@@ -122,6 +122,8 @@ export class Watcher {
 
   /** Sends the next portion, or a sign of life after a long silence. */
   serve(present: Present): Served {
+    // The subscriber may be in the middle of a message. `drained` gives the watcher another turn.
+    if (this.#isBlocked) return "done";
     const { reader, nowMs } = present;
     const canRead = this.#hasBegun && reader !== undefined;
     const served = canRead ? this.#tellNext(reader, present.head, nowMs) : "done";
