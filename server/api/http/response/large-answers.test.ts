@@ -343,8 +343,9 @@ test("an answer with a value of many megabytes announces about its size", async 
     await body?.cancel();
     return Math.round(Number(headers.get(VALUE_BYTES_HEADER)) / 1_000_000);
   };
-  assert.equal(await announced(get("/small")), 0);
-  assert.equal(await announced(get("?prefix=small")), 0);
+  for (const target of ["/kv/small", "/kv?prefix=small", "/export"]) {
+    assert.equal(await announced(ask(target)), 0, target);
+  }
   for (const target of [
     "/kv/large",
     "/kv/large?raw",

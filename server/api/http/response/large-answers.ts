@@ -200,7 +200,8 @@ export class LargeAnswer {
     const body = new ReadableStream(source, { highWaterMark: 0 });
     // The length of the body is not known yet, but a client must know how long to wait for it.
     const bytes = this.#bytes + this.#valueBytes;
-    const size = bytes > LIMITS.listBytesMax ? { [VALUE_BYTES_HEADER]: String(bytes) } : {};
+    const isLarge = this.kind === "value" ? bytes > LIMITS.listBytesMax : this.#valueBytes > 0;
+    const size = isLarge ? { [VALUE_BYTES_HEADER]: String(bytes) } : {};
     return { status, headers: { ...headers, ...size }, body };
   }
 
