@@ -115,4 +115,11 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["wiped-disk", "kill", "drop"],
     durationMs: 12_000,
   },
+  {
+    found: "a node without peers found damage later that its start from an image had skipped",
+    seed: 900_057,
+    faults: ["bit-rot"],
+    durationMs: 100_000,
+    plainClients: true,
+  },
 ];

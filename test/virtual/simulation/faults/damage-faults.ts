@@ -134,7 +134,7 @@ function hurt(
 ): void {
   victim.crash(chance(random, 0.3) ? "nothing" : "everything");
   victim.drive.keepCopy();
-  if (victim.faults.damage((drive) => damageDisk(kind, drive, random))) {
+  if (victim.faults.damage((drive) => damageDisk(kind, drive, random, victim.faults.intact))) {
     cluster.tally.count(kind);
     if (cluster.hasChanged) cluster.tally.count("damaged while members change");
   }

@@ -7,6 +7,7 @@ import { type DiskFile, SECTOR_BYTES } from "../../../../storage/testing/simulat
 import { pick, pickAny } from "../environment/chance.ts";
 import type { Drive } from "../environment/drive.ts";
 import { DIRECTORY } from "../node/node.ts";
+import type { IntactFiles } from "./intact-files.ts";
 
 export const DAMAGE_KINDS = [
   "bit-rot",
@@ -28,6 +29,7 @@ export function damageDisk(
   kind: DamageKind,
   drive: Drive,
   random: SeededRandom,
+  intact: IntactFiles,
 ): string | undefined {
   const segments = filesOf(drive, "wal-", ".log");
   const snapshots = filesOf(drive, "snapshot-", ".snap");
@@ -36,6 +38,7 @@ export function damageDisk(
   const { name, file } = victim;
   const sector = pickAny(random, writtenSectors(file));
   if (sector === undefined) return undefined;
+  if (kind !== "misdirected-write") intact.keep(name, file, random);
   switch (kind) {
     case "bit-rot": {
       const bit = sector * 8 + random.below(SECTOR_BYTES * 8);
@@ -51,7 +54,7 @@ export function damageDisk(
       return `${name} cut to ${length} bytes`;
     }
     case "misdirected-write": {
-      const astray = misdirect(segments, random);
+      const astray = misdirect(segments, random, intact);
       return astray === undefined ? undefined : `a sector of ${astray} written over`;
     }
     case "read-error":
@@ -71,7 +74,11 @@ export function loseAllData(drive: Drive): string | undefined {
  * The newest segment is excluded: a sector that missed its last write looks like a torn write
  * there, and only later writes would show the difference.
  */
-function misdirect(segments: readonly Victim[], random: SeededRandom): string | undefined {
+function misdirect(
+  segments: readonly Victim[],
+  random: SeededRandom,
+  intact: IntactFiles,
+): string | undefined {
   const target = pickAny(random, segments.slice(0, -2));
   const source = pickAny(random, segments);
   if (target === undefined || source === undefined) return undefined;
@@ -79,6 +86,7 @@ function misdirect(segments: readonly Victim[], random: SeededRandom): string | 
   const from = pickAny(random, writtenSectors(source.file));
   if (to === undefined || from === undefined) return undefined;
   if (target === source && to === from) return undefined;
+  intact.keep(target.name, target.file, random);
   const bytes = Buffer.from(target.file.current);
   source.file.current.copy(bytes, to, from, from + SECTOR_BYTES);
   target.file.rot(bytes);

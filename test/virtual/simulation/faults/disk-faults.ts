@@ -9,9 +9,11 @@ import type { Drive } from "../environment/drive.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { Process } from "../node/node-parts.ts";
 import type { Trace } from "../trace.ts";
+import { IntactFiles } from "./intact-files.ts";
 
 export class DiskFaults {
   readonly engines = new TwinDisk();
+  readonly intact = new IntactFiles();
   readonly #node: SimulatedNode;
   readonly #random: SeededRandom;
   readonly #trace: Trace;
@@ -120,14 +122,20 @@ export class DiskFaults {
     return hadRotten;
   }
 
-  /** Restores the disk as it was before the damage. */
-  undoDamage(): void {
-    this.#node.drive.undoDamage();
-    this.#mayLackData = false;
+  /** Whether a fault explains the damage that a start finds at this path. */
+  hasDamaged(path: string): boolean {
+    return this.#mayLackData || this.intact.explains(path, this.#node.drive);
   }
 
-  /** Whether data may be missing, as of the last check of a process. */
-  get wasHurt(): boolean {
-    return this.#mayLackData;
+  /** Restores the disk as it was before the last damage, or a file with older damage. */
+  undoDamage(path: string): void {
+    const { drive } = this.#node;
+    if (!this.#mayLackData) {
+      this.intact.restore(path, drive);
+      return;
+    }
+    drive.undoDamage();
+    this.intact.forgetLast();
+    this.#mayLackData = false;
   }
 }

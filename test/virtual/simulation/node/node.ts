@@ -507,7 +507,7 @@ export class SimulatedNode {
     trace.note(`node ${this.id} ends by itself: ${error.message}`);
     tally.count(end.cause);
     this.#end(clock, end.keeps);
-    if (end.needsRestoredDisk) this.faults.undoDamage();
+    if (end.damaged !== undefined) this.faults.undoDamage(end.damaged);
     this.#restartLater(start);
     return true;
   }

@@ -29,8 +29,8 @@ interface OwnEnd {
   /** What the run counts. */
   readonly cause: string;
   readonly keeps: CrashKeeps;
-  /** Whether the disk has to be restored before the next start. */
-  readonly needsRestoredDisk?: true;
+  /** The path of damage that has to be undone before the next start. */
+  readonly damaged?: string;
 }
 
 /** Returns undefined if the process may not end with this error. */
@@ -51,9 +51,9 @@ export function ownEndOf(error: Error, ending: Ending): OwnEnd | undefined {
     return { cause: "start refused by a full disk", keeps: "everything" };
   }
   // A node without peers cannot repair its disk. It refuses to start until the disk is restored.
-  if (isAlone && faults.wasHurt && error instanceof CorruptionError) {
+  if (isAlone && error instanceof CorruptionError && faults.hasDamaged(error.file)) {
     const cause = "start refused by damage, alone";
-    return { cause, keeps: "everything", needsRestoredDisk: true };
+    return { cause, keeps: "everything", damaged: error.file };
   }
   return undefined;
 }
