@@ -297,6 +297,19 @@ test("only writes that add to a quota wait, once it is exceeded by more than a t
   assert.equal(evictor.isBehind, false, "the victims precede later writes in the log");
 });
 
+test("a search finds the next victim while the coldest key still waits for its eviction", () => {
+  const cache = new Cache();
+  cache.quota("", { keysMax: 3, evict: "allkeys" });
+  const { evictor } = cache.machine;
+  cache.put("cold");
+  for (const key of ["a", "a", "b", "b"]) cache.use(key);
+  for (const key of ["c", "d"]) {
+    cache.put(key);
+    assert.ok(evictor.next()?.command !== undefined, `a victim for ${key}`);
+  }
+  assert.equal(evictor.isDue, false);
+});
+
 test("the hit ratio is above that of an exact LRU, and recovers when the counts are lost", (t) => {
   const trace = zipfTrace(new SeededRandom(1), 5_000, 40_000);
   const cache = new Cache();

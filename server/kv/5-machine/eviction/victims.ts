@@ -81,7 +81,11 @@ export class Victims {
       if (isProtected(this.#quota, key, record, this.#role)) return false;
       this.#metInRound += 1;
       const score = this.#scoreOf(record, sketch.estimate(hashOf(key)));
-      if (this.#isCold(score) && search.take(record, this.#role)) this.#taken(revision);
+      if (this.#isCold(score)) {
+        // Earlier victims must not count as passed, or they could remain the only cold keys.
+        if (!search.take(record, this.#role)) return true;
+        this.#taken(revision);
+      }
       this.#pass(score);
       return true;
     };
