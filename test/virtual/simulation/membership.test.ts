@@ -7,9 +7,10 @@ import { test } from "node:test";
 import type { ConfChange } from "../../../raft/index.ts";
 import type { MembershipOutcome } from "../../../server/replica/members/membership-changes.ts";
 import { fork } from "./environment/chance.ts";
+import { DIRECTORY } from "./environment/drive.ts";
 import { filesOf } from "./faults/disk-damage.ts";
 import { additionOf, membershipStrikes } from "./faults/membership-faults.ts";
-import { DIRECTORY, type SimulatedNode } from "./node/node.ts";
+import type { SimulatedNode } from "./node/node.ts";
 import { Scene } from "./scene.ts";
 import { drawShape, ELECTION_TIMEOUT_MS } from "./shape.ts";
 

@@ -9,7 +9,8 @@
 import { PROCESSES_MAX } from "../../../../server/replica/requests/forwarder.ts";
 import type { DiskFile } from "../../../../storage/testing/simulated-disk.ts";
 import type { Cluster } from "../cluster.ts";
-import { DIRECTORY, type SimulatedNode } from "../node/node.ts";
+import { DIRECTORY } from "../environment/drive.ts";
+import type { SimulatedNode } from "../node/node.ts";
 import type { Process } from "../node/node-parts.ts";
 import { promised } from "./violation.ts";
 

@@ -14,6 +14,9 @@ import { MountedDrive } from "./mounted-drive.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { SimulatedClock } from "./simulated-clock.ts";
 
+/** The data directory of every simulated node. */
+export const DIRECTORY = "/data";
+
 export type FailingCall = "write" | "sync";
 
 /** The numbers of files and names that a crash has changed. */

@@ -5,8 +5,7 @@
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { type DiskFile, SECTOR_BYTES } from "../../../../storage/testing/simulated-disk.ts";
 import { pick, pickAny } from "../environment/chance.ts";
-import type { Drive } from "../environment/drive.ts";
-import { DIRECTORY } from "../node/node.ts";
+import { DIRECTORY, type Drive } from "../environment/drive.ts";
 import type { IntactFiles } from "./intact-files.ts";
 
 export const DAMAGE_KINDS = [

@@ -4,8 +4,7 @@
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { DiskFile } from "../../../../storage/testing/simulated-disk.ts";
-import type { Drive } from "../environment/drive.ts";
-import { DIRECTORY } from "../node/node.ts";
+import { DIRECTORY, type Drive } from "../environment/drive.ts";
 
 export class IntactFiles {
   readonly #files = new Map<string, DiskFile>();

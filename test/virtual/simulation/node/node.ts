@@ -45,7 +45,7 @@ import { MembershipLedger } from "../checks/membership-ledger.ts";
 import { NodeWatch } from "../checks/node-watch.ts";
 import { promised, require, Violation } from "../checks/violation.ts";
 import { WatchedMachine, WatchedStorage } from "../checks/watched.ts";
-import { Drive } from "../environment/drive.ts";
+import { DIRECTORY, Drive } from "../environment/drive.ts";
 import { ProcessDied } from "../environment/mounted-drive.ts";
 import { SimulatedClock } from "../environment/simulated-clock.ts";
 import type { Port } from "../environment/simulated-network.ts";
@@ -66,7 +66,6 @@ import { beginRepair } from "./node-repair.ts";
 import { ownEndOf } from "./own-end.ts";
 import { ScriptRunner } from "./script-runner.ts";
 
-export const DIRECTORY = "/data";
 /** How long a stopping process waits for operations in progress. */
 const GRACE_MS = 1_000;
 /** The wall-clock time at the start, without any clock error. */
