@@ -8,8 +8,9 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [6, 612],
   // Final: release 0.4.0.
   [7, 705],
-  // Provisional: the number rises with each change of the meaning. The next level begins at 901.
+  // Final: release 0.5.0.
   [8, 803],
+  // The next level begins at 901. Until its release, each change of its meaning raises the number.
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

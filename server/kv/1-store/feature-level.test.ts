@@ -61,8 +61,9 @@ test("level 7 is refused with any other meaning than its final one", () => {
   }
 });
 
-test("the provisional level 8 is refused with the meaning of another build", () => {
-  const own = swapProvisional(LEVEL_8);
+test("level 8 is refused with any other meaning than its final one", () => {
+  const own = 803;
+  assert.equal(swapProvisional(own), LEVEL_8);
   checkFeatureLevel(swapProvisional(own), LEVEL_8);
   for (const stored of [own - 1, own + 1, LEVEL_8]) {
     const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_8);

@@ -8,7 +8,7 @@ export const LEVEL_6 = 6;
 /** The level of release 0.4.0. Its meaning is final, too. */
 export const LEVEL_7 = 7;
 
-/** The newest level. Its meaning may change until a release (CONTRIBUTING.md). */
+/** The level of release 0.5.0. Its meaning is final, too. */
 export const LEVEL_8 = 8;
 
 /** Throws unless a build that knows the levels up to `known` can use data of this level. */

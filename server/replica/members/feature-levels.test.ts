@@ -181,7 +181,7 @@ test("a fresh cluster waits for all its members, but for those that will never c
   assert.deepEqual(surprised.proposed, [2], "it came after all");
 });
 
-test("members with different meanings of the provisional level stay below it", () => {
+test("members with different meanings of a level stay below it", () => {
   const bench = new Bench(true, [], 6);
   bench.meet(2, 6);
   bench.meet(3, 699);

@@ -35,7 +35,7 @@ test("what each side says about itself arrives as it was sent", () => {
   assert.deepEqual(readAnswer(answerHeaders(refused)), refused);
 });
 
-test("the provisional level is sent as the number of its meaning", () => {
+test("a level from 6 on is sent as the number of its meaning", () => {
   const answer = { ...ANSWER, info: { ...ANSWER.info, featureLevel: 6 } };
   const headers = answerHeaders(answer);
   assert.match(String(headers["x-raft-feature-level"]), /^6\d\d$/u);
