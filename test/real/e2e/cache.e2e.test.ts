@@ -103,20 +103,31 @@ test("a quota evicts, and every interface says so", async (context) => {
   });
 });
 
-/** Adds and does jobs until its input ends, and then waits until all of them are completed. */
+/**
+ * Adds and does jobs until its input ends, and then waits until all of them are completed. Each
+ * kill can cost a job one attempt (docs/redis-queues.md).
+ */
 const JOBS = `
 import { Queue, Worker } from "bullmq";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const sentinels = process.argv.slice(1).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
 const connection = { name: "mymaster", sentinels, maxRetriesPerRequest: null };
-const options = { connection, lockDuration: 3_000, stalledInterval: 1_000, maxStalledCount: 100 };
-const queue = new Queue("mails", { connection });
-const worker = new Worker("mails", async () => {}, options);
+const stalling = { lockDuration: 3_000, stalledInterval: 1_000, maxStalledCount: 100 };
+const attempts = 3;
+const queue = new Queue("mails", { connection, defaultJobOptions: { attempts } });
+const worker = new Worker("mails", async () => {}, { connection, runRetryDelay: 500, ...stalling });
+const giveUp = (reason) => {
+  console.log(reason);
+  process.exit(1);
+};
 const failed = (error) => {
-  if (String(error).includes("OOM")) process.exit(1);
+  if (String(error).includes("OOM")) giveUp(String(error));
 };
 for (const one of [queue, worker]) one.on("error", failed);
+worker.on("failed", (job, error) => {
+  if (job?.attemptsMade >= attempts) giveUp(job.id + " has failed: " + error.message);
+});
 process.stdin.resume();
 let added = 0;
 while (added < 20 || !process.stdin.readableEnded) {
