@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
-import { type Cluster, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
+import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 
 const ENTRIES = 400;
 const TOGETHER = 20;
@@ -48,8 +48,8 @@ async function produce(client: Redis, work: Work): Promise<void> {
   }
 }
 
-async function consume(client: Redis, name: string, work: Work): Promise<void> {
-  const { added, done } = work;
+/** Does some new entries, and some that were left unacknowledged. */
+async function consumeSome(client: Redis, name: string, { done }: Work): Promise<void> {
   const finish = async (entries: readonly Entry[]): Promise<void> => {
     for (const [, fields] of entries) {
       const number = fields?.[1] ?? "";
@@ -57,17 +57,18 @@ async function consume(client: Redis, name: string, work: Work): Promise<void> {
     }
     if (entries.length > 0) await client.xack("jobs", "workers", ...entries.map(([id]) => id));
   };
+  const read = ["GROUP", "workers", name, "COUNT", 10, "BLOCK", 200, "STREAMS", "jobs", ">"];
+  const found = (await client.call("XREADGROUP", ...read)) as Read;
+  for (const [, entries] of found ?? []) await finish(entries);
+  const idle = ["jobs", "workers", name, IDLE_MS, "0", "COUNT", 50];
+  const claimed = (await client.call("XAUTOCLAIM", ...idle)) as readonly [string, Entry[]];
+  await finish(claimed[1]);
+}
+
+async function consume(client: Redis, name: string, work: Work): Promise<void> {
+  const { added, done } = work;
   while (!work.isOver && (added.size < ENTRIES || done.size < ENTRIES)) {
-    try {
-      const read = ["GROUP", "workers", name, "COUNT", 10, "BLOCK", 200, "STREAMS", "jobs", ">"];
-      const found = (await client.call("XREADGROUP", ...read)) as Read;
-      for (const [, entries] of found ?? []) await finish(entries);
-      const idle = ["jobs", "workers", name, IDLE_MS, "0", "COUNT", 50];
-      const claimed = (await client.call("XAUTOCLAIM", ...idle)) as readonly [string, Entry[]];
-      await finish(claimed[1]);
-    } catch {
-      await sleep(20);
-    }
+    await consumeSome(client, name, work).catch(() => sleep(20));
   }
 }
 
@@ -81,29 +82,44 @@ async function killLeaders(cluster: Cluster, { done }: Work): Promise<void> {
   }
 }
 
+/**
+ * Entries remain if the producer has added them twice, or if their acknowledgement was lost. The
+ * last kill may have hit the client's node, so the client has to connect again first.
+ */
+async function consumeRest(client: Redis, work: Work): Promise<void> {
+  const limitMs = 3 * PATIENCE_MS;
+  const [pending] = await until({ what: "the node answers again", limitMs }, () =>
+    client.xpending("jobs", "workers").catch(() => undefined),
+  );
+  assert(Number(pending) <= 50 * KILLS, String(pending));
+  const isEmpty = async (): Promise<true | undefined> => {
+    await consumeSome(client, "last", work);
+    const [group = []] = (await client.xinfo("GROUPS", "jobs")) as readonly unknown[][];
+    return ["lag", "pending"].every((name) => group[group.indexOf(name) + 1] === 0) || undefined;
+  };
+  await until({ what: "no entry is unread or pending", limitMs }, () =>
+    isEmpty().catch(() => undefined),
+  );
+}
+
 test("a group of consumers loses no entry when leaders are killed", async () => {
   await withCluster({ nodes: 3 }, async (cluster) => {
     const clients = [1, 2, 3, 1, 2].map((id) => clientOf(cluster, id));
     const [producer, ...consumers] = clients;
     assert(producer);
     const work: Work = { isOver: false, added: new Set(), done: new Map() };
-    await producer.xgroup("CREATE", "jobs", "workers", "0", "MKSTREAM");
     try {
+      await producer.xgroup("CREATE", "jobs", "workers", "0", "MKSTREAM");
       await Promise.all([
         produce(producer, work),
         killLeaders(cluster, work),
         ...consumers.map((client, at) => consume(client, CONSUMERS[at] ?? "", work)),
       ]);
+      assert.equal(work.done.size, ENTRIES);
+      await consumeRest(producer, work);
     } finally {
       work.isOver = true;
+      for (const client of clients) client.disconnect();
     }
-    assert.equal(work.done.size, ENTRIES);
-    // What was finished, but whose acknowledgement was lost, is still there to be claimed.
-    const [pending] = await producer.xpending("jobs", "workers");
-    assert(Number(pending) <= 50 * KILLS, String(pending));
-    const groups = (await producer.xinfo("GROUPS", "jobs")) as readonly unknown[][];
-    const [group = []] = groups;
-    assert.equal(group[group.indexOf("lag") + 1], 0);
-    for (const client of clients) client.disconnect();
   });
 });
