@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Redis } from "ioredis";
 import type { Page } from "playwright-core";
 import { assertAccessible, headline, skip, withPage } from "../support/browser.ts";
 import { type Cluster, clientOf, PATIENCE_MS, until } from "../support/cluster-process.ts";
@@ -146,5 +147,21 @@ test("while nobody leads keys are read as the node has them, and a write says it
     await page.getByText("This page has lost node 1.").waitFor({ state: "detached" });
     await page.getByRole("button", { name: /^Write if still at/u }).click();
     await page.getByLabel("Value", { exact: true }).filter({ hasText: "red" }).waitFor();
+  });
+});
+
+test("a key of 16 KiB leaves room for its value and its elements", { skip }, async () => {
+  await withPage(1, async (page, cluster) => {
+    const redis = new Redis(`redis://${cluster.node(1).redis}`);
+    const keyOf = (name: string): string => name.padEnd(16 * 1024, "k");
+    await redis.set(keyOf("string"), "in the string");
+    await redis.rpush(keyOf("list"), "in the list");
+    redis.disconnect();
+    for (const name of ["string", "list"]) {
+      await page.goto(`${cluster.urlOf(1)}/#/keys//${keyOf(name)}`);
+      const { y } = (await page.getByText(`in the ${name}`).boundingBox()) ?? assert.fail();
+      assert.ok(y < 600, `the ${name} begins at ${y} px`);
+      await assertAccessible(page);
+    }
   });
 });

@@ -56,7 +56,7 @@ export function collectionView({ target, changed }: CollectionProps): ComponentC
   return h(
     "section",
     { class: "card record", "aria-labelledby": "record", ref: card },
-    h("header", {}, h("h2", { id: "record", class: "mono" }, shown(target))),
+    h("header", {}, h("h2", { id: "record", class: "mono", tabIndex: 0 }, shown(target))),
     refused && h("p", { class: "banner", role: "alert" }, refused.message),
     failure && h("p", { class: "banner", role: "alert" }, outcomeText(failure)),
     first && [

@@ -52,7 +52,7 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
   return h(
     "section",
     { class: "card record", "aria-labelledby": "record", ref: card },
-    h("header", {}, h("h2", { id: "record", class: "mono" }, shown(target))),
+    h("header", {}, h("h2", { id: "record", class: "mono", tabIndex: 0 }, shown(target))),
     value !== undefined &&
       ("bytes" in value
         ? facts(target, value, again)
