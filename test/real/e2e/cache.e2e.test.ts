@@ -128,6 +128,7 @@ for (const one of [queue, worker]) one.on("error", failed);
 worker.on("failed", (job, error) => {
   if (job?.attemptsMade >= attempts) giveUp(job.id + " has failed: " + error.message);
 });
+worker.once("completed", () => console.log("working"));
 process.stdin.resume();
 let added = 0;
 while (added < 20 || !process.stdin.readableEnded) {
@@ -175,6 +176,7 @@ test("Django's cache at ten times its quota loses no session or job, through kil
       return cache.said(`${wanted} pages are written`, (line) => Number(line) >= wanted);
     };
     try {
+      await jobs.said("the first job is completed", (line) => line === "working");
       for (let kill = 0; kill < 2; kill += 1) {
         await writePages(3);
         const { nodeId } = await cluster.leader(PATIENCE_MS);

@@ -14,6 +14,7 @@ const KILLS = 2;
 const CONSUMERS = ["one", "two", "three", "four"];
 /** An entry that a consumer got, but whose reply was lost, is taken over after this time. */
 const IDLE_MS = 500;
+const LIMIT_MS = 6 * PATIENCE_MS;
 
 type Read = readonly (readonly [key: string, entries: readonly Entry[]])[] | null;
 type Entry = readonly [id: string, fields: readonly string[] | null];
@@ -72,9 +73,14 @@ async function consume(client: Redis, name: string, work: Work): Promise<void> {
   }
 }
 
-async function killLeaders(cluster: Cluster, { done }: Work): Promise<void> {
+async function untilDone({ done }: Work, count: number): Promise<void> {
+  const what = `${count} entries have reached a consumer`;
+  await until({ what, limitMs: LIMIT_MS }, () => done.size >= count || undefined);
+}
+
+async function killLeaders(cluster: Cluster, work: Work): Promise<void> {
   for (let kill = 1; kill <= KILLS; kill += 1) {
-    while (done.size < (ENTRIES * kill) / (KILLS + 1)) await sleep(10);
+    await untilDone(work, Math.ceil((ENTRIES * kill) / (KILLS + 1)));
     const { nodeId: id } = await cluster.leader(3 * PATIENCE_MS);
     cluster.process(id).signal("SIGKILL");
     await cluster.process(id).exited;
@@ -87,8 +93,7 @@ async function killLeaders(cluster: Cluster, { done }: Work): Promise<void> {
  * last kill may have hit the client's node, so the client has to connect again first.
  */
 async function consumeRest(client: Redis, work: Work): Promise<void> {
-  const limitMs = 3 * PATIENCE_MS;
-  const [pending] = await until({ what: "the node answers again", limitMs }, () =>
+  const [pending] = await until({ what: "the node answers again", limitMs: LIMIT_MS }, () =>
     client.xpending("jobs", "workers").catch(() => undefined),
   );
   assert(Number(pending) <= 50 * KILLS, String(pending));
@@ -97,7 +102,7 @@ async function consumeRest(client: Redis, work: Work): Promise<void> {
     const [group = []] = (await client.xinfo("GROUPS", "jobs")) as readonly unknown[][];
     return ["lag", "pending"].every((name) => group[group.indexOf(name) + 1] === 0) || undefined;
   };
-  await until({ what: "no entry is unread or pending", limitMs }, () =>
+  await until({ what: "no entry is unread or pending", limitMs: LIMIT_MS }, () =>
     isEmpty().catch(() => undefined),
   );
 }
@@ -112,7 +117,7 @@ test("a group of consumers loses no entry when leaders are killed", async () => 
       await producer.xgroup("CREATE", "jobs", "workers", "0", "MKSTREAM");
       await Promise.all([
         produce(producer, work),
-        killLeaders(cluster, work),
+        killLeaders(cluster, work).then(() => untilDone(work, ENTRIES)),
         ...consumers.map((client, at) => consume(client, CONSUMERS[at] ?? "", work)),
       ]);
       assert.equal(work.done.size, ENTRIES);

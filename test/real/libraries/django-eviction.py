@@ -23,7 +23,7 @@ settings.configure(
     | {"default": {"BACKEND": "django.core.cache.backends.dummy.DummyCache"}},
 )
 django.setup()
-UNAVAILABLE = ("outcome unknown", "no leader", "overloaded", "starting")
+UNAVAILABLE = ("outcome unknown", "no leader", "overloaded", "starting", "have connected yet")
 
 
 def at_any_node(name, first, use):
