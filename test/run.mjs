@@ -19,8 +19,8 @@ import { bundle } from "./runner/bundle.mjs";
 import { chosenTests, nameOf, ROOT } from "./runner/choice.mjs";
 import { Report } from "./runner/report.mjs";
 
-/** The limit for tests that hang. On two slow cores, the longest one takes half of it. */
-const PROCESS_TIMEOUT_MS = 600_000;
+/** The limit for tests that hang. On two slow cores, the longest process takes a third of it. */
+const PROCESS_TIMEOUT_MS = 1_200_000;
 /** Most objects of a test are short-lived, so a larger young generation saves collections. */
 const SEMI_SPACE = "--max-semi-space-size=32";
 const HINT =
