@@ -9,20 +9,25 @@ class Reader implements OutputCalls {
   refusal: string | undefined;
   pausedMs = 0;
   readonly #later: (() => void)[] = [];
+  /** Performs the write in progress, whose callback comes in a later step. */
+  #thread = (): void => {};
 
   write(
-    _descriptor: number,
+    descriptor: number,
     bytes: Uint8Array,
     done: (error: NodeJS.ErrnoException | null, written: number) => void,
   ): void {
-    this.#later.push(() => {
+    this.#thread = () => {
+      this.#thread = () => {};
       try {
-        done(null, this.writeSync(_descriptor, bytes));
+        const written = this.writeSync(descriptor, bytes);
+        this.#later.push(() => done(null, written));
       } catch (error) {
         assert.ok(error instanceof Error);
-        done(error, 0);
+        this.#later.push(() => done(error, 0));
       }
-    });
+    };
+    this.#later.push(() => this.#thread());
   }
 
   writeSync(_descriptor: number, bytes: Uint8Array): number {
@@ -38,8 +43,10 @@ class Reader implements OutputCalls {
     this.#later.push(run);
   }
 
+  /** Other threads keep running while the process is blocked. */
   pause(delayMs: number): void {
     this.pausedMs += delayMs;
+    this.#thread();
   }
 
   /** Completes up to `steps` writes in progress. */
@@ -94,6 +101,24 @@ test("what waits at the end of the process is written out", () => {
   assert.equal(reader.text, "first\nlast\n");
 });
 
+test("the last lines of the process do not overtake a write in progress", () => {
+  const { reader, output } = connected();
+  output.write("starting\n");
+  output.write("cannot start\n");
+  output.finish();
+  reader.run();
+  assert.equal(reader.text, "starting\ncannot start\n");
+});
+
+test("the end of the process does not wait if no line could overtake another", () => {
+  const { reader, output } = connected();
+  output.write("cannot start\n");
+  output.finish();
+  reader.run();
+  assert.equal(reader.text, "cannot start\n");
+  assert.equal(reader.pausedMs, 0);
+});
+
 test("a full disk loses the lines it has no room for, at the end of the process too", () => {
   const { reader, output } = connected();
   reader.refusal = "ENOSPC";
@@ -108,7 +133,7 @@ test("a full disk loses the lines it has no room for, at the end of the process 
   output.write("under way\n");
   output.write("lost\n");
   output.finish();
-  assert.equal(reader.pausedMs, 0);
+  assert.equal(reader.pausedMs, 100, "only the write in progress is waited for");
 });
 
 test("a reader that has ended is written to no more", () => {

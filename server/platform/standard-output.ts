@@ -35,7 +35,8 @@ const STANDARD_OUTPUT = 1;
 const WAITING_CHARACTERS_MAX = 1024 * 1024;
 const RETRY_MS = 100;
 const LAST_RETRY_MS = 10;
-const LAST_RETRIES = 50;
+const LAST_RETRIES = 40;
+const THREAD_PATIENCE_MS = 100;
 
 const NODE_CALLS: OutputCalls = {
   write: (descriptor, bytes, done) => nodeFs.write(descriptor, bytes, done),
@@ -83,8 +84,7 @@ export class LineOutput implements LogSink {
   /** Writes the waiting lines synchronously, and accepts no more. */
   finish(): void {
     if (this.#state === "gone") return;
-    // A write in progress is completed by its own thread.
-    if (this.#state === "writing") this.#rest = new Uint8Array(0);
+    if (this.#state === "writing") this.#leaveWriteToThread();
     this.#take();
     for (let retries = 0; this.#rest.length > 0 && retries < LAST_RETRIES; ) {
       try {
@@ -97,6 +97,15 @@ export class LineOutput implements LogSink {
       }
     }
     this.#state = "gone";
+  }
+
+  /**
+   * A write in progress is completed by its own thread, which may not have been scheduled yet. Its
+   * callback will never run, so a pause is the only way to keep later lines from overtaking it.
+   */
+  #leaveWriteToThread(): void {
+    this.#rest = new Uint8Array(0);
+    if (this.#waiting.length > 0) this.#calls.pause(THREAD_PATIENCE_MS);
   }
 
   #next(): void {

@@ -20,7 +20,9 @@ async function start(home: string, shell = 'exec "$@"'): Promise<unknown> {
   const running = promisify(execFile)("sh", ["-c", shell, "sh", ...command], { env });
   const { stdout } = await running.catch((error: { readonly stdout: string }) => error);
   assert.match(stdout, /cannot start/u);
-  return JSON.parse(stdout.slice(0, stdout.indexOf("\n"))).cache;
+  const loaded = stdout.split("\n").find((line) => line.includes("loaded the program"));
+  assert.ok(loaded !== undefined, stdout);
+  return JSON.parse(loaded).cache;
 }
 
 const entriesIn = (home: string): string[] => readdirSync(join(root, home, "raft-kv"));
