@@ -25,6 +25,22 @@ const HARMLESS: ReadonlySet<string> = new Set(["SIGHUP", "SIGUSR1", "SIGUSR2"]);
 
 /** Resolves with the exit code of the program. `signal` ends it in any case. */
 export async function runProgram(
+  words: readonly string[],
+  env: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<number> {
+  // Without a listener, a signal during the start would end this process and not the program. With
+  // one, Node.js keeps the signal for a later turn, in which the signal is passed on.
+  const keep = (): void => {};
+  for (const name of PASSED_ON) process.on(name, keep);
+  try {
+    return await supervise(words, env, signal);
+  } finally {
+    for (const name of PASSED_ON) process.off(name, keep);
+  }
+}
+
+async function supervise(
   [program = "", ...args]: readonly string[],
   env: Readonly<Record<string, string>>,
   signal: AbortSignal,

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { constants } from "node:os";
 import { test } from "node:test";
 import { listedByPs, withDescendants } from "../../../server/node/program/processes.ts";
 import {
@@ -82,6 +83,8 @@ test("nothing that ran under a lock is left when the lock is free", async () => 
         const locked = lock(cluster, `${signal} ${starter}`, WORK, starter);
         const [work] = await said(locked, /\d+\n/u);
         assert.ok(isRunning(work));
+        const children = () => listedByPs().filter(({ parent }) => parent === locked.child.pid);
+        if (code === null) await happens("the guard runs", () => children().length === 2);
         locked.child.kill(signal);
         assert.equal(await locked.ended, code);
         // A killed command cannot wait for the others, so a guard process ends them.
@@ -90,12 +93,22 @@ test("nothing that ran under a lock is left when the lock is free", async () => 
       }),
     );
     const daemon = "nohup sleep 30 > /dev/null 2>&1 & echo $!";
-    const leaving = lock(cluster, "a", `sleep 30 & echo $!; ${daemon}; sleep 0.1; exit 7`);
+    const untilItRuns = "until ps -o comm= -p $! | grep -q sleep; do sleep 0.05; done";
+    const leaving = lock(cluster, "a", `sleep 30 & echo $!; ${daemon}; ${untilItRuns}; exit 7`);
     const [left, daemonId] = await said(leaving, /\d+\n\d+\n/u);
     assert.equal(await leaving.ended, 7);
     assert.ok(!isRunning(left), "what it left behind");
     assert.ok(isRunning(daemonId), "but for what ignores that its terminal is gone");
     process.kill(Number(daemonId));
+  });
+});
+
+test("a signal that comes while the program starts is passed on", async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    for (const signal of ["TERM", "HUP"] as const) {
+      const locked = lock(cluster, signal, `kill -${signal} $PPID; exec sleep 30`);
+      assert.equal(await locked.ended, 128 + constants.signals[`SIG${signal}`], signal);
+    }
   });
 });
 
