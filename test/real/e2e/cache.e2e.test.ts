@@ -90,6 +90,11 @@ function evictInDashboard(cluster: Cluster): Promise<void> {
     await assertAccessible(page);
     const folder = process.env["SHOTS"];
     if (folder !== undefined) await page.screenshot({ path: `${folder}/quotas.png` });
+    // The header must keep its one row with the longest verdict, too.
+    const { nodeId } = await cluster.leader(PATIENCE_MS);
+    const follower = nodeId === 2 ? 3 : 2;
+    await cluster.end(follower, "SIGKILL");
+    await page.locator(".bar").getByText("Worth a look").waitFor();
     const { height } = (await page.locator(".bar").boundingBox()) ?? assert.fail();
     assert.ok(height < 60, `the header is ${height} px high`);
   });
@@ -192,6 +197,7 @@ test("Django's cache at ten times its quota loses no session or job, through kil
     } finally {
       for (const { child } of [cache, jobs]) child.kill("SIGKILL");
     }
+    await cluster.settled(PATIENCE_MS);
     await until(
       { what: "the quota is kept, and the hashes are equal", limitMs: LIMIT_MS },
       async () => {
