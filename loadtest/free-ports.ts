@@ -17,7 +17,12 @@ const HOST = "127.0.0.1";
 export const PORT_MIN = 10_081;
 /** The default if the system does not tell its range of ports for outgoing connections. */
 const OUTGOING_PORT_MIN = 32_768;
-const BLOCK_PORTS = 64;
+const BLOCK_PORTS = 512;
+/**
+ * The rest of a block is left for `raft-kv dev`, whose nodes also listen 200 and 300 above their
+ * client ports.
+ */
+const GIVEN_PORTS = 200;
 const ATTEMPTS_MAX = 1000;
 
 /** The unused ports of the blocks claimed so far. */
@@ -44,7 +49,7 @@ async function claimBlock(): Promise<number> {
     const claim = await listen(start);
     if (claim === undefined) continue;
     claim.unref();
-    for (let offset = 2; offset < BLOCK_PORTS; offset += 1) claimed.push(start + offset);
+    for (let offset = 2; offset < GIVEN_PORTS; offset += 1) claimed.push(start + offset);
     return start + 1;
   }
   throw new Error(`no free ports below ${limit}`);
