@@ -13,6 +13,12 @@ def connect(ports):
     return Sentinel([("127.0.0.1", int(port)) for port in ports]).master_for("mymaster")
 
 
+class Mails(Queue):
+    def acquire_maintenance_lock(self):
+        """RQ's own lock stays for 15 minutes if its owner loses its node."""
+        return bool(self.connection.set(self.registry_cleaning_key, 1, nx=True, ex=10))
+
+
 def mail(name):
     say("done", name)
 
@@ -23,7 +29,9 @@ def work(ports):
     while True:
         try:
             # An idle worker looks for interrupted jobs only when its wait ends, after worker_ttl - 15 s.
-            worker = Worker(["mails"], connection=connect(ports), maintenance_interval=5, worker_ttl=20)
+            worker = Worker(
+                ["mails"], connection=connect(ports), queue_class=Mails, maintenance_interval=5, worker_ttl=20
+            )
             worker.work(logging_level="CRITICAL")
         except RedisError:
             time.sleep(0.1)
