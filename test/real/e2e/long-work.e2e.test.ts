@@ -101,10 +101,11 @@ for (const how of ["encrypted connections", "POSTs"]) {
       for (let times = 0; times < 20; times += 1) assert.equal(await other.incr("n"), times + 1);
       await endless;
       for (const told of caches) assert.doesNotMatch(told(), /invalidate/u);
-      const items = Array.from({ length: 30_000 }, (_, at) => `${at}`.padEnd(300, "."));
+      // Too many calls for a short script, but far from the time limit of a long one.
+      const items = Array.from({ length: 10_000 }, (_, at) => `${at}`.padEnd(900, "."));
       assert.equal(await redis.rpush("list", ...items), items.length);
       const moving =
-        "for i = 1, 30000 do redis.call('LMOVE', 'list', 'moved', 'LEFT', 'RIGHT') end";
+        "for i = 1, 10000 do redis.call('LMOVE', 'list', 'moved', 'LEFT', 'RIGHT') end";
       await redis.eval(moving, 0);
       assert.deepEqual(await redis.lpop("moved", items.length), items);
       for (const { id } of cluster.nodes)

@@ -11,8 +11,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { ObjectStore } from "../../../server/node/backup/object-store.ts";
 
-const SILENCE_MS = 500;
-const PIECE_MS = 100;
+const SILENCE_MS = 2_000;
+const PIECE_MS = 250;
 const VALUE = "0123456789";
 
 /** Sends one byte at a time, so that the total time exceeds the limit for silence. */

@@ -67,7 +67,8 @@ async function versions(journey: Journey): Promise<readonly string[]> {
 /** Waits for a snapshot that contains all current data. */
 async function hasNewSnapshot(journey: Journey, id: number): Promise<void> {
   const { lastApplied } = await journey.machines.status(journey.placeOf(id));
-  await until({ what: `node ${id} takes a snapshot`, limitMs: PATIENCE_MS }, async () => {
+  // The clients must first write hundreds of entries.
+  await until({ what: `node ${id} takes a snapshot`, limitMs: 6 * PATIENCE_MS }, async () => {
     const { snapshotIndex } = await journey.machines.status(journey.placeOf(id));
     return snapshotIndex >= lastApplied || undefined;
   });
