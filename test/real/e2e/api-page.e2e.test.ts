@@ -42,7 +42,7 @@ test("the API page shows every call, and loads nothing else", { skip }, async (c
 });
 
 test("a call is found by what it takes, and the dashboard by a link", { skip }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     await page.goto(`http://${cluster.node(1).client}/docs`);
     const found = async (words: string): Promise<readonly string[]> => {
       await page.getByRole("searchbox").fill(words);

@@ -189,9 +189,13 @@ test("a directory of backups keeps the newest, and never half of one", async () 
     const schedule = execFile(process.execPath, [serverScript(), ...words], surroundings(cluster));
     const lines: string[] = [];
     schedule.stdout?.on("data", (text: string) => lines.push(...text.trimEnd().split("\n")));
-    await until({ what: "four backups are made", limitMs: PATIENCE_MS }, () => lines[3]);
+    // A backup replaces one of the same second, since both have the same name.
+    const fourth = await until({ what: "four backups are made", limitMs: PATIENCE_MS }, () => {
+      const names = new Set<string>();
+      return lines.map((line) => JSON.parse(line)).find(({ file }) => names.add(file).size === 4);
+    });
     schedule.kill("SIGKILL");
-    assert.equal(JSON.parse(lines[3] ?? "").removed.length, 1);
+    assert.equal(fourth.removed.length, 1);
     const left = readdirSync(place).filter((name) => name.endsWith(".backup"));
     assert.ok(left.length >= 2 && left.length <= 3, left.join());
     for (const name of left) {

@@ -23,7 +23,7 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
 }, async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-page-backup-"));
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const { client } = cluster.node(1);
     const kv = clientOf(cluster);
     await kv.put("color", "blue");

@@ -11,7 +11,7 @@ import { serverScript } from "../support/cluster-process.ts";
 const SLOW_SCRIPT = "local n = 0 for i = 1, 1e12 do n = n + i end return n";
 
 test("the dashboard of one node shows who runs a slow script at another", { skip }, async () => {
-  await withPage(3, async (page, cluster) => {
+  await withPage({ nodes: 3 }, async (page, cluster) => {
     const redis = new Redis(`redis://${cluster.node(2).redis}`, {
       connectionName: "nightly-report",
     });

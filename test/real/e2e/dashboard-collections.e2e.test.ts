@@ -20,7 +20,7 @@ const PROGRAM = `
 test("a waiting job of BullMQ is found, and the pending job of a queue in another database", {
   skip: skip || skipWithout("bullmq"),
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const { client: address, redis } = cluster.node(1);
     const words = ["--input-type=module", "-e", PROGRAM, redis.split(":")[1] ?? ""];
     await promisify(execFile)(process.execPath, words, { cwd: LIBRARIES });

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Route } from "playwright-core";
 import { assertAccessible, skip, withPage } from "../support/browser.ts";
-import { clientOf, PATIENCE_MS, ROOT, until } from "../support/cluster-process.ts";
+import { clientOf, PATIENCE_MS, ROOT, STEADY_LEADER, until } from "../support/cluster-process.ts";
 
 const PLACE = { peer: "127.0.0.1:27391", client: "127.0.0.1:27392" };
 
 test("members are added, moved, promoted and removed, each after a look at what it does", {
   skip,
 }, async () => {
-  await withPage(3, async (page, cluster) => {
+  await withPage({ nodes: 3, flags: STEADY_LEADER }, async (page, cluster) => {
     const client = clientOf(cluster);
     const button = (name: string | RegExp) => page.getByRole("button", { name, exact: true });
     const before = await client.members.list();
@@ -41,9 +41,10 @@ test("members are added, moved, promoted and removed, each after a look at what 
     await page.route(/members\/2\?dryRun/u, (route) => void late.push(route));
     await button("Remove… Node 2").click();
     await page.getByText("Asking the leader.").waitFor();
+    const held = await until({ what: "the question is held", limitMs: PATIENCE_MS }, () => late[0]);
     await page.getByLabel("Node", { exact: true }).selectOption("1");
     const answered = page.waitForResponse(/members\/2\?dryRun/u);
-    await late[0]?.continue();
+    await held.continue();
     await (await answered).finished();
     await page.evaluate("new Promise((drawn) => setTimeout(drawn, 200))");
     await page.unroute(/members\/2\?dryRun/u);
@@ -93,13 +94,20 @@ test("members are added, moved, promoted and removed, each after a look at what 
 test("what would stop writes is refused in words, and so is everything while nobody leads", {
   skip,
 }, async () => {
-  await withPage(3, async (page, cluster) => {
-    const { leaderId } = await clientOf(cluster).members.list();
+  await withPage({ nodes: 3 }, async (page, cluster) => {
+    const client = clientOf(cluster);
+    const { leaderId } = await client.members.list();
     const [here, away] = cluster.nodes.map(({ id }) => id).filter((id) => id !== leaderId);
     assert.ok(here !== undefined && away !== undefined);
     await page.goto(`http://${cluster.node(here).client}/#/members`);
     await cluster.end(away, "SIGKILL");
     await page.getByRole("row", { name: new RegExp(`^Node ${away} Not heard`, "u") }).waitFor();
+    // The row is the follower's view, but the leader judges the change.
+    await until({ what: "the leader misses the node", limitMs: PATIENCE_MS }, async () => {
+      const { members } = await client.members.list();
+      return members.every(({ id, reachable }) => reachable === (id !== away)) || undefined;
+    });
+    await client.close();
     await page.getByRole("button", { name: `Remove… Node ${here}` }).click();
     await page.getByRole("alert").filter({ hasText: "writes would stop" }).waitFor();
     await cluster.end(leaderId, "SIGKILL");

@@ -9,7 +9,7 @@ const BODY = `<b>bold</b>${"long".repeat(40)}`;
 const ERROR = `Error: <i>no such user</i> ${"wide".repeat(30)}`;
 
 test("jobs are shown as text, and can be added, retried and deleted", { skip }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const url = cluster.urlOf(1);
     const client = clientOf(cluster);
     const queue = client.queue(NAME, { maxDeliveries: 1 });

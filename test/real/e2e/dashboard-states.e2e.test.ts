@@ -28,7 +28,7 @@ async function fill(cluster: Cluster): Promise<void> {
 test("a folder of 100,000 keys is listed at once, from both ends, and a few rows are drawn", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     await fill(cluster);
     await page.goto(`http://${cluster.node(1).client}/#/keys/many%2F`);
     await page.getByRole("option", { name: "000000" }).waitFor();
@@ -53,7 +53,7 @@ test("a folder of 100,000 keys is listed at once, from both ends, and a few rows
 test("a value of 1 MiB is shown in part, then whole, and changed byte for byte", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const kv = clientOf(cluster);
     const text = "<b>& a line\n".repeat(MIB / 12).padEnd(MIB, "x");
     await kv.put("big/text", text);
@@ -91,7 +91,7 @@ async function hide(page: Page, isHidden: boolean): Promise<void> {
 test("eight tabs watch one node: those that nobody sees give their connections back", {
   skip,
 }, async () => {
-  await withPage(1, async (first, cluster) => {
+  await withPage({ nodes: 1 }, async (first, cluster) => {
     const kv = clientOf(cluster);
     const address = `http://${cluster.node(1).client}/#/watch/`;
     // A browser has six connections to a node, and each of these tabs needs one for its watch.
@@ -116,7 +116,7 @@ test("eight tabs watch one node: those that nobody sees give their connections b
 test("while nobody leads keys are read as the node has them, and a write says it was not done", {
   skip,
 }, async () => {
-  await withPage(3, async (page, cluster) => {
+  await withPage({ nodes: 3 }, async (page, cluster) => {
     const kv = clientOf(cluster);
     await kv.put("a/color", "blue");
     await kv.close();
@@ -145,13 +145,15 @@ test("while nobody leads keys are read as the node has them, and a write says it
     assert.equal(await page.getByLabel("Value", { exact: true }).inputValue(), "red");
     for (const { id } of cluster.nodes) cluster.start(id);
     await page.getByText("This page has lost node 1.").waitFor({ state: "detached" });
+    // The banner stays until the node knows a leader.
+    await page.locator("main > .trouble").waitFor({ state: "detached" });
     await page.getByRole("button", { name: /^Write if still at/u }).click();
     await page.getByLabel("Value", { exact: true }).filter({ hasText: "red" }).waitFor();
   });
 });
 
 test("a key of 16 KiB leaves room for its value and its elements", { skip }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const redis = new Redis(`redis://${cluster.node(1).redis}`);
     const keyOf = (name: string): string => name.padEnd(16 * 1024, "k");
     await redis.set(keyOf("string"), "in the string");

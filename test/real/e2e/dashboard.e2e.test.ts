@@ -42,7 +42,7 @@ async function assertShownInASecond(page: Page, shown: Locator): Promise<void> {
 test("an election is in the picture within a second, and a lost node says so", {
   skip,
 }, async () => {
-  await withPage(3, async (page, cluster) => {
+  await withPage({ nodes: 3 }, async (page, cluster) => {
     const old = await leaderSeenBy(cluster.node(1).client);
     const follower = cluster.nodes.find(({ id }) => id !== old);
     assert.ok(follower !== undefined && old !== null);
@@ -83,7 +83,7 @@ test("an election is in the picture within a second, and a lost node says so", {
 test("the figures of any moment are had by pointer and by keyboard, and all as a table", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     await page.goto(`http://${cluster.node(1).client}/`);
     const moment = page.getByRole("slider", { name: "Moment" });
     const text = async (): Promise<string> => (await moment.getAttribute("aria-valuetext")) ?? "";
@@ -118,12 +118,17 @@ test("the figures of any moment are had by pointer and by keyboard, and all as a
 test("keys are shown, changed and taken back as they are, whatever is in them", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const client = clientOf(cluster);
-    const stores = (value: string) =>
-      until({ what: `the node has ${value}`, limitMs: PATIENCE_MS }, async () =>
-        (await client.get("dir/create"))?.value === value ? true : undefined,
-      );
+    const stores = async (value: string): Promise<void> => {
+      const patience = { what: `the node has ${value}`, limitMs: PATIENCE_MS };
+      const revision = await until(patience, async () => {
+        const record = await client.get("dir/create");
+        return record?.value === value ? record.revision : undefined;
+      });
+      // The page reads the record again, and then replaces its buttons.
+      await page.locator(".record .meta").getByText(`Revision ${revision}`).waitFor();
+    };
     const strange = "dir/<img src=x onerror=alert(1)>";
     await client.put("dir/create", "  00014\r\nlast");
     await client.put(Uint8Array.of(0xac, 0xed, 0x00), Uint8Array.of(0, 1, 2));
@@ -170,7 +175,7 @@ test("keys are shown, changed and taken back as they are, whatever is in them", 
 test("JSON is changed in lines, and a conflict shows what the other writer did", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const client = clientOf(cluster);
     const write = (json: string) => client.put("app/limits", json, { type: "json" });
     await write('{"id":12345678901234567890,"rate":30,"names":["a","b"]}');
@@ -212,7 +217,7 @@ test("JSON is changed in lines, and a conflict shows what the other writer did",
 test("a long list is walked by keys alone, and what happens is shown as it happens", {
   skip,
 }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const client = clientOf(cluster);
     const name = (at: number): string => `many/${String(at).padStart(4, "0")}`;
     for (let at = 0; at < 1_200; at += 100) {
@@ -258,7 +263,7 @@ test("a long list is walked by keys alone, and what happens is shown as it happe
 });
 
 test("locks and leases are seen, and can be taken away", { skip }, async () => {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     const endpoint = `http://${cluster.node(1).client}`;
     const body = JSON.stringify({ owner: "ana", ttlMs: 600_000 });
     const held = await fetch(`${endpoint}/v1/locks/back%2Fup%20%C3%A9`, { method: "POST", body });

@@ -15,6 +15,7 @@ import {
   PATIENCE_MS,
   serverScript,
   until,
+  untilLogged,
   withCluster,
 } from "../support/cluster-process.ts";
 import { surroundings, type } from "../support/typing.ts";
@@ -71,7 +72,7 @@ test("all databases survive a snapshot, a kill, a backup and a rewind on the eng
     cluster.start(follower);
     await cluster.settled(PATIENCE_MS);
     assert.deepEqual(await stateOf(cluster, follower, revision), first);
-    assert.match(cluster.process(follower).lines.join("\n"), /installed a snapshot/u);
+    await untilLogged(cluster, follower, "installed a snapshot");
 
     const { cwd } = surroundings(cluster);
     const words = ["backup", "--to", "backups", "--every", "1h", "--journal", "1s"];

@@ -24,7 +24,13 @@ import { Hop } from "../../../server/replica/peer/testing/hop.ts";
 import { MemorySnapshotStore } from "../../../server/replica/peer/testing/memory-snapshots.ts";
 import type { Headers, WireConnection } from "../../../server/replica/peer/wire.ts";
 import { findIdentity, type Identity, NodeFileSystem } from "../../../storage/index.ts";
-import { type Cluster, type ClusterNode, ROOT, withCluster } from "../support/cluster-process.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  ROOT,
+  STEADY_LEADER,
+  withCluster,
+} from "../support/cluster-process.ts";
 
 /** An action that has not succeeded after this time counts as refused. */
 const SILENCE_MS = 3_000;
@@ -243,7 +249,7 @@ function documented(): Readonly<Record<string, readonly string[]>> {
 }
 
 test("each port lets everybody do what SECURITY.md says, and no more", async () => {
-  await withCluster({ nodes: 3, etcd: true }, async (cluster) => {
+  await withCluster({ nodes: 3, etcd: true, flags: STEADY_LEADER }, async (cluster) => {
     await cluster.end(3, "SIGKILL");
     const { nodeId, term } = await cluster.settled();
     const leader = cluster.node(nodeId);

@@ -56,7 +56,8 @@ test("the command line speaks to a node over TLS, and knows its authority", asyn
     await until({ what: "a write over TLS", limitMs: PATIENCE_MS }, async () =>
       run("put", "a", "1"),
     );
-    assert.equal(run("get", "a"), "1");
+    const read = { what: "a read over TLS", limitMs: PATIENCE_MS };
+    assert.equal(await until(read, () => run("get", "a")), "1");
     cluster.assertAlive();
   } finally {
     await cluster.endAll("SIGKILL");

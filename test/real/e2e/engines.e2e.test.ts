@@ -13,7 +13,14 @@ import { readKept } from "../../../server/kv/1-store/engines/lasting/kept-file.t
 import type { Change } from "../../../server/kv/1-store/engines/lasting/layer.ts";
 import { NodeFileSystem } from "../../../storage/index.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
-import { ask, clientOf, PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
+import {
+  ask,
+  clientOf,
+  PATIENCE_MS,
+  startCluster,
+  until,
+  untilLogged,
+} from "../support/cluster-process.ts";
 
 /** The example in docs/engines.md, which is the smallest possible engine. */
 const OWN_ENGINE = `
@@ -67,7 +74,7 @@ test("a cluster of three engines, one of them from a file of the user's", async 
     await cluster.end(1, "SIGKILL");
     cluster.start(1, ["--engine", "disk"]);
     await cluster.settled(PATIENCE_MS);
-    assert.match(cluster.process(1).lines.join("\n"), /continuing with the saved state/u);
+    await untilLogged(cluster, 1, "continuing with the saved state");
     const lists = await Promise.all([1, 2, 3].map((id) => ask(cluster, id, "/v1/kv?prefix=key/")));
     assert.equal(new Set(lists.map(({ body }) => body)).size, 1);
     assert.match(lists[0]?.body ?? "", /"key\/12","value":"value 172"/);

@@ -109,7 +109,7 @@ test("a lock has one holder, and who wrote under an older one is refused", async
 });
 
 test("a key with a time to live expires", async () => {
-  await kv.put("session", "ana", { ttlMs: 300 });
+  await kv.put("session", "ana", { ttlMs: 3_000 });
   assert.equal((await kv.get("session"))?.value, "ana");
   const patience = { what: "the key expires", limitMs: PATIENCE_MS };
   await until(patience, async () => ((await kv.get("session")) === undefined ? true : undefined));

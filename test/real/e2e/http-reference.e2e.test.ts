@@ -5,12 +5,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { clientOf, ROOT, withCluster } from "../support/cluster-process.ts";
+import { clientOf, PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { skipWithoutProgram } from "../support/programs.ts";
 
 const skip = skipWithoutProgram("curl");
+const CURL_SETTINGS = 'silent\nmax-time = 20\nwrite-out = "\\n%{http_code}"\n';
 /** Endless streams are stopped after a second, which is not a failure. */
-const CURL_SETTINGS = 'silent\nmax-time = 1\nwrite-out = "\\n%{http_code}"\n';
+const STREAM = "curl -N";
 const TIMED_OUT = 28;
 
 /** Returns the commands as written. One may have several lines. */
@@ -43,6 +44,14 @@ function type(command: string, home: string): Promise<readonly [string, number]>
   });
 }
 
+/** Opens a stream again if its status has not arrived within the second. */
+function typeStream(command: string, home: string): Promise<readonly [string, number]> {
+  return until({ what: `an answer to ${command}`, limitMs: PATIENCE_MS }, async () => {
+    const [output, status] = await type(command.replace(STREAM, `${STREAM} --max-time 1`), home);
+    return status === 0 ? undefined : ([output, status] as const);
+  });
+}
+
 test("each curl line of the HTTP reference is answered as a success", { skip }, async (context) => {
   const home = mkdtempSync(join(tmpdir(), "raft-kv-http-"));
   context.after(() => rmSync(home, { recursive: true, force: true }));
@@ -60,7 +69,7 @@ test("each curl line of the HTTP reference is answered as a success", { skip }, 
         .replace(/(?<=receipt=)[\d.-]+/u, given.get("receipt") ?? "")
         .replace(/(leases\/|lease=)7/u, (_, place) => place + given.get("id"))
         .replace(/(backup;|token=|"token":)9/u, (_, place) => place + given.get("token"));
-      const [answer, status] = await type(typed, home);
+      const [answer, status] = await (typed.startsWith(STREAM) ? typeStream : type)(typed, home);
       assert.ok([200, 201, 304].includes(status), `${command}\n${status} ${answer}`);
       for (const [receipt] of answer.matchAll(/(?<="receipt":")[^"]+/gu))
         given.set("receipt", receipt);

@@ -5,7 +5,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { clientOf, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
+import {
+  clientOf,
+  PATIENCE_MS,
+  STEADY_LEADER,
+  until,
+  withCluster,
+} from "../support/cluster-process.ts";
 
 interface View {
   readonly leaderId: number | null;
@@ -22,7 +28,7 @@ async function textOf(url: string): Promise<string> {
 }
 
 test("a node shows its figures, and the others with what is wrong", async (context) => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     const client = clientOf(cluster);
     for (let at = 0; at < 20; at++) await client.put(`key-${at}`, "x");
     await client.close();
@@ -42,8 +48,11 @@ test("a node shows its figures, and the others with what is wrong", async (conte
 
     const [first] = cluster.endpoints;
     const look = async (): Promise<View> => JSON.parse(await textOf(`${first}/v1/cluster?trend=0`));
-    const before = await look();
-    assert.equal(before.votersHeard, 3);
+    // A view leaves out the nodes that do not answer at once.
+    const before = await until({ what: "all voters are heard", limitMs: PATIENCE_MS }, async () => {
+      const view = await look();
+      return view.votersHeard === 3 ? view : undefined;
+    });
     assert.ok(before.members.every(({ report }) => report !== null));
     assert.deepEqual(
       before.findings.filter(({ code }) => code !== "slow-disk"),

@@ -9,7 +9,13 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
+import {
+  type Cluster,
+  PATIENCE_MS,
+  STEADY_LEADER,
+  until,
+  withCluster,
+} from "../support/cluster-process.ts";
 import {
   alerts,
   buildWithClock,
@@ -65,7 +71,8 @@ test("a clock that differs, and a link that is cut", async (context) => {
     join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "raft-kv-lagging-"),
   );
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  const flags = ["--segment-bytes", `${MIB}`];
+  // Another leader would reach the follower, which then would not fall behind.
+  const flags = ["--segment-bytes", `${MIB}`, ...STEADY_LEADER];
   await withCluster({ nodes: 3, standBefore, directory, flags }, async (cluster) => {
     const calm = await scrapeAll(cluster);
     const { nodeId: from } = await cluster.leader();

@@ -5,12 +5,15 @@ import {
   clientOf,
   PATIENCE_MS,
   readOwnRecord,
+  STEADY_LEADER,
   until,
+  untilLogged,
   withCluster,
 } from "../support/cluster-process.ts";
 
 test("a node whose directory was put back to an older copy says so and fetches its state", async () => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  // Only the leader that got the acknowledgements can tell that they were forgotten.
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     const kv = clientOf(cluster);
     await kv.put("a", "old");
     const { nodeId } = await cluster.leader();
@@ -30,10 +33,10 @@ test("a node whose directory was put back to an older copy says so and fetches i
     rmSync(directory, { recursive: true });
     cpSync(copy, directory, { recursive: true });
 
-    const service = cluster.start(victim);
+    cluster.start(victim);
     const record = await readOwnRecord(cluster, victim, "a", revision);
     assert.equal(record.value, "new 10");
-    assert.ok(service.lines.some((line) => line.includes("an older copy of the data")));
+    await untilLogged(cluster, victim, "an older copy of the data");
     await until({ what: "it is an ordinary member again", limitMs: PATIENCE_MS }, async () =>
       (await cluster.status(victim))?.state === "running" ? true : undefined,
     );

@@ -16,7 +16,7 @@ async function headline(page: Page, expected: RegExp): Promise<string> {
 }
 
 async function withPlayground(use: (page: Page) => Promise<void>): Promise<void> {
-  await withPage(1, async (page, cluster) => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
     await page.goto(`http://${cluster.node(1).client}/playground`);
     await use(page);
   });
@@ -37,8 +37,11 @@ test("in a browser a leader is elected, lost and elected again, by keys alone", 
     await page.getByText("takes the write x = 1").waitFor();
     await page.getByRole("heading", { level: 1 }).click();
     await page.keyboard.press(leader);
+    // Playback is stopped meanwhile, because the next election takes less than a second.
+    await page.keyboard.press("Space");
     await page.keyboard.press("k");
     await headline(page, /Nobody leads/u);
+    await page.keyboard.press("Space");
     const second = await headline(page, /leads in term \d+/u);
     const [, other = "", later = ""] = /^Node (\d) leads in term (\d+)/u.exec(second) ?? [];
     assert.notEqual(other, leader);

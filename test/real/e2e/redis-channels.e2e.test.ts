@@ -88,6 +88,10 @@ test("subscribers at all nodes get each message, also after a node was killed", 
 
     cluster.process(2).signal("SIGKILL");
     await cluster.process(2).exited;
+    await until({ ...PATIENCE, what: "node 1 forgets the subscribers of node 2" }, async () => {
+      const counts = await publishers[0]?.pubsub("NUMSUB", "news");
+      return counts?.[1] === 2 || undefined;
+    });
     assert.equal(await publishers[0]?.publish("news", "while it is down"), 3);
     cluster.start(2);
     await until({ ...PATIENCE, what: "all subscribe again" }, async () =>

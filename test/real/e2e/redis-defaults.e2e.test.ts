@@ -5,7 +5,12 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createClient } from "redis";
-import { type Cluster, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
+import {
+  type Cluster,
+  PATIENCE_MS,
+  STEADY_LEADER,
+  withCluster,
+} from "../support/cluster-process.ts";
 import { inGo, inPython } from "../support/redis/libraries.ts";
 
 const PROGRAMS = [
@@ -47,7 +52,7 @@ async function useNodeRedis(cluster: Cluster, id: number): Promise<void> {
 }
 
 test("clients work with their defaults and their caches", async (context) => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     await cluster.settled(PATIENCE_MS);
     await context.test("node-redis", async () => {
       for (const id of [1, 2, 3]) await useNodeRedis(cluster, id);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
+import { PATIENCE_MS, STEADY_LEADER, withCluster } from "../support/cluster-process.ts";
 import { LIBRARIES, skipWithout } from "../support/redis/libraries.ts";
 
 const LOCKS = `
@@ -109,7 +109,7 @@ async function linesOf(words: readonly string[]): Promise<readonly string[]> {
 }
 
 test("libraries work as they are", async (context) => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     await cluster.settled(PATIENCE_MS);
     const ports = [1, 2, 3].map((id) => cluster.node(id).redis.split(":")[1] ?? "");
     const run = (program: string): Promise<readonly string[]> =>

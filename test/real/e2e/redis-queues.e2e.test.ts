@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { QUEUES } from "../runs/queues/queues.ts";
 import { runQueue } from "../runs/queues/run.ts";
 import { threeNodes } from "../runs/queues/servers.ts";
-import { withCluster } from "../support/cluster-process.ts";
+import { STEADY_LEADER, withCluster } from "../support/cluster-process.ts";
 import { inPython, LIBRARIES, skipWithout } from "../support/redis/libraries.ts";
 
 /** The queues look for delayed and lost jobs every few seconds. */
@@ -60,7 +60,7 @@ test("no job is lost when nodes are killed", async (context) => {
 });
 
 test("other queues, and a cache, work as they are", async (context) => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     const ports = [1, 2].map((id) => cluster.node(id).redis.split(":")[1] ?? "");
     const [first, second] = ports.map((port) => ({ ...process.env, REDIS_PORT: port }));
     const run = async ([file = "", ...words]: readonly string[]): Promise<string> => {

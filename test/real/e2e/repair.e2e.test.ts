@@ -1,6 +1,7 @@
 /**
  * Tests damaged disks of real nodes. Damage to a stopped node must be repaired from its peers
- * automatically, within ten seconds and without any loss. A single node must refuse to start.
+ * automatically and without any loss. A single node must refuse to start. The goal of ten seconds
+ * for a repair is measured by `npm run long -- repair`.
  */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -22,10 +23,10 @@ import {
   readOwnRecord,
   startCluster,
   until,
+  untilLogged,
   withCluster,
 } from "../support/cluster-process.ts";
 
-const REPAIR_LIMIT_MS = 10_000;
 const SMALL_SEGMENTS = ["--segment-bytes", "64KiB"];
 
 /** Returns a value that can be recognized in a log file even if a sector boundary divides it. */
@@ -47,11 +48,8 @@ async function fill(kv: KvClient, prefix: string, count: number): Promise<number
   return revision;
 }
 
-/**
- * Waits until all nodes serve again, and checks the time that the slowest one needed since
- * `startedMs`.
- */
-async function expectRepaired(cluster: Cluster, startedMs: number): Promise<void> {
+/** Waits until all nodes serve again. */
+async function expectRepaired(cluster: Cluster): Promise<void> {
   for (const { id } of cluster.nodes) {
     const what = `node ${id} is whole and ready`;
     await until({ what, limitMs: PATIENCE_MS }, async () => {
@@ -62,8 +60,6 @@ async function expectRepaired(cluster: Cluster, startedMs: number): Promise<void
       return code === 200 ? true : undefined;
     });
   }
-  const tookMs = performance.now() - startedMs;
-  assert.ok(tookMs < REPAIR_LIMIT_MS, `the repair took ${tookMs.toFixed(0)} ms`);
 }
 
 /** Checks that every node has all written values and the same state. */
@@ -107,9 +103,8 @@ describe("three nodes, whose log has several segments", () => {
       await cluster.end(id, "SIGKILL");
       damage(cluster.node(id).directory, id);
     }
-    const startedMs = performance.now();
     for (const id of ids) cluster.start(id);
-    await expectRepaired(cluster, startedMs);
+    await expectRepaired(cluster);
     await expectEqual(cluster, revision, keys);
   }
 
@@ -120,14 +115,14 @@ describe("three nodes, whose log has several segments", () => {
   test("a flipped bit in the middle of one log", async () => {
     await write("a", 120);
     await damageWhileDown([2], (directory) => rot(directory, "a/0040"));
-    assert.match(saidBy(2), /durable data is damaged/u);
-    assert.match(saidBy(2), /repaired the log/u);
+    await untilLogged(cluster, 2, "durable data is damaged");
+    await untilLogged(cluster, 2, "repaired the log");
   });
 
   test("a deleted segment in the middle of the leader's log", async () => {
     const { nodeId } = await cluster.leader();
     await damageWhileDown([nodeId], deleteMiddleSegment);
-    assert.match(saidBy(nodeId), /repaired the log/u);
+    await untilLogged(cluster, nodeId, "repaired the log");
   });
 
   test("a flipped bit in the value that was written last", async () => {
@@ -137,8 +132,8 @@ describe("three nodes, whose log has several segments", () => {
 
   test("a destroyed end: the node counts in no majority until it has caught up", async () => {
     await damageWhileDown([3], (directory) => destroyEnd(directory, 8));
-    assert.match(saidBy(3), /the end of the log is lost/u);
-    assert.match(saidBy(3), /complete again/u);
+    await untilLogged(cluster, 3, "the end of the log is lost");
+    await untilLogged(cluster, 3, "complete again");
   });
 
   test("damage on all three, each place whole somewhere", async () => {
@@ -146,7 +141,7 @@ describe("three nodes, whose log has several segments", () => {
       rot(directory, `a/00${id}0`);
       rot(directory, `a/00${id + 4}5`);
     });
-    for (const id of [1, 2, 3]) assert.match(saidBy(id), /repaired the log/u);
+    for (const id of [1, 2, 3]) await untilLogged(cluster, id, "repaired the log");
   });
 
   test("destroyed ends of two of three: with all voters there, the best copy wins", async () => {
@@ -172,9 +167,8 @@ test("a damaged snapshot that the log does not make up for comes from a peer", a
     for (const { id } of cluster.nodes) await readAll(cluster, id, revision);
     await cluster.end(2, "SIGTERM");
     assert.ok(damageSnapshots(cluster.node(2).directory).length > 0);
-    const startedMs = performance.now();
     cluster.start(2);
-    await expectRepaired(cluster, startedMs);
+    await expectRepaired(cluster);
     await expectEqual(cluster, revision, 220);
     assert.ok(snapshotsOf(cluster.node(2).directory).length > 0);
     await kv.close();
@@ -202,9 +196,8 @@ test("while its peers are away a damaged node waits, says so, and can be stopped
       assert.match(body, /repairing/u);
     }
     assert.equal((await cluster.end(2, "SIGTERM")).code, 0);
-    const startedMs = performance.now();
     cluster.startAll();
-    await expectRepaired(cluster, startedMs);
+    await expectRepaired(cluster);
     await expectEqual(cluster, revision, 2);
     await kv.close();
   });

@@ -4,7 +4,14 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { writeByRedis } from "../../../loadtest/redis-writes.ts";
-import { ask, type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
+import {
+  ask,
+  type Cluster,
+  PATIENCE_MS,
+  until,
+  untilLogged,
+  withCluster,
+} from "../support/cluster-process.ts";
 
 const KEYS = 130_000;
 const FLAGS = ["--election-timeout-ms", "1500"];
@@ -47,7 +54,7 @@ test("a start uses the image of a pause and the later log, but no damaged image"
     await writeByRedis({ address, count: 1, valueBytes: 4, keyOf: () => "key:777-later" });
     assert.match(await view(cluster), /key:777-later/u);
     await restart(cluster);
-    assert.ok(hasLogged(cluster, "continuing with the saved state"));
+    await untilLogged(cluster, 1, "continuing with the saved state");
 
     await savesImage(cluster);
     await restart(cluster, () => {
@@ -55,7 +62,7 @@ test("a start uses the image of a pause and the later log, but no damaged image"
       const middle = bytes.length >> 1;
       writeFileSync(path, bytes.fill(~bytes.readUInt8(middle), middle, middle + 1));
     });
-    assert.ok(hasLogged(cluster, "ignoring the image of the state"));
+    await untilLogged(cluster, 1, "ignoring the image of the state");
 
     assert.equal((await cluster.end(1, "SIGTERM")).code, 0);
     assert.ok(hasLogged(cluster, "saved an image of the state"), "a stop saves an image, too");

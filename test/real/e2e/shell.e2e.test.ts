@@ -11,6 +11,7 @@ import { after, before, test } from "node:test";
 import {
   type Cluster,
   PATIENCE_MS,
+  STEADY_LEADER,
   serverScript,
   startCluster,
 } from "../support/cluster-process.ts";
@@ -24,7 +25,7 @@ before(async () => {
   const launcher = join(home, "raft-kv");
   writeFileSync(launcher, `#!/bin/sh\nexec '${process.execPath}' '${serverScript()}' "$@"\n`);
   chmodSync(launcher, 0o755);
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, flags: STEADY_LEADER });
   await cluster.settled(PATIENCE_MS);
   env = {
     HOME: home,

@@ -17,6 +17,7 @@ import {
   everybodyReady,
   PATIENCE_MS,
   ROOT,
+  STEADY_LEADER,
   serverScript,
   startCluster,
   until,
@@ -34,7 +35,8 @@ async function withGuardedCluster(
   const file = join(directory, "admin-token");
   assert.equal(statSync(file).mode & 0o077, 0, "nobody else reads it");
   const token = readFileSync(file, "utf8").trim();
-  const cluster = await startCluster({ nodes: 3, flags: ["--admin-token-file", file] });
+  const flags = ["--admin-token-file", file, ...STEADY_LEADER];
+  const cluster = await startCluster({ nodes: 3, flags });
   const admin = new KvClient({ endpoints: cluster.endpoints, token, timeoutMs: PATIENCE_MS });
   try {
     await everybodyReady(cluster);

@@ -31,6 +31,7 @@ import {
   clientOf,
   PATIENCE_MS,
   ROOT,
+  readOwnRecord,
   serverScript,
   until,
   withCluster,
@@ -399,7 +400,10 @@ test("a node that repairs its log", async () => {
     const calm = await scrapeAll(cluster);
     const kv = clientOf(cluster);
     for (let at = 0; at < 50; at += 1) await kv.put(`key/${at}`, "x".repeat(1_000));
+    // The others may have acknowledged the writes without node 1.
+    const { revision } = await kv.put("last", "x");
     await kv.close();
+    await readOwnRecord(cluster, 1, "last", revision);
     await cluster.endAll("SIGKILL");
     flipBitIn(cluster.node(1).directory, "key/25");
     cluster.start(1);

@@ -7,7 +7,13 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { type Cluster, PATIENCE_MS, ROOT, withCluster } from "./cluster-process.ts";
+import {
+  type Cluster,
+  PATIENCE_MS,
+  ROOT,
+  type TestClusterOptions,
+  withCluster,
+} from "./cluster-process.ts";
 
 export const BROWSER = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
 /** The value for the `skip` option of a test: why it cannot run, or false. */
@@ -62,10 +68,10 @@ export async function browse(use: (page: Page) => Promise<void>): Promise<void> 
 }
 
 export async function withPage(
-  nodes: number,
+  options: TestClusterOptions,
   use: (page: Page, cluster: Cluster) => Promise<void>,
 ): Promise<void> {
-  await withCluster({ nodes }, (cluster) => browse((page) => use(page, cluster)));
+  await withCluster(options, (cluster) => browse((page) => use(page, cluster)));
 }
 
 /** Checks the accessibility of the page, in both colour schemes. */

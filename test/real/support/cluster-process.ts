@@ -19,6 +19,11 @@ export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** A timeout for events that take much less than a second on an idle machine. */
 export const PATIENCE_MS = 20_000;
 const READY_TIMEOUT_MS = 1_000;
+/**
+ * Flags for a test that needs its leader to stay. On a busy machine, a process can stall for longer
+ * than the default timeout.
+ */
+export const STEADY_LEADER: readonly string[] = ["--election-timeout-ms", "2000"];
 
 export type TestClusterOptions = Omit<ClusterOptions, "script">;
 
@@ -85,6 +90,13 @@ export async function everybodyReady(cluster: Cluster, limitMs = PATIENCE_MS): P
     const ready = await Promise.all(cluster.endpoints.map(isReady));
     return ready.every(Boolean) ? true : undefined;
   });
+}
+
+/** Waits for a line of a node's log, which may arrive later than the effect that it reports. */
+export async function untilLogged(cluster: Cluster, id: number, text: string): Promise<void> {
+  await until({ what: `node ${id} logs "${text}"`, limitMs: PATIENCE_MS }, () =>
+    cluster.process(id).lines.find((line) => line.includes(text)),
+  );
 }
 
 async function isReady(client: string): Promise<boolean> {
