@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../loadtest/free-ports.ts";
 import { runInit } from "../../../server/node/init.ts";
-import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { PATIENCE_MS, STEADY_LEADER, serverScript, until } from "../support/cluster-process.ts";
 import { secured } from "../support/secured.ts";
 
 const FIRST = [1, 2, 3];
@@ -21,11 +21,17 @@ class Pods {
   readonly #processes = new Map<number, ChildProcess>();
   readonly #script: string;
   readonly #ports: readonly number[];
-  readonly #flags = secured().flags;
+  readonly #flags: readonly string[];
 
-  constructor(t: TestContext, script: string, ports: readonly number[]) {
+  constructor(
+    t: TestContext,
+    script: string,
+    ports: readonly number[],
+    flags: readonly string[] = [],
+  ) {
     this.#script = script;
     this.#ports = ports;
+    this.#flags = [...secured().flags, ...flags];
     runInit([this.directory], () => {});
     t.after(async () => {
       for (const id of [...this.#processes.keys()]) await this.kill(id);
@@ -115,7 +121,8 @@ class Pods {
 const READY = /"ready":true/u;
 
 test("a cluster is founded, grows, shrinks, loses all disks and is restored", async (t) => {
-  const pods = new Pods(t, serverScript(), await freePorts(8));
+  // A node counts as up if the leader has heard it within an election timeout.
+  const pods = new Pods(t, serverScript(), await freePorts(8), STEADY_LEADER);
   const found = (...more: readonly string[]) => pods.run("found", "--nodes", "3", ...more);
   pods.start(1);
   pods.start(2);
@@ -158,7 +165,9 @@ test("a cluster with a list of members changes to --discover, and replaces a los
   await pods.says([2], READY);
   await pods.kill(1);
   assert.match(await pods.run("get", "key"), /^0 value/u);
-  assert.match(await pods.run("member", "list"), /3 voters, 2 up/u);
+  await until({ what: "two of three voters are up", limitMs: PATIENCE_MS }, async () => {
+    return /3 voters, 2 up/u.test(await pods.run("member", "list")) || undefined;
+  });
 });
 
 test("beside the last disk of a cluster, doctor and found advise a recovery", async (t) => {
