@@ -6,11 +6,28 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Route } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { assertAccessible, skip, withPage } from "../support/browser.ts";
 import { clientOf, PATIENCE_MS, ROOT, STEADY_LEADER, until } from "../support/cluster-process.ts";
 
 const PLACE = { peer: "127.0.0.1:27391", client: "127.0.0.1:27392" };
+
+/** The answer is about a change that is no longer selected. */
+async function assertLateAnswerIsIgnored(page: Page): Promise<void> {
+  const late: Route[] = [];
+  await page.route(/members\/2\?dryRun/u, (route) => void late.push(route));
+  await page.getByRole("button", { name: "Remove… Node 2", exact: true }).click();
+  await page.getByText("Asking the leader.").waitFor();
+  const held = await until({ what: "the question is held", limitMs: PATIENCE_MS }, () => late[0]);
+  await page.getByLabel("Node", { exact: true }).selectOption("1");
+  const answered = page.waitForResponse(/members\/2\?dryRun/u);
+  await held.continue();
+  await (await answered).finished();
+  await page.evaluate("new Promise((drawn) => setTimeout(drawn, 200))");
+  await page.unroute(/members\/2\?dryRun/u);
+  await page.getByText("A preview shows the effects before anything changes.").waitFor();
+  assert.equal(await page.getByRole("button", { name: /^Remove node/u }).count(), 0);
+}
 
 test("members are added, moved, promoted and removed, each after a look at what it does", {
   skip,
@@ -36,20 +53,7 @@ test("members are added, moved, promoted and removed, each after a look at what 
     }
     assert.deepEqual(await client.members.list(), before);
 
-    // A late answer about a change that is no longer selected must be ignored.
-    const late: Route[] = [];
-    await page.route(/members\/2\?dryRun/u, (route) => void late.push(route));
-    await button("Remove… Node 2").click();
-    await page.getByText("Asking the leader.").waitFor();
-    const held = await until({ what: "the question is held", limitMs: PATIENCE_MS }, () => late[0]);
-    await page.getByLabel("Node", { exact: true }).selectOption("1");
-    const answered = page.waitForResponse(/members\/2\?dryRun/u);
-    await held.continue();
-    await (await answered).finished();
-    await page.evaluate("new Promise((drawn) => setTimeout(drawn, 200))");
-    await page.unroute(/members\/2\?dryRun/u);
-    await page.getByText("A preview shows the effects before anything changes.").waitFor();
-    assert.equal(await page.getByRole("button", { name: /^Remove node/u }).count(), 0);
+    await assertLateAnswerIsIgnored(page);
 
     await page.getByLabel("Change", { exact: true }).selectOption("add");
     await page.getByText("A preview shows the effects before anything changes.").waitFor();
