@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectSecurely } from "node:tls";
 import { PREFACE, settingsFrame } from "../../../server/api/etcd/http2/frames.ts";
 import { OwnFiles, pem } from "../../../server/platform/tls/testing/files.ts";
-import { PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
+import { PATIENCE_MS, startCluster, until, untilLogged } from "../support/cluster-process.ts";
 
 const GREETING = Buffer.concat([PREFACE, settingsFrame([])]);
 const START_OF_HANDSHAKE = Buffer.of(0x16, 3, 1);
@@ -68,12 +68,8 @@ async function stopsDespiteClients(
   const cluster = await startCluster({ nodes: 1, etcd: true, flags });
   context.after(() => cluster.dispose());
   const node = cluster.process(1);
-  const says = (text: string): Promise<string> =>
-    until({ what: `the node says ${text}`, limitMs: PATIENCE_MS }, async () =>
-      node.lines.find((line) => line.includes(text)),
-    );
-  await says("won the election");
-  await says('"serving"');
+  await untilLogged(cluster, 1, "won the election");
+  await untilLogged(cluster, 1, '"serving"');
 
   const [host = "", number] = cluster.node(1)[port].split(":");
   const where = { host, port: Number(number), allowHalfOpen: true };
@@ -91,7 +87,7 @@ async function stopsDespiteClients(
   await once(await open(isSecure, port === "redis" ? setLarge : post("/version", "")), "data");
 
   const ending = cluster.end(1, "SIGTERM");
-  await says('"stopping"');
+  await untilLogged(cluster, 1, '"stopping"');
   const talk = setInterval(() => {
     for (const [at, { after }] of habits.entries()) if (after) sockets[at]?.write(after);
   }, AGAIN_MS);
