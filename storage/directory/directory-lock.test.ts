@@ -99,6 +99,32 @@ test("another living process keeps the lock; killed, it gives it up at once", as
   }
 });
 
+test("the lock of a deleted directory does not block a new directory", async () => {
+  const home = temporaryDirectory();
+  const deleted = await lockDirectory(options(join(home, "deleted")));
+  fs.rmSync(join(home, "deleted"), { recursive: true });
+  // On ext4, a new directory gets the lowest inode number that is free.
+  await (await lockDirectory(options(join(home, "new")))).release();
+  await deleted.release();
+});
+
+test("neither a refused nor a released lock keeps a file open", {
+  skip: process.platform !== "linux",
+}, async () => {
+  const directory = fs.realpathSync(temporaryDirectory());
+  const { dev, ino } = fs.statSync(directory);
+  const countOpen = (): number =>
+    fs.readdirSync("/proc/self/fd").filter((fd) => {
+      const stats = fs.statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false });
+      return stats?.dev === dev && stats.ino === ino;
+    }).length;
+  const lock = await lockDirectory(options(directory));
+  await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+  assert.equal(countOpen(), 1);
+  await lock.release();
+  assert.equal(countOpen(), 0);
+});
+
 /** Leaves a lock as a process would that was killed or runs on another machine. */
 function leaveLock(directory: string, owner: object, changedAt: Date): string {
   const path = join(directory, "lock");
@@ -192,6 +218,8 @@ test("whoever loses the lock to another process hears of it, and leaves the lock
   await goOnUntil(() => given.lost.length > 0);
   await assert.rejects(lock.release());
   assert.ok(fs.existsSync(path));
+  fs.rmdirSync(path);
+  await (await lockDirectory(options(directory))).release();
 });
 
 test("a directory that cannot hold data is refused in words", async () => {

@@ -17,7 +17,7 @@
  * The second lock is only touched while the guard is held, so two processes of one machine never
  * race for it. This file uses promises, because it runs once, before the order of events matters.
  */
-import { realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import lockfile from "proper-lockfile";
@@ -72,9 +72,12 @@ export async function lockDirectory(options: DirectoryLockOptions): Promise<Dire
       const release = await takeLock(directory, guard, options);
       return {
         release: async () => {
-          rmSync(join(directory, OWNER), { force: true });
-          await release();
-          await closeGuard(guard);
+          try {
+            rmSync(join(directory, OWNER), { force: true });
+            await release();
+          } finally {
+            await closeGuard(guard);
+          }
         },
       };
     } catch (error) {
@@ -96,11 +99,17 @@ interface Guard {
 
 function takeGuard(directory: string): Promise<Guard | undefined> {
   if (process.platform !== "linux") return Promise.resolve(undefined);
-  const { dev, ino } = statSync(directory);
+  // While the directory is open, its inode number is not given to another, even if it is deleted.
+  const descriptor = openSync(directory, "r");
+  const { dev, ino } = fstatSync(descriptor);
   const name = `raft-kv:${dev}:${ino}`;
   const server = createServer((socket) => socket.destroy());
+  server.once("close", () => closeSync(descriptor));
   return new Promise((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => {
+      // A connection that could not be accepted does not affect the guard.
+      if (server.listening) return;
+      closeSync(descriptor);
       if (error.code === "EADDRINUSE") {
         reject(new DirectoryLockedError(`${directory} is in use by another process`));
       } else resolve(undefined);
