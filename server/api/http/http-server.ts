@@ -299,7 +299,7 @@ export class HttpServer {
       socket.resume();
       this.#refuse(socket, badRequest("This port speaks TLS: use https:// in the address."));
     };
-    sortByFirstByte(server, { silenceMs: handshakeTimeout, plain });
+    sortByFirstByte(server, { silenceMs: handshakeTimeout, clock: this.#options.clock, plain });
     return server;
   }
 

@@ -64,7 +64,7 @@ export class RespServer {
       socket.write(SPEAKS_TLS);
       endSoon(socket, clock);
     };
-    sortByFirstByte(server, { silenceMs: handshakeMs, plain });
+    sortByFirstByte(server, { silenceMs: handshakeMs, clock, plain });
     return server;
   }
 

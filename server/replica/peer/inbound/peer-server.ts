@@ -98,6 +98,7 @@ export class PeerServer {
     const beginning = new Map<string, Socket>();
     sortByFirstByte(server, {
       silenceMs: LIMITS.headersTimeout,
+      clock,
       plain: (socket) => {
         // The socket is handled as if it had been decrypted. A separate server for it would not
         // listen, and Node.js enforces the timeout for headers only on the connections of a
