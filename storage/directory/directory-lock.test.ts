@@ -99,7 +99,9 @@ test("another living process keeps the lock; killed, it gives it up at once", as
   }
 });
 
-test("the lock of a deleted directory does not block a new directory", async () => {
+test("the lock of a deleted directory does not block a new directory", async (context) => {
+  // A renewal would notice the deletion, and give the lock up.
+  context.mock.timers.enable({ apis: ["setTimeout"] });
   const home = temporaryDirectory();
   const deleted = await lockDirectory(options(join(home, "deleted")));
   fs.rmSync(join(home, "deleted"), { recursive: true });

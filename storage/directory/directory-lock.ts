@@ -106,7 +106,7 @@ function takeGuard(directory: string): Promise<Guard | undefined> {
   const server = createServer((socket) => socket.destroy());
   server.once("close", () => closeSync(descriptor));
   return new Promise((resolve, reject) => {
-    server.once("error", (error: NodeJS.ErrnoException) => {
+    server.on("error", (error: NodeJS.ErrnoException) => {
       // A connection that could not be accepted does not affect the guard.
       if (server.listening) return;
       closeSync(descriptor);
