@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { deadlineMs } from "./grpc/deadline.ts";
-import { withPort } from "./testing/etcd-port.ts";
+import { type EtcdPort, withPort } from "./testing/etcd-port.ts";
 import { PUT_REQUEST, PUT_RESPONSE, RANGE_REQUEST, RANGE_RESPONSE } from "./wire/kv-messages.ts";
 import { WATCH_REQUEST, WATCH_RESPONSE } from "./wire/watch-messages.ts";
 
@@ -22,14 +23,18 @@ test("a call ends at its deadline, also while its write still waits", async () =
 });
 
 test("the deadline of a watch ends it, and leaves nothing behind", async () => {
-  await withPort(async ({ server, client }) => {
+  const clock = new ManualClock();
+  clock.soon = (run) => void setImmediate(run);
+  const watchUntilDeadline = async ({ server, client }: EtcdPort): Promise<void> => {
     const stream = client.open("Watch/Watch", { "grpc-timeout": "100000u" });
     stream.send(WATCH_REQUEST, { create_request: { key: "a" } });
     await stream.take(WATCH_RESPONSE, 1);
     assert.equal(server.watchCount, 1);
+    clock.advance(200);
     assert.deepEqual(await stream.ended, EXCEEDED);
     assert.equal(server.watchCount, 0);
-  });
+  };
+  await withPort(watchUntilDeadline, { clock });
 });
 
 test("the time of a client is up before this side ends the call", () => {

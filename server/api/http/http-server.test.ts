@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { SystemClock } from "../../platform/clock.ts";
 import { accountOf, fill, heldUses } from "../../platform/testing/accounts.ts";
+import { StillClock } from "../../platform/testing/still-clock.ts";
 import { createApp, createHttpServer, HTTP_TIMEOUTS } from "./index.ts";
 import {
   errorCode,
@@ -246,16 +247,8 @@ test("a client that half-closes still gets its answer", async () => {
   });
 });
 
-/** A real clock that a test can move forward. */
-class ShiftedClock extends SystemClock {
-  shiftMs = 0;
-  override now(): number {
-    return super.now() + this.shiftMs;
-  }
-}
-
 test("a connection at rest gives way to one that asks for something", async () => {
-  const clock = new ShiftedClock();
+  const clock = new StillClock();
   await withFixture({ connectionsMax: 4, clock }, async ({ port }) => {
     const sockets: Socket[] = [];
     for (let count = 0; count < 4; count += 1) {
@@ -263,13 +256,14 @@ test("a connection at rest gives way to one that asks for something", async () =
       socket.write(get("/livez"));
       await once(socket, "data");
       sockets.push(socket.resume());
+      clock.nowMs += 1;
     }
     const [first, second] = sockets;
     assert(first !== undefined && second !== undefined);
     first.write(get("/livez"));
     await once(first, "data");
     // Now the second connection has been idle for the longest time.
-    clock.shiftMs += 1_000;
+    clock.nowMs += 1_000;
     const closed = once(second, "close");
     assert.equal((await request(port, "PUT /v1/kv/a", [], "x")).status, 200);
     await closed;
@@ -281,7 +275,7 @@ test("a connection at rest gives way to one that asks for something", async () =
 });
 
 test("no connection at work gives way; who asks how the node is gets an answer still", async () => {
-  const clock = new ShiftedClock();
+  const clock = new StillClock();
   await withFixture({ connectionsMax: 16, clock }, async (fixture) => {
     const { port, gateway } = fixture;
     gateway.isHolding = true;
@@ -290,7 +284,7 @@ test("no connection at work gives way; who asks how the node is gets an answer s
     for (const socket of sockets) socket.write(put("a", "x", CLOSE));
     await submitted(fixture, 16);
     for (let second = 0; second < 3; second += 1) {
-      clock.shiftMs += 1_000;
+      clock.nowMs += 1_000;
       const refused = await request(port, "PUT /v1/kv/b", [], "x");
       assert.deepEqual([refused.status, errorCode(refused)], [503, "TOO_MANY_CONNECTIONS"]);
       assert.equal(refused.headers.get("connection"), "close");
@@ -305,7 +299,7 @@ test("no connection at work gives way; who asks how the node is gets an answer s
 });
 
 test("who stopped sending a request gives way, and who does not take an answer", async () => {
-  const clock = new ShiftedClock();
+  const clock = new StillClock();
   await withFixture({ connectionsMax: 2, clock }, async ({ port }) => {
     // JSON has six characters for each byte, which is much more than the socket buffers accept.
     await request(port, "PUT /v1/kv/large", [], "\u0001".repeat(1_000_000));
@@ -318,21 +312,21 @@ test("who stopped sending a request gives way, and who does not take an answer",
     for (let second = 0; second < 4; second += 1) {
       const { status } = await request(port, "PUT /v1/kv/c", [], "x");
       statuses.push(status);
-      clock.shiftMs += 1_000;
+      clock.nowMs += 1_000;
     }
     assert.deepEqual(statuses, [503, 503, 200, 200]);
   });
 });
 
 test("silent connections do not lock other clients out", async () => {
-  const clock = new ShiftedClock();
+  const clock = new StillClock();
   await withFixture({ connectionsMax: 16, clock }, async ({ port }) => {
     for (let round = 0; round < 5; round += 1) {
       const silent = await Promise.all(Array.from({ length: 10 }, () => openSocket(port)));
       for (const socket of silent) socket.resume();
       // The server accepts one connection in each turn of the event loop.
       for (let turn = 0; turn < 20; turn += 1) await new Promise((next) => setImmediate(next));
-      clock.shiftMs += 200;
+      clock.nowMs += 200;
       assert.equal((await request(port, "PUT /v1/kv/a", [], "x")).status, 200);
       assert.equal((await request(port, "GET /livez")).status, 200);
     }

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import type { Protocol } from "../../../clients/contract.ts";
-import { SystemClock } from "../../platform/clock.ts";
 import { createLogger } from "../../platform/logger.ts";
 import type { PortLimits } from "../../platform/places.ts";
+import { StillClock } from "../../platform/testing/still-clock.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { asNode, changeSystem, type Decide } from "../access/system-change.ts";
 import { type Grant, newToken } from "../access/token.ts";
@@ -26,15 +26,6 @@ export interface PortOptions extends Partial<PortLimits> {
   readonly handshakeMs?: number;
   /** For the routes of HTTP. */
   readonly valueBytesMax?: number;
-}
-
-/** Its timers run, but its time only moves when a test says so. */
-class StillClock extends SystemClock {
-  nowMs = 0;
-
-  override now(): number {
-    return this.nowMs;
-  }
 }
 
 export async function openPorts(context: TestContext, options: PortOptions = {}) {

@@ -16,6 +16,7 @@ import {
   everybodyReady,
   PATIENCE_MS,
   readOwnRecord,
+  STEADY_LEADER,
   serverScript,
   startCluster,
   until,
@@ -29,7 +30,7 @@ let cluster: Cluster;
 let kv: KvClient;
 
 before(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, flags: STEADY_LEADER });
   kv = clientOf(cluster);
   await cluster.settled(PATIENCE_MS);
 });

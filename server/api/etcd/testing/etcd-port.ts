@@ -47,9 +47,12 @@ export function closeServer(server: EtcdServer, graceMs = 0): Promise<void> {
 }
 
 /** Runs `use` with a client, and closes everything behind it. */
-export async function withPort(use: (port: EtcdPort) => Promise<void>): Promise<void> {
+export async function withPort(
+  use: (port: EtcdPort) => Promise<void>,
+  options: Partial<EtcdServerOptions> = {},
+): Promise<void> {
   const gateway = new FakeGateway();
-  const server = await startServer(gateway);
+  const server = await startServer(gateway, options);
   const client = new GrpcClient(server.port);
   // The first call gives the store its first revision.
   await client.call("Maintenance/Status", [NOTHING, STATUS_RESPONSE], {});

@@ -1,25 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { SystemClock } from "../../../platform/clock.ts";
+import { StillClock } from "../../../platform/testing/still-clock.ts";
 import { WRONG_PER_SECOND } from "../../access/strangers.ts";
 import { newToken } from "../../access/token.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
-
-/**
- * The clock must stand still, because more guesses are allowed as time passes, and three hundred of
- * them take seconds on a busy machine.
- */
-class StoppedClock extends SystemClock {
-  override now(): number {
-    return 0;
-  }
-}
 
 let fixture: Fixture;
 let admin = "";
 
 before(async () => {
-  fixture = await startFixture({ clock: new StoppedClock() });
+  // More guesses are allowed as time passes, and three hundred take seconds on a busy machine.
+  fixture = await startFixture({ clock: new StillClock() });
   fixture.gateway.raiseLevel(3);
   const made = await request(fixture.port, "POST /v1/tokens", [], '{"name":"root","admin":true}');
   admin = JSON.parse(made.body).token;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Socket } from "node:net";
 import { test } from "node:test";
+import { StillClock } from "../../../platform/testing/still-clock.ts";
 import { Activity } from "../../insight/index.ts";
 import { ROUTES } from "../app.ts";
 import { HTTP_TIMEOUTS } from "../index.ts";
@@ -58,7 +59,8 @@ test("a connection is closed when it was idle for too long after an answer", asy
 for (const fastPath of ["on", "off"] as const) {
   test(`a request that waits for long work is not idle time (fast path ${fastPath})`, async (t) => {
     const timeouts = { ...HTTP_TIMEOUTS, keepAliveMs: 100, checkMs: 20 };
-    const fixture = await startFixture({ timeouts, fastPath });
+    const clock = new StillClock();
+    const fixture = await startFixture({ timeouts, fastPath, clock });
     t.after(() => fixture.close());
     const socket = await openSocket(fixture.port);
     socket.write(GET);
@@ -66,7 +68,9 @@ for (const fastPath of ["on", "off"] as const) {
     socket.write(GET);
     // node:http adds a second to the limit.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_200);
+    clock.nowMs += 1_200;
     assert.match(String(await once(socket, "data")), /^HTTP\/1\.1 404 /u);
+    clock.nowMs += 1_200;
     await once(socket, "close");
   });
 }

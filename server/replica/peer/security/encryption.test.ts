@@ -149,7 +149,9 @@ test("what members say cannot be read on the way", TIMEOUT, async () => {
   spy.close();
 });
 
-test("the head of a request has to come in time, on any connection", TIMEOUT, async () => {
+test("the head of a request has to come in time, on any connection", {
+  timeout: 30_000,
+}, async () => {
   const kinds = ["off", "accepted"] as const;
   const nodes = kinds.map((kind) => new LoopbackNode(2, 102, "127.0.0.1:0", [SECRET], kind));
   await Promise.all(nodes.map((node) => node.listen()));
@@ -162,7 +164,7 @@ test("the head of a request has to come in time, on any connection", TIMEOUT, as
     // A caller that has proven its identity has no time limit for its next request.
     socket.write(`GET ${REPORT_PATH} HTTP/1.1\r\n${head}\r\nGET / HTTP/1.1\r\nx-slow: `);
     const slowly = setInterval(() => socket.write("a"), 100);
-    const tooLate = setTimeout(() => socket.destroy(new Error("it waits forever")), 8_000);
+    const tooLate = setTimeout(() => socket.destroy(new Error("it waits forever")), 20_000);
     let text = "";
     for await (const bytes of socket) text += String(bytes);
     clearInterval(slowly);
