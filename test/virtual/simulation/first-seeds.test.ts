@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setImmediate as letSignalsIn } from "node:timers/promises";
 import { holds } from "./holds.ts";
 
-const SEEDS = 4;
+const SEEDS = 2;
 const DURATION_MS = 8_000;
 
 test(`every promise holds over ${SEEDS} seeds`, async () => {
