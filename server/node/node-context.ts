@@ -23,6 +23,8 @@ export interface Surroundings {
   readonly hasClientPort?: boolean;
   /** Undefined: the key-value store. */
   readonly serve?: Serve | undefined;
+  /** Gets a function that closes each started part, for a process that outlives a failed start. */
+  readonly onStarted?: (close: (done: () => void) => void) => void;
 }
 
 export function nodeContext(

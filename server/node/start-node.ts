@@ -68,10 +68,15 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
 
   const modes = new Modes(context);
+  given.onStarted?.((done) =>
+    modes.close(() => void Promise.allSettled([lock.release()]).then(done)),
+  );
   const { gateway } = modes;
+  const stopClock = pausingClock(clock, () => modes.stopPausedMs);
   const keyring = new Keyring(gateway, admin && markOf(admin));
   const shared = { config, modes, keyring, insight, channels, memory, log, version };
   const clients = new ClientPorts({ ...shared, hasHttp: hasClientPort });
+  given.onStarted?.((done) => clients.close(0, done, stopClock));
   await completion((done) => modes.listen(done));
   discovering.start(context, modes);
   await clients.open();
@@ -88,7 +93,6 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   });
   logStart(config, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
-  const stopClock = pausingClock(clock, () => modes.stopPausedMs);
   const running = { clients, modes, lock, adminToken, insight, discovering, stopClock };
   const parts = { gateway, name: modes, insight, keyring, redis: clients.redisService };
   return { ...parts, stopClock, stop: (done) => stop(running, done) };

@@ -24,17 +24,7 @@ export class EmbeddedMember {
   constructor(options: MemberOptions, serve?: Serve) {
     this.config = configOf(options);
     this.log = loggerOf(options);
-    this.server = startNode(this.config, {
-      log: this.log,
-      version: readVersion(),
-      hasClientPort: false,
-      serve,
-      fail: (error) => {
-        this.log.error({ error: error.message }, "the node has failed");
-        if (options.onFailure === undefined) process.exit(1);
-        options.onFailure(error);
-      },
-    });
+    this.server = this.#start(options, serve);
     this.server.catch((error: Error) => {
       this.log.error({ error: error.message }, "cannot start");
       this.#stopWatching();
@@ -55,6 +45,28 @@ export class EmbeddedMember {
   close(first?: () => Promise<void>): Promise<void> {
     this.#closing ??= this.#end(first);
     return this.#closing;
+  }
+
+  /** A member that cannot listen is stopped, or it would stand for election and keep its lock. */
+  async #start(options: MemberOptions, serve: Serve | undefined): Promise<RunningNode> {
+    const closers: ((done: () => void) => void)[] = [];
+    try {
+      return await startNode(this.config, {
+        log: this.log,
+        version: readVersion(),
+        hasClientPort: false,
+        serve,
+        onStarted: (close) => closers.push(close),
+        fail: (error) => {
+          this.log.error({ error: error.message }, "the node has failed");
+          if (options.onFailure === undefined) process.exit(1);
+          options.onFailure(error);
+        },
+      });
+    } catch (error) {
+      for (const close of closers.reverse()) await new Promise<void>(close);
+      throw error;
+    }
   }
 
   /** A single member has no other one that could take over. */

@@ -4,7 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -116,6 +118,27 @@ describe("a machine of one's own", () => {
     assert.deepEqual(await last.replica.read(() => [...last.items], options), queued.slice(1));
   });
 });
+
+for (const taken of ["peer", "redis", "etcd"] as const) {
+  test(`a node whose ${taken} port is taken stops, and can be started again`, async (context) => {
+    const data = mkdtempSync(join(tmpdir(), "raft-kv-embedded-"));
+    context.after(() => rmSync(data, { recursive: true, force: true }));
+    const [peer, client, redis, etcd] = await freePorts(4);
+    const cluster = `1=127.0.0.1:${peer}/127.0.0.1:${client}`;
+    const settings = { redisListen: `127.0.0.1:${redis}`, etcdListen: `127.0.0.1:${etcd}` };
+    const other = createServer().unref().listen({ peer, redis, etcd }[taken], "127.0.0.1");
+    await once(other, "listening");
+    const log = { info: () => {}, warn: () => {}, error: () => {} };
+    const options = { id: 1, cluster, data, settings, log };
+    await assert.rejects(createNode(options).ready(), { code: "EADDRINUSE" });
+    await once(other.close(), "close");
+    const node = createNode(options);
+    await node.ready();
+    await node.kv.put("greeting", "hello");
+    assert.equal((await node.kv.get("greeting"))?.value, "hello");
+    await node.close();
+  });
+}
 
 test("settings that cannot be right are refused as on the command line", () => {
   assert.throws(
