@@ -1,14 +1,15 @@
 /**
  * Ends what runs under a lock when `raft-kv lock` itself is killed, and cannot. It is a shell that
- * waits for a line or for the end of its input; only Linux tells it whom to end.
+ * reads the program's process id, and then waits for another line or for the end of its input; only
+ * Linux tells it whom to end.
  */
 import { spawn } from "node:child_process";
 import { standingOf } from "./processes.ts";
 
 /** Finds the same processes as family.ts. */
 const SCRIPT = `
-read -r _ && exit
-setting=$1 session=$2 program=$3 family=" $3 "
+read -r program && read -r _ && exit
+setting=$1 session=$2 family=" $program "
 for signal in TERM KILL; do
   known=$family family=" " before=
   for file in $(grep -lsF -e "$setting" /proc/[0-9]*/environ); do
@@ -30,15 +31,21 @@ for signal in TERM KILL; do
   sleep 2
 done`;
 
+export interface Guard {
+  /** Until this is called, the guard finds the program only by its environment. */
+  watch(program: number): void;
+  cancel(): void;
+}
+
 /**
- * `setting` is an environment variable that only the processes of the program have. Returns a
- * function that cancels the guard.
+ * Must be called before the program starts, since this process may be killed at any time. `setting`
+ * is an environment variable that only the processes of the program have.
  */
-export function guard(program: number, setting: string): () => void {
+export function startGuard(setting: string): Guard {
   const session = standingOf(process.pid)?.session;
-  if (session === undefined) return () => {};
+  if (session === undefined) return { watch: () => {}, cancel: () => {} };
   // It has its own session, so it survives whatever ends this process.
-  const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session), String(program)], {
+  const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session)], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
     env: { PATH: process.env["PATH"] },
@@ -47,5 +54,9 @@ export function guard(program: number, setting: string): () => void {
   shell.on("error", () => undefined);
   shell.stdin.on("error", () => undefined);
   shell.unref();
-  return () => void shell.stdin.end("over\n");
+  return {
+    watch: (program) => void shell.stdin.write(`${program}\n`),
+    // Two lines, because the program may not have started.
+    cancel: () => void shell.stdin.end("\n\n"),
+  };
 }

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { isatty } from "node:tty";
 import { Family } from "./family.ts";
-import { guard } from "./guard.ts";
+import { type Guard, startGuard } from "./guard.ts";
 import { standingOf } from "./processes.ts";
 
 /** The exit code of shells if the program does not exist. */
@@ -33,17 +33,25 @@ export async function runProgram(
   // one, Node.js keeps the signal for a later turn, in which the signal is passed on.
   const keep = (): void => {};
   for (const name of PASSED_ON) process.on(name, keep);
+  const guard = startGuard(settingOf(env));
   try {
-    return await supervise(words, env, signal);
+    return await supervise(words, env, signal, guard);
   } finally {
+    guard.cancel();
     for (const name of PASSED_ON) process.off(name, keep);
   }
+}
+
+/** Returns the variable by which the processes of the program are found, as `NAME=VALUE`. */
+function settingOf(env: Readonly<Record<string, string>>): string {
+  return Object.entries(env).map((pair) => pair.join("="))[0] ?? "";
 }
 
 async function supervise(
   [program = "", ...args]: readonly string[],
   env: Readonly<Record<string, string>>,
   signal: AbortSignal,
+  guard: Guard,
 ): Promise<number> {
   const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
   if (child.pid === undefined) {
@@ -51,9 +59,8 @@ async function supervise(
     process.stderr.write(`raft-kv: ${error.message}\n`);
     return NOT_FOUND;
   }
-  const setting = Object.entries(env).map((pair) => pair.join("="))[0] ?? "";
-  const family = new Family(child.pid, setting);
-  const callOff = guard(child.pid, setting);
+  guard.watch(child.pid);
+  const family = new Family(child.pid, settingOf(env));
   let isTold = false;
   const pass = (name: NodeJS.Signals): void => {
     isTold ||= !HARMLESS.has(name);
@@ -79,7 +86,6 @@ async function supervise(
     else await family.hangUp();
     return exitCode;
   } finally {
-    callOff();
     for (const name of PASSED_ON) process.off(name, pass);
     signal.removeEventListener("abort", lose);
   }

@@ -60,11 +60,14 @@ async function happens(what: string, isSo: () => boolean): Promise<void> {
   await until({ what, limitMs: PATIENCE_MS }, () => isSo() || undefined);
 }
 
+function stateOf(pid: string | number | undefined): string {
+  assert.match(`${pid}`, /^\d+$/u);
+  return spawnSync("ps", ["-o", "stat=", "-p", `${pid}`], { encoding: "latin1" }).stdout;
+}
+
 /** An ended process remains in the list of processes until its parent reads the exit code. */
 function isRunning(pid: string | undefined): boolean {
-  assert.match(pid ?? "", /^\d+$/u);
-  const { stdout } = spawnSync("ps", ["-o", "stat=", "-p", `${pid}`], { encoding: "latin1" });
-  return /^[^Z\s]/u.test(stdout);
+  return /^[^Z\s]/u.test(stateOf(pid));
 }
 
 test("nothing that ran under a lock is left when the lock is free", async () => {
@@ -83,8 +86,8 @@ test("nothing that ran under a lock is left when the lock is free", async () => 
         const locked = lock(cluster, `${signal} ${starter}`, WORK, starter);
         const [work] = await said(locked, /\d+\n/u);
         assert.ok(isRunning(work));
-        const children = () => listedByPs().filter(({ parent }) => parent === locked.child.pid);
-        if (code === null) await happens("the guard runs", () => children().length === 2);
+        // Once the command sleeps, its guard knows the program, even without its environment.
+        await happens("the command sleeps", () => stateOf(locked.child.pid).startsWith("S"));
         locked.child.kill(signal);
         assert.equal(await locked.ended, code);
         // A killed command cannot wait for the others, so a guard process ends them.
@@ -108,6 +111,16 @@ test("a signal that comes while the program starts is passed on", async () => {
     for (const signal of ["TERM", "HUP"] as const) {
       const locked = lock(cluster, signal, `kill -${signal} $PPID; exec sleep 30`);
       assert.equal(await locked.ended, 128 + constants.signals[`SIG${signal}`], signal);
+    }
+  });
+});
+
+test("a program ends if the command is killed while the program starts", async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    for (const name of ["a", "b", "c"]) {
+      const locked = lock(cluster, name, "echo $$; kill -KILL $PPID; exec sleep 60");
+      const [program] = await said(locked, /\d+\n/u);
+      await happens("the program ends", () => !isRunning(program));
     }
   });
 });
