@@ -32,10 +32,12 @@ for signal in TERM KILL; do
 done`;
 
 export interface Guard {
-  /** Until this is called, the guard finds the program only by its environment. */
+  /** Before this call, the guard finds the program only by its environment, in this session. */
   watch(program: number): void;
   cancel(): void;
 }
+
+const NO_GUARD: Guard = { watch: () => {}, cancel: () => {} };
 
 /**
  * Must be called before the program starts, since this process may be killed at any time. `setting`
@@ -43,7 +45,7 @@ export interface Guard {
  */
 export function startGuard(setting: string): Guard {
   const session = standingOf(process.pid)?.session;
-  if (session === undefined) return { watch: () => {}, cancel: () => {} };
+  if (session === undefined) return NO_GUARD;
   // It has its own session, so it survives whatever ends this process.
   const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session)], {
     detached: true,
@@ -52,6 +54,7 @@ export function startGuard(setting: string): Guard {
   });
   // Without a shell, there is no guard.
   shell.on("error", () => undefined);
+  if (shell.pid === undefined) return NO_GUARD;
   shell.stdin.on("error", () => undefined);
   shell.unref();
   return {

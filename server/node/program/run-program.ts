@@ -29,11 +29,11 @@ export async function runProgram(
   env: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<number> {
+  const guard = startGuard(settingOf(env));
   // Without a listener, a signal during the start would end this process and not the program. With
   // one, Node.js keeps the signal for a later turn, in which the signal is passed on.
   const keep = (): void => {};
   for (const name of PASSED_ON) process.on(name, keep);
-  const guard = startGuard(settingOf(env));
   try {
     return await supervise(words, env, signal, guard);
   } finally {
