@@ -68,8 +68,8 @@ const LONG = [
 ];
 
 /**
- * More files that only run with `npm run test:all`. Most of them try many random inputs. In a
- * process of its own, each would spend much of its time until V8 has optimized the code of its area.
+ * More files that only run with `npm run test:all`: random inputs, limits and timeouts. In a process
+ * of its own, each would spend much of its time until V8 has optimized the code of its area.
  */
 const SLOW = [
   "clients/import/read-import.test.ts",

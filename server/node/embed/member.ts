@@ -47,7 +47,7 @@ export class EmbeddedMember {
     return this.#closing;
   }
 
-  /** A member that cannot listen is stopped, or it would stand for election and keep its lock. */
+  /** Stops a member that cannot listen; otherwise it would stand for election and keep its lock. */
   async #start(options: MemberOptions, serve: Serve | undefined): Promise<RunningNode> {
     const closers: ((done: () => void) => void)[] = [];
     try {
@@ -84,10 +84,11 @@ export class EmbeddedMember {
   }
 
   async #end(first: (() => Promise<void>) | undefined): Promise<void> {
-    const server = await this.server;
+    // A failed start was logged, and has left nothing to stop.
+    const server = await this.server.catch(() => undefined);
     await first?.();
     this.#stopWatching();
-    await new Promise<void>((done) => server.stop(done));
+    if (server !== undefined) await new Promise<void>((done) => server.stop(done));
   }
 }
 

@@ -68,18 +68,26 @@ export function createReplica<Command, Result>(
 ): Replica<Command, Result> {
   // There is no port for clients, so nobody could finish an upgrade by hand.
   const settings = { token: TOKEN, autoUpgrade: true, ...options.settings };
-  const member = new EmbeddedMember({ ...options, settings }, (context, storage, _store, ends) =>
-    serveMachine(context, storage, ends, {
-      machine: new HostedMachine(options.machine),
+  const { machine } = options;
+  let firstState: string | undefined;
+  const member = new EmbeddedMember({ ...options, settings }, (context, storage, _store, ends) => {
+    firstState ??= JSON.stringify(machine.save());
+    return serveMachine(context, storage, ends, {
+      machine: new HostedMachine(machine),
       // No protocol reads keys here.
       store: new KvStateMachine(),
       acceptsCommand: () => true,
       quota: undefined,
-    }),
-  );
-  const starting = member.server.then(({ gateway }) => {
-    return { gateway, caller: new Caller(randomIdentifier(), gateway, member.clock) };
+    });
   });
+  const starting = member.server.then(
+    ({ gateway }) => ({ gateway, caller: new Caller(randomIdentifier(), gateway, member.clock) }),
+    (error: unknown) => {
+      // The start may have applied a part of the log, which the next attempt applies again.
+      if (firstState !== undefined) machine.load(JSON.parse(firstState) as never);
+      throw error;
+    },
+  );
   // The error was logged, and callers get it.
   starting.catch(() => {});
   return {
@@ -90,7 +98,7 @@ export function createReplica<Command, Result>(
     },
     read: async (look, { timeoutMs = TIMEOUT_MS } = {}) =>
       (await starting).caller.read(look, timeoutMs),
-    ready: () => member.ready(),
+    ready: () => starting.then(() => member.ready()),
     status: async () => {
       const { role, term, leaderId, lastApplied } = (await starting).gateway.status();
       return { role, term, leaderId, lastApplied };
