@@ -26,7 +26,9 @@ export const CALL: Handshake = {
 
 function challengeOf(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
-    const asking = request({ port, host: "127.0.0.1", path: CHALLENGE_PATH }, (answer) => {
+    // A kept connection never proves the secret, so the node would close it at some later request.
+    const options = { port, host: "127.0.0.1", path: CHALLENGE_PATH, agent: false };
+    const asking = request(options, (answer) => {
       answer.resume();
       resolve(String(answer.headers[CHALLENGE_HEADER]));
     });
