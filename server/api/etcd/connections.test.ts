@@ -147,7 +147,7 @@ test("answers in JSON that a client does not read count, too", async () => {
     socket.write(head + body);
     return socket;
   });
-  await until(() => server.connectionCount >= 3);
+  await until(() => memory.shedCountOf("etcd-buffers") >= 3);
   await until(() => server.connectionCount <= 5);
   assert.ok((await ask("/v3/kv/range", { key: "YTA=" })).ok);
   for (const socket of careless) socket.destroy();
