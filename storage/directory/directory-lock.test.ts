@@ -111,9 +111,9 @@ test("the lock of a deleted directory does not block a new directory", async (co
 });
 
 test("neither a refused nor a released lock keeps a file open", {
-  skip: process.platform !== "linux",
+  skip: process.platform === "linux" ? false : "only Linux has the guard",
 }, async () => {
-  const directory = fs.realpathSync(temporaryDirectory());
+  const directory = temporaryDirectory();
   const { dev, ino } = fs.statSync(directory);
   const countOpen = (): number =>
     fs.readdirSync("/proc/self/fd").filter((fd) => {
