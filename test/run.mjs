@@ -6,7 +6,6 @@
  *   node test/run.mjs server/replica  all tests whose path has this in it; several parts may be given
  *   node test/run.mjs --slow          all that `npm test` leaves out
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
- *   node test/run.mjs --seeds         the seeds of the simulator and the lab; --no-seeds: all others
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
  * time as one process with other tests, and only one of those that load their nodes fully.
@@ -33,14 +32,14 @@ const HINT =
   "node test/run.mjs server/replica";
 
 /** Runs one process of tests after another, each from the first queue that is not empty. */
-async function work(queues, report, timeout) {
+async function work(queues, report) {
   for (;;) {
     const next = queues.find((queue) => queue.length > 0)?.shift();
     if (next === undefined) return;
     // A process is reported when it has ended, so that the lines of two processes do not mix.
     const events = [];
     const startedAtMs = performance.now();
-    const stream = run({ files: [next.file], timeout });
+    const stream = run({ files: [next.file], timeout: PROCESS_TIMEOUT_MS });
     for await (const event of stream) events.push(event);
     // Node.js reports a file without tests as a test that has passed.
     if (events.some(({ type, data }) => type === "test:pass" && data.name === next.file)) {
@@ -78,12 +77,10 @@ async function main() {
   const others = queue;
   // Builds the server first, because two builds at the same time would break running tests.
   if (heavy.length + endToEnd.length > 0) serverScript();
-  // `.ci/run` gives the seeds only the time that its other stages leave, and has its own limit.
-  const timeout = chosen.mayBeKeptWaiting ? Infinity : PROCESS_TIMEOUT_MS;
   await Promise.all([
-    work([heavy, endToEnd, others], report, timeout),
-    work([endToEnd, others], report, timeout),
-    work([others, endToEnd], report, timeout),
+    work([heavy, endToEnd, others], report),
+    work([endToEnd, others], report),
+    work([others, endToEnd], report),
   ]);
   process.exitCode = (await report.end(chosen.isShort ? HINT : undefined)) ? 0 : 1;
 }

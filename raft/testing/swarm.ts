@@ -120,7 +120,7 @@ function explain(
 ): ViolationError {
   const lines = [
     `seed ${seed}: ${cause instanceof Error ? cause.message : String(cause)}`,
-    `replay: RAFT_SEED=${seed} node --import tsx --test raft/simulation.test.ts`,
+    `replay: RAFT_SEED=${seed} node --import tsx --test raft/simulation.heavy.test.ts`,
     JSON.stringify({ ...options, ...plan }),
     ...cluster.trace.slice(-RECENTLY_REPORTED_LINES),
   ];

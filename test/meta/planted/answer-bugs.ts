@@ -1,7 +1,7 @@
 /** Bugs in the remembered answers to writes that may be repeated. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const KEYED = testFile("server/kv/3-execution/sessions/keyed-answers.test.ts");
+const KEYED = testFile("server/kv/3-execution/sessions/keyed-answers.slow.test.ts");
 
 export const ANSWER_BUGS: readonly PlantedBug[] = [
   {

@@ -48,6 +48,6 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
         replace: "const CALLS_MAX = 48_000;",
       },
     ],
-    finders: [testFile("clients/transport/call-slots.test.ts")],
+    finders: [testFile("clients/transport/call-slots.slow.test.ts")],
   },
 ];

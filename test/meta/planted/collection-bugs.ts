@@ -1,9 +1,9 @@
 /** Bugs in hashes, sets and sorted sets. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const MODEL = testFile("server/kv/3-execution/collections/collections.test.ts");
-const WHOLE = testFile("server/kv/3-execution/collections/whole-keys.test.ts");
-const LISTS = testFile("server/kv/3-execution/collections/lists.test.ts");
+const MODEL = testFile("server/kv/3-execution/collections/collections.slow.test.ts");
+const WHOLE = testFile("server/kv/3-execution/collections/whole-keys.slow.test.ts");
+const LISTS = testFile("server/kv/3-execution/collections/lists.slow.test.ts");
 
 export const COLLECTION_BUGS: readonly PlantedBug[] = [
   {

@@ -29,7 +29,7 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("test/virtual/outlived.test.ts")],
+    finders: [testFile("test/virtual/outlived.slow.test.ts")],
   },
   {
     number: 134,
@@ -41,7 +41,7 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
         replace: "const isKept = false;",
       },
     ],
-    finders: [testFile("test/virtual/outlived.test.ts")],
+    finders: [testFile("test/virtual/outlived.slow.test.ts")],
   },
   {
     number: 135,

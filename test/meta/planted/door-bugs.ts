@@ -24,7 +24,7 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
         replace: "node.role",
       },
     ],
-    finders: [testFile("test/virtual/guest.test.ts")],
+    finders: [testFile("test/virtual/guest.slow.test.ts")],
   },
   {
     number: 81,
@@ -53,6 +53,6 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
         replace: "if (this.#strangers.size > STRANGERS_MAX) this.#end(socket);",
       },
     ],
-    finders: [testFile("server/replica/peer/inbound/strangers.test.ts")],
+    finders: [testFile("server/replica/peer/inbound/strangers.slow.test.ts")],
   },
 ];

@@ -18,7 +18,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("test/virtual/founding.test.ts")],
+    finders: [testFile("test/virtual/founding.slow.test.ts")],
   },
   {
     number: 59,
@@ -30,7 +30,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "return now >= 0;",
       },
     ],
-    finders: [testFile("test/virtual/simulation/snapshots.test.ts")],
+    finders: [testFile("test/virtual/simulation/snapshots.slow.test.ts")],
   },
   {
     number: 60,
@@ -42,7 +42,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("test/virtual/failover.test.ts")],
+    finders: [testFile("test/virtual/failover.slow.test.ts")],
   },
   {
     number: 61,
@@ -54,7 +54,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "if (node.hasReady()) while (node.hasReady()) this.#handle(node.ready());",
       },
     ],
-    finders: [testFile("test/virtual/turns.test.ts")],
+    finders: [testFile("test/virtual/turns.slow.test.ts")],
   },
   {
     number: 62,
@@ -78,7 +78,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "export const FRAME_BYTES_MAX = ENTRY_VALUE_BYTES_MAX;",
       },
     ],
-    finders: [testFile("test/virtual/turns.test.ts")],
+    finders: [testFile("test/virtual/turns.slow.test.ts")],
   },
   {
     number: 64,
@@ -90,7 +90,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "return this.#carrier === undefined && this.#dial === undefined;",
       },
     ],
-    finders: [testFile("test/virtual/network/peer-links.test.ts")],
+    finders: [testFile("test/virtual/network/peer-links.slow.test.ts")],
   },
   {
     number: 65,
@@ -186,7 +186,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("test/virtual/divergence.test.ts")],
+    finders: [testFile("test/virtual/divergence.slow.test.ts")],
   },
   {
     number: 73,
@@ -222,7 +222,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "if (neededFrom > 0) return {",
       },
     ],
-    finders: [testFile("test/virtual/simulation/snapshots.test.ts")],
+    finders: [testFile("test/virtual/simulation/snapshots.slow.test.ts")],
   },
   {
     number: 76,
@@ -258,6 +258,6 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "storage.hasRoom(command.length)",
       },
     ],
-    finders: [testFile("test/virtual/simulation/full-disks.test.ts")],
+    finders: [testFile("test/virtual/simulation/full-disks.slow.test.ts")],
   },
 ];

@@ -1,7 +1,7 @@
 /** Bugs in how history is stored, compacted and transferred. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const COMPACTION = testFile("server/kv/5-machine/compaction.test.ts");
+const COMPACTION = testFile("server/kv/5-machine/compaction.heavy.test.ts");
 
 export const HISTORY_BUGS: readonly PlantedBug[] = [
   {
@@ -29,7 +29,7 @@ export const HISTORY_BUGS: readonly PlantedBug[] = [
         replace: "item.revision > readable + 1) return;",
       },
     ],
-    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.heavy.test.ts")],
   },
   {
     number: 99,

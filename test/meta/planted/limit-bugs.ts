@@ -1,8 +1,8 @@
 /** Commands that meet a limit, and are done in part or answered wrongly. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const RANDOM = testFile("test/virtual/limits/random.test.ts");
-const EXAMPLES = testFile("test/virtual/limits/whole.test.ts");
+const RANDOM = testFile("test/virtual/limits/random.heavy.test.ts");
+const EXAMPLES = testFile("test/virtual/limits/whole.slow.test.ts");
 
 export const LIMIT_BUGS: readonly PlantedBug[] = [
   {
@@ -87,7 +87,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
         replace: "isForwarded: waiter === undefined",
       },
     ],
-    finders: [testFile("test/virtual/limits/real-sizes.test.ts")],
+    finders: [testFile("test/virtual/limits/real-sizes.heavy.test.ts")],
   },
   {
     number: 177,
@@ -135,7 +135,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
         replace: "const isPast = false;",
       },
     ],
-    finders: [testFile("test/conformance/collection-keys.test.ts")],
+    finders: [testFile("test/conformance/collection-keys.slow.test.ts")],
   },
   {
     number: 181,

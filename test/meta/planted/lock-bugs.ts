@@ -1,7 +1,7 @@
 /** Bugs that make locks unsafe. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const OUTAGES = testFile("test/virtual/locks/outages.test.ts");
+const OUTAGES = testFile("test/virtual/locks/outages.slow.test.ts");
 
 export const LOCK_BUGS: readonly PlantedBug[] = [
   {
@@ -14,7 +14,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
         replace: "command.lock.token < 0",
       },
     ],
-    finders: [testFile("test/virtual/locks/locks.test.ts")],
+    finders: [testFile("test/virtual/locks/locks.slow.test.ts")],
   },
   {
     number: 92,

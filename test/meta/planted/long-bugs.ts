@@ -1,7 +1,7 @@
 /** Faults of large commands and of long work. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const SCENES = testFile("test/virtual/simulation/long-commands.test.ts");
+const SCENES = testFile("test/virtual/simulation/long-commands.slow.test.ts");
 const GRACE = "server/replica/long-work/lease-grace.ts";
 
 export const LONG_BUGS: readonly PlantedBug[] = [
@@ -112,6 +112,6 @@ export const LONG_BUGS: readonly PlantedBug[] = [
         replace: "this.#deps.propose(part, ended, longWork.beganAt + 1e9);",
       },
     ],
-    finders: [testFile("test/virtual/limits/long-work-expiry.test.ts")],
+    finders: [testFile("test/virtual/limits/long-work-expiry.heavy.test.ts")],
   },
 ];

@@ -3,7 +3,7 @@
  */
 import { type PlantedBug, SWARM, simulation, testFile } from "./planted-bug.ts";
 
-const PODS = testFile("test/virtual/discovery/discovery.test.ts");
+const PODS = testFile("test/virtual/discovery/discovery.heavy.test.ts");
 
 export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   {

@@ -18,7 +18,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     finders: [
       SWARM,
       testFile("raft/lost-voters.test.ts"),
-      testFile("test/virtual/simulation/membership.test.ts"),
+      testFile("test/virtual/simulation/membership.slow.test.ts"),
     ],
   },
   {
@@ -58,7 +58,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     ],
     finders: [
       testFile("server/replica/members/accepted-callers.test.ts"),
-      testFile("test/virtual/simulation/membership.test.ts"),
+      testFile("test/virtual/simulation/membership.slow.test.ts"),
     ],
   },
   {

@@ -36,6 +36,6 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("test/virtual/limits/long-scripts.test.ts")],
+    finders: [testFile("test/virtual/limits/long-scripts.slow.test.ts")],
   },
 ];

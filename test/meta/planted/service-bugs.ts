@@ -44,7 +44,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: "this.#waiting.push(...again);",
       },
     ],
-    finders: [testFile("test/virtual/order.test.ts")],
+    finders: [testFile("test/virtual/order.slow.test.ts")],
   },
   {
     number: 51,
@@ -81,7 +81,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: "...readerOf(() => records)",
       },
     ],
-    finders: [testFile("server/api/http/response/large-answers.test.ts")],
+    finders: [testFile("server/api/http/response/large-answers.slow.test.ts")],
   },
   {
     number: 56,

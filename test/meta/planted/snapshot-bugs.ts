@@ -12,7 +12,7 @@ export const SNAPSHOT_BUGS: readonly PlantedBug[] = [
         replace: "const readable = this.#compactedRevision;",
       },
     ],
-    finders: [simulation(), testFile("server/kv/1-store/memory/memory-store.test.ts")],
+    finders: [simulation(), testFile("server/kv/1-store/memory/memory-store.heavy.test.ts")],
   },
   {
     number: 42,

@@ -16,7 +16,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
           "    }",
       },
     ],
-    finders: [testFile("storage/array-model.test.ts"), simulation()],
+    finders: [testFile("storage/array-model.slow.test.ts"), simulation()],
   },
   {
     number: 5,
@@ -62,7 +62,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         replace: "return ZERO;",
       },
     ],
-    finders: [testFile("storage/bit-flip.test.ts")],
+    finders: [testFile("storage/bit-flip.slow.test.ts")],
   },
   {
     number: 32,
@@ -144,7 +144,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         replace: "if (sequence >= this.#begunSegment || lastIndex > through + 1) break;",
       },
     ],
-    finders: [testFile("storage/array-model.test.ts")],
+    finders: [testFile("storage/array-model.slow.test.ts")],
   },
   {
     number: 40,
@@ -176,6 +176,6 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         replace: ";",
       },
     ],
-    finders: [testFile("storage/bit-flip.test.ts")],
+    finders: [testFile("storage/bit-flip.slow.test.ts")],
   },
 ];

@@ -1,8 +1,8 @@
 /** Bugs in transactions, history, expiry, leases, locks and watches. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const BLOCKS = testFile("server/kv/1-store/engines/lasting/block-file.test.ts");
-const LASTING = testFile("server/kv/1-store/engines/lasting/lasting-engines.test.ts");
+const BLOCKS = testFile("server/kv/1-store/engines/lasting/block-file.slow.test.ts");
+const LASTING = testFile("server/kv/1-store/engines/lasting/lasting-engines.slow.test.ts");
 
 export const STORE_BUGS: readonly PlantedBug[] = [
   {
@@ -51,7 +51,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
         replace: "this.#compactedRevision",
       },
     ],
-    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.heavy.test.ts")],
   },
   {
     number: 103,
@@ -172,7 +172,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     });`,
       },
     ],
-    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.heavy.test.ts")],
   },
   {
     number: 125,
@@ -196,7 +196,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/kv/1-store/engine-store/engine-store.test.ts")],
+    finders: [testFile("server/kv/1-store/engine-store/engine-store.heavy.test.ts")],
   },
   {
     number: 127,

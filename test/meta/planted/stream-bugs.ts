@@ -3,7 +3,7 @@ import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 const STREAMS = testFile("server/api/resp/streams/streams.test.ts");
 /** The store beside the specification of the simulator, without a cluster. */
-const SPECIFIED = testFile("test/virtual/simulation/collections.test.ts");
+const SPECIFIED = testFile("test/virtual/simulation/collections.slow.test.ts");
 
 export const STREAM_BUGS: readonly PlantedBug[] = [
   {

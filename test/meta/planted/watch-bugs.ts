@@ -24,7 +24,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
         replace: "place: new Bookmark(this.#revision + 1),",
       },
     ],
-    finders: [testFile("server/api/watch/model.test.ts")],
+    finders: [testFile("server/api/watch/model.slow.test.ts")],
   },
   {
     number: 52,
@@ -36,7 +36,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
         replace: "const first = this.#tail.findIndex((message) => message.revision >= revision);",
       },
     ],
-    finders: [testFile("server/api/watch/model.test.ts")],
+    finders: [testFile("server/api/watch/model.slow.test.ts")],
   },
   {
     number: 52,

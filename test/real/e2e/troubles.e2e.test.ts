@@ -1,7 +1,7 @@
 /**
  * Causes the problems that `raft-kv doctor` and the alerts in docs/monitoring report, on real
  * nodes, and checks that they do. Problems of links and clocks are in lagging.e2e.test.ts, and
- * those of versions in upgrade.e2e.test.ts.
+ * those of versions in upgrade.heavy.e2e.test.ts.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

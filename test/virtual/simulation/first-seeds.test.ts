@@ -1,6 +1,6 @@
 /**
- * Runs a few seeds of the simulator. simulation.test.ts runs many, and checks which faults they
- * had.
+ * Runs a few seeds of the simulator. simulation.heavy.test.ts runs many, and checks which faults
+ * they had.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,7 @@
 /**
  * The limits of commands on collections are part of the meaning of the log: if one release executed
  * more of an entry than another, their states would differ. So these digests never change, like
- * those of meaning.test.ts. A different limit needs a new feature level.
+ * those of meaning.slow.test.ts. A different limit needs a new feature level.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
