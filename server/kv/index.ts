@@ -15,7 +15,7 @@ export { writeBytes } from "./1-store/bytes/bytes.ts";
 export { KeySet } from "./1-store/bytes/key-set.ts";
 export { EngineStore } from "./1-store/engine-store/engine-store.ts";
 export { UnsupportedFeatureLevelError } from "./1-store/errors.ts";
-export { checkFeatureLevel, LEVEL_6, LEVEL_7, LEVEL_8 } from "./1-store/feature-level.ts";
+export { checkFeatureLevel } from "./1-store/feature-level.ts";
 export { drawHashSecret } from "./1-store/hashes/keyed-hash.ts";
 export type { StateHash } from "./1-store/hashes/state-hash.ts";
 export { openMemoryStore } from "./1-store/memory/memory-store.ts";
@@ -69,11 +69,10 @@ export {
   isCall,
   textsOfAnswer,
 } from "./2-commands/command/call.ts";
-export {
-  COLLECTIONS_LEVEL,
-  type CollectionOperation,
-  type ElementOf,
-  type ElementPick,
+export type {
+  CollectionOperation,
+  ElementOf,
+  ElementPick,
 } from "./2-commands/command/collection-operation.ts";
 export {
   encodeCloseSession,
@@ -90,7 +89,7 @@ export {
 } from "./2-commands/command/command-decoder.ts";
 export { SESSION_RANDOM_BYTES } from "./2-commands/command/command-layout.ts";
 export type { Coordination } from "./2-commands/command/coordination.ts";
-export { type LeaseRequest, QUIET_LEASES_LEVEL } from "./2-commands/command/lease-request.ts";
+export type { LeaseRequest } from "./2-commands/command/lease-request.ts";
 export type { ListOperation } from "./2-commands/command/list-operation.ts";
 export type {
   Keys,
@@ -125,7 +124,6 @@ export type {
 } from "./2-commands/command/stream-operation.ts";
 export type { SystemWrite } from "./2-commands/command/system-write.ts";
 export {
-  COMPACTION_LEVEL,
   encodeCompactBefore,
   encodeCoordination,
   encodeLease,
@@ -206,7 +204,6 @@ export {
   TOKENS_NEEDED,
 } from "./3-execution/system/system-space.ts";
 export { isWarned, type Used } from "./3-execution/system/usage.ts";
-export { HISTORY_LEVEL } from "./3-execution/transaction/executor.ts";
 export { parseInteger } from "./3-execution/transaction/integer.ts";
 export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
 export { type CommandLimits, FIXED_LIMITS } from "./3-execution/transaction/limits.ts";

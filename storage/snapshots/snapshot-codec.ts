@@ -29,7 +29,8 @@ export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
 const MAGIC = "RAFT-SNAPSHOT";
 const FORMAT_VERSION = 1;
-const FEATURE_LEVEL = 1;
+/** The file calls this its feature level, which is unrelated to that of the cluster. */
+const FILE_FEATURES = 1;
 
 /** A snapshot's description together with the cluster and the node that wrote it. */
 export interface DescribedSnapshot extends SnapshotDescription {
@@ -59,7 +60,7 @@ export function encodeDescription(description: SnapshotDescription, writer: Iden
   const bytes = new ByteWriter();
   bytes.raw(Buffer.from(MAGIC, "latin1"));
   bytes.u32(FORMAT_VERSION);
-  bytes.u32(FEATURE_LEVEL);
+  bytes.u32(FILE_FEATURES);
   bytes.shortText(writer.clusterId);
   bytes.uint(writer.nodeId);
   bytes.uint(writer.incarnation);
@@ -81,8 +82,9 @@ export function decodeDescription(payload: Uint8Array): DescribedSnapshot {
   }
   const version = bytes.u32();
   if (version !== FORMAT_VERSION) throw new UnsupportedFormatError("snapshot version", version);
-  const level = bytes.u32();
-  if (level > FEATURE_LEVEL) throw new UnsupportedFormatError("snapshot feature level", level);
+  const features = bytes.u32();
+  if (features > FILE_FEATURES)
+    throw new UnsupportedFormatError("snapshot feature level", features);
   const writer = { clusterId: bytes.shortText(), nodeId: bytes.uint(), incarnation: bytes.uint() };
   const group = bytes.u32();
   const term = bytes.uint();

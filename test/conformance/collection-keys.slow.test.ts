@@ -1,4 +1,5 @@
 /** What programs without the Redis protocol learn about keys with hashes, lists, sets, streams. */
+
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { runClientCommand } from "../../clients/cli/cli.ts";
@@ -6,12 +7,8 @@ import { KvClient } from "../../clients/kv-client.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import {
-  COLLECTIONS_LEVEL,
-  encodeOperation,
-  LEVEL_8,
-  type Operation,
-} from "../../server/kv/index.ts";
+import { encodeOperation, type Operation } from "../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_8 } from "../../server/kv/testing/levels.ts";
 
 let fixture: Fixture;
 let client: KvClient;

@@ -1,9 +1,11 @@
 /** Collections through the client, with Redis commands as the other view of the data. */
+
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { ElementChange } from "../../clients/index.ts";
 import { request } from "../../server/api/http/testing/http-fixture.ts";
-import { encodeLease, encodeNested, LEVEL_6 } from "../../server/kv/index.ts";
+import { encodeLease, encodeNested } from "../../server/kv/index.ts";
+import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import {
   closeAll,

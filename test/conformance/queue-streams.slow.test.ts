@@ -1,9 +1,10 @@
 /** Queues as streams: beside Redis clients, in copies, and below feature level 7. */
+
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Job } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
-import { LEVEL_6, LEVEL_7 } from "../../server/kv/index.ts";
+import { LEVEL_6, LEVEL_7 } from "../../server/kv/testing/levels.ts";
 import { closeAll, exported, imported, numbers, openFirst, post, store } from "./two-protocols.ts";
 
 beforeEach(openFirst);

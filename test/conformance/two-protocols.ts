@@ -1,10 +1,11 @@
 /** A store that tests reach through the client, and through Redis commands as the other view. */
+
 import assert from "node:assert/strict";
 import type { ImportOptions } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL } from "../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../server/kv/testing/levels.ts";
 
 interface Store extends Fixture {
   readonly kv: KvClient;

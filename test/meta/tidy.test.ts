@@ -15,6 +15,7 @@ import {
   type SourceFile,
   type Violation,
 } from "./tidy/layout.ts";
+import { levelComparisons } from "./tidy/levels.ts";
 import { packedLines } from "./tidy/packed.ts";
 import { codeOf, functionsOf, importsOf } from "./tidy/scan.ts";
 import { crowdedFolders, largeCircles, upwardImports } from "./tidy/structure.ts";
@@ -58,6 +59,10 @@ describe("this project", () => {
 
   test("no line is packed against the formatter", () => {
     assertNone(packedLines(sources));
+  });
+
+  test("only the table of features compares a feature level with a number", () => {
+    assertNone(levelComparisons(sources));
   });
 
   test("every production file is reached from an entry, and test support from a test", () => {
@@ -276,6 +281,71 @@ describe("the search for packed lines", () => {
       'const text = "...{ a, b }";',
     ]) {
       assert.equal(packed(text), "", text);
+    }
+  });
+});
+
+describe("the search for comparisons with a level", () => {
+  const NEGOTIATING = "server/replica/members/feature-levels.ts";
+  const compared = (text: string, path = "server/api/a.ts") =>
+    report(levelComparisons([{ path, text }]));
+
+  test("a comparison with a number or a constant is found in every file but the table", () => {
+    for (const text of [
+      "if (reader.featureLevel >= 8) f();",
+      "const a = 8 <= this.#state.featureLevel;",
+      "const a = level < LONG_KEYS;",
+      "const a = LEVEL_8 > b;",
+      "const a = b.featureLevel === 7;",
+      "const a = (b?.featureLevel ?? 0) >= 8;",
+      "const a = this.#featureLevel() !== 7;",
+      "const a =\n  clusterLevel >\n  7;",
+      "const a = featureLevel - 7 > 0;",
+      "switch (reader.featureLevel) {}",
+      "const a = [7, 8].includes(reader.featureLevel);",
+      "const a = LIMITS[reader.featureLevel];",
+    ]) {
+      assert.match(compared(text), /a level is compared/u, text);
+      assert.match(compared(text, NEGOTIATING), /a level is compared/u, text);
+      assert.equal(compared(text, "server/platform/features.ts"), "", text);
+      assert.equal(compared(text, "server/api/a.test.ts"), "", text);
+    }
+  });
+
+  test("only the files that negotiate may compare two levels, or a level with 0", () => {
+    for (const text of [
+      "if (common > machine.featureLevel) f();",
+      "if (level <= known) f();",
+      "const a = machine.featureLevel === 0;",
+      "const a = Math.min(own, peer.featureLevel);",
+    ]) {
+      assert.match(compared(text), /a level is compared/u, text);
+      assert.equal(compared(text, NEGOTIATING), "", text);
+    }
+  });
+
+  test("a level cannot escape under another name", () => {
+    for (const text of [
+      "const at = gateway.reader.featureLevel;",
+      "this.#version = summary?.featureLevel ?? 0;",
+      "const { revision, featureLevel: at } = reader;",
+      "function f({ featureLevel: at }: Reader) {}",
+    ]) {
+      assert.match(compared(text), /a level gets a name/u, text);
+    }
+  });
+
+  test("features, levels that are passed on, and the levels of log lines are left alone", () => {
+    for (const text of [
+      "if (featuresAt(reader.featureLevel).hasLongKeys && a < 8) f();",
+      "const level = reader.featureLevel;",
+      "const a = { featureLevel: own, b };",
+      "const a = (level: number) => level;",
+      'const a = line.level === "info" || "warn" !== level;',
+      "const a = now - this.#levelMs > 5;",
+      "// featureLevel >= 8",
+    ]) {
+      assert.equal(compared(text), "", text);
     }
   });
 });

@@ -8,7 +8,7 @@ import type { Fetch } from "../../clients/index.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { answerFetch, createApp, NodeHeaders } from "../../server/api/http/index.ts";
 import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
-import { LEVEL_6 } from "../../server/kv/index.ts";
+import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
 import { SystemClock } from "../../server/platform/clock.ts";
 
 let fetch: Fetch;

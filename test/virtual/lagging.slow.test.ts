@@ -1,7 +1,9 @@
 /** A follower that applies or receives entries too slowly, on three replicas in virtual time. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodePut, LEVEL_7 } from "../../server/kv/index.ts";
+import { encodePut } from "../../server/kv/index.ts";
+import { LEVEL_7 } from "../../server/kv/testing/levels.ts";
 import type { GuardedCluster, GuardedNode } from "./divergence/guarded-cluster.ts";
 import { GENERATIONS, LONG_SCRIPT, PUSH_MANY } from "./limits/long-work.ts";
 import { RedisCluster } from "./limits/redis-cluster.ts";

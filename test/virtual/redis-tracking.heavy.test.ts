@@ -1,9 +1,11 @@
 /** Clients with caches at all nodes of a simulated cluster. `SEEDS=100` runs more seeds. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
 import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
-import { keyIn, LEVEL_6, LEVEL_8 } from "../../server/kv/index.ts";
+import { keyIn } from "../../server/kv/index.ts";
+import { LEVEL_6, LEVEL_8 } from "../../server/kv/testing/levels.ts";
 import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
 import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts";

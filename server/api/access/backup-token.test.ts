@@ -1,7 +1,8 @@
 /** The token of a backup job at the Redis and etcd ports. For HTTP: backup-right.test.ts. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { LEVEL_6 } from "../../kv/index.ts";
+import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { GrpcClient } from "../etcd/testing/grpc-client.ts";
 import { NOTHING } from "../etcd/wire/kv-messages.ts";
 import { encode } from "../resp/testing/talker.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeNested, encodePut, LEVEL_7, LEVEL_8 } from "../../kv/index.ts";
+import { encodeNested, encodePut } from "../../kv/index.ts";
+import { LEVEL_7, LEVEL_8 } from "../../kv/testing/levels.ts";
 import type { WriteOutcome } from "../../replica/outcome.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { GuardedGateway } from "./guarded-gateway.ts";

@@ -16,12 +16,12 @@ import {
   decodeCommand,
   isCall,
   type KvReader,
-  LEVEL_8,
   leaseEndedBy,
   mayHaveLongKeys,
   withAuthor,
   withShortEnds,
 } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
 import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
 import type { Gateway, Guard, ReadLog, ReplicaStatus } from "../gateway.ts";
@@ -73,7 +73,7 @@ export class GuardedGateway implements Gateway {
         return;
       }
     }
-    if (mayHaveLongKeys(command) && this.reader.featureLevel < LEVEL_8) {
+    if (mayHaveLongKeys(command) && !featuresAt(this.reader.featureLevel).hasLongKeys) {
       this.#submitWithShortEnds(command, forward, done, milestones);
     } else if (caller === EVERYBODY) this.#gateway.submit(command, forward, done, milestones);
     else this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones);

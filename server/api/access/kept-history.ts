@@ -5,8 +5,10 @@
  *
  * A mark says that this happened, so nobody's later choice is changed.
  */
+
 import type { Clock, Timer } from "../../../raft/index.ts";
-import { HISTORY_MS, QUIET_LEASES_LEVEL, type SystemReader } from "../../kv/index.ts";
+import { HISTORY_MS, type SystemReader } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { asNode, changeSystem, type Decide } from "./system-change.ts";
 
@@ -38,7 +40,7 @@ export class KeptHistory {
   #look(): void {
     if (this.isDecided || this.#isStopped) return;
     const { reader } = this.#gateway;
-    if (reader.featureLevel < QUIET_LEASES_LEVEL || !this.#gateway.isReady()) {
+    if (!featuresAt(reader.featureLevel).hasEtcd || !this.#gateway.isReady()) {
       this.#wait();
       return;
     }

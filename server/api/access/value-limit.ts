@@ -2,14 +2,10 @@
  * The limit on the size of a value at one node, and how to raise it. The lowest of four applies:
  * those of the feature level, the budget and the node's memory, and an explicit one.
  */
+
 import { LIMITS } from "../../../clients/contract.ts";
-import {
-  type CommandBudget,
-  type KvReader,
-  LEVEL_6,
-  LEVEL_8,
-  largestValueOf,
-} from "../../kv/index.ts";
+import { type CommandBudget, type KvReader, largestValueOf } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { BUDGET_CEILING, ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { commandRoomOf, RESULT_BYTES_MAX } from "../../platform/memory.ts";
 import { VALUE_RECORD } from "./settings.ts";
@@ -44,16 +40,16 @@ export function lowerLimitOf(most: number, budget: CommandBudget | undefined): n
 /** Returns the limit that a command must carry. Older levels have no field for it. */
 export function carriedLimitOf(
   most: number,
-  { budget }: Pick<Cluster, "budget">,
+  { featureLevel, budget }: Cluster,
 ): number | undefined {
-  return budget?.hasLargeValues === true ? lowerLimitOf(most, budget) : undefined;
+  return featuresAt(featureLevel).hasCarriedValueLimit ? lowerLimitOf(most, budget) : undefined;
 }
 
 /** Says what to do about a value beyond the limit `most`. */
 export function valueAdvice(most: number, { featureLevel, budget }: Cluster): string {
-  const isOfLevel =
-    most === ENTRY_VALUE_BYTES_MAX || (most === LIMITS.valueBytesMax && featureLevel < LEVEL_6);
-  if (featureLevel < LEVEL_8 && isOfLevel) {
+  const { hasBudget, hasLargeValues } = featuresAt(featureLevel);
+  const isOfLevel = most === ENTRY_VALUE_BYTES_MAX || (most === LIMITS.valueBytesMax && !hasBudget);
+  if (!hasLargeValues && isOfLevel) {
     return "For larger values, upgrade all nodes, and then run raft-kv upgrade finish";
   }
   if (most >= BUDGET_CEILING.bytesMax) return "Split the value";

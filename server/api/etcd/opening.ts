@@ -4,8 +4,9 @@
  *
  * Calls wait until that is decided. By then the store has its first revision, which every etcd has.
  */
+
 import type { Clock } from "../../../raft/index.ts";
-import { QUIET_LEASES_LEVEL } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { KeptHistory } from "../access/kept-history.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { NOT_CAPABLE, type Status, UPGRADING } from "./status.ts";
@@ -54,7 +55,7 @@ export class Opening {
 
   get #isUpgrading(): boolean {
     const { reader } = this.#gateway;
-    return reader.featureLevel < QUIET_LEASES_LEVEL && this.#gateway.status().upgrade !== undefined;
+    return !featuresAt(reader.featureLevel).hasEtcd && this.#gateway.status().upgrade !== undefined;
   }
 
   stop(): void {

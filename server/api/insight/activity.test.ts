@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect, type SecureContextOptions } from "node:tls";
 import type { Protocol } from "../../../clients/contract.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { LEVEL_6 } from "../../kv/index.ts";
+import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { createLogger } from "../../platform/logger.ts";
 import { Certificate } from "../../platform/tls/certificate.ts";
 import { OwnFiles, pem } from "../../platform/tls/testing/files.ts";

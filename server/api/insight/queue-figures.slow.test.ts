@@ -1,4 +1,5 @@
 /** What the list of queues and their metrics cost, and which names they show. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
@@ -6,8 +7,9 @@ import { EngineStore } from "../../kv/1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../kv/1-store/engines/index.ts";
 import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
 import type { Operation } from "../../kv/2-commands/command/operation.ts";
-import { encodeOperation, KvStateMachine, keyIn, LEVEL_7 } from "../../kv/index.ts";
+import { encodeOperation, KvStateMachine, keyIn } from "../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../kv/testing/entries.ts";
+import { LEVEL_7 } from "../../kv/testing/levels.ts";
 import { QueueCensus } from "./queue-figures.ts";
 
 const clocks = { clusterTime: 0, wallTimeMs: 0 };

@@ -1,6 +1,7 @@
 /** All commands by name in lower case, and the checks that apply to each. */
 
-import { type ByteString, COLLECTIONS_LEVEL } from "../../kv/index.ts";
+import type { ByteString } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { type Action, fail } from "./action.ts";
 import { BITFIELD_COMMANDS } from "./commands/bitfields.ts";
 import { BIT_COMMANDS } from "./commands/bits.ts";
@@ -116,14 +117,14 @@ export class CommandTable {
 
   /** Returns the error for a command that needs a higher feature level. */
   earlyText(name: string): string | undefined {
-    const level = this.featureLevel;
-    if (level >= COLLECTIONS_LEVEL || this.#find(name)?.isOfCollections !== true) return undefined;
-    return level === 0 ? STARTING : UPGRADING;
+    const { hasLevel, hasCollections } = featuresAt(this.featureLevel);
+    if (hasCollections || this.#find(name)?.isOfCollections !== true) return undefined;
+    return hasLevel ? UPGRADING : STARTING;
   }
 
   /** Whether the command may have to wait until the cluster has its first feature level. */
   needsLevel([name = "", word]: readonly ByteString[]): boolean {
-    if (this.featureLevel > 0) return false;
+    if (featuresAt(this.featureLevel).hasLevel) return false;
     if (name.toLowerCase() === "select") return word !== "0";
     const command = this.named(name);
     if (command?.group === "scripting" || command?.flags.includes("write") === true) return true;

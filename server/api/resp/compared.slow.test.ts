@@ -2,11 +2,13 @@
  * Compares this store's replies with those of redis-server 7.0.15 to the same commands, which were
  * recorded byte for byte (testdata/).
  */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { COLLECTIONS_LEVEL, LEVEL_6, textOf } from "../../kv/index.ts";
+import { textOf } from "../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../kv/testing/levels.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
 /** The replies that are different on purpose. docs/redis.md explains why. */

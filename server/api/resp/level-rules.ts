@@ -2,14 +2,15 @@
  * What the port does differently in a cluster of an older feature level. This file has the rules of
  * today, and level-5/ those below level 6.
  */
+
 import {
   type CommandBudget,
   DEFAULT_BUDGET,
   type KvReader,
-  LEVEL_6,
   type Run,
   type Step,
 } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { Action, Bytes, Now, Write } from "./action.ts";
 import { refusalOfKeys } from "./commands/description.ts";
 import {
@@ -52,7 +53,7 @@ const CURRENT_RULES: LevelRules = {
 };
 
 export function rulesAt(featureLevel: number): LevelRules {
-  return featureLevel >= LEVEL_6 ? CURRENT_RULES : LEVEL_5_RULES;
+  return featuresAt(featureLevel).hasBudget ? CURRENT_RULES : LEVEL_5_RULES;
 }
 
 /** Below level 6 a cluster has no budget, so the default one limits the size of requests. */

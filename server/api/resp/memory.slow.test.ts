@@ -1,8 +1,9 @@
 /** What one request builds is counted before it is built. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cell } from "../../kv/1-store/packed/cell.ts";
-import { LEVEL_6 } from "../../kv/index.ts";
+import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import type { RespLimits } from "./limits.ts";

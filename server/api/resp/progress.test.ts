@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7 } from "../../kv/index.ts";
+import { LEVEL_7 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { Talker } from "./testing/talker.ts";
 

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCompaction, encodeTransaction } from "../../kv/2-commands/command/wide-command.ts";
-import { encodeDelete, encodePut, HISTORY_LEVEL, KvStateMachine } from "../../kv/index.ts";
+import { encodeDelete, encodePut, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
+import { HISTORY_LEVEL } from "../../kv/testing/levels.ts";
 import { heldUses } from "../../platform/testing/accounts.ts";
 import { EVENT_FORMAT, EventStream, type Interest, type Start, type Wanted } from "./index.ts";
 import { Listener } from "./testing/listener.ts";

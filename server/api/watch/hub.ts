@@ -12,7 +12,8 @@
  */
 
 import type { Clock, Timer } from "../../../raft/index.ts";
-import { HISTORY_LEVEL, type KvReader } from "../../kv/index.ts";
+import type { KvReader } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
@@ -150,7 +151,7 @@ export class WatchHub {
       if (!this.#watchers.has(watcher)) return;
       const { reader } = gateway;
       const isHere = outcome.kind === "granted" || outcome.reason === "beyond";
-      if (isHere && reader.featureLevel >= HISTORY_LEVEL) {
+      if (isHere && featuresAt(reader.featureLevel).hasHistory) {
         watcher.begin(reader.revision);
         this.#due.add(watcher);
         this.#wake();

@@ -1,4 +1,5 @@
 /** One revision may have a million changes, and be larger than all the history that is kept. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineStore } from "../../kv/1-store/engine-store/engine-store.ts";
@@ -12,10 +13,10 @@ import {
   inOnePart,
   type KvReader,
   KvStateMachine,
-  LEVEL_6,
   textOf,
 } from "../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../kv/testing/entries.ts";
+import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { Bookmark, type Place, readOn } from "./index.ts";
 
 const KEYS = Array.from({ length: 1_500 }, (_, at) => `key ${(at * 7) % 1_500}`);

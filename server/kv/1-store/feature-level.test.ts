@@ -8,16 +8,9 @@ import {
 } from "../../../storage/index.ts";
 import { LEVEL_FLAGS } from "../2-commands/command/operation-encodings.ts";
 import { isKnownWide } from "../2-commands/command/wide-command.ts";
-import {
-  checkFeatureLevel,
-  EngineStore,
-  KvStateMachine,
-  LEVEL_6,
-  LEVEL_7,
-  LEVEL_8,
-  type OpenStore,
-} from "../index.ts";
+import { checkFeatureLevel, EngineStore, KvStateMachine, type OpenStore } from "../index.ts";
 import { LogWriter, restoreFrom } from "../testing/entries.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../testing/levels.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
 for (const level of [LEVEL_6, LEVEL_7, LEVEL_8] as const) {

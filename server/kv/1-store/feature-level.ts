@@ -2,15 +2,6 @@
 import { otherMeaningOf } from "../../../storage/index.ts";
 import { UnsupportedFeatureLevelError } from "./errors.ts";
 
-/** The level of release 0.3.0. Its meaning is final, including what the meter counts. */
-export const LEVEL_6 = 6;
-
-/** The level of release 0.4.0. Its meaning is final, too. */
-export const LEVEL_7 = 7;
-
-/** The level of release 0.5.0. Its meaning is final, too. */
-export const LEVEL_8 = 8;
-
 /** Throws unless a build that knows the levels up to `known` can use data of this level. */
 export function checkFeatureLevel(level: number, known: number): void {
   if (level <= known) return;

@@ -1,9 +1,9 @@
 /** Decodes one command, checks its author, and dispatches the command by its kind. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
-import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
-import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
+import { type Command, decodeCommand, isTooEarly } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
 import { BYTES_PER_WORK } from "../3-execution/operations/work.ts";
@@ -12,7 +12,7 @@ import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
 import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "./budgeted-commands.ts";
 import { Level5Commands } from "./level-5/commands.ts";
-import { hasBudget, type KvState } from "./present-state.ts";
+import type { KvState } from "./present-state.ts";
 import { isLastPart, stage } from "./staging.ts";
 
 const MALFORMED: KvResult = { kind: "malformed" };
@@ -46,7 +46,7 @@ export class Commands {
 
   /** The state has this feature level. */
   atLevel(level: number): void {
-    this.#ofLevel = level >= LEVEL_6 ? this.#budgeted : new Level5Commands(this.#state);
+    this.#ofLevel = featuresAt(level).hasBudget ? this.#budgeted : new Level5Commands(this.#state);
   }
 
   /** Ends an entry. Returns its work, as the meter counts it (4-views/dry-run/meter.ts). */
@@ -58,12 +58,11 @@ export class Commands {
 
   apply(data: Uint8Array, entry: CommandEntry): KvResult {
     const command = decodeCommand(data);
-    if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
-    if ("requestFingerprint" in command && this.#state.featureLevel < LEVEL_8) return MALFORMED;
+    if (isTooEarly(command, this.#state.featureLevel)) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
     if (this.#budgeted.mustDefer(command, entry.time)) return NEEDS_LONG_ENTRY;
     const isFull = this.#state.executor.spentBytes > ENTRY_SPENT_BYTES_MAX;
-    if (isFull && this.#state.featureLevel >= LEVEL_8 && UNMETERED.has(command.kind)) {
+    if (isFull && this.#state.executor.features.hasEntryByteLimit && UNMETERED.has(command.kind)) {
       return NEEDS_NEXT_ENTRY;
     }
     if (this.#state.executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
@@ -82,7 +81,7 @@ export class Commands {
   }
 
   #applyPart(part: Part, entry: CommandEntry): KvResult {
-    if (!hasBudget(this.#state) || this.#budgeted.isLong) return MALFORMED;
+    if (!this.#state.executor.features.hasLongCommands || this.#budgeted.isLong) return MALFORMED;
     const command = stage(this.#state.executor.collections, part);
     if (command === undefined) return isLastPart(part) ? MALFORMED : STAGED;
     this.#budgeted.isLong = true;

@@ -14,7 +14,6 @@ import {
   encodeSystemWrite,
   KvStateMachine,
   keyIn,
-  LEVEL_6,
   type OpenStore,
   type Operation,
   openMemoryStore,
@@ -24,6 +23,7 @@ import {
   textOf,
 } from "../index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../testing/entries.ts";
+import { LEVEL_6 } from "../testing/levels.ts";
 import { Samples } from "../testing/samples.ts";
 
 const openEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);

@@ -21,12 +21,12 @@ import {
   unreachable,
   wallClockOf,
 } from "../../../raft/index.ts";
-import { checkFeatureLevel, LEVEL_7 } from "../1-store/feature-level.ts";
+import { featuresAt } from "../../platform/features.ts";
+import { checkFeatureLevel } from "../1-store/feature-level.ts";
 import { HashSum } from "../1-store/hashes/hash-sum.ts";
 import { type StateHash, type StateNumbers, stateHash } from "../1-store/hashes/state-hash.ts";
 import { openMemoryStore } from "../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
-import { COLLECTIONS_LEVEL } from "../2-commands/command/collection-operation.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
 import { encodeCompaction, encodeDropValues } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
@@ -44,11 +44,7 @@ import type { HandOver } from "../3-execution/coordination/coordinator.ts";
 import { KeyedAnswers, noKeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import { SESSION_LIMITS, type SessionLimits, Sessions } from "../3-execution/sessions/sessions.ts";
 import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
-import {
-  emptyRecords,
-  HISTORY_LEVEL,
-  RecordExecutor,
-} from "../3-execution/transaction/executor.ts";
+import { emptyRecords, RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
 import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/limits.ts";
 import { nextJobDeadline } from "../4-views/reader/job-deadlines.ts";
@@ -59,7 +55,7 @@ import { CacheUse } from "./eviction/cache-use.ts";
 import { Evictor } from "./eviction/evictor.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
 import { Holders } from "./holders.ts";
-import { hasBudget, type KvState, PresentState } from "./present-state.ts";
+import { type KvState, PresentState } from "./present-state.ts";
 import { captureState } from "./snapshot/capture-state.ts";
 import { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
 import type { CapturedRecords, KvStateCapture } from "./snapshot/state-capture.ts";
@@ -170,7 +166,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * member must hold the state. Below level 7, a member may run a release that does not pack.
    */
   #savedBytes(): number {
-    if (this.featureLevel < LEVEL_7 || this.peers.hasUnpackedPeer) return 0;
+    if (!featuresAt(this.featureLevel).hasPackedElements || this.peers.hasUnpackedPeer) return 0;
     return this.#executor.collections.elements.savedBytes ?? 0;
   }
 
@@ -254,7 +250,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Whether applying this entry next is long work. */
   isLong(entry: Entry): boolean {
-    if (!hasBudget(this.#state)) return false;
+    if (!featuresAt(this.featureLevel).hasLongCommands) return false;
     return (
       this.#executor.lessor.isLargeDue(leasesEndBy(entry, this.featureLevel)) ||
       lastPartIn(entry) !== undefined
@@ -289,7 +285,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         this.#raiseFeatureLevel(entry.level, entry.index);
         break;
       case "noop":
-        if (hasBudget(this.#state)) dropStaged(this.#executor.collections);
+        if (featuresAt(this.featureLevel).hasLongCommands) dropStaged(this.#executor.collections);
         break;
       // Only the timestamp of these entries matters here. The rest concerns raft/.
       case "conf-change":
@@ -396,7 +392,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * only in memory is written to it before this returns.
    */
   captureBesideRecords(): HeldState | undefined {
-    const kept = keepAll(this.#executor, this.#state.featureLevel >= COLLECTIONS_LEVEL);
+    const kept = keepAll(this.#executor, featuresAt(this.#state.featureLevel).hasCollections);
     if (kept === undefined) return undefined;
     return this.#capture(
       { ...kept, recordCount: this.#keepsHistory ? "not counted" : 0 },
@@ -453,7 +449,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   get #keepsHistory(): boolean {
-    return this.#state.featureLevel >= HISTORY_LEVEL;
+    return featuresAt(this.#state.featureLevel).hasHistory;
   }
 
   readonly #isOverrun = (history: History): boolean =>
@@ -483,10 +479,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #raiseFeatureLevel(level: number, index: number): void {
     checkFeatureLevel(level, this.#featureLevelMax);
-    const before = this.#state.featureLevel;
-    if (level <= before) return;
+    const oldLevel = this.#state.featureLevel;
+    if (level <= oldLevel) return;
     this.#setFeatureLevel(level);
-    this.#executor.raiseLevel(before, level, index);
+    this.#executor.raiseLevel(oldLevel, level, index);
   }
 
   #setFeatureLevel(level: number): void {

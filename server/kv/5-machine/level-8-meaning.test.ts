@@ -4,6 +4,7 @@
  * memory, the bytes of its snapshots, and the victims and revisions that its leader proposes.
  * Only a new `HASH_VERSION` may change the digests of the states.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuotaLimits } from "../../../clients/contract.ts";
@@ -29,13 +30,12 @@ import {
   encodeTransaction,
   type KvResult,
   KvStateMachine,
-  LEVEL_7,
-  LEVEL_8,
   type Operation,
   packFields,
   withRequestFingerprint,
 } from "../index.ts";
 import { LogWriter } from "../testing/entries.ts";
+import { LEVEL_7, LEVEL_8 } from "../testing/levels.ts";
 import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
 
 const KIB = 1024;

@@ -1,8 +1,8 @@
 /** The rules that a leader needs for long commands (server/replica/requests/long-commands.ts). */
 
 import type { Entry } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
-import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
 import { isCall } from "../2-commands/command/call.ts";
 import { isBudgeted } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
@@ -33,7 +33,7 @@ export class LongRules {
   }
 
   get #hasLongCommands(): boolean {
-    return this.#reader.featureLevel >= LEVEL_6;
+    return featuresAt(this.#reader.featureLevel).hasLongCommands;
   }
 
   /** 0 while the feature level has no long commands. */
@@ -45,7 +45,11 @@ export class LongRules {
 
   isLarge(command: Uint8Array): boolean {
     if (command.length <= SHORT_CALL_BYTES_MAX || !this.#hasLongCommands) return false;
-    if (command.length > ENTRY_VALUE_BYTES_MAX && this.#reader.featureLevel >= LEVEL_8) return true;
+    if (
+      command.length > ENTRY_VALUE_BYTES_MAX &&
+      featuresAt(this.#reader.featureLevel).hasLargeValues
+    )
+      return true;
     return isCall(command) || (command.length > SHORT_BYTES_MAX && isBudgeted(command));
   }
 

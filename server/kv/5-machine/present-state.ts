@@ -5,7 +5,6 @@
 
 import type { Int64 } from "../../../storage/index.ts";
 import { keyRangeOf, passingRangeOf } from "../1-store/bytes/byte-range.ts";
-import { LEVEL_6 } from "../1-store/feature-level.ts";
 import type { HeldChanges } from "../1-store/records/held-changes.ts";
 import type { ByteString, KvRecord } from "../1-store/records/record.ts";
 import type { ChangeScope, VisitChange } from "../1-store/records/record-store.ts";
@@ -70,10 +69,6 @@ export interface KvState {
   wallTimeMs: number;
   /** Belongs to this node alone, and stays when a snapshot is installed. */
   readonly cache: CacheUse;
-}
-
-export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
-  return featureLevel >= LEVEL_6;
 }
 
 /** The functions that the state machine provides, because it enforces the limits on history. */
@@ -148,7 +143,8 @@ export class PresentState implements KvReader {
   }
 
   get budget(): CommandBudget | undefined {
-    return hasBudget(this.#state) ? this.#state.executor.budget : undefined;
+    const { features, budget } = this.#state.executor;
+    return features.hasBudget ? budget : undefined;
   }
 
   get wallTimeMs(): number {
@@ -217,7 +213,7 @@ export class PresentState implements KvReader {
     const { executor } = this.#state;
     const evaluate = (limits: CommandLimits): NestedDone | Refused =>
       executor.evaluateNested(transaction, limits);
-    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate(executor.limits);
+    if (roomBytes === undefined || !executor.features.hasBudget) return evaluate(executor.limits);
     return roomBytes < REPLY_EXCESS.most && nestedBytes(executor, transaction) > roomBytes
       ? overBudget({ limit: "reply", most: roomBytes })
       : longNested(executor, evaluate);

@@ -4,12 +4,12 @@ import type { CommandEntry } from "../../../raft/index.ts";
 import type { Bytes } from "../1-store/bytes/byte-range.ts";
 import { EngineStore } from "../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../1-store/engines/skip-list.ts";
-import { LEVEL_6, LEVEL_7 } from "../1-store/feature-level.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { encodeDelete, encodePut } from "../2-commands/command/command.ts";
 import type { Operation } from "../2-commands/command/operation.ts";
 import { encodeOperation, encodeTransaction } from "../2-commands/command/wide-command.ts";
 import { LogWriter } from "../testing/entries.ts";
+import { LEVEL_6, LEVEL_7 } from "../testing/levels.ts";
 import { KvStateMachine } from "./kv-state-machine.ts";
 import { StateQuota } from "./quota.ts";
 

@@ -1,6 +1,7 @@
 /** How entries advance the time. */
+
 import { type ClusterTime, commandCount, type Entry, leasesEndByOf } from "../../../raft/index.ts";
-import { LEVEL_7 } from "../1-store/feature-level.ts";
+import { featuresAt } from "../../platform/features.ts";
 
 /** Whether an entry only advances the time. A leader proposes one when something must expire. */
 export function bringsTimeAlone(entry: Entry): boolean {
@@ -12,6 +13,6 @@ export function bringsTimeAlone(entry: Entry): boolean {
  * chooses that time, since renewals may be waiting. Entries that cannot carry it expire nothing.
  */
 export function leasesEndBy(entry: Entry, featureLevel: number): ClusterTime {
-  if (featureLevel < LEVEL_7 || entry.type === "time") return entry.time;
+  if (!featuresAt(featureLevel).hasLeaseGrace || entry.type === "time") return entry.time;
   return entry.type === "command" ? leasesEndByOf(entry) : 0;
 }

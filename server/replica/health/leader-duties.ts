@@ -3,6 +3,7 @@
  * its engine is full, stop the cluster time while it refuses writes, log that time while something
  * can expire, and propose the commands that the state machine requests.
  */
+
 import {
   type ClusterTime,
   encodeCommands,
@@ -14,9 +15,9 @@ import {
   type Term,
 } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { LeaseGrace } from "../long-work/lease-grace.ts";
 import type { ReplicatedMachine } from "../options.ts";
-import { LIST_LEVEL } from "../requests/command-batch.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 
 /**
@@ -147,10 +148,9 @@ export class LeaderDuties<Result> {
     const unloggedMsMax = Math.max(UNLOGGED_MS, UNLOGGED_PART * (deadline - time));
     if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
-    const proposed =
-      machine.featureLevel < LIST_LEVEL
-        ? node.proposeTime(nowMs)
-        : node.propose(encodeCommands([], wallClock(), grace.leasesEndBy), nowMs);
+    const proposed = featuresAt(machine.featureLevel).hasCommandLists
+      ? node.propose(encodeCommands([], wallClock(), grace.leasesEndBy), nowMs)
+      : node.proposeTime(nowMs);
     if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
   }
 }

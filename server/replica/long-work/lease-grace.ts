@@ -6,8 +6,9 @@
  * - Below it, every entry ends them by its stamp. So cluster time waits just before the first of
  *   their deadlines, and every other expiry is late by that wait.
  */
+
 import type { Clock, ClusterTime, MonotonicMs, RaftNode, Term } from "../../../raft/index.ts";
-import { LEVEL_7 } from "../../kv/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { ReplicaTiming, ReplicatedMachine } from "../options.ts";
 
 interface Deps {
@@ -30,7 +31,10 @@ export class LeaseGrace {
   /** The time up to which the next entry ends leases and locks; undefined: up to its stamp. */
   get leasesEndBy(): ClusterTime | undefined {
     const { node, machine, clock, timing } = this.#deps;
-    if (machine.featureLevel < LEVEL_7 || machine.nextLeaseDeadline === undefined) {
+    if (
+      !featuresAt(machine.featureLevel).hasLeaseGrace ||
+      machine.nextLeaseDeadline === undefined
+    ) {
       return undefined;
     }
     // Renewals that waited for the previous leader are still on their way.
@@ -44,7 +48,9 @@ export class LeaseGrace {
     const { node, machine, clock } = this.#deps;
     if (node.role !== "leader") return;
     if (node.term !== this.#leading.term) this.#leading = { term: node.term, sinceMs: clock.now() };
-    const deadline = machine.featureLevel < LEVEL_7 ? machine.nextLeaseDeadline : undefined;
+    const deadline = featuresAt(machine.featureLevel).hasLeaseGrace
+      ? undefined
+      : machine.nextLeaseDeadline;
     this.#timeLimit = (deadline ?? Number.POSITIVE_INFINITY) - 1;
   }
 

@@ -2,6 +2,7 @@
  * Converts the request of an operator into the necessary membership change, and computes the effect
  * on the majority, with pure functions. Other files decide when a change is allowed.
  */
+
 import {
   type ConfChange,
   type Configuration,
@@ -10,6 +11,7 @@ import {
   type NodeId,
   type RaftStatus,
 } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { MemberRefusal, MemberView, MemberWish, Quorum } from "./talk.ts";
 
 export type ChangeWish = Exclude<
@@ -23,15 +25,12 @@ export type Plan =
   | { readonly kind: "nothing" }
   | { readonly kind: "refused"; readonly reason: MemberRefusal };
 
-/** From this feature level on, every member knows about observers and moved members. */
-const MARKS_LEVEL = 3;
-
 const NOTHING = { kind: "nothing" } as const;
 
 export function planOf(configuration: Configuration, wish: ChangeWish, featureLevel: number): Plan {
   const { members } = configuration;
   const present = members.find(({ id }) => id === wish.id);
-  const knowsMarks = featureLevel >= MARKS_LEVEL;
+  const knowsMarks = featuresAt(featureLevel).hasMemberMarks;
   switch (wish.kind) {
     case "add": {
       if (present !== undefined) {

@@ -6,7 +6,9 @@
  *
  * Invariant: each caller is answered exactly once.
  */
+
 import type { MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { parseJson } from "../../platform/json.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import type { LeaderAnswer, LeaderQuestion } from "../peer/index.ts";
@@ -30,8 +32,6 @@ const PAUSE_MS = 30;
  */
 const DOUBT_SHARE = 0.2;
 const SILENCES: ReadonlySet<MemberRefusal> = new Set(["majority-away", "member-away"]);
-/** From this feature level on, every member supports the messages. */
-const LEVEL = 3;
 /** How many questions this node may ask at a time. */
 const QUESTIONS_MAX = 64;
 
@@ -148,7 +148,7 @@ export class MemberQuestions {
       });
     } else if (node.leaderId === 0) {
       pending.nextMs = nowMs + PAUSE_MS;
-    } else if (machine.featureLevel < LEVEL) {
+    } else if (!featuresAt(machine.featureLevel).hasMemberQuestions) {
       this.#finish(id, pending, { kind: "refused", reason: "not-leader" });
     } else {
       pending.nextMs = nowMs + ASK_AGAIN_MS;

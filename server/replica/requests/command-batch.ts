@@ -5,8 +5,6 @@
 import type { Term } from "../../../raft/index.ts";
 import type { Waiter } from "./pending-proposals.ts";
 
-/** From this feature level on, an entry can contain a list of commands. */
-export const LIST_LEVEL = 3;
 /** A larger command gets its own entry. */
 const BYTES_MAX = 64 * 1024;
 const COMMANDS_MAX = 1_024;

@@ -2,6 +2,7 @@
  * Appends a leader's commands to the log. The commands of one turn share an entry. The log cannot
  * refuse anything, so the limits on size, disk space and state are checked here.
  */
+
 import {
   type Clock,
   type ClusterTime,
@@ -10,12 +11,13 @@ import {
   type Term,
 } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
-import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
+import { CommandBatch } from "./command-batch.ts";
 import type { ExplainedWrites } from "./explained-writes.ts";
 import type { PendingProposals, Waiter } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
@@ -103,7 +105,7 @@ export class Proposer<Result> {
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
     this.#bytesOfTurn += command.length + RECORD_BYTES;
-    if (machine.featureLevel < LIST_LEVEL) this.propose();
+    if (!featuresAt(machine.featureLevel).hasCommandLists) this.propose();
     askTurn();
   }
 
@@ -121,7 +123,7 @@ export class Proposer<Result> {
     const { trials, proposals, explained, answer } = this.#parts;
     const { commands, waiters } = this.#batch.take();
     const [only] = commands;
-    const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
+    const isOld = !featuresAt(machine.featureLevel).hasCommandLists && only !== undefined;
     const nowMs = clock.now();
     const data = isOld ? only : encodeCommands(commands, wallClock(), this.#deps.grace.leasesEndBy);
     const proposed = node.propose(data, nowMs, asOf);

@@ -125,8 +125,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/keys/list-route.ts",
-        find: "featureLevel >= HISTORY_LEVEL",
-        replace: "featureLevel > HISTORY_LEVEL",
+        find: "featuresAt(featureLevel).hasHistory",
+        replace: "featuresAt(featureLevel - 1).hasHistory",
       },
     ],
     finders: [testFile("server/api/http/keys/past-reads.test.ts")],

@@ -1,6 +1,7 @@
 /** Sends random commands to a redis-server and to this store, and compares the answers. */
+
 import { count, one, oneOf, onOff, program } from "../../../loadtest/options.ts";
-import { LEVEL_6 } from "../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
 import { compareReplies, type Difference } from "../support/redis/compare.ts";
 import { FAMILIES } from "../support/redis/random-collections.ts";

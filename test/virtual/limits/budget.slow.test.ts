@@ -1,7 +1,8 @@
 /** Commands beyond a tiny budget at feature level 6, sent through a follower. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 

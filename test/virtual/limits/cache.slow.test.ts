@@ -1,9 +1,10 @@
 /** Quotas that evict, as Redis clients of three replicas see them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { LEVEL_8 } from "../../../server/kv/index.ts";
 import { ratioOf, ratioOfLru, zipfTrace } from "../../../server/kv/testing/cache-trace.ts";
+import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import type { Parsed } from "../../real/support/redis/reply.ts";
 import { RedisCluster } from "./redis-cluster.ts";

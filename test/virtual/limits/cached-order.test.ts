@@ -1,8 +1,9 @@
 /** Tests that cached heads keep the order of changes, for events and for waiting clients. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Talker } from "../../../server/api/resp/testing/talker.ts";
-import { LEVEL_6 } from "../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 
 for (const steps of [31, 32]) {
   const script = `for i = 2, ${steps} do redis.call('rpush', 'a', 'A') end redis.call('rpush', 'b', 'B')`;

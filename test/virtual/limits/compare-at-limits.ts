@@ -6,6 +6,7 @@
  *
  * The other server only gets the commands that were not refused, so equal data proves both cases.
  */
+
 import assert from "node:assert/strict";
 import { SeededRandom } from "../../../raft/index.ts";
 import { pick } from "../../../raft/testing/dice.ts";
@@ -16,13 +17,9 @@ import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { UNKNOWN } from "../../../server/api/resp/execution/refusals.ts";
 import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
-import {
-  COLLECTIONS_LEVEL,
-  type CommandLimits,
-  KvStateMachine,
-  LEVEL_6,
-} from "../../../server/kv/index.ts";
+import { type CommandLimits, KvStateMachine } from "../../../server/kv/index.ts";
 import { captureChunks, restoreFrom } from "../../../server/kv/testing/entries.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";

@@ -1,4 +1,5 @@
 /** Tests that long scripts postpone and merge their writes, and that no client can tell. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
@@ -8,7 +9,8 @@ import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.t
 import { DraftSteps } from "../../../server/kv/4-views/draft/draft-steps.ts";
 import { LongDraft } from "../../../server/kv/4-views/draft/long-draft.ts";
 import { MergedStep } from "../../../server/kv/4-views/draft/merged-step.ts";
-import { BUDGET_RECORDS, LEVEL_8 } from "../../../server/kv/index.ts";
+import { BUDGET_RECORDS } from "../../../server/kv/index.ts";
+import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {
   drawScript,
   historyOf,

@@ -1,8 +1,10 @@
 /** Keys, leases and locks during long work, on three replicas in virtual time. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { encodeCoordination, encodeLease, LEVEL_7 } from "../../../server/kv/index.ts";
+import { encodeCoordination, encodeLease } from "../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { GENERATIONS, LONG_SCRIPT, PUSH_MANY, resultOf, submit } from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";

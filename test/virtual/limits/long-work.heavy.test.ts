@@ -1,7 +1,9 @@
 /** Long work on three replicas in virtual time, where each piece of it takes four seconds. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeLease, LEVEL_7 } from "../../../server/kv/index.ts";
+import { encodeLease } from "../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
 import {
   GENERATIONS,

@@ -1,6 +1,8 @@
 /** What the tests of long work have in common. */
+
 import assert from "node:assert/strict";
-import { encodeRun, type KvResult, LEVEL_6, LEVEL_7 } from "../../../server/kv/index.ts";
+import { encodeRun, type KvResult } from "../../../server/kv/index.ts";
+import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../server/replica/outcome.ts";
 import type { GuardedCluster, GuardedNode } from "../divergence/guarded-cluster.ts";
 

@@ -1,4 +1,5 @@
 /** Random scripts that ignore many replies, and a client that runs them without a cluster. */
+
 import assert from "node:assert/strict";
 import type { SeededRandom } from "../../../raft/index.ts";
 import { FakeGateway } from "../../../server/api/http/testing/fake-gateway.ts";
@@ -8,7 +9,8 @@ import { EngineStore } from "../../../server/kv/1-store/engine-store/engine-stor
 import { SkipListEngine } from "../../../server/kv/1-store/engines/skip-list.ts";
 import type { OpenStore } from "../../../server/kv/1-store/records/record-store.ts";
 import { encodeSystemWrite } from "../../../server/kv/2-commands/command/wide-command.ts";
-import { KvStateMachine, LEVEL_6 } from "../../../server/kv/index.ts";
+import { KvStateMachine } from "../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 
 export const openEngineStore: OpenStore = (...parts) =>
   new EngineStore(new SkipListEngine(), ...parts);

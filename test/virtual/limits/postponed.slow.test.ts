@@ -1,4 +1,5 @@
 /** Tests that postponed writes and cached heads change neither a reply nor the state. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
@@ -7,7 +8,7 @@ import { Collections } from "../../../server/kv/3-execution/collections/collecti
 import { Draft } from "../../../server/kv/4-views/draft/draft.ts";
 import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
 import { PostponedSteps } from "../../../server/kv/4-views/draft/postponed-steps.ts";
-import { LEVEL_8 } from "../../../server/kv/index.ts";
+import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {
   drawScript,
   historyOf,

@@ -10,7 +10,8 @@ import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { ChosenDatabase } from "../../../server/api/resp/connection/chosen-database.ts";
 import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
-import { COLLECTIONS_LEVEL, DEFAULT_BUDGET, FIXED_LIMITS } from "../../../server/kv/index.ts";
+import { DEFAULT_BUDGET, FIXED_LIMITS } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
 import {

@@ -2,9 +2,10 @@
  * Compares a cluster with tiny limits to one with the limits of production, which these commands
  * never reach. `npm run long -- redis --limits` compares it to a redis-server.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { compareAtLimits, type Reference } from "./compare-at-limits.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 

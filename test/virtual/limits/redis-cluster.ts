@@ -1,17 +1,18 @@
 /** Three production replicas in virtual time, with Redis connections to each of them. */
+
 import type { NodeGateway } from "../../../server/api/gateway.ts";
 import type { RespLimits } from "../../../server/api/resp/limits.ts";
 import { respLimitsWith } from "../../../server/api/resp/testing/limits.ts";
 import { encode } from "../../../server/api/resp/testing/talker.ts";
 import {
   BUDGET_RECORDS,
-  COLLECTIONS_LEVEL,
   type CommandBudget,
   type CommandLimits,
   encodeSystemWrite,
   quotaToName,
   quotaToValue,
 } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import { commandLimitsWith } from "../../../server/kv/testing/limits.ts";
 import { memberStatus } from "../../../server/node/member-status.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";

@@ -1,7 +1,9 @@
 /** Long commands on an engine that needs longer to save their changes than to make them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeLease, LEVEL_6, LEVEL_7 } from "../../../server/kv/index.ts";
+import { encodeLease } from "../../../server/kv/index.ts";
+import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { StateKeeper } from "../../../server/replica/index.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, PUSH_MANY, resultOf } from "./long-work.ts";

@@ -1,8 +1,10 @@
 /** Snapshots of three replicas in virtual time, under a load that outruns them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation } from "../../../server/kv/index.ts";
-import { encodeRun, LEVEL_6 } from "../../../server/kv/index.ts";
+import { encodeRun } from "../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { GuardedCluster } from "../divergence/guarded-cluster.ts";
 
 const MIB = 2 ** 20;

@@ -1,12 +1,9 @@
 /** A command does all that it says, or nothing: one example for each way in which that can fail. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  COLLECTIONS_LEVEL,
-  type CommandLimits,
-  encodeTransaction,
-  LEVEL_6,
-} from "../../../server/kv/index.ts";
+import { type CommandLimits, encodeTransaction } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 

@@ -1,13 +1,14 @@
 /** Tests that nothing expires while nobody can renew it, and that everything expires afterwards. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type KvReader,
   type KvResult,
-  LEVEL_7,
   packFields,
   type QueueChange,
 } from "../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { fork } from "../simulation/environment/chance.ts";

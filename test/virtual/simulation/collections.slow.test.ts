@@ -2,17 +2,12 @@
  * Tests that the store does with collections and streams what the specification says: on one node,
  * without a cluster, so that many requests take little time.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands } from "../../../raft/index.ts";
-import {
-  COLLECTIONS_LEVEL,
-  type KvResult,
-  KvStateMachine,
-  LEVEL_7,
-  LEVEL_8,
-  SESSION_LIMITS,
-} from "../../../server/kv/index.ts";
+import { type KvResult, KvStateMachine, SESSION_LIMITS } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_7, LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";

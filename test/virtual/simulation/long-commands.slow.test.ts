@@ -1,8 +1,9 @@
 /** Long commands without other faults, and with the one fault that each test is about. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastPartIn } from "../../../server/kv/5-machine/staging.ts";
-import { LEVEL_6, LEVEL_7 } from "../../../server/kv/index.ts";
+import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { ReadOutcome } from "../../../server/replica/outcome.ts";
 import { fork } from "./environment/chance.ts";
 import type { SimulatedNode } from "./node/node.ts";

@@ -2,7 +2,7 @@
  * The pages of etcd that are no methods: its version, its health, and the node's metrics. Only the
  * metrics say something about the data, so they have the same protection as at the HTTP port.
  */
-import { QUIET_LEASES_LEVEL } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { SiteCheck } from "../../http/index.ts";
 import { checkHost } from "../browsers.ts";
@@ -77,7 +77,7 @@ export class StatusPages {
 
   #health(response: HttpAnswer): void {
     const { gateway } = this.#parts;
-    const isHealthy = gateway.isReady() && gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
+    const isHealthy = gateway.isReady() && featuresAt(gateway.reader.featureLevel).hasEtcd;
     const hasLeader = gateway.leader() !== undefined;
     const reason = hasLeader ? "RAFT NOT READY" : "RAFT NO LEADER";
     const health = { health: String(isHealthy), reason: isHealthy ? "" : reason };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeNested, encodePut, LEVEL_6 } from "../../../kv/index.ts";
+import { encodeNested, encodePut } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { fill } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { submit, submitInTurn } from "./submit.ts";

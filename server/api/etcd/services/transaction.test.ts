@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, encodeOperation } from "../../../kv/index.ts";
+import { encodeOperation } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import {
   COMPACTION_REQUEST,

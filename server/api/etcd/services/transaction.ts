@@ -3,13 +3,13 @@
 import {
   encodeNested,
   isBeyondLimits,
-  LEVEL_6,
   type NestedDone,
   type NestedTransaction,
   type Refused,
   readsOnly,
   writesTwice,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -90,7 +90,7 @@ function evaluate(
   done: (result: NestedDone | Refused | Status) => void,
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
-  if (!isBeyondLimits(result) || gateway.reader.featureLevel < LEVEL_6) {
+  if (!isBeyondLimits(result) || !featuresAt(gateway.reader.featureLevel).hasBudget) {
     done(result);
     return;
   }

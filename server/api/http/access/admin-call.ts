@@ -1,6 +1,8 @@
 /** Common parts of the admin calls: reads and changes of the system space. */
+
 import type { TokenRole } from "../../../../clients/contract.ts";
-import { COMPACTION_LEVEL, type KvReader, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
+import type { KvReader } from "../../../kv/index.ts";
+import { type Features, hasAll } from "../../../platform/features.ts";
 import { type Changed, changeSystem, type Decide } from "../../access/system-change.ts";
 import type { TokenRefusal } from "../../access/tokens.ts";
 import { readOf, runRead } from "../keys/read.ts";
@@ -33,16 +35,18 @@ export function readSystem(
   );
 }
 
-/** Returns the feature level from which on all nodes can read these rights. */
-export function levelOfRights(roles: readonly TokenRole[] = []): number {
-  if (roles.some(({ may }) => may.includes("add"))) return LEVEL_8;
-  if (roles.some(({ db }) => db !== undefined)) return LEVEL_6;
-  return roles.some(({ may }) => may.includes("compact")) ? COMPACTION_LEVEL : 0;
+/** Returns the features without which some node could not read these rights. */
+export function needsOfRights(roles: readonly TokenRole[] = []): Partial<Features> {
+  return {
+    hasAddRight: roles.some(({ may }) => may.includes("add")),
+    hasDatabases: roles.some(({ db }) => db !== undefined),
+    hasClientCompaction: roles.some(({ may }) => may.includes("compact")),
+  };
 }
 
 interface ChangeOptions {
-  /** The feature level from which on all nodes can read the change. */
-  readonly level?: number;
+  /** True for each feature without which some node could not read the change. */
+  readonly needs?: Partial<Features>;
   /** By default, the answer has only the revision. */
   readonly show?: () => object;
   readonly status?: number;
@@ -51,9 +55,10 @@ interface ChangeOptions {
 export async function writeSystem(
   { gateway, query }: ForwardedCall,
   decide: Decide<AdminRefusal>,
-  { level = 0, show, status }: ChangeOptions = {},
+  { needs = {}, show, status }: ChangeOptions = {},
 ): Promise<Response> {
-  if (gateway.reader.featureLevel < level) return toResponse(writeFailedResponse(UPGRADING));
+  if (!hasAll(gateway.reader.featureLevel, needs))
+    return toResponse(writeFailedResponse(UPGRADING));
   const changed = await new Promise<Changed<AdminRefusal>>((resolve) =>
     changeSystem(gateway, query.forward, decide, resolve),
   );

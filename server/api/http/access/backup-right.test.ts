@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { decodeCommand, encodeSystemWrite, LEVEL_6 } from "../../../kv/index.ts";
+import { decodeCommand, encodeSystemWrite } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { unmetNeed } from "../../access/needs.ts";
 import { type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 

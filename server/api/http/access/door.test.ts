@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { LEVEL_6 } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { ROUTES } from "../app.ts";
 import { CALLS } from "../openapi/document.ts";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
+import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { httpRequest, openPorts } from "../../testing/three-ports.ts";
 
 test("a quota that evicts is refused until the upgrade is finished", async (context) => {

@@ -7,8 +7,6 @@ import {
   databaseOf,
   isWarned,
   keyIn,
-  LEVEL_6,
-  LEVEL_8,
   nameOf,
   quotaToName,
   quotaToValue,
@@ -82,8 +80,8 @@ quotaRoutes.add(
     if (body.evict !== undefined && (body.bytesMax ?? body.keysMax) === undefined) {
       return respondError("BAD_REQUEST", NO_MAXIMUM);
     }
-    const level = Math.max(query.db === 0 ? 0 : LEVEL_6, body.evict === undefined ? 0 : LEVEL_8);
-    return writeSystem(c.var, put(keyIn(query.db, query.prefix), quotaToValue(body)), { level });
+    const needs = { hasDatabases: query.db !== 0, hasEviction: body.evict !== undefined };
+    return writeSystem(c.var, put(keyIn(query.db, query.prefix), quotaToValue(body)), { needs });
   },
 );
 

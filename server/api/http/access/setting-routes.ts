@@ -1,6 +1,5 @@
 /** The settings of the cluster, for admins. */
 
-import { COMPACTION_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { changeSettings, settingsIn } from "../../access/settings.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -45,13 +44,12 @@ settingRoutes.add(
     const { gateway, body: wanted } = c.var;
     const names = Object.keys(wanted);
     if (names.length === 0) return respondError("BAD_REQUEST", "The body changes nothing.");
-    const isOfBudget = names.some((name) => name.startsWith("command"));
-    const level = Math.max(
+    const needs = {
       // An older member would obey a higher limit, but cannot store such values.
-      (wanted.valueBytesMax ?? 0) > ENTRY_VALUE_BYTES_MAX ? LEVEL_8 : 0,
-      isOfBudget ? LEVEL_6 : 0,
-      wanted.historyKept === true ? COMPACTION_LEVEL : 0,
-    );
+      hasLargeValues: (wanted.valueBytesMax ?? 0) > ENTRY_VALUE_BYTES_MAX,
+      hasBudget: names.some((name) => name.startsWith("command")),
+      hasClientCompaction: wanted.historyKept === true,
+    };
     const show = (): object => {
       // This node may not have applied the change yet.
       const { historyMs, historyKept, ...others } = settingsIn(gateway.reader.system);
@@ -62,6 +60,6 @@ settingRoutes.add(
       );
       return Object.fromEntries(now.filter(([, value]) => value !== null && value !== undefined));
     };
-    return writeSystem(c.var, changeSettings(wanted), { level, show });
+    return writeSystem(c.var, changeSettings(wanted), { needs, show });
   },
 );

@@ -1,5 +1,4 @@
 /** Tokens, for admins. A token is shown only when it is created. */
-import { LEVEL_6 } from "../../../kv/index.ts";
 import { setLimits } from "../../access/limits.ts";
 import { newToken } from "../../access/token.ts";
 import { type Issued, issue, revoke, tokensIn } from "../../access/tokens.ts";
@@ -10,7 +9,7 @@ import { jsonFields } from "../request/json-fields.ts";
 import { forwardQuery, idOf, readQuery } from "../request/parameters.ts";
 import { respondError } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
-import { levelOfRights, readSystem, writeSystem } from "./admin-call.ts";
+import { needsOfRights, readSystem, writeSystem } from "./admin-call.ts";
 import { limitsWanted, tokenWanted } from "./bodies.ts";
 
 /** No token has the id 0, for which the answer is NOT_FOUND. */
@@ -48,9 +47,9 @@ tokenRoutes.add(
       const own = limits === undefined ? {} : { limits };
       return { token, ...shown(gateway, { ...grant, ...own, number, expiresAt }) };
     };
-    const level = grant.backup ? LEVEL_6 : levelOfRights(grant.roles);
+    const needs = grant.backup ? { hasBackupTokens: true } : needsOfRights(grant.roles);
     return writeSystem(c.var, issue(token, grant, ttlMs, tell, limits), {
-      level,
+      needs,
       show,
       status: 201,
     });

@@ -1,4 +1,5 @@
 /** Leases. Keys that are written with `?lease=` are deleted with their lease. */
+
 import { randomInt } from "node:crypto";
 import {
   type Coordination,
@@ -8,8 +9,8 @@ import {
   keyToJsonFields,
   type LeaseRequest,
   type LeaseView,
-  QUIET_LEASES_LEVEL,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -153,7 +154,7 @@ leaseRoutes.addAccelerated(
 
 /** Requests for leases use no revisions once all nodes support that. */
 function commandOf({ gateway }: RouteCall, request: LeaseRequest): Uint8Array {
-  const isSupported = gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
+  const isSupported = featuresAt(gateway.reader.featureLevel).hasQuietLeases;
   return isSupported ? encodeLease(request) : encodeCoordination(countedOf(request));
 }
 

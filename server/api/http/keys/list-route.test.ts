@@ -5,7 +5,8 @@ import {
   listKeysResponseSchema,
   listResponseSchema,
 } from "../../../../clients/contract.ts";
-import { COLLECTIONS_LEVEL, encodeOperation } from "../../../kv/index.ts";
+import { encodeOperation } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;

@@ -8,11 +8,11 @@ import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type Clocks,
-  HISTORY_LEVEL,
   hasDroppedValue,
   type KvReader,
   type RevisionReader,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Deps } from "../deps.ts";
 import * as schemas from "../openapi/answers.ts";
 import { READING, UNCHANGED } from "../openapi/call.ts";
@@ -146,7 +146,7 @@ function isKnown(
 
 /** Without history, a cursor with a revision would soon be invalid. */
 function pinnedTo(revision: number, listing: Listing, { featureLevel }: KvReader): Listing {
-  const keepsHistory = featureLevel >= HISTORY_LEVEL;
+  const keepsHistory = featuresAt(featureLevel).hasHistory;
   return keepsHistory && listing.revision === 0 ? { ...listing, revision } : listing;
 }
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { after, before, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { HISTORY_LEVEL } from "../../../kv/index.ts";
+import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import {
   errorCode,
   type Fixture,

@@ -7,10 +7,10 @@ import { ERRORS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   encodeOperation,
-  LEVEL_7,
   type QueueChange,
   type QueueView,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
@@ -44,7 +44,9 @@ export async function firstAttempt(
   const early = await new Promise<PlainResponse | undefined>((resolve) => {
     gateway.read({ consistency: "stale", minRevision: 0, forward: true }, ({ kind }) => {
       const isReady =
-        kind === "granted" && claim.hasReceipts && gateway.reader.featureLevel >= LEVEL_7;
+        kind === "granted" &&
+        claim.hasReceipts &&
+        featuresAt(gateway.reader.featureLevel).hasQueues;
       const queue = isReady ? queueAt(gateway, claim.key) : undefined;
       resolve(queue === undefined || isAnswer(queue) ? undefined : claimIn(queue, call, claim));
     });
@@ -77,7 +79,7 @@ async function lookAndClaim(
   isDue: boolean,
 ): Promise<PlainResponse | undefined> {
   const { gateway } = call;
-  if (gateway.reader.featureLevel < LEVEL_7) {
+  if (!featuresAt(gateway.reader.featureLevel).hasQueues) {
     return claim.hasReceipts || claim.deadLetter !== undefined || claim.showsQueue
       ? writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined })
       : claimInStream(gateway, claim, isDue);

@@ -3,6 +3,7 @@
  * visibility timeout. Any further ending below /v1/queues would be the name of somebody's queue,
  * so newer actions are below /v1/jobs.
  */
+
 import type * as z from "zod";
 import {
   jobAddedSchema,
@@ -16,10 +17,10 @@ import {
   encodeOperation,
   encodeTransaction,
   keyIn,
-  LEVEL_8,
   type QueueChange,
   type StreamChange,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { OF_QUEUES } from "../../access/principal.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { type GuardedCall, guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
@@ -225,7 +226,7 @@ queueRoutes.add(
     const { receipt: receipts, error } = query;
     const release = { does: "release", receipts, delayMs: delayOf(query), deadLetter } as const;
     // During an upgrade, the release matters more than its error.
-    if (error === undefined || gateway.reader.featureLevel < LEVEL_8)
+    if (error === undefined || !featuresAt(gateway.reader.featureLevel).hasJobFailures)
       return useReceipts(c.var, release);
     return useReceipts(c.var, { ...release, does: "fail", error }, release);
   },

@@ -2,7 +2,9 @@
  * The two ways to wait for a job. A waiting claim takes the job, which is hidden if the worker has
  * just given up. A plain wait changes nothing, so the worker may give it up at any moment.
  */
-import { type ByteString, LEVEL_7 } from "../../../kv/index.ts";
+
+import type { ByteString } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { isAnswer, jsonAnswer, type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
 import type { RouteCall } from "../routing/route.ts";
@@ -72,8 +74,9 @@ function lookForJob(
   isDue: boolean,
 ): Promise<PlainResponse | undefined> {
   const look = (): PlainResponse | undefined => {
-    // Below this level only a claim finds out, so the worker tries one from time to time.
-    if (gateway.reader.featureLevel < LEVEL_7) return isDue ? readyAnswer(true) : undefined;
+    // Below level 7, a read cannot see due jobs, so the worker tries a claim from time to time.
+    if (!featuresAt(gateway.reader.featureLevel).hasQueues)
+      return isDue ? readyAnswer(true) : undefined;
     const queue = queueAt(gateway, key);
     if (queue === undefined || isAnswer(queue)) return queue;
     return mayHaveJob(queue, visibilityMs) ? readyAnswer(true) : undefined;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listKeysResponseSchema, recordSchema } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { HISTORY_LEVEL } from "../../../kv/index.ts";
+import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import { answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";

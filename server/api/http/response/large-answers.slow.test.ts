@@ -9,7 +9,8 @@ import {
   VALUE_BYTES_HEADER,
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { encodeDelete, encodePut, HISTORY_LEVEL, LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
+import { encodeDelete, encodePut } from "../../../kv/index.ts";
+import { HISTORY_LEVEL, LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";

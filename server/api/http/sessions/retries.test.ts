@@ -1,7 +1,9 @@
 /** Retries at one build. test/releases/retries.e2e.test.ts has those of earlier releases. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { decodeCommand, LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
+import { decodeCommand } from "../../../kv/index.ts";
+import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { request, startFixture } from "../testing/http-fixture.ts";
 import { requestFingerprintOf } from "./retries.ts";
 

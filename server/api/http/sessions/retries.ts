@@ -2,8 +2,10 @@
  * Submits a write with a session or an Idempotency-Key, so that a retry gets the first answer even
  * if another release gave that answer (docs/design/kv.md).
  */
+
 import { crc32 } from "node:zlib";
-import { LEVEL_8, withRequestFingerprint } from "../../../kv/index.ts";
+import { withRequestFingerprint } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { RequestView } from "../request/request-view.ts";
@@ -57,7 +59,7 @@ function submitWithFingerprint(
   { requestFingerprint, forward, milestones }: RepeatableWrite,
   done: (outcome: WriteOutcome) => void,
 ): void {
-  if (gateway.reader.featureLevel < LEVEL_8) {
+  if (!featuresAt(gateway.reader.featureLevel).hasRequestFingerprints) {
     gateway.submit(command, forward, done, milestones);
     return;
   }

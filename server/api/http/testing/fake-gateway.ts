@@ -10,9 +10,9 @@ import {
   inOnePart,
   type KvResult,
   KvStateMachine,
-  LEVEL_8,
   mayHaveLongKeys,
 } from "../../../kv/index.ts";
+import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";

@@ -6,15 +6,16 @@
  * The outcome stays unknown if no leader answers in time, or if the log did not remember the
  * elements, because they were too large or too many.
  */
+
 import {
   encodeRun,
   encodeSettle,
   encodeTransaction,
   type KvResult,
-  LEVEL_6,
   type RequestKey,
   type Transaction,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Bytes } from "../action.ts";
 import type { TakeParts } from "./takes.ts";
@@ -44,7 +45,7 @@ export function submitTake(parts: TakeParts, transaction: Transaction<Bytes>, do
     const reason =
       named.kind === "applied" && named.result.kind === "refused" && named.result.reason;
     const isLarge = reason === "too-many-keys" || reason === "too-large";
-    if (!isLarge || store.reader.featureLevel < LEVEL_6) return done(named);
+    if (!isLarge || !featuresAt(store.reader.featureLevel).hasBudget) return done(named);
     store.submit(encodeRun([{ kind: "transaction", transaction }], {}), true, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "run") return done(outcome);
       const [result] = outcome.result.results;

@@ -1,7 +1,9 @@
 /** Clients that wait for elements, on connections that share a port. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
+import { encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { Talker } from "../testing/talker.ts";

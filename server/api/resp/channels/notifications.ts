@@ -17,13 +17,13 @@ import {
   DATABASE_COUNT,
   DATABASES,
   databaseOf,
-  HISTORY_LEVEL,
   haveSameValue,
   keyIn,
   nameOf,
   textOf,
   weightOfKey,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { literalPrefix, matchesKey } from "../keys/glob.ts";
 import type { NameKind } from "./names.ts";
@@ -174,7 +174,7 @@ export class Notifications {
   /** Reports whole revisions, until there were enough changes. */
   #tellSome(): boolean {
     const { reader } = this.#gateway;
-    if (reader.featureLevel < HISTORY_LEVEL) return false;
+    if (!featuresAt(reader.featureLevel).hasHistory) return false;
     const from = Math.max(this.#revision, reader.compactedRevision);
     const changes: KeyEvents[] = [];
     const lastOfKey = new Map<ByteString, KeyEvents>();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 function start(): Talker {

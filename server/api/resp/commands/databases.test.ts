@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { keyIn, LEVEL_6 } from "../../../kv/index.ts";
+import { keyIn } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { asNode, changeSystem, type Decide } from "../../access/system-change.ts";
 import { type Grant, newToken } from "../../access/token.ts";
 import { issue, requireTokens, type TokenRefusal } from "../../access/tokens.ts";

@@ -6,9 +6,9 @@ import {
   DATABASES,
   databaseOf,
   keyIn,
-  LEVEL_6,
   nameOf,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
 import { databaseFrom } from "../connection/chosen-database.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
@@ -51,7 +51,8 @@ function flushOne(words: readonly ByteString[], session: Session): Action {
 /** For a token whose roles name no other database, database 0 is all there is. */
 function flushAll(words: readonly ByteString[], session: Session): Action {
   const { node, database } = session;
-  const hasOthers = node.featureLevel >= LEVEL_6 && DATABASES.slice(1).some(database.isVisible);
+  const hasOthers =
+    featuresAt(node.featureLevel).hasDatabases && DATABASES.slice(1).some(database.isVisible);
   return flush(words, session, hasOthers ? ALL_DATABASES : { start: "", end: undefined });
 }
 

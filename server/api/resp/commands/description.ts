@@ -1,6 +1,12 @@
 /** The description of a command, which `COMMAND` returns, and the positions of its keys. */
+
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type ByteString, keyIn, LEVEL_8, SHORT_KEY_BYTES_MAX } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  FEATURE_LEVEL_MAX,
+  keyIn,
+  SHORT_KEY_BYTES_MAX,
+} from "../../../kv/index.ts";
 import type { Action } from "../action.ts";
 import { refusalOfKey, refusalOfSoughtKey, soughtName } from "../keys/key-limits.ts";
 import { safeInteger } from "../wire/numbers.ts";
@@ -131,7 +137,8 @@ export function refusalOfKeys(
     const name = words[at] ?? "";
     if (name.length > 0 && name.length <= SHORT_KEY_BYTES_MAX) continue;
     // This node may learn of a new level late, so a plain read always looks its key up.
-    const level = !isLogged && command.flags.includes("readonly") ? LEVEL_8 : featureLevel;
+    const level =
+      !isLogged && command.flags.includes("readonly") ? FEATURE_LEVEL_MAX : featureLevel;
     const refusal = mayCreate(command, at)
       ? refusalOfKey(name, level)
       : refusalOfSoughtKey(name, level);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Meter } from "../../insight/meters.ts";
 import { openPorts } from "../../testing/three-ports.ts";

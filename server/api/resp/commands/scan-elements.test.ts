@@ -1,7 +1,9 @@
 /** HSCAN, SSCAN and ZSCAN that go on at other nodes, in collections of many replies' size. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, type CollectionKind } from "../../../kv/index.ts";
+import type { CollectionKind } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { evaluate } from "../execution/found.ts";
 import { finish } from "../execution/steps.ts";
 import { RESP_LIMITS } from "../limits.ts";

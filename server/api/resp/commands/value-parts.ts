@@ -1,12 +1,14 @@
 /** Reads of parts of a value, which do not copy the rest from feature level 8 on. */
-import { type ByteString, LEVEL_8, partOfRecord, type ValuePart } from "../../../kv/index.ts";
+
+import { type ByteString, partOfRecord, type ValuePart } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Action, Found } from "../action.ts";
 import type { Session } from "../connection/session.ts";
 import type { Reply } from "../wire/reply.ts";
 
 /** Whether the log knows reads of parts, and edits whose result is only a length. */
 export function knowsParts({ node }: Session): boolean {
-  return node.featureLevel >= LEVEL_8;
+  return featuresAt(node.featureLevel).hasValueParts;
 }
 
 /** `answer` gets a record for each part, whose value is that part. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { setLimits } from "../../access/limits.ts";
 import type { Decide } from "../../access/system-change.ts";
 import { asNode, changeSystem } from "../../access/system-change.ts";

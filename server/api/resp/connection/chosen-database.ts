@@ -5,7 +5,9 @@
  * Commands are refused after a failed SELECT: some clients ignore the error and continue, so they
  * would read or delete the keys of another application. A successful SELECT ends this.
  */
-import { type ByteString, DATABASE_COUNT, LEVEL_6 } from "../../../kv/index.ts";
+
+import { type ByteString, DATABASE_COUNT } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Action, fail, NOT_AN_INTEGER } from "../action.ts";
 import { STARTING } from "../execution/refusals.ts";
 import { safeInteger } from "../wire/numbers.ts";
@@ -38,8 +40,8 @@ export function databaseFrom(word: ByteString | undefined, featureLevel: number)
   const database = safeInteger(word);
   if (database === undefined) return NOT_AN_INTEGER;
   if (database < 0 || database >= DATABASE_COUNT) return fail(OUT_OF_RANGE);
-  if (database === 0 || featureLevel >= LEVEL_6) return database;
-  return featureLevel === 0 ? fail(STARTING) : TOO_EARLY;
+  if (database === 0 || featuresAt(featureLevel).hasDatabases) return database;
+  return featuresAt(featureLevel).hasLevel ? TOO_EARLY : fail(STARTING);
 }
 
 export class ChosenDatabase {

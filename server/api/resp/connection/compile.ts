@@ -1,5 +1,7 @@
 /** Turns the words of a command into its action, or into its refusal, for one connection. */
-import { type ByteString, LEVEL_6 } from "../../../kv/index.ts";
+
+import type { ByteString } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Action, fail } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
 import { withKeysIn } from "../commands/description.ts";
@@ -71,5 +73,5 @@ export function compile(
   const call = { kind: "call", database: database.number, texts, sent: [], words } as const;
   if (action.isAtLeader === true) return call;
   // A retry at the leader may be long work, which needs level 6.
-  return node.featureLevel >= LEVEL_6 ? { ...action, call } : action;
+  return featuresAt(node.featureLevel).hasLongCommands ? { ...action, call } : action;
 }

@@ -3,7 +3,9 @@
  * members first tell one another what they support, and a node that has just started reads the
  * level from its log. Both take less than a second.
  */
+
 import type { Clock, Timer } from "../../../../raft/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { NodeGateway } from "../../gateway.ts";
 
 const PATIENCE_MS = 3_000;
@@ -40,7 +42,7 @@ export class FirstLevelWait {
   }
 
   get #hasLevel(): boolean {
-    return this.#gateway.reader.featureLevel > 0;
+    return featuresAt(this.#gateway.reader.featureLevel).hasLevel;
   }
 
   #end(): void {

@@ -1,7 +1,8 @@
 /** Redis clients in the node's account of memory. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7 } from "../../../kv/index.ts";
+import { LEVEL_7 } from "../../../kv/testing/levels.ts";
 import { WAIT_MS_MAX } from "../../../platform/memory-turns.ts";
 import { fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { length } from "../dump/payload.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 

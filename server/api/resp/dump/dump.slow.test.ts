@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { STREAM_LIMITS } from "../../../../clients/rdb/index.ts";
-import { LEVEL_6 } from "../../../kv/index.ts";
+import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { finish } from "../execution/steps.ts";
 import { Talker } from "../testing/talker.ts";
 import { length, payloadOf, string } from "./payload.ts";

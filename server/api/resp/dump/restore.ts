@@ -19,13 +19,12 @@ import {
   type ByteString,
   type Expiry,
   jobStateOf,
-  LEVEL_6,
-  LEVEL_7,
   type Operation,
   packFields,
   type StreamChange,
   typeOfBytes,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type Action, beyondLimit, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { overBudget, requestBudget } from "../connection/request-size.ts";
@@ -78,8 +77,8 @@ function restoration(
   if (typeof leftMs !== "number") return leftMs;
   const payload = openPayload(text);
   if (payload === undefined) return BAD_CHECKSUM;
-  // Below this level, a transaction cannot write a key anew that it has deleted.
-  if (node.featureLevel < LEVEL_6) return fail(refusalText("upgrading"));
+  // Below level 6, a transaction cannot write a key anew that it has deleted.
+  if (!featuresAt(node.featureLevel).hasRebuilds) return fail(refusalText("upgrading"));
   const value = valueIn(payload, node);
   if ("kind" in value) return value;
   const expiry: Expiry = amount === 0 ? { kind: "none" } : expiryIn(leftMs);
@@ -257,7 +256,11 @@ function streamChange(part: StreamPart, node: NodeView): StreamChange<ByteString
       const { group, consumer, deliveries } = part;
       const nowMs = node.clocks.wallTimeMs;
       const dueInMs = Math.min(Math.ceil(part.deliveredAtMs - nowMs), LIMITS.ttlMsMax);
-      if (dueInMs > 0 && jobStateOf(consumer) !== "delivered" && node.featureLevel >= LEVEL_7) {
+      if (
+        dueInMs > 0 &&
+        jobStateOf(consumer) !== "delivered" &&
+        featuresAt(node.featureLevel).hasQueues
+      ) {
         return { does: "set-deadline", group, consumer, id: id(part.id), dueInMs, deliveries };
       }
       const idleMs = Math.min(

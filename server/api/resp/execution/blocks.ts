@@ -1,14 +1,15 @@
 /** EXEC with writes: one block of the log, which executes its reads at their positions, too. */
+
 import {
   BLANK_RECORD,
   type Block,
-  COLLECTIONS_LEVEL,
   type Compare,
   type KvRecord,
   type RunDone,
   type Step,
   type StepResult,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Gateway } from "../../gateway.ts";
 import {
   type Action,
@@ -57,7 +58,7 @@ function stepsOf(action: Queueable, featureLevel: number): readonly Step<Bytes>[
 
 /** A read whose keys may have collections is one step for each key, since some are refused. */
 function readsOf(action: Reading, featureLevel: number): readonly Step<Bytes>[] {
-  const isDescribed = action.keysOnly === true && featureLevel >= COLLECTIONS_LEVEL;
+  const isDescribed = action.keysOnly === true && featuresAt(featureLevel).hasCollections;
   const kind = isDescribed ? "describe" : "get";
   const [first = ""] = action.keys;
   const reads =

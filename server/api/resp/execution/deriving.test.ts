@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
 import type { RespLimits } from "../limits.ts";
 import { Talker } from "../testing/talker.ts";

@@ -1,14 +1,10 @@
 /** Reads that take many turns, with pages of one or a few elements. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SkipListEngine } from "../../../kv/1-store/engines/skip-list.ts";
-import {
-  COLLECTIONS_LEVEL,
-  EngineStore,
-  KvStateMachine,
-  type OpenStore,
-  openMemoryStore,
-} from "../../../kv/index.ts";
+import { EngineStore, KvStateMachine, type OpenStore, openMemoryStore } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import type { RespLimits } from "../limits.ts";

@@ -1,7 +1,8 @@
 /** Commands that come while there is no leader. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { LEADER } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
 

@@ -2,7 +2,9 @@
  * The expiry options of commands: `EX`, `PX`, `EXAT`, `PXAT`. Points in time are converted with
  * this node's wall clock, since the log has its own time.
  */
-import { type ByteString, type Clocks, type Expiry, LEVEL_6 } from "../../../kv/index.ts";
+
+import type { ByteString, Clocks, Expiry } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Action, fail, NOT_AN_INTEGER } from "../action.ts";
 import type { NodeView } from "../connection/session.ts";
 import { integer } from "../wire/numbers.ts";
@@ -65,7 +67,8 @@ export function expiryFrom(
   const ms = durationOf(text, unit, clocks, command);
   if (typeof ms !== "number") return ms;
   if (ms <= 0) return { kind: "ttl", ttlMs: 0 };
-  if (!unit.isMoment || ms === TTL_MS_MAX || featureLevel < LEVEL_6) return expiryIn(ms);
+  if (!unit.isMoment || ms === TTL_MS_MAX || !featuresAt(featureLevel).hasAbsoluteExpiry)
+    return expiryIn(ms);
   const deadline = Number(text) * unit.ms - clockOffset.between(clocks);
   return { ...expiryIn(ms), deadline: Math.max(0, deadline) };
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
+import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { TOO_SLOW_PATTERN } from "./glob.ts";

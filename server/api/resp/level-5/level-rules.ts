@@ -1,5 +1,7 @@
 /** Below feature level 6 there is no budget and no long work. Writes have lower, fixed limits. */
-import { type ByteString, COLLECTIONS_LEVEL, encodeRun, type Run } from "../../../kv/index.ts";
+
+import { type ByteString, encodeRun, type Run } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Action, type Bytes, beyondLimit, fail, type Write } from "../action.ts";
 import {
   type CommandDescription,
@@ -68,7 +70,9 @@ function sendingBehindEmptyStep(first: Write, steps: Run<Bytes>): Sending | unde
 }
 
 function flushInParts(keys: FlushedKeys, partKeysMax: number, featureLevel: number): Write {
-  const collections = featureLevel >= COLLECTIONS_LEVEL ? { withCollections: true } : undefined;
+  const collections = featuresAt(featureLevel).hasCollections
+    ? { withCollections: true }
+    : undefined;
   const part = { kind: "delete-range", ...keys, limit: partKeysMax, ...collections } as const;
   return inParts(flushWrite(part), { rest: () => part, stopsRun: false });
 }

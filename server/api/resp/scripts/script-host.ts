@@ -14,11 +14,11 @@ import {
   type Keys,
   type KvReader,
   type KvResult,
-  LEVEL_8,
   Level5Draft,
   mayHaveLongKeys,
   type StepResult,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
@@ -186,7 +186,10 @@ export class ScriptHost implements CallRunner<KvResult> {
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
     const effects = draft.effects(hasMessages, isAlone && !isLong);
     const isEarly = effects !== undefined && mayHaveLongKeys(effects.command);
-    assert(!isEarly || this.#table.featureLevel >= LEVEL_8, "every member can read the effects");
+    assert(
+      !isEarly || featuresAt(this.#table.featureLevel).hasLongKeys,
+      "every member can read the effects",
+    );
     return {
       ran,
       held,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 

@@ -1,7 +1,8 @@
 /** BCAST, NOLOOP and REDIRECT. */
+
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { LEVEL_8 } from "../../../kv/index.ts";
+import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { requireToken } from "../../testing/three-ports.ts";
 import { clientIdOf } from "../connection/client-ids.ts";
 import type { RespLimits } from "../limits.ts";

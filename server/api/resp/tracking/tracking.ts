@@ -5,7 +5,9 @@
  * invalidation that comes before the reply, so it is repeated behind the run that reads the key.
  * It cannot simply wait for that run, which may block while the client has an older copy.
  */
-import { type ByteString, LEVEL_8 } from "../../../kv/index.ts";
+
+import type { ByteString } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { Action } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
 import type { NodeLimits } from "../connection/request-size.ts";
@@ -83,7 +85,9 @@ export class Tracking implements ClientCache {
     // A script may name keys that its caller must not observe.
     const cached = isCached ? reads.filter((key) => account.mayRead(key)) : [];
     // A leader of an earlier release does not say what a script has changed.
-    const action = skipsOwn ? this.#own.observe(compiled, node.featureLevel >= LEVEL_8) : compiled;
+    const action = skipsOwn
+      ? this.#own.observe(compiled, featuresAt(node.featureLevel).hasScriptKeys)
+      : compiled;
     this.#accesses.set(action, { reads: cached, writes });
     return action;
   }

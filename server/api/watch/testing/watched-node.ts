@@ -4,8 +4,9 @@
  */
 
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { HISTORY_LEVEL, KvStateMachine } from "../../../kv/index.ts";
+import { KvStateMachine } from "../../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../../kv/testing/entries.ts";
+import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { accountOf } from "../../../platform/testing/accounts.ts";
 import type { ReadOutcome, ReadRequest } from "../../../replica/outcome.ts";

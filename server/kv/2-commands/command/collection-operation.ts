@@ -7,9 +7,6 @@
  */
 import type { CollectionKind } from "../../1-store/records/record.ts";
 
-/** The first feature level at which the log may contain these operations. */
-export const COLLECTIONS_LEVEL = 5;
-
 /** An element of a collection. The fields that its kind does not use are empty or 0. */
 export interface ElementOf<Text> {
   /** The field of a hash, or the member of a set. */

@@ -6,10 +6,10 @@
  */
 
 import type { Int64 } from "../../../../storage/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, readUint64 } from "../../1-store/bytes/bytes.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
-import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import { SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { valueTypeOf } from "../../1-store/records/record-codec.ts";
@@ -84,8 +84,18 @@ export function isSupportedCommand(command: Uint8Array, featureLevel: number): b
   const flags = command[2];
   if (kind === undefined || flags === undefined) return false;
   if (command[0] === WIDE_VERSION) return isKnownWide(kind, flags, featureLevel);
-  if ((flags & FLAG_HAS_REQUEST_FINGERPRINT) !== 0 && featureLevel < LEVEL_8) return false;
+  if (
+    (flags & FLAG_HAS_REQUEST_FINGERPRINT) !== 0 &&
+    !featuresAt(featureLevel).hasRequestFingerprints
+  )
+    return false;
   return command[0] === COMMAND_VERSION && isKnownKind(kind) && areKnownFlags(kind, flags);
+}
+
+/** Whether a command in the log has a form that its feature level does not have yet. */
+export function isTooEarly(command: Command, featureLevel: number): boolean {
+  if ("level" in command) return command.level > featureLevel;
+  return "requestFingerprint" in command && !featuresAt(featureLevel).hasRequestFingerprints;
 }
 
 export function leaseEndedBy(command: Command): Int64 | undefined {

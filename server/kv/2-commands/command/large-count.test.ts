@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6 } from "../../testing/levels.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { LEVEL_FLAGS } from "./operation-encodings.ts";
 import { encodeRun } from "./wide-command.ts";

@@ -5,9 +5,6 @@
 import type { Int64 } from "../../../../storage/index.ts";
 import { type Format, INT, UINT, union } from "../../1-store/bytes/format.ts";
 
-/** The first feature level at which leases use no revisions. */
-export const QUIET_LEASES_LEVEL = 4;
-
 export type LeaseRequest =
   /** The sender chooses the id, from 1 to 2^63 - 1. No other lease may have that id. */
   | { readonly kind: "grant"; readonly lease: Int64; readonly ttlMs: number }

@@ -24,9 +24,6 @@ import type { ValueType } from "../../1-store/records/record.ts";
 import { BOUND, KEY, U16, VALUE, VALUE_TYPE } from "./field-formats.ts";
 import type { Range } from "./operation.ts";
 
-/** The first feature level at which the log may contain nested transactions. */
-export const NESTED_LEVEL = 4;
-
 /** A single key, or a range. */
 export type Keys<Text = ByteRange> = { readonly key: Text } | Range<Text>;
 

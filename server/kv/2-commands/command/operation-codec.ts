@@ -3,10 +3,10 @@
  *
  *     code 1 | flags 1 | the fields of its kind (operation-encodings.ts)
  */
+import { featuresAt } from "../../../platform/features.ts";
 import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { CaseTable, type Format, formatOfCase } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
-import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
 import type { Operation } from "./operation.ts";
 import { type FlaggedFormat, hasDeadline } from "./value-codec.ts";
 
@@ -35,7 +35,7 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
   }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
-  return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ENCODINGS[operation.kind].level];
+  return LEVEL_FLAGS[isWider ? 5 : ENCODINGS[operation.kind].level];
 }
 
 export const OPERATION: Format<Operation> = {
@@ -51,7 +51,8 @@ export const OPERATION: Format<Operation> = {
     if (found === undefined) throw unsupportedCommand("operation", code);
     const flags = reader.u8();
     // Level 3 ignores unknown flags. In later operations, a flag may announce unknown fields.
-    if (flags !== 0 && found.level >= COLLECTIONS_LEVEL) throw unsupportedCommand("flags", flags);
+    if (flags !== 0 && featuresAt(found.level).hasStrictOperations)
+      throw unsupportedCommand("flags", flags);
     return found.read(reader, flags);
   },
 };

@@ -8,7 +8,6 @@
  * so it gets a guard: the condition that none of them exists.
  */
 import { type ByteRange, type Bytes, lengthOf } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import { keyIn } from "../../1-store/records/database.ts";
 import { SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -24,7 +23,7 @@ import {
   WIDE_VERSION,
 } from "./wide-command.ts";
 
-const LEVEL_FLAG = LEVEL_FLAGS[LEVEL_8] >> 8;
+const LEVEL_FLAG = LEVEL_FLAGS[8] >> 8;
 
 interface Shortened {
   readonly command: Uint8Array;

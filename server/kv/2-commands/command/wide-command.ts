@@ -26,6 +26,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import {
@@ -40,14 +41,13 @@ import {
   type Writable,
 } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
 import { VICTIMS, type Victim } from "./eviction.ts";
 import { KEY, VALUE } from "./field-formats.ts";
-import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
-import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
+import { LEASE_REQUEST, type LeaseRequest } from "./lease-request.ts";
+import { NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
 import type { Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
 import { levelFlagOf, OPERATION } from "./operation-codec.ts";
 import { LEVEL_FLAGS } from "./operation-encodings.ts";
@@ -62,11 +62,6 @@ import {
 } from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
-/** The first feature level at which the log may contain most of these commands. */
-const WIDE_LEVEL = 3;
-
-/** The first feature level at which clients may compact the history. */
-export const COMPACTION_LEVEL = 4;
 
 const HAS_REQUEST_ID = 1;
 const HAS_SESSION = 2;
@@ -80,12 +75,12 @@ const CODE_BITS = 0x0f;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
 const LEVELS = [
   ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
-  { level: LEVEL_6, flag: IS_TRIED },
-  { level: LEVEL_8, flag: HAS_REQUEST_FINGERPRINT | HAS_VALUE_LIMIT },
+  { level: 6, flag: IS_TRIED },
+  { level: 8, flag: HAS_REQUEST_FINGERPRINT | HAS_VALUE_LIMIT },
 ];
 const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
-const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL | LEVEL_FLAGS[LEVEL_8];
+const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL | LEVEL_FLAGS[8];
 
 const HEADER_BYTES = 3;
 const NUMBER_BYTES = 8;
@@ -158,23 +153,23 @@ const BODIES: {
     readonly fields: Fields<Omit<CaseOf<Body, "kind", Kind>, "kind">>;
   };
 } = {
-  operation: { code: 1, level: WIDE_LEVEL, fields: { operation: OPERATION } },
-  transaction: { code: 2, level: WIDE_LEVEL, fields: { transaction: TRANSACTION } },
-  run: { code: 3, level: WIDE_LEVEL, fields: { run: RUN } },
-  compact: { code: 4, level: WIDE_LEVEL, fields: { revision: UINT } },
-  coordination: { code: 5, level: WIDE_LEVEL, fields: { request: COORDINATION } },
-  settle: { code: 6, level: WIDE_LEVEL, fields: {} },
-  system: { code: 7, level: WIDE_LEVEL, fields: { write: SYSTEM_WRITE } },
-  nested: { code: 8, level: NESTED_LEVEL, fields: { transaction: NESTED_TRANSACTION } },
-  lease: { code: 9, level: QUIET_LEASES_LEVEL, fields: { request: LEASE_REQUEST } },
-  "compact-before": { code: 10, level: COMPACTION_LEVEL, fields: { revision: UINT } },
+  operation: { code: 1, level: 3, fields: { operation: OPERATION } },
+  transaction: { code: 2, level: 3, fields: { transaction: TRANSACTION } },
+  run: { code: 3, level: 3, fields: { run: RUN } },
+  compact: { code: 4, level: 3, fields: { revision: UINT } },
+  coordination: { code: 5, level: 3, fields: { request: COORDINATION } },
+  settle: { code: 6, level: 3, fields: {} },
+  system: { code: 7, level: 3, fields: { write: SYSTEM_WRITE } },
+  nested: { code: 8, level: 4, fields: { transaction: NESTED_TRANSACTION } },
+  lease: { code: 9, level: 4, fields: { request: LEASE_REQUEST } },
+  "compact-before": { code: 10, level: 4, fields: { revision: UINT } },
   part: {
     code: 11,
-    level: LEVEL_6,
+    level: 6,
     fields: { length: U32, checksum: U32, offset: U32, bytes: VALUE },
   },
-  "drop-values": { code: 12, level: LEVEL_8, fields: { revision: UINT } },
-  evict: { code: 13, level: LEVEL_8, fields: { victims: VICTIMS } },
+  "drop-values": { code: 12, level: 8, fields: { revision: UINT } },
+  evict: { code: 13, level: 8, fields: { victims: VICTIMS } },
 };
 
 const KINDS = new CaseTable(
@@ -230,7 +225,7 @@ export function encodeEffects(
 }
 
 export function encodePart(part: Part<Bytes>): Buffer {
-  return encode({ kind: "part", ...part }, {}, LEVEL_FLAGS[LEVEL_6]);
+  return encode({ kind: "part", ...part }, {}, LEVEL_FLAGS[6]);
 }
 
 /** Returns undefined for any other command, without decoding it. */
@@ -292,11 +287,11 @@ export function encodeCompaction(revision: number): Buffer {
 }
 
 export function encodeDropValues(revision: number): Buffer {
-  return encode({ kind: "drop-values", revision }, {}, LEVEL_FLAGS[LEVEL_8]);
+  return encode({ kind: "drop-values", revision }, {}, LEVEL_FLAGS[8]);
 }
 
 export function encodeEviction(victims: readonly Victim<Bytes>[]): Buffer {
-  return encode({ kind: "evict", victims }, {}, LEVEL_FLAGS[LEVEL_8]);
+  return encode({ kind: "evict", victims }, {}, LEVEL_FLAGS[8]);
 }
 
 /** Encodes the request of a client to remove the history before a revision. */
@@ -356,8 +351,8 @@ function begin(
 function end(writer: FieldWriter): Buffer {
   const { length } = writer;
   const command = writer.shift(length);
-  if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
-  if (writer.hasLongKeys) command[1] = (command[1] ?? 0) | (LEVEL_FLAGS[LEVEL_8] >> 8);
+  if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[6];
+  if (writer.hasLongKeys) command[1] = (command[1] ?? 0) | (LEVEL_FLAGS[8] >> 8);
   if (length > KEPT_CAPACITY) scratch = new FieldWriter(FIRST_CAPACITY);
   return command;
 }
@@ -412,8 +407,8 @@ function decode(command: Buffer): WideCommand | undefined {
     fingerprint,
     level: levelOfFlags(flags),
   };
-  reader.isOfLevel6 = decoded.level >= LEVEL_6 && kind !== "nested";
-  reader.isOfLevel8 = (flags & LEVEL_FLAGS[LEVEL_8]) !== 0;
+  reader.isOfLevel6 = featuresAt(decoded.level).hasWideFields && kind !== "nested";
+  reader.isOfLevel8 = (flags & LEVEL_FLAGS[8]) !== 0;
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   if (valueBytesMax !== undefined) decoded.valueBytesMax = valueBytesMax;
   found.readInto(reader, decoded);

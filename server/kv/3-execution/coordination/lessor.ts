@@ -1,10 +1,11 @@
 /** Grants, renews and ends leases. When one ends, its keys are deleted in one revision. */
+
 import { unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { type Features, featuresAt } from "../../../platform/features.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
-import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
+import type { LeaseRequest } from "../../2-commands/command/lease-request.ts";
 import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import type { Deadlines } from "../expiry/deadlines.ts";
 import { budgetIn } from "../system/budget.ts";
@@ -32,19 +33,14 @@ export class Lessor {
   /** Knows the keys of each lease. */
   readonly #endings: Deadlines;
   readonly #system: SystemReader;
-  #isQuiet = false;
-  #hasBudget = false;
+  /** Follows the feature level. */
+  features: Features = featuresAt(0);
 
   constructor(table: LeaseTable, records: RecordStore, endings: Deadlines, system: SystemReader) {
     this.#system = system;
     this.table = table;
     this.#records = records;
     this.#endings = endings;
-  }
-
-  atLevel(level: number): void {
-    this.#isQuiet = level >= QUIET_LEASES_LEVEL;
-    this.#hasBudget = level >= LEVEL_6;
   }
 
   /** Whether deleting the keys of a lease is long work. */
@@ -66,8 +62,8 @@ export class Lessor {
   }
 
   get #keysMax(): number {
-    if (this.#hasBudget) return budgetIn(this.#system).elementsMax;
-    return this.#isQuiet ? LARGE_LEASE_KEYS : COORDINATION_LIMITS.keysPerLeaseMax;
+    if (this.features.hasBudget) return budgetIn(this.#system).elementsMax;
+    return this.features.hasQuietLeases ? LARGE_LEASE_KEYS : COORDINATION_LIMITS.keysPerLeaseMax;
   }
 
   /** Ends the first lease that is due. Returns how many keys were deleted with it. */
@@ -75,7 +71,7 @@ export class Lessor {
     const lease = this.table.firstDue(moment.time);
     if (lease === undefined) return 0;
     const deleted = this.#end(lease, revision, moment);
-    if (!this.#isQuiet) this.#records.advance(revision);
+    if (!this.features.hasQuietLeases) this.#records.advance(revision);
     return deleted;
   }
 
@@ -124,7 +120,7 @@ export class Lessor {
 
   #put(id: Int64, ttlMs: number, revision: number, moment: Moment): KvResult {
     const lease = { id, ttlMs, expiresAt: moment.time + ttlMs };
-    this.table.put(lease, this.#isQuiet ? moment.index : revision, moment);
+    this.table.put(lease, this.features.hasQuietLeases ? moment.index : revision, moment);
     return { kind: "lease", lease: id, ttlMs };
   }
 
@@ -133,7 +129,7 @@ export class Lessor {
     const removal = { cause: "lease", time: moment.wallMs, principal: moment.author } as const;
     const keys = this.#endings.keysOf(lease);
     for (const key of keys) this.#records.remove(key, revision, removal);
-    this.table.remove(lease, this.#isQuiet ? moment.index : revision);
+    this.table.remove(lease, this.features.hasQuietLeases ? moment.index : revision);
     return keys.length;
   }
 }

@@ -6,6 +6,7 @@
  * Except for the rights, a row is part of the meaning of the log, and is frozen by a release.
  */
 
+import type { Features } from "../../../platform/features.ts";
 import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
@@ -87,7 +88,7 @@ export interface ElementCost<One> {
 type Count<One> = (collections: Collections, operation: One, limits: CommandLimits) => number;
 
 export interface Execution {
-  readonly keys: KeyStores & { readonly usage: Usage; readonly featureLevel: number };
+  readonly keys: KeyStores & { readonly usage: Usage; readonly features: Features };
   readonly values: ValueOperations;
   readonly elements: CollectionOperations;
   readonly lists: ListOperations;

@@ -10,7 +10,6 @@ import {
   rangeOf,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   DeadLetter,
@@ -129,7 +128,7 @@ class QueueExecution {
   /** Without `error`, an earlier one stays. Returns undefined if the job cannot have a failure. */
   #withFailure(id: EntryId, entry: ByteRange, error?: ByteString): ByteRange | undefined {
     const { keys, moment, allowance } = this.#execution;
-    if (keys.featureLevel < LEVEL_8) return undefined;
+    if (!keys.features.hasJobFailures) return undefined;
     const { job, failure: earlier } = splitFailure(textOf(entry));
     const ending = packFailure({
       firstId: earlier?.firstId ?? textOfId(id),

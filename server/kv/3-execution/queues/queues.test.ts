@@ -1,10 +1,10 @@
 /** Queues in the log: what a claim costs, and that replicas agree. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
-import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
 import type { QueueChange } from "../../2-commands/command/queue-operation.ts";
@@ -16,6 +16,7 @@ import {
 } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../../testing/levels.ts";
 import { ZERO_ID } from "../streams/stream-id.ts";
 import { QueueDraws } from "./testing/queue-draws.ts";
 

@@ -6,12 +6,11 @@ import {
   encodePut,
   isSupportedCommand,
   KvStateMachine,
-  LEVEL_7,
-  LEVEL_8,
   withAuthor,
   withRequestFingerprint,
 } from "../../index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { LEVEL_7, LEVEL_8 } from "../../testing/levels.ts";
 
 const REQUEST = 2 ** 52 - 1;
 const OTHER_REQUEST = 77;

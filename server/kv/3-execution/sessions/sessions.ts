@@ -12,7 +12,9 @@
  * - Everything here depends only on the log, including the time of each removal: removals affect
  *   the hash and the snapshots of all replicas.
  */
+
 import type { ClusterTime, LogIndex } from "../../../../raft/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { PinnableMap, type PinnedItems } from "../../1-store/records/pinnable-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -59,11 +61,6 @@ const UNUSED_MS_MAX = 10_000;
  */
 const REMOVED_PER_ENTRY = 8;
 const REMOVED_PER_TIME_ENTRY = 128;
-/**
- * Below this feature level, entries work as in 0.1.0: each removes all expired sessions, and
- * neither sources nor answers are counted.
- */
-const BOUNDED_FROM_LEVEL = 2;
 
 export type PinnedSessions = PinnedItems<SessionState, Session>;
 export type SessionMap = PinnableMap<SessionState, Session>;
@@ -118,7 +115,7 @@ export class Sessions {
 
   /** Called when the cluster has reached this feature level. */
   atLevel(level: number): void {
-    this.#isBounded = level >= BOUNDED_FROM_LEVEL;
+    this.#isBounded = featuresAt(level).hasBoundedSessions;
   }
 
   /** Pins all current sessions in O(1). Must be released with `unpin`. */

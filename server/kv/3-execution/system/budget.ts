@@ -2,8 +2,8 @@
  * The budget: how much one command may do from feature level 6 on. It is a setting of the cluster,
  * so all replicas refuse the same commands.
  */
+import type { Features } from "../../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
-import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { Excess, Refused } from "../../2-commands/results/result.ts";
 import type { SystemReader } from "./system-space.ts";
 
@@ -37,11 +37,11 @@ export function budgetIn(system: Pick<SystemReader, "setting">): CommandBudget {
 }
 
 export function budgetAt(
-  featureLevel: number,
+  { hasLargeValues }: Features,
   system: Pick<SystemReader, "setting">,
 ): CommandBudget {
   const budget = budgetIn(system);
-  return featureLevel < LEVEL_8 ? budget : { ...budget, hasLargeValues: true };
+  return hasLargeValues ? { ...budget, hasLargeValues } : budget;
 }
 
 /** Adds the limit that a command or a call carries, if it has one. */

@@ -5,17 +5,16 @@
 
 import { assert, unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
+import { type Features, featuresAt } from "../../../platform/features.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
-import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
 import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
 import type { Victim } from "../../2-commands/command/eviction.ts";
-import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
+import type { LeaseRequest } from "../../2-commands/command/lease-request.ts";
 import { type NestedTransaction, readsOnly } from "../../2-commands/command/nested-transaction.ts";
 import type { Block, Operation, Step, Transaction } from "../../2-commands/command/operation.ts";
 import type { SystemWrite } from "../../2-commands/command/system-write.ts";
@@ -78,8 +77,6 @@ const TRIMMED_PER_COMMAND = 1_000;
  * another entry.
  */
 const EXPIRED_PER_ENTRY = 500;
-/** From this feature level on, overwritten data can be read. */
-export const HISTORY_LEVEL = 3;
 
 const OVER_QUOTA: Refused = { kind: "refused", reason: "over-quota", at: 0 };
 
@@ -99,10 +96,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly #coordinator: Coordinator;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
   readonly #isDraft: boolean;
-  #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
-  featureLevel = 0;
+  features: Features = featuresAt(0);
   /** Follows the settings and the feature level. It is read several times for each command. */
   budget: CommandBudget;
   #fixed: { readonly budget: CommandBudget; readonly limits: FixedLimits } | undefined;
@@ -121,7 +117,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.records = records;
     this.collections = collections;
     this.system = system;
-    this.budget = budgetAt(0, system);
+    this.budget = budgetAt(this.features, system);
     this.#deadlines = deadlines;
     this.#isDraft = draftUsage !== undefined;
     this.usage = draftUsage ?? deadlines.usage;
@@ -172,19 +168,20 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** Called with the current feature level of the state. */
   atLevel(level: number): void {
-    this.#canRebuild = level >= LEVEL_6;
-    this.#keepsHistory = level >= HISTORY_LEVEL;
-    this.#hasCollections = level >= COLLECTIONS_LEVEL;
-    this.featureLevel = level;
-    this.budget = budgetAt(level, this.system);
-    this.#lessor.atLevel(level);
-    this.records.hasPieces = level >= LEVEL_8;
+    const features = featuresAt(level);
+    this.features = features;
+    this.#keepsHistory = features.hasHistory;
+    this.#hasCollections = features.hasCollections;
+    this.budget = budgetAt(features, this.system);
+    this.#lessor.features = features;
+    this.records.hasPieces = features.hasLargeValues;
     this.records.droppedRevision = this.system.droppedRevision;
   }
 
   /** The log raises the feature level with the entry at this index. */
   raiseLevel(from: number, to: number, index: number): void {
-    if (from < QUIET_LEASES_LEVEL && to >= QUIET_LEASES_LEVEL) this.leases.renumber(index);
+    if (!featuresAt(from).hasQuietLeases && featuresAt(to).hasQuietLeases)
+      this.leases.renumber(index);
   }
 
   /** Begins an entry. Expired records are removed before anything else happens. */
@@ -220,8 +217,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const state = { records, collections, deadlines: this.#deadlines, leases, book, system };
     const draft = new RecordExecutor(state, () => {}, this.limits, usage);
     draft.#moment = moment;
-    draft.#canRebuild = this.#canRebuild;
-    draft.featureLevel = this.featureLevel;
+    draft.features = this.features;
     draft.budget = this.budget;
     draft.#keepsHistory = true;
     return draft;
@@ -267,7 +263,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** A changed quota applies at once, as it does after a start. */
   #changedSystem(names: readonly ByteString[], revision: number): void {
     this.records.advance(revision);
-    this.budget = budgetAt(this.featureLevel, this.system);
+    this.budget = budgetAt(this.features, this.system);
     if (names.some((name) => name.startsWith(ALL_QUOTAS))) this.#countUsage();
   }
 
@@ -295,7 +291,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     // The protocol has checked the value of a plain put.
     const isPlain = command.kind === "put" || command.kind === "delete";
     const fixed =
-      isPlain || this.featureLevel < LEVEL_6 ? undefined : this.fixedLimits(command.valueBytesMax);
+      isPlain || !this.features.hasBudget ? undefined : this.fixedLimits(command.valueBytesMax);
     const limits = command.kind === "transaction" ? fixed?.ofTransaction : fixed?.ofOperation;
     const left = this.beginCommand(command.author, limits ?? this.limits);
     const result = this.#execute(command);
@@ -443,7 +439,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
       succeeded &&= answer;
     }
     const operations = succeeded ? whenMet : otherwise;
-    const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
+    const refusal = refusalOf(this, this.#lessor, operations, left, this.features.hasRebuilds);
     if (refusal !== undefined) return refusal;
     if (this.usage.isLimited && this.usage.refusesGrowth(this, this.#growthOf(operations)))
       return OVER_QUOTA;
@@ -455,7 +451,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** Below level 6, a new stream counts once for each operation that adds to it. */
   #growthOf(operations: readonly Operation[]): readonly Grown[] {
-    if (this.#canRebuild) return grownTogether(this, operations);
+    if (this.features.hasRebuilds) return grownTogether(this, operations);
     return operations.flatMap((operation) => grownBy(this, operation));
   }
 

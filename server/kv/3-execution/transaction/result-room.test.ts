@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import type { NestedOperation } from "../../2-commands/command/nested-transaction.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import { encodeNested, encodeRun } from "../../2-commands/command/wide-command.ts";
@@ -8,6 +7,7 @@ import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { inOnePart } from "../../5-machine/staging.ts";
 import { commandEntry, LogWriter } from "../../testing/entries.ts";
+import { LEVEL_6 } from "../../testing/levels.ts";
 import { hasBlanks } from "./result-room.ts";
 
 const VALUE = "v".repeat(1_000);

@@ -5,7 +5,6 @@
 
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { LEVEL_FLAGS } from "../../2-commands/command/operation-encodings.ts";
 import { type EncodedSteps, STEP } from "../../2-commands/command/transaction-codec.ts";
@@ -65,8 +64,8 @@ export class DraftSteps implements EncodedSteps {
     const size = length - this.#length;
     this.#length = length;
     this.count += 1;
-    this.levelFlags |= levelFlagsOf(step) | (isOfLevel6 ? LEVEL_FLAGS[LEVEL_6] : 0);
-    if (hasLongKeys) this.levelFlags |= LEVEL_FLAGS[LEVEL_8];
+    this.levelFlags |= levelFlagsOf(step) | (isOfLevel6 ? LEVEL_FLAGS[6] : 0);
+    if (hasLongKeys) this.levelFlags |= LEVEL_FLAGS[8];
     return size;
   }
 

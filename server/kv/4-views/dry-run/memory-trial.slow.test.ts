@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6, LEVEL_7 } from "../../1-store/feature-level.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { encodePut } from "../../index.ts";
 import { LogWriter } from "../../testing/entries.ts";
+import { LEVEL_6, LEVEL_7 } from "../../testing/levels.ts";
 import { DraftStore } from "../draft/draft-store.ts";
 import type { KvReader } from "../reader/reader.ts";
 

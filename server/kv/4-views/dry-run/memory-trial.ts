@@ -3,8 +3,8 @@
  * replica must apply every entry, so the leader first makes a dry run of a long command, and keeps
  * the command out of the log if it needs too much memory.
  */
+import { featuresAt } from "../../../platform/features.ts";
 import { commandRoomOf } from "../../../platform/memory.ts";
-import { LEVEL_7 } from "../../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
 import type { Excess, Refused, RunDone } from "../../2-commands/results/result.ts";
@@ -31,7 +31,7 @@ export function refusalByMemory(
     command === undefined ? { limit: "memory", most } : excessOf(executor, command, roomBytes);
   if (excess === undefined) return undefined;
   // A follower of release 0.3.0 could not read the newer limit.
-  const isUnknown = excess.limit === "memory" && featureLevel < LEVEL_7;
+  const isUnknown = excess.limit === "memory" && !featuresAt(featureLevel).hasMemoryRefusals;
   const refusal = overBudget(isUnknown ? { ...excess, limit: "bytes" } : excess);
   return command?.kind === "run" ? { kind: "run", results: [refusal] } : refusal;
 }

@@ -3,11 +3,12 @@
  * executed, deferred or refused. So no digest here may ever change, not even because an operation
  * has become cheaper.
  */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { featuresAt } from "../../../platform/features.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
@@ -24,6 +25,7 @@ import { drawOnStream } from "../../3-execution/collections/testing/stream-draws
 import { budgetAt, DEFAULT_BUDGET } from "../../3-execution/system/budget.ts";
 import { emptyRecords, RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
+import { LEVEL_6, LEVEL_8 } from "../../testing/levels.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { boundOf, namedIn } from "./bounds.ts";
 import { Meter, shortWorkOf } from "./meter.ts";
@@ -187,7 +189,7 @@ for (const [store, open] of Object.entries(STORES)) {
 }
 
 test("from level 8 on, a write above 4 MiB counts 64 KiB less against the budget", () => {
-  const budget = budgetAt(LEVEL_8, { setting: () => undefined });
+  const budget = budgetAt(featuresAt(LEVEL_8), { setting: () => undefined });
   for (const [written, counted] of [
     [4 * MIB, 4 * MIB],
     [4 * MIB + 1, 4 * MIB + 1 - 64 * KIB],

@@ -7,8 +7,8 @@
  * them out of the log.
  */
 
+import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Block, Operation, Run } from "../../2-commands/command/operation.ts";
 import { beginsWithBlock } from "../../2-commands/command/wide-command.ts";
@@ -26,7 +26,7 @@ export function needsBlockTrial(
   reader: KvReader,
   areQuotasKnown: boolean,
 ): boolean {
-  if (!beginsWithBlock(command) || reader.featureLevel >= LEVEL_6) return false;
+  if (!beginsWithBlock(command) || featuresAt(reader.featureLevel).hasBudget) return false;
   const isPredictable = areQuotasKnown && reader.quotas.length === 0;
   return runIn(decodeCommand(command)).run.some(
     (part) =>

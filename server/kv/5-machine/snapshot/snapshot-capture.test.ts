@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { StateGivenUpError } from "../../../../storage/index.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import { encodeOperation } from "../../2-commands/command/wide-command.ts";
 import { LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { LEVEL_6 } from "../../testing/levels.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 
 const MIB = 2 ** 20;

@@ -13,10 +13,10 @@
  */
 
 import { swapProvisional } from "../../../../storage/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
 import type { StateHash, StateNumbers } from "../../1-store/hashes/state-hash.ts";
 import { changedLeaves } from "../../1-store/pieces/piece-tree.ts";
@@ -25,7 +25,6 @@ import { DATABASE_COUNT } from "../../1-store/records/database.ts";
 import { LARGE_VALUE_BYTES } from "../../1-store/records/large-value.ts";
 import { readNumbers, writeNumbers } from "../../1-store/records/record-codec.ts";
 import type { RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
-import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
 import type { ItemWriter } from "./item-writer.ts";
 
 /** "RKVS" in file order. */
@@ -78,9 +77,10 @@ export function partsOfSection(section: number): {
 }
 
 export function sectionCountAt(featureLevel: number, lastDatabase = DATABASE_COUNT - 1): number {
-  if (featureLevel >= LEVEL_6) return SECTION_ELEMENTS + lastDatabase * OF_A_DATABASE.length;
-  if (featureLevel < 3) return SECTION_LOCKS;
-  return featureLevel < COLLECTIONS_LEVEL ? SECTION_SYSTEM : SECTION_ELEMENTS;
+  const { hasDatabases, hasCollections, hasCoordination } = featuresAt(featureLevel);
+  if (hasDatabases) return SECTION_ELEMENTS + lastDatabase * OF_A_DATABASE.length;
+  if (hasCollections) return SECTION_ELEMENTS;
+  return hasCoordination ? SECTION_SYSTEM : SECTION_LOCKS;
 }
 
 /** Whether a section has the keys or heads of a database, or their history. */
@@ -103,8 +103,9 @@ export const HISTORY_VERSION = 2;
 export const SESSIONS_VERSION = 4;
 
 export function sessionsVersionAt(featureLevel: number): number {
-  if (featureLevel >= LEVEL_8) return SESSIONS_VERSION;
-  return featureLevel < 3 ? 2 : 3;
+  const { hasRequestFingerprints, hasCompleteAnswers } = featuresAt(featureLevel);
+  if (hasRequestFingerprints) return SESSIONS_VERSION;
+  return hasCompleteAnswers ? 3 : 2;
 }
 
 export interface StateSummary extends StateNumbers {

@@ -7,6 +7,7 @@
 
 import { assert } from "../../../../raft/index.ts";
 import { StateGivenUpError } from "../../../../storage/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import {
   type ByteRange,
   copyOf,
@@ -14,7 +15,6 @@ import {
   rangeOf,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord, stateHash } from "../../1-store/hashes/state-hash.ts";
 import { DATABASES } from "../../1-store/records/database.ts";
@@ -133,7 +133,7 @@ export class KvStateCapture implements HeldState {
     const last = summary.revision;
     const sum = this.#sumElsewhere();
     const writer = new ItemWriter(2 * CHUNK_BYTES);
-    writer.hasEdits = summary.featureLevel >= LEVEL_8;
+    writer.hasEdits = featuresAt(summary.featureLevel).hasLargeValues;
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
     yield* this.#section(writer, recordSection(SECTION_KEYS, records, recordCount, sum));
@@ -177,7 +177,7 @@ export class KvStateCapture implements HeldState {
   /** Returns the last database with a record or a change. Later databases get no sections. */
   *#lastDatabase(): Generator<Uint8Array, number> {
     const { records, heads, summary } = this.#state();
-    if (summary.featureLevel < LEVEL_6) return 0;
+    if (!featuresAt(summary.featureLevel).hasDatabases) return 0;
     for (const database of DATABASES.slice(1).reverse()) {
       for (const view of [records, heads]) {
         if (yield* hasItems(view, database, summary.revision)) return database;

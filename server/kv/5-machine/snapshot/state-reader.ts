@@ -6,10 +6,10 @@
  * inserts and fills the nodes better. The keys of the history, and the deadlines, are sorted first.
  */
 
+import { featuresAt } from "../../../platform/features.ts";
 import { type ByteRange, compareRanges, copyOf } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, FieldReader, readUint32 } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
-import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { HASH_VERSION, stateHash } from "../../1-store/hashes/state-hash.ts";
 import type { DatabaseStore } from "../../1-store/records/database-store.ts";
@@ -286,7 +286,7 @@ export class StateReader {
     this.#section = type;
     this.#parts = partsOfSection(type);
     const isOfValues = this.#parts.like === SECTION_KEYS || this.#parts.like === SECTION_HISTORY;
-    this.#hasPieces = isOfValues && (this.#summary?.featureLevel ?? 0) >= LEVEL_8;
+    this.#hasPieces = isOfValues && featuresAt(this.#summary?.featureLevel ?? 0).hasLargeValues;
     this.#lastKey = undefined;
     this.#store = undefined;
     this.#version = version;

@@ -6,13 +6,13 @@
  * The same call without a query says nothing. It keeps the connection open and a challenge fresh,
  * so that the first vouch needs no round trip, however far away the member is.
  */
+
 import type { ClusterTime, NodeId, Term } from "../../../../raft/index.ts";
 import { otherMeaningOf } from "../../../../storage/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import type { PeerInfo } from "../transport.ts";
 
 export const VOUCH_PATH = "/raft/vouch";
-/** Builds that support this feature level accept vouches, at any level of the cluster. */
-const VOUCHING_LEVEL = 7;
 const QUERY = /^[^?]+\?leads-in=([0-9]{1,15})&behind-since=([0-9]{1,15})(&waiting)?$/;
 
 export interface Vouch {
@@ -32,7 +32,7 @@ export interface Vouching extends Omit<Vouch, "from"> {
 }
 
 export function acceptsVouches({ featureLevel }: PeerInfo): boolean {
-  return (otherMeaningOf(featureLevel) ?? featureLevel) >= VOUCHING_LEVEL;
+  return featuresAt(otherMeaningOf(featureLevel) ?? featureLevel).hasVouches;
 }
 
 export function vouchPathOf({ leadsIn, behindSince, isWaiting }: Omit<Vouch, "from">): string {

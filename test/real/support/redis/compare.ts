@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../../server/kv/testing/levels.ts";
 import { COLLECTION_DRAWS } from "./random-collections.ts";
 import { Drawing, drawCommand, type Family, KEYS, LONG_KEYS } from "./random-commands.ts";
 import { DERIVED } from "./random-derived.ts";

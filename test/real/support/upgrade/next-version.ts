@@ -52,8 +52,8 @@ export const NEXT_EDITS: readonly Edit[] = [
   },
   {
     file: SNAPSHOT_FORMAT,
-    find: "if (featureLevel >= LEVEL_8) return SESSIONS_VERSION;",
-    replace: `if (featureLevel >= LEVEL_8) return featureLevel < ${NEXT_LEVEL} ? 4 : SESSIONS_VERSION;`,
+    find: "if (hasRequestFingerprints) return SESSIONS_VERSION;",
+    replace: `if (hasRequestFingerprints) return featureLevel < ${NEXT_LEVEL} ? 4 : SESSIONS_VERSION;`,
   },
   // The hash includes the level again, so a member that raised its level at another entry has a
   // different hash.

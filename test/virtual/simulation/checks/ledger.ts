@@ -8,6 +8,7 @@
  * after all operations that were answered before the operation began, and if each answer is what
  * the specification returns at that point. So it can be checked during the run, without a search.
  */
+
 import {
   type CommandEntry,
   type Entry,
@@ -26,10 +27,10 @@ import {
   type KvRecord,
   type KvResult,
   KvStateMachine,
-  LEVEL_7,
   type SessionLimits,
   textOf,
 } from "../../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
 import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";

@@ -11,8 +11,9 @@
  * disks. A connection belongs to the two disks in its handshake, and a later machine with the id of
  * one of them has connections of its own.
  */
+
 import type { Envelope, SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_7 } from "../../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
 import type { MembershipView } from "../../../../server/replica/options.ts";
 import type {
   Caller,

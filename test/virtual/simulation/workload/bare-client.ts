@@ -7,14 +7,8 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
-import {
-  COLLECTIONS_LEVEL,
-  type KvResult,
-  LEVEL_6,
-  LEVEL_8,
-  type PlainCondition,
-  type SessionStamp,
-} from "../../../../server/kv/index.ts";
+import type { KvResult, PlainCondition, SessionStamp } from "../../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../../server/kv/testing/levels.ts";
 import type { Input } from "../../../judges/linearizability/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick, pickAny } from "../environment/chance.ts";

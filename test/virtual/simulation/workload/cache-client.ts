@@ -2,8 +2,10 @@
  * Writes and reads more keys than a quota that evicts has room for, and changes that quota and a
  * narrower one meanwhile. The specification knows which writes are refused, and which keys may go.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { type KvResult, LEVEL_8 } from "../../../../server/kv/index.ts";
+import type { KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_8 } from "../../../../server/kv/testing/levels.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick } from "../environment/chance.ts";
 import { BareCalls } from "./bare-calls.ts";

@@ -9,7 +9,6 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_7 } from "../../../../server/kv/1-store/feature-level.ts";
 import type {
   ElementOf,
   ElementPick,
@@ -17,6 +16,7 @@ import type {
 import type { Operation, Transaction } from "../../../../server/kv/2-commands/command/operation.ts";
 import { QueueDraws } from "../../../../server/kv/3-execution/queues/testing/queue-draws.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
 import type { GroupHistory } from "../../../judges/queues/group-history.ts";
 import type { Pop, QueueHistory } from "../../../judges/queues/queue-history.ts";
 import { chance, pick } from "../environment/chance.ts";

@@ -3,9 +3,11 @@
  * parts, run as long scripts, or refused. The ledger checks what they do. This client checks that
  * exactly those beyond the budget are refused.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Operation, Step } from "../../../../server/kv/2-commands/command/operation.ts";
-import { BUDGET_RECORDS, type KvResult, LEVEL_6 } from "../../../../server/kv/index.ts";
+import { BUDGET_RECORDS, type KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { require } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";

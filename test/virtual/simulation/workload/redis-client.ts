@@ -9,7 +9,7 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_6 } from "../../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import { OwnKeys } from "../../../judges/redis/own-keys.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";

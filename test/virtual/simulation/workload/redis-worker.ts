@@ -5,8 +5,9 @@
  *
  * It also pushes items to a list, and waits for those of others with BLPOP.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../../server/kv/testing/levels.ts";
 import type { Entry, Wanted } from "../../../judges/queues/group-history.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";

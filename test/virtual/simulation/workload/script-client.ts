@@ -6,10 +6,12 @@
  * Scripts are numbered, and each does nothing unless the one before it was the last. So the client
  * can repeat a script whose outcome is unknown, and always knows what its keys must have.
  */
+
 import { createHash } from "node:crypto";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { encodeCallText } from "../../../../server/api/resp/scripts/call-text.ts";
-import { encodeCall, LEVEL_6, textsOfAnswer } from "../../../../server/kv/index.ts";
+import { encodeCall, textsOfAnswer } from "../../../../server/kv/index.ts";
+import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { type Reply, ReplyReader } from "../../../judges/redis/reply.ts";
 import { promised, require } from "../checks/violation.ts";

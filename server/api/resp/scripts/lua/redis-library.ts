@@ -122,11 +122,12 @@ export class RedisLibrary {
     if (lua.typeAt(1) !== TYPE.number) {
       throw failure("ERR First argument must be a number (log level).");
     }
-    const level = lua.numberAt(1);
-    if (level < 0 || level > LOG_LEVELS.LOG_WARNING) throw failure("ERR Invalid debug level.");
+    const severity = lua.numberAt(1);
+    if (severity < 0 || severity > LOG_LEVELS.LOG_WARNING)
+      throw failure("ERR Invalid debug level.");
     const parts: ByteString[] = [];
     for (let at = 2; at <= lua.top; at += 1) parts.push(lua.textAt(at));
-    if (level !== LOG_LEVELS.LOG_WARNING) return 0;
+    if (severity !== LOG_LEVELS.LOG_WARNING) return 0;
     if (!lua.counter.spend(STEPS_PER_LINE)) throw failure(lua.counter.excess ?? "");
     this.#surroundings?.log(parts.join(" ").slice(0, LINE_BYTES_MAX));
     return 0;

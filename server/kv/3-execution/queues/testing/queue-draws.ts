@@ -1,11 +1,12 @@
 /** Random operations on two queues, mixed with the stream commands of Redis clients. */
+
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
-import { LEVEL_7, LEVEL_8 } from "../../../1-store/feature-level.ts";
 import type { Operation, Transaction } from "../../../2-commands/command/operation.ts";
 import type { QueueChange, Receipt } from "../../../2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../../2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../2-commands/results/result.ts";
+import { LEVEL_7, LEVEL_8 } from "../../../testing/levels.ts";
 import { LAST_ID, millisecondsOf, ZERO_ID } from "../../streams/stream-id.ts";
 import { packFields } from "../../streams/stream-records.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../job-state.ts";

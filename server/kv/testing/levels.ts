@@ -1,0 +1,11 @@
+/** Feature levels at which tests run. Production code asks for features instead. */
+
+export const HISTORY_LEVEL = 3;
+/** The level of release 0.2.0. */
+export const COLLECTIONS_LEVEL = 5;
+/** The level of release 0.3.0. */
+export const LEVEL_6 = 6;
+/** The level of release 0.4.0. */
+export const LEVEL_7 = 7;
+/** The level of release 0.5.0. */
+export const LEVEL_8 = 8;

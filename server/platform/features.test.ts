@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { featuresAt, hasAll } from "./features.ts";
+
+function addedAt(level: number): string {
+  const before: Readonly<Record<string, boolean>> = featuresAt(level - 1);
+  const added = Object.entries(featuresAt(level)).filter(([name, has]) => has && !before[name]);
+  return added.map(([name]) => name.replace(/^has/u, "")).join(" ");
+}
+
+test("the released levels keep their features", () => {
+  assert.ok(Object.values(featuresAt(0)).every((has) => !has));
+  assert.deepEqual([1, 2, 3, 4, 5, 6, 7, 8].map(addedAt), [
+    "Level",
+    "BoundedSessions",
+    "CommandLists History Coordination CompleteAnswers MemberMarks MemberQuestions",
+    "Etcd QuietLeases ClientCompaction",
+    "Collections StrictOperations",
+    "Budget LongCommands WideFields Databases Rebuilds AbsoluteExpiry BackupTokens",
+    "Queues LeaseGrace PackedElements MemoryRefusals Vouches",
+    "LargeValues ValueParts CarriedValueLimit EntryByteLimit LongKeys Eviction JobFailures AddRight RequestFingerprints ScriptKeys",
+  ]);
+});
+
+test("a level of a later build has every feature", () => {
+  assert.ok(Object.values(featuresAt(99)).every((has) => has));
+});
+
+test("a change needs only the features that are true in its needs", () => {
+  assert.equal(hasAll(0, {}), true);
+  assert.equal(hasAll(6, { hasDatabases: true, hasEviction: false }), true);
+  assert.equal(hasAll(7, { hasDatabases: true, hasEviction: true }), false);
+});

@@ -1,0 +1,108 @@
+/**
+ * What each feature level adds (docs/design/kv.md). Other code asks for a feature by its name, and
+ * never compares a level with a number; test/meta/tidy/levels.ts checks that. A released level is
+ * final, so none of its features may move to another level.
+ */
+
+/** The first level of each feature. */
+const FIRST_LEVELS = {
+  /** The members have agreed on a level, which a new cluster does once all of them have met. */
+  hasLevel: 1,
+
+  /** An entry removes only some expired sessions, and sources and answers are counted. */
+  hasBoundedSessions: 2,
+
+  /** An entry can contain a list of commands. */
+  hasCommandLists: 3,
+  /** Overwritten data can be read. */
+  hasHistory: 3,
+  /** The state has leases, locks and the system space. */
+  hasCoordination: 3,
+  /** Sessions remember complete answers. */
+  hasCompleteAnswers: 3,
+  /** The configuration marks observers and moved members. */
+  hasMemberMarks: 3,
+  /** A follower can pass a request about members on to the leader. */
+  hasMemberQuestions: 3,
+
+  /** The log takes the commands of etcd clients, such as nested transactions. */
+  hasEtcd: 4,
+  /** Leases use no revisions, and clients may choose their ids. */
+  hasQuietLeases: 4,
+  /** Clients may compact the history, and the cluster may keep it for them. */
+  hasClientCompaction: 4,
+
+  // Release 0.2.0.
+  hasCollections: 5,
+  /** An operation of such a level has no unknown flags, since a flag may announce fields. */
+  hasStrictOperations: 5,
+
+  // Release 0.3.0.
+  /** The budget replaces the fixed limits for Redis and etcd, and a value may have 4 MiB. */
+  hasBudget: 6,
+  /** A command can be staged, and be executed in a long entry. */
+  hasLongCommands: 6,
+  /** A command can have counts above 16 bits, and keys of other databases. */
+  hasWideFields: 6,
+  hasDatabases: 6,
+  /** A transaction can delete a key and write it anew, and a new stream counts once in a quota. */
+  hasRebuilds: 6,
+  hasAbsoluteExpiry: 6,
+  hasBackupTokens: 6,
+
+  // Release 0.4.0.
+  /** Jobs have deadlines and receipts, so a read can see which jobs are due. */
+  hasQueues: 7,
+  /** The leader chooses the time up to which an entry ends leases and locks. */
+  hasLeaseGrace: 7,
+  /** Every member can pack the elements of collections. */
+  hasPackedElements: 7,
+  /** A result can name the memory of a node as the limit that a command exceeds. */
+  hasMemoryRefusals: 7,
+  /** A build that supports this level accepts vouches, at any level of the cluster. */
+  hasVouches: 7,
+
+  // Release 0.5.0.
+  /** A value may have the size of the budget, and is stored in pieces. */
+  hasLargeValues: 8,
+  /** The log takes reads of a part of a value, and edits whose result is only a length. */
+  hasValueParts: 8,
+  /** A command can carry a lower limit on the strings that it edits. */
+  hasCarriedValueLimit: 8,
+  /** An entry that has shown or copied many bytes defers further commands without a meter. */
+  hasEntryByteLimit: 8,
+  hasLongKeys: 8,
+  hasEviction: 8,
+  /** A job keeps its latest failure. */
+  hasJobFailures: 8,
+  hasAddRight: 8,
+  hasRequestFingerprints: 8,
+  /** Every leader says which keys a script has changed. */
+  hasScriptKeys: 8,
+} as const;
+
+type Feature = keyof typeof FIRST_LEVELS;
+export type Features = Readonly<Record<Feature, boolean>>;
+
+function featuresFrom(level: number): Features {
+  const entries = Object.entries(FIRST_LEVELS).map(([name, first]) => [name, level >= first]);
+  return Object.fromEntries(entries) as Features;
+}
+
+const ALL_FEATURES: Features = featuresFrom(Number.POSITIVE_INFINITY);
+
+const BELOW_NEWEST: readonly Features[] = Array.from(
+  { length: Math.max(...Object.values(FIRST_LEVELS)) },
+  (_, level) => featuresFrom(level),
+);
+
+/** Allocates nothing, so it may be called for each command. */
+export function featuresAt(level: number): Features {
+  return BELOW_NEWEST[level] ?? ALL_FEATURES;
+}
+
+/** Whether the level has each feature that is true in `needs`. */
+export function hasAll(level: number, needs: Partial<Features>): boolean {
+  const features = featuresAt(level);
+  return (Object.keys(needs) as Feature[]).every((name) => needs[name] !== true || features[name]);
+}
