@@ -3,30 +3,14 @@
  */
 import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
-import { ScriptHost } from "../api/resp/scripts/script-host.ts";
-import {
-  type Clocks,
-  FEATURE_LEVEL_MAX,
-  historyLimits,
-  isSupportedCommand,
-  type KvResult,
-  KvStateMachine,
-  LongRules,
-  StateQuota,
-  TrialRules,
-} from "../kv/index.ts";
+import { FEATURE_LEVEL_MAX, historyLimits, type KvResult, KvStateMachine } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
 import { MEMORY_BYTES, memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
-import {
-  type Quota,
-  Replica,
-  type ReplicatedMachine,
-  type StateImages,
-  type StateKeeper,
-} from "../replica/index.ts";
+import type { ReplicatedMachine, StateImages, StateKeeper } from "../replica/index.ts";
+import { assembleReplica, type KvParts, type ReplicaParts } from "./assemble-replica.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
 import { floorShareFor, stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
@@ -44,7 +28,7 @@ const LISTEN_MS = 700;
 /** How long a stop waits for the current requests. Time spent on long work does not count. */
 export const GRACE_MS = 4_000;
 
-/** The state machine that a node replicates, with its rules and limits. */
+/** The state machine that a node replicates. */
 interface Served {
   readonly machine: ReplicatedMachine<KvResult>;
   readonly keeper?: StateKeeper | undefined;
@@ -54,10 +38,8 @@ interface Served {
    * store.
    */
   readonly store: KvStateMachine;
-  readonly acceptsCommand: (command: Uint8Array, featureLevel: number) => boolean;
-  readonly quota: Quota | undefined;
-  /** The limit on which the quota is based. */
-  readonly stateBytesMax?: number | undefined;
+  /** Undefined if `machine` is not the key-value store. */
+  readonly kv?: KvParts;
 }
 
 export const serve: Serve = (context, storage, { openStore, engines, image }, ends) => {
@@ -71,9 +53,7 @@ export const serve: Serve = (context, storage, { openStore, engines, image }, en
     keeper: engines && new KeptState(machine, engines),
     images: image.of(machine),
     store: machine,
-    acceptsCommand: isSupportedCommand,
-    quota: new StateQuota(machine, stateBytesMax),
-    stateBytesMax,
+    kv: { store: machine, stateBytesMax, scripts: scriptPartsOf(context) },
   });
 };
 
@@ -81,21 +61,13 @@ export function serveMachine(
   context: NodeContext,
   storage: DurableStorage,
   { diverged, calledBack }: MemberEnds,
-  { machine, keeper, images, store, acceptsCommand, quota, stateBytesMax }: Served,
+  { machine, keeper, images, store, kv }: Served,
 ): Mode {
   const { config, clock, random, log, insight, discovery } = context;
   const { identity } = storage;
   const { isUnpacked } = store;
   const port = new PeerPort({ ...context, discovery, isUnpacked, identity, snapshots: storage });
-  const clocks: Clocks = {
-    get clusterTime() {
-      return replica.clusterTime;
-    },
-    get wallTimeMs() {
-      return wallTimeMs();
-    },
-  };
-  const replica: Replica<KvResult> = new Replica<KvResult>({
+  const options: ReplicaParts = {
     initialConfiguration: { members: config.members },
     absentFounders: config.absentFounders,
     listenMs: config.isKnownToOthers ? LISTEN_MS : 0,
@@ -113,14 +85,8 @@ export function serveMachine(
     machine,
     keeper,
     images,
-    acceptsCommand,
     featureLevelMax: FEATURE_LEVEL_MAX,
     levelRisesAlone: config.autoUpgrade,
-    quota,
-    trials: machine === store ? new TrialRules(store.reader, clocks) : undefined,
-    longRules: machine === store ? new LongRules(store.reader, keeper !== undefined) : undefined,
-    eviction: machine === store ? store.evictor : undefined,
-    calls: scriptHostOf(context, store, clocks),
     openTransport: port.open,
     log,
     promotesLearners: true,
@@ -130,8 +96,9 @@ export function serveMachine(
     onLongWork: insight.workedLong,
     onDiverged: diverged,
     onCalledBack: calledBack,
-  });
-  store.peers = replica;
+  };
+  const { replica, clocks, quota } = assembleReplica(options, kv);
+  const stateBytesMax = kv?.stateBytesMax;
   return {
     replica,
     reader: store.reader,
@@ -145,20 +112,13 @@ export function serveMachine(
   };
 }
 
-function scriptHostOf(
-  { channels, memory, clock, log }: NodeContext,
-  { reader, evictor }: KvStateMachine,
-  clocks: Clocks,
-): ScriptHost {
-  return new ScriptHost({
+function scriptPartsOf({ channels, memory, clock, log }: NodeContext): KvParts["scripts"] {
+  return {
     channels,
     memory,
-    reader,
-    evictor,
-    clocks,
     workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
     log: (text) => log.info({ text }, "a script logs a warning"),
-  });
+  };
 }
 
 /** Returns the limit on the state. Nodes of the cluster on the same host share its memory. */

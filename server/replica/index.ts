@@ -13,6 +13,7 @@ export type {
   MembershipView,
   Quota,
   ReplicaLog,
+  ReplicaOptions,
   ReplicatedMachine,
   StateImages,
   StateKeeper,

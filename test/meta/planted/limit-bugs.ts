@@ -3,6 +3,7 @@ import { type PlantedBug, testFile } from "./planted-bug.ts";
 
 const RANDOM = testFile("test/virtual/limits/random.heavy.test.ts");
 const EXAMPLES = testFile("test/virtual/limits/whole.slow.test.ts");
+const STATE_LIMIT = testFile("test/virtual/simulation/state-limit.slow.test.ts");
 
 export const LIMIT_BUGS: readonly PlantedBug[] = [
   {
@@ -172,5 +173,29 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [EXAMPLES],
+  },
+  {
+    number: 200,
+    title: "a leader does not check the limit on the state",
+    edits: [
+      {
+        file: "server/node/assemble-replica.ts",
+        find: "quota: new StateQuota(store, stateBytesMax),",
+        replace: "quota: undefined,",
+      },
+    ],
+    finders: [STATE_LIMIT],
+  },
+  {
+    number: 200,
+    title: "a leader does not count uncommitted writes against the limit on the state",
+    edits: [
+      {
+        file: "server/replica/requests/proposer.ts",
+        find: "node.uncommittedBytes + this.#batch.bytes",
+        replace: "0",
+      },
+    ],
+    finders: [STATE_LIMIT],
   },
 ];

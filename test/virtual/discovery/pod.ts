@@ -4,17 +4,13 @@
  * server/node/discovering.ts, and snapshots are copied instead of posted.
  */
 import type { Envelope, SeededRandom } from "../../../raft/index.ts";
-import {
-  FEATURE_LEVEL_MAX,
-  isSupportedCommand,
-  type KvResult,
-  KvStateMachine,
-} from "../../../server/kv/index.ts";
+import { FEATURE_LEVEL_MAX, type KvResult, KvStateMachine } from "../../../server/kv/index.ts";
+import { assembleReplica, type ReplicaParts } from "../../../server/node/assemble-replica.ts";
 import { foundEmpty } from "../../../server/node/backup/restore.ts";
 import { type DiscoveringNode, Discovery } from "../../../server/replica/discovery/discovery.ts";
 import { type SurveyNetwork, Surveyor } from "../../../server/replica/discovery/survey.ts";
 import type { Standing } from "../../../server/replica/discovery/talk.ts";
-import { type MembershipView, Replica } from "../../../server/replica/index.ts";
+import type { MembershipView, Replica } from "../../../server/replica/index.ts";
 import { PeerTransport, type TransportEvents } from "../../../server/replica/peer/index.ts";
 import {
   assignDirectory,
@@ -31,6 +27,7 @@ import type { VirtualHost, VirtualNetwork } from "../network/virtual-network.ts"
 import type { Drive } from "../simulation/environment/drive.ts";
 import { ProcessDied } from "../simulation/environment/mounted-drive.ts";
 import { SimulatedClock } from "../simulation/environment/simulated-clock.ts";
+import { scriptPartsOf } from "../simulation/node/script-runner.ts";
 import type { Trace } from "../simulation/trace.ts";
 
 export const SERVICE = "members:9001";
@@ -227,7 +224,7 @@ export class Pod {
       throw new Error(`node ${this.volume.id} ${what}`);
     };
     let transport: PeerTransport | undefined;
-    const replica = new Replica<KvResult>({
+    const parts: ReplicaParts = {
       initialConfiguration: { members: [] },
       absentFounders: [],
       place: "",
@@ -243,7 +240,6 @@ export class Pod {
       random: this.#world.random,
       wallClock: () => 1_700_000_000_000 + Math.floor(clock.now()),
       processIncarnation: this.#mint(),
-      acceptsCommand: isSupportedCommand,
       openTransport: (events, member) => {
         this.#events = events;
         transport = this.#transport(host, storage, events, member);
@@ -251,6 +247,11 @@ export class Pod {
       },
       onDiverged: unexpected("has another state"),
       onCalledBack: unexpected("is called back"),
+    };
+    const { replica } = assembleReplica(parts, {
+      store: machine,
+      stateBytesMax: Number.POSITIVE_INFINITY,
+      scripts: scriptPartsOf(clock),
     });
     transport?.listen(succeeds(() => {}));
     this.volume.identity = storage.identity;

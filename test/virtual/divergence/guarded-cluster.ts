@@ -3,24 +3,21 @@
  * recovers as a server does: it sets its state aside, and starts again without data.
  */
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
-import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts";
-import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
+import type { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
 import type { MachineOptions } from "../../../server/kv/5-machine/kv-state-machine.ts";
 import {
   type Clocks,
   encodePut,
   FEATURE_LEVEL_MAX,
-  isSupportedCommand,
   type KvResult,
   KvStateMachine,
-  LongRules,
-  TrialRules,
 } from "../../../server/kv/index.ts";
+import { assembleReplica, type ReplicaParts } from "../../../server/node/assemble-replica.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
 import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
-import { Replica } from "../../../server/replica/replica.ts";
+import type { Replica } from "../../../server/replica/replica.ts";
 import {
   openStorage,
   type Storage,
@@ -33,6 +30,7 @@ import { SimulatedClock } from "../simulation/environment/simulated-clock.ts";
 import { type Port, SimulatedNetwork } from "../simulation/environment/simulated-network.ts";
 import { SimulatedTransport } from "../simulation/environment/simulated-transport.ts";
 import { Wire } from "../simulation/environment/wire.ts";
+import { scriptPartsOf } from "../simulation/node/script-runner.ts";
 import { Tally } from "../simulation/tally.ts";
 
 const DIRECTORY = "/data";
@@ -177,7 +175,7 @@ export class GuardedNode {
     this.machine = new FallibleMachine(this.#cluster.machineOptions);
     this.machine.onLongWork = () => clock.workLong(this.#cluster.longWorkMs);
     const ports: Port[] = [];
-    const replica = new Replica<KvResult>({
+    const parts: ReplicaParts = {
       initialConfiguration: { members: this.#founders },
       absentFounders: [],
       place: `${this.id}`,
@@ -202,11 +200,6 @@ export class GuardedNode {
       random: this.#random,
       storage,
       machine: this.machine,
-      acceptsCommand: isSupportedCommand,
-      calls: this.#scriptHost(clock),
-      eviction: this.machine.evictor,
-      trials: new TrialRules(this.machine.reader, this.clocks),
-      longRules: new LongRules(this.machine.reader),
       keeper: this.#cluster.keeperFor(this),
       onProgress: clock.onProgress,
       cpuMs: () => clock.now() * this.#cluster.cpuShare,
@@ -245,22 +238,23 @@ export class GuardedNode {
         setAside(options, divergence.term);
         this.replica = this.#start();
       },
+    };
+    const { replica } = assembleReplica(parts, {
+      store: this.machine,
+      stateBytesMax: Number.POSITIVE_INFINITY,
+      scripts: {
+        ...scriptPartsOf(clock),
+        limits: this.#cluster.respLimits,
+        log: (text) => this.#note(text),
+      },
+      wrapCalls: (newHost) => this.#timed(newHost(), clock),
     });
     for (const port of ports) network.open(port);
     return replica;
   }
 
-  /** Scripts do not see time pass here, so only their other limits end them. */
-  #scriptHost(clock: SimulatedClock): CallRunner<KvResult> {
-    const host = new ScriptHost({
-      evictor: this.machine.evictor,
-      reader: this.machine.reader,
-      channels: new Channels(clock),
-      clocks: this.clocks,
-      workClock: { now: () => 0, cpuMs: () => 0 },
-      limits: this.#cluster.respLimits,
-      log: (text) => this.#note(text),
-    });
+  /** Lets virtual time pass while Lua is loaded, and for a long script. */
+  #timed(host: ScriptHost, clock: SimulatedClock): CallRunner<KvResult> {
     const loading = (): void => {
       if (host.load !== undefined) clock.workLong(this.#cluster.luaLoadMs);
       host.load?.();

@@ -135,7 +135,10 @@ test("a checkpoint that never ends delays a long command only up to the bound", 
   for (const node of cluster.nodes) cluster.keeperFor(node).msPerEntry = 1e9;
   cluster.ask(cluster.follower, PUSH_MANY);
   const reply = cluster.send(cluster.follower, [PUSH_MANY]);
-  cluster.run(20_000);
+  // With the disk engine, the bound is a minute.
+  cluster.run(55_000);
+  assert.deepEqual(reply, []);
+  cluster.run(10_000);
   assert.deepEqual(reply, [`:${2 * MANY}`]);
 });
 

@@ -317,7 +317,8 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
     })),
   };
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
-  const { mixesEngines, promotesLearners, long, hasImages = false } = shape;
+  const { mixesEngines, promotesLearners, long, stateBytesMax, hasImages = false } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  return { initialConfiguration, timing, snapshots, storage, long, hasImages, ...limits };
+  const sizes = { snapshots, storage, long, stateBytesMax };
+  return { initialConfiguration, timing, hasImages, ...sizes, ...limits };
 }

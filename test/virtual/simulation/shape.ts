@@ -50,6 +50,8 @@ export interface Shape {
   readonly hasLargeValues?: boolean;
   /** Whether nodes with the store in memory save an image of it at each stop, and in pauses. */
   readonly hasImages?: boolean;
+  /** As `--state-bytes-max`. Undefined means no limit. */
+  readonly stateBytesMax?: number;
   /** Undefined means the budget and the parts of production, which no client reaches. */
   readonly long?: LongShape | undefined;
 }

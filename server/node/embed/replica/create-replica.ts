@@ -76,8 +76,6 @@ export function createReplica<Command, Result>(
       machine: new HostedMachine(machine),
       // No protocol reads keys here.
       store: new KvStateMachine(),
-      acceptsCommand: () => true,
-      quota: undefined,
     });
   });
   const starting = member.server.then(

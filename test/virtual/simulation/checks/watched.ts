@@ -66,10 +66,6 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#machine.revision;
   }
 
-  get evictor(): KvStateMachine["evictor"] {
-    return this.#machine.evictor;
-  }
-
   get sessionCount(): number {
     return this.#machine.sessionCount;
   }

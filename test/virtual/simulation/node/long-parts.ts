@@ -3,18 +3,19 @@
 import { isBudgeted } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { partsOf } from "../../../../server/kv/5-machine/staging.ts";
 import { type KvReader, LongRules } from "../../../../server/kv/index.ts";
+import type { KvParts } from "../../../../server/node/assemble-replica.ts";
 import { BUSY_MS } from "../environment/long-steps.ts";
 import type { LongShape } from "../shape.ts";
 
-export function longRulesOf(reader: KvReader, shape: LongShape | undefined): LongRules {
-  return shape === undefined ? new LongRules(reader) : new TinyRules(reader, shape);
+export function longRulesOf(shape: LongShape | undefined): KvParts["newLongRules"] {
+  return shape && ((reader, isOnDisk) => new TinyRules(reader, isOnDisk, shape));
 }
 
 class TinyRules extends LongRules {
   readonly #shape: LongShape;
 
-  constructor(reader: KvReader, shape: LongShape) {
-    super(reader);
+  constructor(reader: KvReader, isOnDisk: boolean, shape: LongShape) {
+    super(reader, isOnDisk);
     this.#shape = shape;
   }
 

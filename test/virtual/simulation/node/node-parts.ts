@@ -48,6 +48,7 @@ export interface NodeSettings {
   readonly snapshots: SnapshotPolicy;
   readonly sessionLimits: SessionLimits;
   readonly history: HistoryLimits;
+  readonly stateBytesMax?: number | undefined;
   readonly long?: LongShape | undefined;
   readonly mixesEngines: boolean;
   readonly hasImages?: boolean;

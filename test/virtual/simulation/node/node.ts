@@ -9,14 +9,16 @@
  */
 import type { Configuration, Envelope, RaftStatus, SeededRandom } from "../../../../raft/index.ts";
 import {
-  type Clocks,
   FEATURE_LEVEL_MAX,
-  isSupportedCommand,
   type KvResult,
   KvStateMachine,
   openMemoryStore,
-  TrialRules,
 } from "../../../../server/kv/index.ts";
+import {
+  assembleReplica,
+  type KvParts,
+  type ReplicaParts,
+} from "../../../../server/node/assemble-replica.ts";
 import { ImageFile } from "../../../../server/node/image-file.ts";
 import { openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
 import { rebuildOf } from "../../../../server/node/repair/repairing-replica.ts";
@@ -24,7 +26,6 @@ import type { Divergence } from "../../../../server/replica/health/state-guard.t
 import type { CalledBack } from "../../../../server/replica/members/recall.ts";
 import type { MembershipView, ReplicaLog } from "../../../../server/replica/options.ts";
 import type { Claim, TransportEvents } from "../../../../server/replica/peer/index.ts";
-import { Replica } from "../../../../server/replica/replica.ts";
 import {
   type DamageSurvey,
   findRecall,
@@ -64,7 +65,7 @@ import {
 } from "./node-parts.ts";
 import { beginRepair } from "./node-repair.ts";
 import { ownEndOf } from "./own-end.ts";
-import { ScriptRunner } from "./script-runner.ts";
+import { ScriptRunner, scriptPartsOf } from "./script-runner.ts";
 
 /** How long a stopping process waits for operations in progress. */
 const GRACE_MS = 1_000;
@@ -317,7 +318,7 @@ export class SimulatedNode {
   ): Process {
     this.#enter(storage.identity.clusterId);
     const { ledger, network, longSteps } = this.#around;
-    const { timing, flow, snapshots, sessionLimits, history, founding, long } = this.settings;
+    const { timing, flow, snapshots, sessionLimits, history, founding } = this.settings;
     this.durable.recovered(storage);
     this.#watch.configurations.recovered(storage.restored);
     this.faults.served(storage.isRecovering);
@@ -337,8 +338,7 @@ export class SimulatedNode {
     machine.restoring(storage.restored.snapshot?.index ?? 0);
     const watched = this.#watchStorage(storage, machine, clock);
     const opened: { port?: Port } = {};
-    const clocks = clocksOf(() => replica);
-    const replica: Replica<KvResult> = new Replica<KvResult>({
+    const parts: ReplicaParts = {
       initialConfiguration: this.#initialConfiguration,
       absentFounders: [],
       listenMs: founding === undefined ? 0 : LISTEN_MS,
@@ -356,11 +356,6 @@ export class SimulatedNode {
       machine,
       keeper: lasting?.keeperOf(machine),
       images: imagesOf(image, machine, this.#around.tally),
-      acceptsCommand: isSupportedCommand,
-      trials: new TrialRules(machine.reader, clocks),
-      longRules: longRulesOf(machine.reader, long),
-      calls: new ScriptRunner({ nodeId: this.id, machine, clock, clocks, around: this.#around }),
-      eviction: machine.evictor,
       onProgress: clock.onProgress,
       featureLevelMax: this.featureLevelMax,
       promotesLearners: this.settings.promotesLearners,
@@ -374,7 +369,8 @@ export class SimulatedNode {
       log: this.#log,
       onDiverged: (divergence) => this.#beginAgain(clock, divergence),
       onCalledBack: (call) => this.#calledBack(clock, call),
-    });
+    };
+    const { replica } = assembleReplica(parts, this.#kvParts(machine, clock));
     const { port } = opened;
     if (port === undefined) throw new Violation("a replica opens its transport");
     // The node becomes reachable only now, because the transport asks the replica which callers to
@@ -382,6 +378,18 @@ export class SimulatedNode {
     network.open(port);
     this.#watch.started(replica.raft);
     return { incarnation: this.#starts, clock, machine, storage: watched, replica, port };
+  }
+
+  #kvParts({ watched: store }: WatchedMachine, clock: SimulatedClock): KvParts {
+    const { stateBytesMax = Number.POSITIVE_INFINITY, long } = this.settings;
+    const around = this.#around;
+    return {
+      store,
+      stateBytesMax,
+      scripts: scriptPartsOf(clock),
+      wrapCalls: (newHost) => new ScriptRunner({ nodeId: this.id, clock, around, newHost }),
+      newLongRules: longRulesOf(long),
+    };
   }
 
   #watchStorage(storage: Storage, machine: WatchedMachine, clock: SimulatedClock): Storage {
@@ -549,14 +557,4 @@ export class SimulatedNode {
   #mint(): number {
     return 1 + this.#random.below(2 ** 31);
   }
-}
-
-/** The replica is created after the parts that ask for its time. */
-function clocksOf(replica: () => Replica<KvResult>): Clocks {
-  return {
-    get clusterTime(): number {
-      return replica().clusterTime;
-    },
-    wallTimeMs: WALL_CLOCK_MS,
-  };
 }

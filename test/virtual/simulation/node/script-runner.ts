@@ -2,17 +2,13 @@
  * Runs the calls of a simulated leader. Scripts run as in production, in Lua and on a draft. The
  * ledger learns of their effects before they are proposed, and checks them like any command.
  */
+import type { Clock } from "../../../../raft/index.ts";
 import { Channels } from "../../../../server/api/resp/channels/channels.ts";
-import { ScriptHost } from "../../../../server/api/resp/scripts/script-host.ts";
+import type { ScriptHost } from "../../../../server/api/resp/scripts/script-host.ts";
 import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
 import { WIDE_VERSION } from "../../../../server/kv/2-commands/command/wide-command.ts";
-import {
-  type Clocks,
-  decodeCall,
-  encodeCall,
-  isCall,
-  type KvResult,
-} from "../../../../server/kv/index.ts";
+import { decodeCall, encodeCall, isCall, type KvResult } from "../../../../server/kv/index.ts";
+import type { KvParts } from "../../../../server/node/assemble-replica.ts";
 import type { Call, CallRunner } from "../../../../server/replica/index.ts";
 import { Violation } from "../checks/violation.ts";
 import { intentOf, withRequestId } from "../workload/translation.ts";
@@ -20,9 +16,9 @@ import type { NodeSurroundings, Process } from "./node-parts.ts";
 
 type Run = ReturnType<CallRunner<KvResult>["run"]>;
 
-interface RunnerParts extends Pick<Process, "clock" | "machine"> {
+interface RunnerParts extends Pick<Process, "clock"> {
   readonly nodeId: number;
-  readonly clocks: Clocks;
+  readonly newHost: () => ScriptHost;
   readonly around: Pick<NodeSurroundings, "ledger" | "longSteps" | "tally">;
 }
 
@@ -56,7 +52,7 @@ export class ScriptRunner implements CallRunner<KvResult> {
       return isLong ? { ran: [0], command, answers: (result) => result && [result] } : "long";
     }
     const end = commands.findIndex((other) => other !== undefined);
-    this.#host ??= this.#newHost();
+    this.#host ??= this.#parts.newHost();
     const run = this.#host.run(end < 0 ? calls : calls.slice(0, end), isAlone, isLong, roomBytes);
     if (typeof run === "string" || run.command === undefined) return run;
     around.tally.count(isLong ? "draft of a long script" : "draft of short scripts");
@@ -64,19 +60,15 @@ export class ScriptRunner implements CallRunner<KvResult> {
     const { id } = ledger.begin(intentOf(decodeCommand(run.command)), ledger.seen);
     return { ...run, command: withRequestId(run.command, id) };
   }
+}
 
-  /** Scripts do not see time pass, so only their other limits end them. */
-  #newHost(): ScriptHost {
-    const { machine, clock, clocks } = this.#parts;
-    return new ScriptHost({
-      reader: machine.reader,
-      evictor: machine.evictor,
-      channels: new Channels(clock),
-      clocks,
-      workClock: { now: () => 0, cpuMs: () => 0 },
-      log: (text) => {
-        throw new Violation(text);
-      },
-    });
-  }
+/** Scripts do not see time pass, so only their other limits end them. */
+export function scriptPartsOf(clock: Clock): KvParts["scripts"] {
+  return {
+    channels: new Channels(clock),
+    workClock: { now: () => 0, cpuMs: () => 0 },
+    log: (text) => {
+      throw new Violation(text);
+    },
+  };
 }

@@ -1,0 +1,69 @@
+/**
+ * Assembles a replica, for a node and for every test harness. The caller gives the state machine,
+ * the settings and the ports. The rules that follow from them are derived only here, so that no
+ * harness tests a replica that lacks one.
+ */
+import { ScriptHost, type ScriptHostParts } from "../api/resp/scripts/script-host.ts";
+import {
+  type Clocks,
+  isSupportedCommand,
+  type KvReader,
+  type KvResult,
+  type KvStateMachine,
+  LongRules,
+  StateQuota,
+  TrialRules,
+} from "../kv/index.ts";
+import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../replica/index.ts";
+
+type Rule = "acceptsCommand" | "quota" | "trials" | "longRules" | "eviction" | "calls";
+type Rules = Pick<ReplicaOptions<KvResult>, Rule>;
+export type ReplicaParts = Omit<ReplicaOptions<KvResult>, Rule>;
+
+export interface KvParts {
+  /** The replica's state machine, without the wrapper that a test may have put around it. */
+  readonly store: KvStateMachine;
+  readonly stateBytesMax: number;
+  readonly scripts: Omit<ScriptHostParts, "reader" | "evictor" | "clocks">;
+  /** Lets a test watch the calls, or add virtual time to them. */
+  readonly wrapCalls?: (newHost: () => ScriptHost) => CallRunner<KvResult>;
+  /** Lets a test treat small commands as large ones. */
+  readonly newLongRules?: ((reader: KvReader, isOnDisk: boolean) => LongRules) | undefined;
+}
+
+export interface AssembledReplica {
+  readonly replica: Replica<KvResult>;
+  readonly clocks: Clocks;
+  readonly quota: Quota | undefined;
+}
+
+/** `kv` is undefined for the state machine of another program, whose commands have no rules. */
+export function assembleReplica(options: ReplicaParts, kv: KvParts | undefined): AssembledReplica {
+  const clocks: Clocks = {
+    get clusterTime() {
+      return replica.clusterTime;
+    },
+    get wallTimeMs() {
+      return options.wallClock();
+    },
+  };
+  const isOnDisk = options.keeper !== undefined;
+  const rules: Rules = kv ? rulesOf(kv, clocks, isOnDisk) : { acceptsCommand: () => true };
+  const replica: Replica<KvResult> = new Replica({ ...options, ...rules });
+  if (kv !== undefined) kv.store.peers = replica;
+  return { replica, clocks, quota: rules.quota };
+}
+
+function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules> {
+  const { store, stateBytesMax, scripts, wrapCalls, newLongRules } = kv;
+  const { reader, evictor } = store;
+  const newHost = (): ScriptHost => new ScriptHost({ ...scripts, reader, evictor, clocks });
+  return {
+    acceptsCommand: isSupportedCommand,
+    quota: new StateQuota(store, stateBytesMax),
+    trials: new TrialRules(reader, clocks),
+    longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),
+    eviction: evictor,
+    calls: wrapCalls?.(newHost) ?? newHost(),
+  };
+}
