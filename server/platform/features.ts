@@ -79,6 +79,10 @@ const FIRST_LEVELS = {
   hasRequestFingerprints: 8,
   /** Every leader says which keys a script has changed. */
   hasScriptKeys: 8,
+
+  // Provisional (storage/encoding/provisional-level.ts).
+  /** A command can have an envelope, which names its level as a number. */
+  hasEnvelopes: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

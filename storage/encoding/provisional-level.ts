@@ -10,7 +10,8 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [7, 705],
   // Final: release 0.5.0.
   [8, 803],
-  // The next level begins at 901. Until its release, each change of its meaning raises the number.
+  // Provisional: until its release, each change of its meaning raises the number.
+  [9, 901],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

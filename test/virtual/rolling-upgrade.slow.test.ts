@@ -27,6 +27,8 @@ const RUNS = [
   { seed: 6, old: 4, next: 5 },
   { seed: 7, old: 6, next: 7 },
   { seed: 8, old: 7, next: 8 },
+  { seed: 9, old: 8, next: 9 },
+  { seed: 10, old: 7, next: 9 },
 ] as const;
 const POLITE = { duplicate: 0, badSequence: 0 };
 /** Long enough for the level to rise if a member proposed that. */

@@ -10,7 +10,7 @@ import { LEVEL_FLAGS } from "../2-commands/command/operation-encodings.ts";
 import { isKnownWide } from "../2-commands/command/wide-command.ts";
 import { checkFeatureLevel, EngineStore, KvStateMachine, type OpenStore } from "../index.ts";
 import { LogWriter, restoreFrom } from "../testing/entries.ts";
-import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../testing/levels.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9 } from "../testing/levels.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
 for (const level of [LEVEL_6, LEVEL_7, LEVEL_8] as const) {
@@ -61,6 +61,16 @@ test("level 8 is refused with any other meaning than its final one", () => {
   for (const stored of [own - 1, own + 1, LEVEL_8]) {
     const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_8);
     assert.throws(check, /level 8 as another build defined it/u);
+  }
+});
+
+test("level 9 is refused with any other meaning than that of this build", () => {
+  const own = 901;
+  assert.equal(swapProvisional(LEVEL_9), own);
+  checkFeatureLevel(swapProvisional(own), LEVEL_9);
+  for (const stored of [own - 1, own + 1, LEVEL_9]) {
+    const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_9);
+    assert.throws(check, /level 9 as another build defined it/u);
   }
 });
 

@@ -1,6 +1,6 @@
 /**
  * Decodes commands. Every input decodes to a command or to "malformed", the same on every replica.
- * Only an unknown version, kind or flag throws, which stops the node.
+ * Only an unknown version, kind, flag or field throws, which stops the node.
  *
  * Keys and values are views of the entry; code that keeps them must copy them.
  */
@@ -36,6 +36,7 @@ import {
   SESSION_RANDOM_BYTES,
   SOURCE_BYTES,
 } from "./command-layout.ts";
+import { ENVELOPE_VERSION, openEnvelope } from "./envelope.ts";
 import type { DeleteOperation, Expiry, PutOperation } from "./operation.ts";
 import { decodeWideCommand, isKnownWide, WIDE_VERSION, type WideCommand } from "./wide-command.ts";
 
@@ -46,7 +47,12 @@ interface Caller {
   readonly author: number;
 }
 
-interface DecodedWrite extends Caller {
+interface PlainHeader extends Caller {
+  /** The feature level that the command's envelope names, if it has one. */
+  readonly level?: number;
+}
+
+interface DecodedWrite extends PlainHeader {
   readonly session: SessionStamp | undefined;
   /** Distinguishes different commands with the same sequence number; 0 without a session. */
   readonly fingerprint: number;
@@ -66,13 +72,13 @@ export type Command =
   | PutCommand
   | DeleteCommand
   | WideCommand
-  | (Caller & {
+  | (PlainHeader & {
       readonly kind: "open-session";
       readonly random: string;
       /** Identifies the address that opens the session; 0 if unknown. */
       readonly source: number;
     })
-  | (Caller & { readonly kind: "close-session"; readonly id: string })
+  | (PlainHeader & { readonly kind: "close-session"; readonly id: string })
   | { readonly kind: "malformed" };
 
 /**
@@ -80,6 +86,11 @@ export type Command =
  * is appended: an unknown command in the log stops a member.
  */
 export function isSupportedCommand(command: Uint8Array, featureLevel: number): boolean {
+  if (command[0] === ENVELOPE_VERSION) {
+    const envelope = openEnvelope(command);
+    if (envelope === undefined || envelope.fields.length > 0) return false;
+    return envelope.level <= featureLevel && isSupportedCommand(envelope.content, featureLevel);
+  }
   const kind = command[1];
   const flags = command[2];
   if (kind === undefined || flags === undefined) return false;
@@ -139,6 +150,7 @@ export function decodeCommand(data: Uint8Array): Command {
   const flags = data[2];
   if (version === undefined) return MALFORMED;
   if (version === WIDE_VERSION) return decodeWideCommand(data) ?? MALFORMED;
+  if (version === ENVELOPE_VERSION) return decodeEnveloped(data);
   if (version !== COMMAND_VERSION) throw unsupportedCommand("version", version);
   if (kind === undefined || flags === undefined) return MALFORMED;
   if (!isKnownKind(kind)) throw unsupportedCommand("kind", kind);
@@ -150,6 +162,15 @@ export function decodeCommand(data: Uint8Array): Command {
   if (write.kind !== "put" && write.kind !== "delete") return MALFORMED;
   write.requestFingerprint = readUint64(command, end);
   return Number.isSafeInteger(write.requestFingerprint) ? write : MALFORMED;
+}
+
+function decodeEnveloped(data: Uint8Array): Command {
+  const envelope = openEnvelope(data);
+  if (envelope === undefined) return MALFORMED;
+  const [code] = envelope.fields;
+  if (code !== undefined) throw unsupportedCommand("field", code);
+  const command = decodeCommand(envelope.content);
+  return command.kind === "malformed" ? command : { ...command, level: envelope.level };
 }
 
 function decodePlain(command: Buffer, kind: number): Command {

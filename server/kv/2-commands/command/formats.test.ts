@@ -1,8 +1,8 @@
 /**
  * Pins the bytes of the commands of each feature level, their decoded form, and how damaged
  * commands are refused. Existing logs contain such commands, so `bytes` may never change; a new
- * feature level gets its own samples and digests. `damaged` may only change when a code or a flag
- * that was unknown gets a meaning.
+ * feature level gets its own samples and digests. `damaged` may only change when a version, code or
+ * flag that was unknown gets a meaning.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,10 +16,10 @@ import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 import { encodeEviction } from "./wide-command.ts";
 
 const DIGESTS = [
-  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "1fd49059e5a77a08" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "59513f6be22a05f0" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "19da516565f81d6f" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "5848d124d8825a89" }],
+  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "968981e2b388ee97" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "681045822c363808" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "6819b9fef5f696de" }],
 ] as const;
 
 function decoded(command: Buffer): string {

@@ -3,8 +3,10 @@
  * fingerprint of the client's request: 8 bytes that `apply` only stores and compares. A retry is
  * then recognised even if another release compiles the request to another command.
  */
+
 import { writeUint64 } from "../../1-store/bytes/bytes.ts";
 import { FLAG_HAS_REQUEST_FINGERPRINT, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
+import { contentOf } from "./envelope.ts";
 import { HAS_REQUEST_FINGERPRINT, WIDE_VERSION } from "./wide-command.ts";
 
 const KIND_AT = 1;
@@ -15,10 +17,11 @@ export function withRequestFingerprint(command: Uint8Array, fingerprint: number)
   const marked = Buffer.allocUnsafe(command.length + REQUEST_FINGERPRINT_BYTES);
   marked.set(command);
   writeUint64(marked, fingerprint, command.length);
-  if (command[0] === WIDE_VERSION) {
-    marked[KIND_AT] = (marked[KIND_AT] ?? 0) | (HAS_REQUEST_FINGERPRINT >> 8);
+  const content = contentOf(marked);
+  if (content[0] === WIDE_VERSION) {
+    content[KIND_AT] = (content[KIND_AT] ?? 0) | (HAS_REQUEST_FINGERPRINT >> 8);
   } else {
-    marked[FLAGS_AT] = (marked[FLAGS_AT] ?? 0) | FLAG_HAS_REQUEST_FINGERPRINT;
+    content[FLAGS_AT] = (content[FLAGS_AT] ?? 0) | FLAG_HAS_REQUEST_FINGERPRINT;
   }
   return marked;
 }

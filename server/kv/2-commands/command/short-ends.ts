@@ -31,7 +31,10 @@ interface Shortened {
   readonly isGuarded: boolean;
 }
 
-/** Whether a command may have a long key or bound. Does not decode the command. */
+/**
+ * Whether a command may need level 8 only for a long key or bound, which is never so with an
+ * envelope. Does not decode the command.
+ */
 export function mayHaveLongKeys(command: Uint8Array): boolean {
   return command[0] === WIDE_VERSION && ((command[1] ?? 0) & LEVEL_FLAG) !== 0;
 }

@@ -21,6 +21,8 @@
  *        32  behind the body, from level 8 on: the fingerprint of the request 8
  *        16  before the body, from level 8 on: a limit on the size of a value 4
  *
+ * No flag is left, so a command of level 9 or later names its level in an envelope (envelope.ts).
+ *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take the retry for another write.
  */
@@ -44,6 +46,7 @@ import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
+import { contentOf, writeEnvelope } from "./envelope.ts";
 import { VICTIMS, type Victim } from "./eviction.ts";
 import { KEY, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest } from "./lease-request.ts";
@@ -73,6 +76,7 @@ export const HAS_REQUEST_FINGERPRINT = 0x2000;
 const HAS_VALUE_LIMIT = 0x1000;
 const CODE_BITS = 0x0f;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
+const HEADER_FLAGS = 0xffff;
 const LEVELS = [
   ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
   { level: 6, flag: IS_TRIED },
@@ -231,7 +235,7 @@ export function encodePart(part: Part<Bytes>): Buffer {
 /** Returns undefined for any other command, without decoding it. */
 export function decodePart(command: Uint8Array): Part | undefined {
   if (codeOf(command) !== BODIES.part.code) return undefined;
-  const decoded = decodeWideCommand(command);
+  const decoded = decodeWideCommand(contentOf(command));
   return decoded?.kind === "part" ? decoded : undefined;
 }
 
@@ -243,7 +247,8 @@ export function isBudgeted(command: Uint8Array): boolean {
 
 /** Returns the code of the kind; undefined for a command of another version. */
 function codeOf(command: Uint8Array): number | undefined {
-  return command[0] === WIDE_VERSION ? (command[1] ?? 0) & CODE_BITS : undefined;
+  const content = contentOf(command);
+  return content[0] === WIDE_VERSION ? (content[1] ?? 0) & CODE_BITS : undefined;
 }
 
 function flagsOf(kind: number, flags: number): number {
@@ -319,10 +324,12 @@ function begin(
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
   writer.hasLongKeys = false;
+  if (levelFlags > HEADER_FLAGS) writeEnvelope(writer, levelOfFlags(levelFlags));
+  const flags = (levelFlags & HEADER_FLAGS) | (valueBytesMax === undefined ? 0 : HAS_VALUE_LIMIT);
   writer.u8(WIDE_VERSION);
-  writer.u8(code | ((levelFlags | (valueBytesMax === undefined ? 0 : HAS_VALUE_LIMIT)) >> 8));
+  writer.u8(code | (flags >> 8));
   writer.u8(
-    (levelFlags & 0xff) |
+    (flags & 0xff) |
       (requestId === undefined ? 0 : HAS_REQUEST_ID) |
       (session === undefined ? 0 : HAS_SESSION) |
       (principal === undefined ? 0 : HAS_PRINCIPAL) |
@@ -351,8 +358,9 @@ function begin(
 function end(writer: FieldWriter): Buffer {
   const { length } = writer;
   const command = writer.shift(length);
-  if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[6];
-  if (writer.hasLongKeys) command[1] = (command[1] ?? 0) | (LEVEL_FLAGS[8] >> 8);
+  const content = contentOf(command);
+  if (writer.isOfLevel6) content[2] = (content[2] ?? 0) | LEVEL_FLAGS[6];
+  if (writer.hasLongKeys) content[1] = (content[1] ?? 0) | (LEVEL_FLAGS[8] >> 8);
   if (length > KEPT_CAPACITY) scratch = new FieldWriter(FIRST_CAPACITY);
   return command;
 }
@@ -434,8 +442,9 @@ function levelOfFlags(flags: number): number {
 /** Returns the request id of a command, by which tests find their commands. */
 export function requestIdOf(command: Uint8Array): number | undefined {
   const reader = new FieldReader();
-  reader.reset(asBuffer(command), HEADER_BYTES, command.length);
-  return ((command[2] ?? 0) & HAS_REQUEST_ID) === 0 ? undefined : reader.uint();
+  const content = contentOf(command);
+  reader.reset(asBuffer(content), HEADER_BYTES, content.length);
+  return ((content[2] ?? 0) & HAS_REQUEST_ID) === 0 ? undefined : reader.uint();
 }
 
 export function isSystemWrite(command: Uint8Array): boolean {
@@ -445,7 +454,7 @@ export function isSystemWrite(command: Uint8Array): boolean {
 /** Whether a command is a transaction with operations of the levels that added streams. */
 export function mayChangeStreamInSteps(command: Uint8Array): boolean {
   if (codeOf(command) !== BODIES.transaction.code) return false;
-  return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
+  return ((contentOf(command)[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
 }
 
 /**
@@ -453,7 +462,7 @@ export function mayChangeStreamInSteps(command: Uint8Array): boolean {
  * other fields than a request id and an author.
  */
 export function beginsWithBlock(command: Uint8Array): boolean {
-  if (codeOf(command) !== BODIES.run.code) return false;
+  if (command[0] !== WIDE_VERSION || codeOf(command) !== BODIES.run.code) return false;
   const flags = command[2] ?? 0;
   const idBytes = (flags & HAS_REQUEST_ID) === 0 ? 0 : NUMBER_BYTES;
   const authorBytes = (flags & HAS_PRINCIPAL) === 0 ? 0 : AUTHOR_BYTES;
