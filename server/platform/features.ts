@@ -67,7 +67,7 @@ const FIRST_LEVELS = {
   hasLargeValues: 8,
   /** The log takes reads of a part of a value, and edits whose result is only a length. */
   hasValueParts: 8,
-  /** A command can carry a lower limit on the strings that it edits. */
+  /** A command can carry a lower limit on the strings that it edits, and scripts obey the limit. */
   hasCarriedValueLimit: 8,
   /** An entry that has shown or copied many bytes defers further commands without a meter. */
   hasEntryByteLimit: 8,
@@ -83,6 +83,8 @@ const FIRST_LEVELS = {
   // Provisional (storage/encoding/provisional-level.ts).
   /** A command can have an envelope, which names its level as a number. */
   hasEnvelopes: 9,
+  /** The limit on a value does not refuse an edit that does not lengthen the value. */
+  hasEditsAboveLimit: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

@@ -87,6 +87,8 @@ export type Action =
       readonly answer: (result: StepResult, reply: Reply) => void;
       /** Special replies for some refusals. The default ones are in execution/refusals.ts. */
       readonly refusals?: Refusals;
+      /** If the step edits a string by putting all of it: the length of that string before. */
+      readonly lengthBefore?: number;
       /** Set if the write may take several commands of the log. */
       readonly parts?: Parts;
       /** The names of the keys that get an expiry in the past. They live for 1 ms. */

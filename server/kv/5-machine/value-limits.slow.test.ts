@@ -73,6 +73,33 @@ test("a string grows to 4 MiB below level 8, and to the whole budget from then o
   }
 });
 
+test("from level 9 on, an edit that does not lengthen a string passes every limit", () => {
+  const edits = (end: number): readonly Written[] => [
+    { kind: "append", key: "k", value: "v".repeat(end - 5 * MIB), onlyLength: true },
+    { kind: "set-range", key: "k", offset: end - 1, value: "w", onlyLength: true },
+    { kind: "set-bit", key: "k", offset: 8 * end - 1, bit: 0 },
+  ];
+  const encodings = [undefined, 100].flatMap((valueBytesMax) => [
+    (one: Written) => run(one, valueBytesMax),
+    (one: Written) => encodeOperation(one, { valueBytesMax }),
+    (one: Written) =>
+      encodeTransaction({ compares: [], whenMet: [one], otherwise: [] }, { valueBytesMax }),
+  ]);
+  const log = logAt(8);
+  log.apply(inOnePart(encodePut({ key: "k", value: Buffer.alloc(5 * MIB), type: "binary" })));
+  const changes = [{ name: BUDGET_RECORDS.bytesMax, value: String(MIB), ttlMs: 0 }];
+  log.apply(encodeSystemWrite({ compares: [], changes }));
+  const outcomes = (end: number) =>
+    new Set(
+      encodings.flatMap((encode) => edits(end).map((one) => outcomeOf(log.apply(encode(one))))),
+    );
+  assert.deepEqual(outcomes(5 * MIB), new Set(["too-large"]));
+  log.raiseLevel(9);
+  assert.deepEqual(outcomes(5 * MIB), new Set(["done"]));
+  assert.deepEqual(outcomes(5 * MIB + 1), new Set(["too-large"]));
+  assert.equal(log.machine.reader.get("k")?.value.length, 5 * MIB);
+});
+
 test("a command carries a lower limit from level 8 on, outside its fingerprint", () => {
   const append = { kind: "append", key: "k", value: "abc" } as const;
   const limited = run(append, 5);

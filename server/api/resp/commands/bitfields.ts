@@ -4,6 +4,7 @@
  */
 
 import type { ByteString, ReadResult } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { progressed } from "../../../platform/progress.ts";
 import {
   type Action,
@@ -14,7 +15,7 @@ import {
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
-import { tooLongText } from "../connection/request-size.ts";
+import { refusalsOfEdit, tooLongText } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -197,7 +198,10 @@ function change(
 ): Action {
   const written = writtenIn(windows, parts);
   const end = (written.findLast((span) => span !== undefined)?.last ?? 0) + 1;
-  if (end > session.node.valueBytesMax) return beyondLimit(tooLongText(session.node));
+  const { node } = session;
+  // From level 9 on, the limit depends on the length of the value, so the execution checks it.
+  const isTooLong = end > node.valueBytesMax && !featuresAt(node.featureLevel).hasEditsAboveLimit;
+  if (isTooLong) return beyondLimit(tooLongText(node));
   const onlyLength = knowsParts(session);
   const then = ([length, ...results]: readonly ReadResult[], revision: number): Derivation => {
     const values = valuesIn(results);
@@ -217,7 +221,10 @@ function change(
     const whenMet = withOneGrowth(writes, length.value).map(
       ({ offset, value }) => ({ kind: "set-range", key, offset, value, onlyLength }) as const,
     );
-    return writeIf(unchanged([key], revision), whenMet, (reply) => answerAll(numbers, reply));
+    const write = writeIf(unchanged([key], revision), whenMet, (reply) =>
+      answerAll(numbers, reply),
+    );
+    return { ...write, refusals: refusalsOfEdit(node) };
   };
   const reads = (["length", ...windows] as const).map(
     (part) => ({ kind: "get", key, part }) as const,

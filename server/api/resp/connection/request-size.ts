@@ -9,9 +9,17 @@ import {
   namedIn,
   type Step,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX, NAMES_BYTES_MAX } from "../../../platform/limits.ts";
 import { valueAdvice } from "../../access/value-limit.ts";
-import { type Action, type Bytes, beyondLimit, type Now, type Refusals } from "../action.ts";
+import {
+  type Action,
+  type Bytes,
+  beyondLimit,
+  type Now,
+  type Refusals,
+  type Write,
+} from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
 import { TOO_LONG } from "../execution/refusals.ts";
 import type { RespLimits } from "../limits.ts";
@@ -92,14 +100,18 @@ export function refusalsOfEdit(node: ValueLimits): Refusals {
 
 /** Refuses a derived write, such as that of PFADD, whose new value is beyond the limit `most`. */
 export function refusalOfPuts(
-  step: Step<Bytes>,
+  { step, lengthBefore = 0 }: Write,
   most: number,
   node: Pick<NodeLimits, "budget" | "featureLevel">,
 ): Now | undefined {
   const operations = step.kind === "operation" ? [step.operation] : step.transaction.whenMet;
+  const allowed = Math.max(
+    most,
+    featuresAt(node.featureLevel).hasEditsAboveLimit ? lengthBefore : 0,
+  );
   for (const operation of operations) {
     const bytes = operation.kind === "put" ? operation.value.length : 0;
-    if (bytes > most) return refusalOfValue(bytes, most, node);
+    if (bytes > allowed) return refusalOfValue(bytes, most, node);
   }
   return undefined;
 }

@@ -129,7 +129,7 @@ export function derive(
     const node = { featureLevel: store.reader.featureLevel, budget: budgetOf(store.reader) };
     const refusal =
       rulesAt(node.featureLevel).refusalOfStep(next.step, node) ??
-      refusalOfPuts(next.step, parts.valueBytesMax(), node) ??
+      refusalOfPuts(next, parts.valueBytesMax(), node) ??
       refusalToStore(next.step, limits);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);

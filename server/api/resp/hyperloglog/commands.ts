@@ -52,8 +52,14 @@ function update(keys: readonly ByteString[], then: (values: Values) => Derivatio
   };
 }
 
-function replace(key: ByteString, value: ByteString, answer: (reply: Reply) => void): Derivation {
-  return writeIf([], [put({ key, value, expiry: { kind: "keep" } })], answer);
+function replace(
+  key: ByteString,
+  before: ByteString | undefined,
+  value: ByteString,
+  answer: (reply: Reply) => void,
+): Derivation {
+  const write = writeIf([], [put({ key, value, expiry: { kind: "keep" } })], answer);
+  return { ...write, lengthBefore: before?.length ?? 0 };
 }
 
 /** A dense value has 12 KiB, so it is not decoded, and the log gets only the changed part. */
@@ -80,7 +86,7 @@ function add([key = "", ...elements]: readonly ByteString[]): Action {
     const raising = places.filter(({ index, rank }) => rank > (registers[index] ?? 0));
     if (raising.length === 0 && found !== undefined) return (reply) => reply.integer(0);
     for (const { index, rank } of raising) registers[index] = Math.max(rank, registers[index] ?? 0);
-    return replace(key, encode(registers, before, true), (reply) => reply.integer(1));
+    return replace(key, found, encode(registers, before, true), (reply) => reply.integer(1));
   });
 }
 
@@ -89,7 +95,7 @@ function merge(keys: readonly ByteString[]): Action {
     const union = unionOf(values);
     if (typeof union === "string") return (reply) => reply.error(union);
     const value = encode(union, values[0] ?? EMPTY, !values.some((one) => isDense(one ?? EMPTY)));
-    return replace(keys[0] ?? "", value, (reply) => reply.ok());
+    return replace(keys[0] ?? "", values[0], value, (reply) => reply.ok());
   });
 }
 

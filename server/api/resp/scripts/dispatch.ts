@@ -336,7 +336,7 @@ export class Dispatcher {
       return;
     }
     const { node } = this.#session;
-    const refusal = refusalOfPuts(step, node.valueBytesMax, node);
+    const refusal = refusalOfPuts(write, node.valueBytesMax, node);
     if (refusal !== undefined) {
       this.#act(refusal, reply);
       return;

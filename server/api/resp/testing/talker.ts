@@ -75,6 +75,7 @@ export class Talker {
     const table = new CommandTable(() => gateway.reader.featureLevel);
     this.channels.others.onScriptFlush(() => table.scripts.clear());
     this.memory = this.accounts.parts.memory;
+    const { valueBytesMax } = this.accounts.parts;
     const opening = new FirstLevelWait(gateway, clock);
     this.connection = new Connection({
       port: {
@@ -105,7 +106,9 @@ export class Talker {
         clients: this.clients,
         kill: (id) => this.killed.push(id) > 0,
         replicas: 2,
-        valueBytesMax: 1024 * 1024,
+        get valueBytesMax() {
+          return valueBytesMax();
+        },
         version: "7.0.15",
         get featureLevel() {
           return gateway.reader.featureLevel;

@@ -66,6 +66,7 @@ export interface ValueCost<One> {
 
 export interface TransactionCheck {
   readonly records: KeyStores["records"];
+  readonly features: Features;
   readonly leases: Leases;
   readonly left: Left;
 }

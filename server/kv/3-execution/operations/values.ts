@@ -158,9 +158,9 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     refusal: needsValue,
     bound: growingValue,
     valueCost: {
-      inTransaction: ({ records, left }, operation) =>
-        appendRefusal(records, operation, left.limits) ??
-        wouldEdit({ records, left }, operation.key, "end", lengthOf(operation.value)),
+      inTransaction: (check, operation) =>
+        appendRefusal(check, operation, check.left.limits) ??
+        wouldEdit(check, operation.key, "end", lengthOf(operation.value)),
       inBlock: (size, { key, value }) => size.grows(key, size.lengthOf(key) + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -188,9 +188,9 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     refusal: needsValue,
     bound: growingValue,
     valueCost: {
-      inTransaction: ({ records, left }, operation) =>
-        setRangeRefusal(operation, left.limits) ??
-        wouldEdit({ records, left }, operation.key, operation.offset, lengthOf(operation.value)),
+      inTransaction: (check, operation) =>
+        setRangeRefusal(check, operation, check.left.limits) ??
+        wouldEdit(check, operation.key, operation.offset, lengthOf(operation.value)),
       inBlock: (size, { key, offset, value }) => size.grows(key, offset + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -247,9 +247,9 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     refusal: needsValue,
     bound: growingValue,
     valueCost: {
-      inTransaction: ({ records, left }, operation) =>
-        setBitRefusal(operation, left.limits) ??
-        wouldEdit({ records, left }, operation.key, bytesUpTo(operation.offset) - 1, 1),
+      inTransaction: (check, operation) =>
+        setBitRefusal(check, operation, check.left.limits) ??
+        wouldEdit(check, operation.key, bytesUpTo(operation.offset) - 1, 1),
       inBlock: (size, { key, offset }) => size.grows(key, bytesUpTo(offset)),
     },
     elementCost: NO_ELEMENTS,

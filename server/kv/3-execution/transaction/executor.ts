@@ -439,7 +439,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
       succeeded &&= answer;
     }
     const operations = succeeded ? whenMet : otherwise;
-    const refusal = refusalOf(this, this.#lessor, operations, left, this.features.hasRebuilds);
+    const refusal = refusalOf(this, this.#lessor, operations, left);
     if (refusal !== undefined) return refusal;
     if (this.usage.isLimited && this.usage.refusesGrowth(this, this.#growthOf(operations)))
       return OVER_QUOTA;

@@ -8,6 +8,7 @@
  * begins by deleting a key may build a list or a stream there. The caller must then make sure that
  * these operations are possible, as RESTORE does.
  */
+import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
@@ -19,15 +20,15 @@ import type { Left } from "./transaction-allowance.ts";
 
 /** Returns undefined if the transaction can be executed. */
 export function refusalOf(
-  keys: KeyStores,
+  keys: KeyStores & { readonly features: Features },
   leases: Leases,
   operations: readonly Operation[],
   left: Left,
-  canRebuild = false,
 ): Refused | undefined {
   const [first] = operations;
-  const deleted = canRebuild && first?.kind === "delete" ? first.key : undefined;
-  const check = { records: keys.records, leases, left };
+  const { records, features } = keys;
+  const deleted = features.hasRebuilds && first?.kind === "delete" ? first.key : undefined;
+  const check = { records, features, leases, left };
   for (const [at, operation] of operations.entries()) {
     const row = rowOf(operation);
     const head = "key" in operation ? keys.collections.headOf(operation.key) : undefined;

@@ -58,7 +58,14 @@ import { addDecimals } from "./decimal.ts";
 import type { Moment } from "./moment.ts";
 import { BLANK_RECORD, keeps, keptItem, keptRecord } from "./result-room.ts";
 import { boundsOfPart, resultOfPart } from "./value-part.ts";
-import { appendRefusal, bytesUpTo, setBitRefusal, setRangeRefusal, sumOf } from "./value-sizes.ts";
+import {
+  appendRefusal,
+  bytesUpTo,
+  type EditedStore,
+  setBitRefusal,
+  setRangeRefusal,
+  sumOf,
+} from "./value-sizes.ts";
 
 /** A key has a value, a collection or nothing. */
 interface Found {
@@ -67,6 +74,8 @@ interface Found {
 }
 
 export class ValueOperations {
+  /** Its features follow the feature level. */
+  readonly #store: EditedStore;
   readonly #records: RecordStore;
   readonly #collections: Collections;
   readonly #leases: Leases;
@@ -74,7 +83,8 @@ export class ValueOperations {
   readonly #whole: WholeKeys;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
 
-  constructor(keys: KeyStores, leases: Leases, allowance: Allowance) {
+  constructor(keys: KeyStores & EditedStore, leases: Leases, allowance: Allowance) {
+    this.#store = keys;
     this.#records = keys.records;
     this.#collections = keys.collections;
     this.#leases = leases;
@@ -218,7 +228,7 @@ export class ValueOperations {
   }
 
   append(operation: AppendOperation<ByteRange>, revision: number): OperationResult {
-    const reason = appendRefusal(this.#records, operation, this.#left.limits);
+    const reason = appendRefusal(this.#store, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
     const before = this.#valueOf(operation.key);
@@ -234,7 +244,7 @@ export class ValueOperations {
   }
 
   setRange(operation: SetRangeOperation<ByteRange>, revision: number): OperationResult {
-    const reason = setRangeRefusal(operation, this.#left.limits);
+    const reason = setRangeRefusal(this.#store, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
     return this.#writeBytes(operation, this.#valueOf(operation.key), operation.offset, revision);
@@ -254,7 +264,7 @@ export class ValueOperations {
   /** A bit that has the right value already changes nothing. */
   setBit(operation: SetBitOperation<ByteRange>, revision: number): OperationResult {
     const { key, offset, bit } = operation;
-    const reason = setBitRefusal(operation, this.#left.limits);
+    const reason = setBitRefusal(this.#store, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
     const before = this.#valueOf(key);

@@ -1,5 +1,6 @@
 /** Computes the values that operations would create, for their rows and for their execution. */
 
+import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type {
@@ -23,27 +24,45 @@ export function sumOf(
   return isInRange(sum) ? sum : "overflow";
 }
 
+export interface EditedStore {
+  readonly records: RecordStore;
+  readonly features: Features;
+}
+
 export function appendRefusal(
-  records: RecordStore,
+  store: EditedStore,
   operation: AppendOperation<ByteRange>,
   limits: CommandLimits,
 ): "too-large" | undefined {
-  const isTooLarge = lengthAfter(records, operation) > limits.valueBytesMax;
-  return isTooLarge ? "too-large" : undefined;
+  return editRefusal(store, operation.key, lengthAfter(store.records, operation), limits);
 }
 
 export function setRangeRefusal(
-  { offset, value }: SetRangeOperation<ByteRange>,
+  store: EditedStore,
+  { key, offset, value }: SetRangeOperation<ByteRange>,
   limits: CommandLimits,
 ): "too-large" | undefined {
-  return offset + lengthOf(value) > limits.valueBytesMax ? "too-large" : undefined;
+  return editRefusal(store, key, offset + lengthOf(value), limits);
 }
 
 export function setBitRefusal(
-  { offset }: SetBitOperation<ByteRange>,
+  store: EditedStore,
+  { key, offset }: SetBitOperation<ByteRange>,
   limits: CommandLimits,
 ): "too-large" | undefined {
-  return bytesUpTo(offset) > limits.valueBytesMax ? "too-large" : undefined;
+  return editRefusal(store, key, bytesUpTo(offset), limits);
+}
+
+/** A value can be above the limit if it was stored before the limit was lowered. */
+function editRefusal(
+  { records, features }: EditedStore,
+  key: ByteRange,
+  end: number,
+  limits: CommandLimits,
+): "too-large" | undefined {
+  if (end <= limits.valueBytesMax) return undefined;
+  const isWithin = features.hasEditsAboveLimit && end <= lengthOfRecord(records, key);
+  return isWithin ? undefined : "too-large";
 }
 
 /** Returns the least length of a value that has this bit. */
