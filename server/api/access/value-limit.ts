@@ -32,17 +32,16 @@ export function valueLimit(
   };
 }
 
-/** Returns the limit `most` if it is lower than the limit that the log applies by itself. */
-export function lowerLimitOf(most: number, budget: CommandBudget | undefined): number | undefined {
-  return budget !== undefined && most < largestValueOf(budget) ? most : undefined;
-}
-
-/** Returns the limit that a command must carry. Older levels have no field for it. */
+/**
+ * Returns the limit that a command or a call must carry: `most`, if the log does not apply that
+ * limit by itself. Below level 8, commands have no field for it, and scripts need not obey it.
+ */
 export function carriedLimitOf(
   most: number,
   { featureLevel, budget }: Cluster,
 ): number | undefined {
-  return featuresAt(featureLevel).hasCarriedValueLimit ? lowerLimitOf(most, budget) : undefined;
+  if (budget === undefined || !featuresAt(featureLevel).hasCarriedValueLimit) return undefined;
+  return most < largestValueOf(budget) ? most : undefined;
 }
 
 /** Says what to do about a value beyond the limit `most`. */

@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeSystemWrite } from "../../../kv/index.ts";
-import { LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
 import { VALUE_RECORD } from "../../access/settings.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 type Words = readonly string[];
 
+const MIB = 1024 * 1024;
 const CALL = "return redis.call(unpack(ARGV))";
 /** The ways to send a command. Each returns the command's own reply. */
 const WAYS: Readonly<Record<string, (talker: Talker, words: Words) => Promise<string>>> = {
@@ -96,3 +97,41 @@ for (const [way, send] of Object.entries(WAYS)) {
     }
   });
 }
+
+/** Release 0.4.0 bound the commands of a script only by the limits of the log. */
+const BUILDING: readonly string[] = [
+  "redis.call('set', 'string', text)",
+  "redis.call('append', 'appended', text)",
+  "redis.call('setbit', 'bits', 8 * #text, 1)",
+  "redis.call('bitfield', 'fields', 'set', 'u8', 8 * #text, 1)",
+  "redis.call('hset', 'hash', 'field', text)",
+  "redis.call('rpush', 'list', text)",
+  "for at = 1, 200 do redis.call('pfadd', 'counter', at) end",
+];
+
+function build(talker: Talker, bytes: number, lua: string): Promise<string> {
+  return talker.command("EVAL", `local text = string.rep('x', ${bytes}) ${lua} return 1`, "0");
+}
+
+for (const level of [LEVEL_6, LEVEL_7]) {
+  test(`at level ${level}, a script stores a string above 4 MiB, as in release 0.4.0`, async () => {
+    const talker = talkerAt(level);
+    const stores = "redis.call('set', 'k', text) redis.call('bitop', 'not', 'other', 'k')";
+    assert.equal(await build(talker, 4 * MIB + 1, stores), ":1\r\n");
+    for (const key of ["k", "other"]) {
+      assert.equal(talker.gateway.reader.get(key)?.value.length, 4 * MIB + 1);
+    }
+    assert.match(await build(talker, 4 * MIB + 1, "redis.call('rpush', 'l', text)"), /^-/u);
+    assert.match(await build(talker, 4 * MIB + 1, "redis.call('publish', 'c', text)"), TOO_LONG);
+    assert.match(await build(talker, 1, "redis.call('append', 'k', text)"), TOO_LONG);
+  });
+}
+
+test("a lower limit on values binds scripts only from level 8 on", async () => {
+  const talker = talkerAt(LEVEL_7);
+  await limitValues(talker, 200);
+  for (const lua of BUILDING) assert.equal(await build(talker, 1_000, lua), ":1\r\n", lua);
+  await talker.command("FLUSHALL");
+  talker.gateway.raiseLevel(LEVEL_8);
+  for (const lua of BUILDING) assert.match(await build(talker, 1_000, lua), TOO_LONG, lua);
+});

@@ -2,7 +2,7 @@
 
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
-import { lowerLimitOf } from "../../access/value-limit.ts";
+import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
@@ -60,7 +60,7 @@ export function callLeader(
       units,
       wantsKeys: written !== undefined,
       wantsChanges: calls[0]?.onChanged !== undefined,
-      valueBytesMax: lowerLimitOf(parts.valueBytesMax(), store.reader.budget),
+      valueBytesMax: carriedLimitOf(parts.valueBytesMax(), store.reader),
     });
     store.submit(encodeCall(text), true, (outcome) => {
       const answers = answersOf(outcome);

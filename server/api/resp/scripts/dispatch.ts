@@ -17,6 +17,7 @@ import {
   type StepResult,
   type TransactionDone,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
 import {
@@ -119,6 +120,11 @@ export class Dispatcher {
   readonly #clocks: Clocks;
   readonly #session: Session;
   readonly #rules: LevelRules;
+  /**
+   * Whether the limit on a value binds what a script stores. Below level 8, only the log limits
+   * that, as in release 0.4.0, so that a script keeps working while that release is replaced.
+   */
+  readonly #limitsStored: boolean;
   readonly #written: DispatcherParts["written"];
   readonly #replies: ReplyCache | undefined;
   readonly #onWrite: DispatcherParts["onWrite"];
@@ -136,6 +142,7 @@ export class Dispatcher {
     const { featureLevel } = table;
     const nodeLimits = { featureLevel, budget: budgetOf(draft), limits };
     this.#rules = rulesAt(featureLevel);
+    this.#limitsStored = featuresAt(featureLevel).hasCarriedValueLimit;
     this.#session = scriptSession(clocks, nodeLimits, outbox, database, draft.limits);
   }
 
@@ -193,8 +200,10 @@ export class Dispatcher {
     const { node } = this.#session;
     for (const { length } of words) {
       if (length <= node.valueBytesMax) continue;
-      const isKept = command.flags.includes("write") || PUBLISHING.has(nameOf(words));
-      return isKept ? refusalOfValue(length, node.valueBytesMax, node) : undefined;
+      const isLimited = command.flags.includes("write")
+        ? this.#limitsStored
+        : PUBLISHING.has(nameOf(words));
+      return isLimited ? refusalOfValue(length, node.valueBytesMax, node) : undefined;
     }
     return undefined;
   }
@@ -336,7 +345,7 @@ export class Dispatcher {
       return;
     }
     const { node } = this.#session;
-    const refusal = refusalOfPuts(write, node.valueBytesMax, node);
+    const refusal = this.#limitsStored ? refusalOfPuts(write, node.valueBytesMax, node) : undefined;
     if (refusal !== undefined) {
       this.#act(refusal, reply);
       return;
