@@ -35,9 +35,9 @@ test("the history and the log's tail follow a small limit on the state, but no d
   assert.deepEqual(mibWith(), [32, 32, 16]);
   assert.deepEqual(mibWith("--state-bytes-max", "1GiB"), [64, 256, 16]);
   assert.deepEqual(mibWith("--state-bytes-max", "128MiB"), [32, 32, 16]);
-  assert.deepEqual(mibWith("--state-bytes-max", "96MiB"), [16, 24, 8]);
-  assert.deepEqual(mibWith("--state-bytes-max", "64MiB"), [6.4, 16, 2]);
-  assert.deepEqual(mibWith("--state-bytes-max", "1MiB"), [4, 4, 2]);
+  assert.deepEqual(mibWith("--state-bytes-max", "96MiB"), [16, 32, 8]);
+  assert.deepEqual(mibWith("--state-bytes-max", "64MiB"), [6.4, 32, 2]);
+  assert.deepEqual(mibWith("--state-bytes-max", "1MiB"), [4, 32, 2]);
 });
 
 test("only a heap that was made small is a reason to warn of the default", () => {

@@ -5,8 +5,10 @@ import { HistoryWindow, historyLimits } from "./history-window.ts";
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 const DELETED_BYTES = 1_000;
+/** The maximum age with `history=kept`. */
+const KEPT = Number.POSITIVE_INFINITY;
 
-for (const ageMs of [5 * MINUTE_MS, Number.POSITIVE_INFINITY]) {
+for (const ageMs of [5 * MINUTE_MS, KEPT]) {
   test(`old values may use only the memory of recent deletions, with an age of ${ageMs} ms`, () => {
     // Only `see` is called, as on a follower.
     const window = new HistoryWindow(historyLimits(0));
@@ -35,4 +37,35 @@ test("readers and snapshots of a small node may pin as much as those of a defaul
     });
   assert.deepEqual([127, 129].map(isOverrunAt), [false, true]);
   assert.equal(small.roomOfSnapshot(0), usual.roomOfSnapshot(0));
+});
+
+test("Kept history has the limits of release 0.4.0, also on a small node", () => {
+  for (const [stateMib, keptMib] of [
+    [1, 32],
+    [64, 32],
+    [96, 32],
+    [256, 64],
+    [8192, 256],
+  ] as const) {
+    const window = new HistoryWindow(historyLimits(stateMib * MIB, 1 / 8));
+    const historyOf = (historyBytes: number, revisions = 2) => ({
+      historyBytes,
+      revision: revisions,
+      compactedRevision: 0,
+      revisionBefore: () => 1,
+    });
+    const isCompacted = (bytes: number, revisions?: number): boolean =>
+      window.due(0, historyOf(bytes, revisions), KEPT) !== undefined;
+    const isDropped = (total: number): boolean => {
+      const replacedPieces = { total, revisionBefore: () => 1 };
+      const values = { revision: 2, compactedRevision: 0, recordBytes: 0, replacedPieces };
+      return window.dueToDrop(values, KEPT) !== undefined;
+    };
+    const isOverrun = (bytes: number): boolean => window.isOverrun(historyOf(bytes), KEPT);
+    const bytes = keptMib * MIB;
+    assert.deepEqual([isCompacted(bytes), isCompacted(bytes + 1)], [false, true]);
+    assert.deepEqual([isCompacted(0, 1_680_000), isCompacted(0, 1_680_001)], [false, true]);
+    assert.deepEqual([isDropped(bytes), isDropped(bytes + 1)], [false, true]);
+    assert.deepEqual([isOverrun(4 * bytes), isOverrun(4 * bytes + 1)], [false, true]);
+  }
 });

@@ -29,8 +29,10 @@ export interface HistoryLimits {
   /** Limits the startup time: a restart replays every kept change, however small. */
   readonly revisionsMax: number;
   /** The limits on the size while there is no maximum age. */
-  readonly endless: Pick<HistoryLimits, "bytesMax" | "revisionsMax">;
+  readonly endless: SizeLimits;
 }
+
+type SizeLimits = Pick<HistoryLimits, "bytesMax" | "loweredBytes" | "revisionsMax">;
 
 /** With the smallest values, this many revisions take 32 MiB. */
 const REVISIONS_MAX = 420_000;
@@ -43,11 +45,14 @@ const ENDLESS_TIMES = 4;
 /**
  * History gets a tenth of the limit on the state, within bounds, because a node must load the
  * history at startup (64 MiB per second). A small node has only `floorShare` of the lower bound.
+ *
+ * No release may lower the limits of `endless`: its first start would compact revisions that
+ * clients still rely on.
  */
 export function historyLimits(stateBytesMax: number, floorShare = 1): HistoryLimits {
   const bytesMax = Math.min(Math.max(stateBytesMax / 10, floorShare * FLOOR_BYTES), 64 * MIB);
   const endless = {
-    bytesMax: Math.min(Math.max(stateBytesMax / 4, bytesMax), ENDLESS_TIMES * 64 * MIB),
+    bytesMax: Math.min(Math.max(stateBytesMax / 4, FLOOR_BYTES), ENDLESS_TIMES * 64 * MIB),
     revisionsMax: ENDLESS_TIMES * REVISIONS_MAX,
   };
   const loweredBytes = Math.max(0, FLOOR_BYTES - bytesMax);
@@ -77,6 +82,10 @@ type Values = Pick<
   "compactedRevision" | "droppedRevision" | "recordBytes" | "replacedPieces" | "revision"
 >;
 
+function heldBytesMax({ bytesMax, loweredBytes = 0 }: SizeLimits): number {
+  return HELD_PART_MAX * (bytesMax + loweredBytes);
+}
+
 export class HistoryWindow {
   readonly #limits: HistoryLimits;
   /** Oldest first. */
@@ -88,12 +97,12 @@ export class HistoryWindow {
 
   /** Whether so much history is kept that readers of compacted revisions must be aborted. */
   isOverrun(records: History, ageMsMax = this.#limits.ageMsMax): boolean {
-    return records.historyBytes > this.#heldBytesMax(this.#sizesFor(ageMsMax).bytesMax);
+    return records.historyBytes > heldBytesMax(this.#sizesFor(ageMsMax));
   }
 
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
   roomOfSnapshot(stateBytes: number): number {
-    return Math.max(scaled(this.#heldBytesMax(this.#limits.bytesMax)), stateBytes / 4);
+    return Math.max(scaled(heldBytesMax(this.#limits)), stateBytes / 4);
   }
 
   /**
@@ -163,11 +172,7 @@ export class HistoryWindow {
     return revision > records.compactedRevision ? revision : undefined;
   }
 
-  #heldBytesMax(bytesMax: number): number {
-    return HELD_PART_MAX * (bytesMax + (this.#limits.loweredBytes ?? 0));
-  }
-
-  #sizesFor(ageMsMax: number): HistoryLimits["endless"] {
+  #sizesFor(ageMsMax: number): SizeLimits {
     return Number.isFinite(ageMsMax) ? this.#limits : this.#limits.endless;
   }
 }
