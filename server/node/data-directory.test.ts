@@ -16,14 +16,26 @@ interface Named {
   readonly file?: string;
 }
 
+/** Further settings of each source. */
+interface Others {
+  readonly args?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly content?: Readonly<Record<string, string>>;
+}
+
+type LogLine = Readonly<Record<string, string>>;
+
 /** Returns the log of a start as the real logger writes it, which removes some fields. */
-async function start({ flag, variable, file }: Named): Promise<readonly Record<string, string>[]> {
+async function start(
+  { flag, variable, file }: Named,
+  { args = [], environment, content }: Others = {},
+): Promise<readonly LogLine[]> {
   const config = loadServerConfig({
-    args: ["--config", "node.json", ...(flag === undefined ? [] : ["--data", flag])],
-    environment: { RAFT_KV_DATA: variable },
-    readFile: () => JSON.stringify({ id: 1, data: file }),
+    args: ["--config", "node.json", ...(flag === undefined ? [] : ["--data", flag]), ...args],
+    environment: { RAFT_KV_DATA: variable, ...environment },
+    readFile: () => JSON.stringify({ id: 1, data: file, ...content }),
   });
-  const lines: Record<string, string>[] = [];
+  const lines: LogLine[] = [];
   const log = createLoggerOn(
     { write: (line) => void lines.push(JSON.parse(line)) },
     { level: "info", format: "json", nodeId: 1 },
@@ -38,8 +50,8 @@ async function start({ flag, variable, file }: Named): Promise<readonly Record<s
   return lines;
 }
 
-async function warningsOf(named: Named): Promise<readonly (string | undefined)[]> {
-  const lines = await start(named);
+async function warningsOf(named: Named, others?: Others): Promise<readonly (string | undefined)[]> {
+  const lines = await start(named, others);
   return lines.filter(({ level }) => level === "warn").map(({ problem }) => problem);
 }
 
@@ -97,6 +109,47 @@ test("An empty directory is refused if the overridden directory cannot be checke
   symlinkSync(unreadable, unreadable);
   for (const file of [used, unreadable]) {
     await assert.rejects(start({ variable: missing, file }), /cannot be checked/u);
+  }
+});
+
+test("A backup is restored into an empty directory beside the overridden one", async (context) => {
+  const { ofNode, used, missing } = await directories(context);
+  const damaged = await ofNode("damaged", 1);
+  writeFileSync(join(damaged, "identity"), "damaged");
+  const args = ["--restore", "today.backup"];
+  const environment = { RAFT_KV_RESTORE: "today.backup" };
+  for (const [named, others] of [
+    [{ flag: missing, file: used }, { args }],
+    [{ flag: missing, file: damaged }, { args }],
+    [{ flag: missing, variable: used }, { args }],
+    [{ variable: missing, file: used }, { args }],
+    [{ variable: missing, file: used }, { environment }],
+  ] as const) {
+    assert.equal((await warningsOf(named, others)).length, 1);
+  }
+});
+
+test("A `restore` that was left beside the overridden setting permits no empty directory", async (context) => {
+  const { used, missing } = await directories(context);
+  const content = { restore: "old.backup" };
+  const environment = { RAFT_KV_RESTORE: "old.backup" };
+  for (const [named, others] of [
+    [{ variable: missing, file: used }, { content }],
+    [{ flag: missing, file: used }, { content }],
+    [{ flag: missing, variable: used }, { environment }],
+  ] as const) {
+    await assert.rejects(start(named, others), { code: "overridden-data" });
+  }
+});
+
+test("A node that founds no cluster may start on an empty directory", async (context) => {
+  const { used, missing } = await directories(context);
+  for (const membership of [
+    ["--join", "1=127.0.0.1:9001/127.0.0.1:8001@cluster"],
+    ["--discover", "127.0.0.1:9001"],
+  ]) {
+    const args = [...membership, "--peer-secret-file", "secret"];
+    assert.equal((await warningsOf({ flag: missing, file: used }, { args })).length, 1);
   }
 });
 

@@ -168,6 +168,8 @@ export interface OverriddenSetting extends Setting {
   readonly key: string;
   /** The origin of the setting that counts instead. */
   readonly overriddenBy: string;
+  /** All keys that were set by sources which take precedence over the source of this setting. */
+  readonly keysAbove: readonly string[];
 }
 
 class Gathering {
@@ -214,11 +216,12 @@ class Gathering {
     const own = new Map(this.#options.map(({ variable, key }) => [variable, key]));
     const foreign = new Set(CLIENT_VARIABLES);
     for (const { variable } of this.#foreignOptions()) foreign.add(variable);
+    const keysAbove = [...this.#settings.keys()];
     for (const [name, value] of Object.entries(environment)) {
       if (!name.startsWith(VARIABLE_PREFIX) || value === undefined || value === "") continue;
       if (name === CLIENT_TOKEN_VARIABLE && CLIENT_TOKEN.test(value)) continue;
       const key = own.get(name);
-      if (key !== undefined) this.#setUnlessSet(key, { value, origin: name });
+      if (key !== undefined) this.#setUnlessSet(key, { value, origin: name }, keysAbove);
       else if (!foreign.has(name) && !describesNeighbour(name, value)) {
         // It may be for another version, or for a program that this one is started by.
         const guess = suggestion(name, [...own.keys()]);
@@ -234,6 +237,7 @@ class Gathering {
     const own = new Set(this.#options.map(({ key }) => key).filter((key) => key !== "config"));
     const foreign = new Set(this.#foreignOptions().map(({ key }) => key));
     const taken = new Set<string>();
+    const keysAbove = [...this.#settings.keys()];
     for (const [name, value] of content) {
       const key = this.#rules.fileAliases?.get(name) ?? name;
       const origin = `"${name}" in ${path}`;
@@ -245,7 +249,7 @@ class Gathering {
         this.problems.push(`${origin} sets the same option as another key`);
       } else {
         taken.add(key);
-        this.#setUnlessSet(key, { value, origin });
+        this.#setUnlessSet(key, { value, origin }, keysAbove);
       }
     }
   }
@@ -295,10 +299,10 @@ class Gathering {
     return this.#rules.foreign === undefined ? [] : optionsOf(this.#rules.foreign);
   }
 
-  #setUnlessSet(key: string, setting: Setting): void {
+  #setUnlessSet(key: string, setting: Setting, keysAbove: readonly string[]): void {
     const earlier = this.#settings.get(key);
     if (earlier === undefined) this.#settings.set(key, setting);
-    else this.overridden.push({ ...setting, key, overriddenBy: earlier.origin });
+    else this.overridden.push({ ...setting, key, overriddenBy: earlier.origin, keysAbove });
   }
 
   #readObject(path: string, readFile: OptionSources["readFile"]): readonly [string, unknown][] {
