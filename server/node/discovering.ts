@@ -18,7 +18,7 @@ import { HttpNetwork } from "../replica/peer/index.ts";
 import { loadPeerSecrets } from "../replica/peer/security/peer-secret.ts";
 import { foundEmpty, restoreBackup } from "./backup/restore.ts";
 import { completion } from "./completion.ts";
-import { chooseStore } from "./kept-state.ts";
+import { withStore } from "./kept-state.ts";
 import type { NodeContext } from "./mode.ts";
 import type { Modes } from "./modes.ts";
 
@@ -107,12 +107,10 @@ async function found(own: NodeContext, order: FoundingOrder, incarnation: number
   const members = order.founders.map((founder) => ({ ...founder, role: "voter" as const }));
   const { restore: file } = order;
   if (file === undefined) return await completion((done) => foundEmpty(storage, members, done));
-  const { openStore, engines } = chooseStore(context);
-  try {
-    await restoreBackup({ file, storage, members, openStore, log: context.log });
-  } finally {
-    await completion((done) => (engines ? engines.close(() => done(undefined)) : done(undefined)));
-  }
+  const { log } = context;
+  await withStore(context, (openStore) =>
+    restoreBackup({ file, storage, members, openStore, log }),
+  );
 }
 
 function inCluster(context: NodeContext, clusterId: string): NodeContext {

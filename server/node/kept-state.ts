@@ -96,6 +96,19 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
   return { openStore: lastingStore(engines), engines, image };
 }
 
+/** Lends the chosen store to `use`, and closes its engines afterwards. */
+export async function withStore(
+  context: StoreContext,
+  use: (openStore: OpenStore) => Promise<void>,
+): Promise<void> {
+  const { openStore, engines } = chooseStore(context);
+  try {
+    await use(openStore);
+  } finally {
+    if (engines !== undefined) await new Promise<void>((done) => engines.close(done));
+  }
+}
+
 export function lastingStore(engines: LastingEngines, nearBytesMax?: number): OpenStore {
   return (sum, ends) => new EngineStore(engines.open(), sum, ends, nearBytesMax);
 }

@@ -15,6 +15,8 @@ import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
+export type Close = (done: () => void) => void;
+
 /** The settings and dependencies that all modes of a process share. */
 export interface NodeContext {
   readonly config: ServerConfig;
@@ -27,6 +29,8 @@ export interface NodeContext {
   /** Called when the cluster has removed this node. */
   readonly removed: () => void;
   readonly serve: Serve;
+  /** See `Surroundings`. */
+  readonly closeIfStartFails: (close: Close) => void;
   /**
    * Whether the node can only start again without data in a new process, because its state machine
    * or the program around it cannot start again in this one.

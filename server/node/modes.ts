@@ -44,11 +44,19 @@ export class Modes implements NodeName {
   #first(context: NodeContext): Mode {
     if (context.config.survivor) return serveSurvivor(context);
     const store = chooseStore(context);
-    const opened = openOwn(context, store);
-    if (opened.kind === "whole") {
-      return context.serve(context, opened.storage, store, this.#ends);
+    const { engines } = store;
+    let opened: Opened | undefined;
+    try {
+      opened = openOwn(context, store);
+      if (opened.kind === "whole") return context.serve(context, opened.storage, store, this.#ends);
+    } catch (error) {
+      // There is no mode that would close the storage and the engines.
+      for (const part of [opened?.kind === "whole" ? opened.storage : undefined, engines]) {
+        if (part !== undefined) context.closeIfStartFails((done) => part.close(done));
+      }
+      throw error;
     }
-    store.engines?.close(() => {});
+    engines?.close(() => {});
     store.image.discard();
     return repair(context, opened.survey, () => this.#serve());
   }

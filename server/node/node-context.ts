@@ -6,7 +6,7 @@ import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { mintFounding } from "../replica/members/cluster-id.ts";
 import { randomIdentifier, serve } from "./member-mode.ts";
-import type { NodeContext, Serve } from "./mode.ts";
+import type { Close, NodeContext, Serve } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** A cluster that was only tried out should not have written many zeros. */
@@ -23,8 +23,13 @@ export interface Surroundings {
   readonly hasClientPort?: boolean;
   /** Undefined: the key-value store. */
   readonly serve?: Serve | undefined;
-  /** Gets a function that closes each started part, for a process that outlives a failed start. */
-  readonly onStarted?: (close: (done: () => void) => void) => void;
+  /**
+   * For a process that outlives a failed start. Each step of the start passes a function that
+   * closes what the step has opened. After a failure, the process calls them in reverse order.
+   */
+  readonly closeIfStartFails?: (close: Close) => void;
+  /** The last step of a start that can fail, called when all ports are open. */
+  readonly onListening?: (() => void) | undefined;
 }
 
 export function nodeContext(
@@ -57,6 +62,7 @@ export function nodeContext(
     random: new SeededRandom(randomBytes(4).readUInt32LE(0)),
     storage,
     serve: own,
+    closeIfStartFails: surroundings.closeIfStartFails ?? (() => {}),
     servesOnce: own !== serve || !hasClientPort,
     alwaysForwards: !hasClientPort,
     log,

@@ -20,7 +20,7 @@ import { ClientPorts } from "./client-ports.ts";
 import { completion } from "./completion.ts";
 import { takeDataDirectory } from "./data-directory.ts";
 import { Discovering } from "./discovering.ts";
-import { chooseStore } from "./kept-state.ts";
+import { withStore } from "./kept-state.ts";
 import { GRACE_MS, warnOfDefaultStateLimit } from "./member-mode.ts";
 import type { NodeContext } from "./mode.ts";
 import { Modes } from "./modes.ts";
@@ -55,6 +55,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const insight = insightOf(config, directory, given);
   const { log } = insight;
   const lock = await takeDataDirectory(config, { log, clock, fail });
+  given.closeIfStartFails?.((done) => void Promise.allSettled([lock.release()]).then(done));
   for (const problem of config.warnings) {
     log.warn({ problem }, "a setting has another effect than given");
   }
@@ -68,18 +69,17 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
 
   const modes = new Modes(context);
-  given.onStarted?.((done) =>
-    modes.close(() => void Promise.allSettled([lock.release()]).then(done)),
-  );
+  context.closeIfStartFails((done) => modes.close(done));
   const { gateway } = modes;
   const stopClock = pausingClock(clock, () => modes.stopPausedMs);
   const keyring = new Keyring(gateway, admin && markOf(admin));
   const shared = { config, modes, keyring, insight, channels, memory, log, version };
   const clients = new ClientPorts({ ...shared, hasHttp: hasClientPort });
-  given.onStarted?.((done) => clients.close(0, done, stopClock));
+  context.closeIfStartFails((done) => clients.close(0, done, stopClock));
   await completion((done) => modes.listen(done));
   discovering.start(context, modes);
   await clients.open();
+  given.onListening?.();
   // Watches would go on with the changes of another cluster.
   modes.onRecalled(() => clock.after(LAST_ANSWERS_MS, () => clients.hangUp()));
   insight.start({
@@ -113,8 +113,9 @@ async function restoreIfAsked(context: NodeContext, isKeyValueStore: boolean): P
   const { members, restore: file } = config;
   if (file === undefined) return;
   if (!isKeyValueStore) throw new Error("only the key-value store has backups");
-  const { openStore } = chooseStore(context);
-  await restoreBackup({ file, storage, members, openStore, log });
+  await withStore(context, (openStore) =>
+    restoreBackup({ file, storage, members, openStore, log }),
+  );
 }
 
 function logStart(

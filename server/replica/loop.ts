@@ -189,7 +189,7 @@ export class Loop<Result> {
   }
 
   turn(): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#options.machine.isPaused === true) return;
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();

@@ -53,6 +53,8 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
    * the state.
    */
   setStarting?(isStarting: boolean): void;
+  /** While this is true, the replica runs no turn: it applies, stores and sends nothing. */
+  readonly isPaused?: boolean;
   /** Does a little background work. Called on each tick; does not change the state. */
   tidy?(): void;
 }

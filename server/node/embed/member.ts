@@ -2,7 +2,8 @@
 
 import { SystemClock } from "../../platform/clock.ts";
 import { createLoggerOn, type Logger, wantsColour } from "../../platform/logger.ts";
-import type { Serve } from "../mode.ts";
+import type { Close } from "../mode.ts";
+import type { Surroundings } from "../node-context.ts";
 import { loadServerConfig, type ServerConfig } from "../settings/config.ts";
 import { type RunningNode, startNode } from "../start-node.ts";
 import { readVersion } from "../version.ts";
@@ -10,6 +11,9 @@ import { type Block, watchForBlocks } from "./block-watch.ts";
 import type { MemberOptions } from "./member-options.ts";
 
 const LOOK_MS = 10;
+
+/** How a member runs a state machine of the program. */
+type OwnMachine = Pick<Surroundings, "serve" | "onListening">;
 
 export class EmbeddedMember {
   readonly clock = new SystemClock();
@@ -20,11 +24,11 @@ export class EmbeddedMember {
   readonly #stopWatching: () => void;
   #closing: Promise<void> | undefined;
 
-  /** Without `serve`, the node replicates the key-value store. */
-  constructor(options: MemberOptions, serve?: Serve) {
+  /** Without `own`, the node replicates the key-value store. */
+  constructor(options: MemberOptions, own: OwnMachine = {}) {
     this.config = configOf(options);
     this.log = loggerOf(options);
-    this.server = this.#start(options, serve);
+    this.server = this.#start(options, own);
     this.server.catch((error: Error) => {
       this.log.error({ error: error.message }, "cannot start");
       this.#stopWatching();
@@ -47,16 +51,16 @@ export class EmbeddedMember {
     return this.#closing;
   }
 
-  /** Stops a member that cannot listen; otherwise it would stand for election and keep its lock. */
-  async #start(options: MemberOptions, serve: Serve | undefined): Promise<RunningNode> {
-    const closers: ((done: () => void) => void)[] = [];
+  /** Undoes a start that fails; otherwise the member would keep its lock and stand for election. */
+  async #start(options: MemberOptions, own: OwnMachine): Promise<RunningNode> {
+    const closers: Close[] = [];
     try {
       return await startNode(this.config, {
         log: this.log,
         version: readVersion(),
         hasClientPort: false,
-        serve,
-        onStarted: (close) => closers.push(close),
+        ...own,
+        closeIfStartFails: (close) => closers.push(close),
         fail: (error) => {
           this.log.error({ error: error.message }, "the node has failed");
           if (options.onFailure === undefined) process.exit(1);

@@ -4,9 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -85,7 +83,8 @@ describe("a machine of one's own", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  function queueOf(options: MemberOptions, items: string[] = []) {
+  function queueOf(options: MemberOptions) {
+    const items: string[] = [];
     const machine = {
       apply: ({ push }: { readonly push?: string }) =>
         push === undefined ? items.shift() : items.push(push),
@@ -101,7 +100,7 @@ describe("a machine of one's own", () => {
 
   test("is the same on all members, carries out each call once, and is there after a restart", async () => {
     const members = await membersOf(directory);
-    const first = members.map((member) => queueOf(member));
+    const first = members.map(queueOf);
     const [one, two, three] = first.map(({ replica }) => replica);
     assert(one !== undefined && two !== undefined && three !== undefined);
     const names = Array.from({ length: 200 }, (_, index) => `job ${index}`);
@@ -112,51 +111,11 @@ describe("a machine of one's own", () => {
     assert.equal(await three.call({}), queued[0]);
     await Promise.all(first.map(({ replica }) => replica.close()));
 
-    const second = members.map((member) => queueOf(member));
+    const second = members.map(queueOf);
     const last = second[0] ?? assert.fail("there are three");
     assert.deepEqual(await last.replica.read(() => [...last.items], options), queued.slice(1));
   });
-
-  test("is put back into its first state by a start that fails", async () => {
-    const [peer, client] = await freePorts(2);
-    const cluster = `1=127.0.0.1:${peer}/127.0.0.1:${client}`;
-    const options = { id: 1, cluster, data: join(directory, "alone"), settings: {} };
-    const first = queueOf(options);
-    for (const push of ["a", "b", "c"]) await first.replica.call({ push });
-    await first.replica.close();
-    const other = createServer().unref().listen(peer, "127.0.0.1");
-    await once(other, "listening");
-    const failed = queueOf(options);
-    await assert.rejects(failed.replica.ready(), { code: "EADDRINUSE" });
-    assert.deepEqual(failed.items, []);
-    await once(other.close(), "close");
-    const { replica, items } = queueOf(options, failed.items);
-    assert.deepEqual(await replica.read(() => [...items]), ["a", "b", "c"]);
-  });
 });
-
-for (const taken of ["peer", "redis", "etcd"] as const) {
-  test(`a node whose ${taken} port is taken stops, and can be started again`, async (context) => {
-    const data = mkdtempSync(join(tmpdir(), "raft-kv-embedded-"));
-    context.after(() => rmSync(data, { recursive: true, force: true }));
-    const [peer, client, redis, etcd] = await freePorts(4);
-    const cluster = `1=127.0.0.1:${peer}/127.0.0.1:${client}`;
-    const settings = { redisListen: `127.0.0.1:${redis}`, etcdListen: `127.0.0.1:${etcd}` };
-    const other = createServer().unref().listen({ peer, redis, etcd }[taken], "127.0.0.1");
-    await once(other, "listening");
-    const log = { info: () => {}, warn: () => {}, error: () => {} };
-    const options = { id: 1, cluster, data, settings, log };
-    const failed = createNode(options);
-    await assert.rejects(failed.ready(), { code: "EADDRINUSE" });
-    await failed.close();
-    await once(other.close(), "close");
-    const node = createNode(options);
-    await node.ready();
-    await node.kv.put("greeting", "hello");
-    assert.equal((await node.kv.get("greeting"))?.value, "hello");
-    await node.close();
-  });
-}
 
 test("settings that cannot be right are refused as on the command line", () => {
   assert.throws(

@@ -17,9 +17,11 @@
  */
 import { KvStateMachine } from "../../../kv/index.ts";
 import { randomIdentifier, serveMachine } from "../../member-mode.ts";
+import type { Serve } from "../../mode.ts";
 import { EmbeddedMember } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { Caller } from "./caller.ts";
+import { DeferredMachine } from "./deferred-machine.ts";
 import { HostedMachine } from "./hosted-machine.ts";
 import type { Machine } from "./machine.ts";
 
@@ -68,24 +70,18 @@ export function createReplica<Command, Result>(
 ): Replica<Command, Result> {
   // There is no port for clients, so nobody could finish an upgrade by hand.
   const settings = { token: TOKEN, autoUpgrade: true, ...options.settings };
-  const { machine } = options;
-  let firstState: string | undefined;
-  const member = new EmbeddedMember({ ...options, settings }, (context, storage, _store, ends) => {
-    firstState ??= JSON.stringify(machine.save());
-    return serveMachine(context, storage, ends, {
+  const machine = new DeferredMachine(options.machine);
+  const serve: Serve = (context, storage, _store, ends) =>
+    serveMachine(context, storage, ends, {
       machine: new HostedMachine(machine),
       // No protocol reads keys here.
       store: new KvStateMachine(),
     });
+  const onListening = (): void => machine.resume();
+  const member = new EmbeddedMember({ ...options, settings }, { serve, onListening });
+  const starting = member.server.then(({ gateway }) => {
+    return { gateway, caller: new Caller(randomIdentifier(), gateway, member.clock) };
   });
-  const starting = member.server.then(
-    ({ gateway }) => ({ gateway, caller: new Caller(randomIdentifier(), gateway, member.clock) }),
-    (error: unknown) => {
-      // The start may have applied a part of the log, which the next attempt applies again.
-      if (firstState !== undefined) machine.load(JSON.parse(firstState) as never);
-      throw error;
-    },
-  );
   // The error was logged, and callers get it.
   starting.catch(() => {});
   return {
@@ -96,7 +92,7 @@ export function createReplica<Command, Result>(
     },
     read: async (look, { timeoutMs = TIMEOUT_MS } = {}) =>
       (await starting).caller.read(look, timeoutMs),
-    ready: () => starting.then(() => member.ready()),
+    ready: () => member.ready(),
     status: async () => {
       const { role, term, leaderId, lastApplied } = (await starting).gateway.status();
       return { role, term, leaderId, lastApplied };

@@ -1,7 +1,6 @@
 /**
- * Somebody's own machine as the replica drives it: with answers that are remembered, a state that
- * goes into snapshots, and a hash by which members find out that one of them came to something
- * else.
+ * Adapts a program's state machine to the replica. It remembers answers for retries, puts the state
+ * into snapshots, and keeps a hash by which members detect that one of them has diverged.
  *
  * The hash is over all answers since the beginning, in their order. So a machine that looks at a
  * clock is found as soon as that shows in an answer.
@@ -34,15 +33,21 @@ interface Saved {
   readonly state: unknown;
 }
 
+type Guest = Machine<unknown, unknown> & { readonly isPaused?: boolean };
+
 export class HostedMachine implements ReplicatedMachine<KvResult> {
-  readonly #machine: Machine<unknown, unknown>;
+  readonly #machine: Guest;
   readonly #answers = new Answers();
   #revision = 0;
   #featureLevel = 0;
   #hash: readonly [number, number] = [0, 1];
 
-  constructor(machine: Machine<unknown, unknown>) {
+  constructor(machine: Guest) {
     this.#machine = machine;
+  }
+
+  get isPaused(): boolean {
+    return this.#machine.isPaused === true;
   }
 
   /** The number of executed commands. */

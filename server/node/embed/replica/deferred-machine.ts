@@ -1,0 +1,41 @@
+/**
+ * Leaves the program's machine untouched until the start of its member has succeeded, so that the
+ * program can try again with the same machine. Undoing the changes would need the initial state,
+ * and a machine may be unable to save one before its first command.
+ */
+import type { Applied, Machine } from "./machine.ts";
+
+export class DeferredMachine implements Machine<unknown, unknown> {
+  readonly #machine: Machine<unknown, unknown>;
+  #isPaused = true;
+  /** The state of the snapshot that the start has read. */
+  #unloaded: { readonly state: never } | undefined;
+
+  constructor(machine: Machine<unknown, unknown>) {
+    this.#machine = machine;
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Throws if the machine cannot load the snapshot, and then stays paused. */
+  resume(): void {
+    if (this.#unloaded !== undefined) this.#machine.load(this.#unloaded.state);
+    this.#unloaded = undefined;
+    this.#isPaused = false;
+  }
+
+  apply(command: unknown, applied: Applied): unknown {
+    return this.#machine.apply(command, applied);
+  }
+
+  save(): unknown {
+    return this.#unloaded === undefined ? this.#machine.save() : this.#unloaded.state;
+  }
+
+  load(state: never): void {
+    if (this.#isPaused) this.#unloaded = { state };
+    else this.#machine.load(state);
+  }
+}
