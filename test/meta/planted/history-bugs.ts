@@ -43,4 +43,16 @@ export const HISTORY_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/kv/5-machine/history.test.ts")],
   },
+  {
+    number: 201,
+    title: "a small node compacts kept history that release 0.4.0 kept",
+    edits: [
+      {
+        file: "server/kv/5-machine/history-window.ts",
+        find: "stateBytesMax / 4, FLOOR_BYTES)",
+        replace: "stateBytesMax / 4, bytesMax)",
+      },
+    ],
+    finders: [testFile("server/kv/5-machine/history-window.test.ts")],
+  },
 ];

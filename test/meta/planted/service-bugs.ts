@@ -191,4 +191,16 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/replica/requests/forwarder.test.ts")],
   },
+  {
+    number: 202,
+    title: "a failed start applies entries to a program's machine, and the next one repeats them",
+    edits: [
+      {
+        file: "server/replica/loop.ts",
+        find: " || this.#options.machine.isPaused === true) return;",
+        replace: ") return;",
+      },
+    ],
+    finders: [testFile("test/real/e2e/failed-start.e2e.test.ts")],
+  },
 ];
