@@ -58,14 +58,15 @@ test("the calls of Redis clients and of etcd's clients have the same replies", a
   });
 });
 
-for (const stored of RELEASES.map((release) => `${release}/stored`)) {
-  if (!existsSync(join(RELEASES_FOLDER, stored))) continue;
+for (const stored of RELEASES.flatMap(storedFoldersOf)) {
+  const backup = join(RELEASES_FOLDER, stored, "store.backup");
   for (const source of ["data directory", "upgraded data directory", "backup"] as const) {
+    if (source === "backup" && !stored.endsWith("/stored")) continue;
     test(`the ${source} in ${stored} opens with all its data`, async (context) => {
       const cluster = await storedCluster(context);
       const node = cluster.node(1);
       if (source === "backup") {
-        cluster.start(1, ["--restore", join(RELEASES_FOLDER, stored, "store.backup")]);
+        cluster.start(1, ["--restore", backup]);
       } else {
         unpack(cluster, stored);
         cluster.start(1);
@@ -83,6 +84,8 @@ for (const stored of RELEASES.map((release) => `${release}/stored`)) {
 async function holdsStored(context: TestContext, stored: string, node: ClusterNode): Promise<void> {
   const env = { RAFT_KV_ENDPOINTS: node.client };
   await holds(context, stored, "commands.txt", (text) => commandProblems(text, env));
+  const url = `http://${node.client}`;
+  await holds(context, stored, "requests.txt", (text) => requestProblems(text, url));
   await holds(context, stored, "redis.txt", (text) => redisProblems(text, node.redis));
   await holds(context, stored, "etcd.txt", (text) => etcdProblems(text, node.etcd, "grpc"));
 }
@@ -99,6 +102,12 @@ async function holds(
     const problems = await problemsOf(readFileSync(path, "utf8"));
     if (problems.length > 0) assert.fail(`not as it was:\n\n${problems.join("\n\n")}`);
   });
+}
+
+function storedFoldersOf(release: string): readonly string[] {
+  return readdirSync(join(RELEASES_FOLDER, release))
+    .map((name) => `${release}/${name}`)
+    .filter((folder) => existsSync(join(RELEASES_FOLDER, folder, "write.sh")));
 }
 
 function programsOf(release: string): readonly string[] {
