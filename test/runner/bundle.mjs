@@ -11,6 +11,16 @@ import { nameOf, ROOT } from "./choice.mjs";
 /** The module that each process of tests loads first. */
 const SURROUNDINGS = join(ROOT, "test", "runner", "surroundings.ts");
 
+const OPTIONS = {
+  logLevel: "warning",
+  bundle: true,
+  format: "esm",
+  platform: "node",
+  target: "node20",
+  packages: "external",
+  define: { "import.meta.url": "moduleUrl" },
+};
+
 /** The comments and imports at the beginning of a file. */
 const HEAD = /^(?:\s+|\/\*[\s\S]*?\*\/|\/\/.*|import [^;]*;)*/u;
 const SUITE_IMPORT = 'import { describe as fileSuite } from "node:test";';
@@ -32,22 +42,9 @@ function asSuite(text, path) {
   return `${head}${opening} ${text.slice(head.length)}\n});`;
 }
 
-/** Creates a bundle in `directory` for each group of test files, and returns the paths. */
-export async function bundle(groups, directory) {
-  const entries = {
-    name: "entries",
-    setup({ onResolve, onLoad }) {
-      onResolve({ filter: /^group:/ }, ({ path }) => ({ path, namespace: "group" }));
-      onLoad({ filter: /./, namespace: "group" }, ({ path }) => {
-        const tests = groups[Number(path.slice("group:".length))];
-        const modules = [SURROUNDINGS, ...tests.map((test) => join(ROOT, test))];
-        const contents = modules.map((module) => `import ${JSON.stringify(module)};`).join("\n");
-        return { contents, resolveDir: ROOT };
-      });
-    },
-  };
-  const sharing = new Set(groups.filter((tests) => tests.length > 1).flat());
-  const sources = {
+/** `sharing` has the test files that share a process with others. */
+function sources(sharing) {
+  return {
     name: "sources",
     setup({ onLoad }) {
       onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
@@ -57,27 +54,46 @@ export async function bundle(groups, directory) {
       });
     },
   };
+}
+
+function importsOf(files) {
+  return [SURROUNDINGS, ...files].map((file) => `import ${JSON.stringify(file)};`).join("\n");
+}
+
+/** Bundles one program or test file, which may belong to a copy of the sources. */
+export async function bundleOne(file, outfile) {
+  const stdin = { contents: importsOf([file]), resolveDir: ROOT };
+  await build({ ...OPTIONS, stdin, outfile, plugins: [sources(new Set())] });
+}
+
+/** Creates a bundle in `directory` for each group of test files, and returns the paths. */
+export async function bundle(groups, directory) {
+  const entries = {
+    name: "entries",
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /^group:/ }, ({ path }) => ({ path, namespace: "group" }));
+      onLoad({ filter: /./, namespace: "group" }, ({ path }) => {
+        const tests = groups[Number(path.slice("group:".length))];
+        return { contents: importsOf(tests.map((test) => join(ROOT, test))), resolveDir: ROOT };
+      });
+    },
+  };
+  const sharing = new Set(groups.filter((tests) => tests.length > 1).flat());
   const names = groups.map((tests) => {
     return nameOf(tests)
       .replaceAll(/[\\/ ]/gu, "-")
       .replace(/(\.test)?\.ts$/u, "");
   });
   await build({
+    ...OPTIONS,
     entryPoints: names.map((out, index) => ({ in: `group:${index}`, out: `${out}.test` })),
     outdir: directory,
     outExtension: { ".js": ".mjs" },
-    logLevel: "warning",
-    bundle: true,
-    format: "esm",
-    platform: "node",
-    target: "node20",
-    packages: "external",
     // Shared modules are bundled only once, which leaves a tenth of the work.
     splitting: true,
     sourcemap: "linked",
     sourcesContent: false,
-    define: { "import.meta.url": "moduleUrl" },
-    plugins: [entries, sources],
+    plugins: [entries, sources(sharing)],
   });
   return names.map((name) => join(directory, `${name}.test.mjs`));
 }

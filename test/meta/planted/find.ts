@@ -3,14 +3,24 @@
  * without a report has not found the bug, because a report must say what is wrong.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { bundleOne } from "../../runner/bundle.mjs";
 import type { Finder } from "./planted-bug.ts";
 import type { SeedFinder, SeedRange, SeedVerdict } from "./seeds.ts";
 
 /** The maximum number of seeds for a finder. */
-export const SEEDS_MAX = 1000;
+const SEEDS_MAX = 1000;
 const FINDER_MS_MAX = 900_000;
 
-const IMPORTS = ["--import", "tsx", "--import", "./test/meta/planted/plain-assertions.ts"];
+/** Without --test, there is only one process to kill. */
+const FLAGS = [
+  "--test-reporter=tap",
+  "--max-semi-space-size=32",
+  "--single-threaded-gc",
+  "--no-turbo-inlining",
+];
 const FAILED = /^ *not ok \d+ - (.*)\n/mu;
 
 const running = new Set<ChildProcess>();
@@ -64,7 +74,7 @@ function nameOf(finder: Finder): string {
 
 async function askSeeds(finder: SeedFinder, range: SeedRange, root: string): Promise<Verdict> {
   const by = nameOf(finder);
-  const run = await runNode(root, ["test/meta/planted/seeds.ts", JSON.stringify(range)]);
+  const run = await runFile(root, "test/meta/planted/seeds.ts", [JSON.stringify(range)]);
   const verdict = verdictIn(run.output);
   if (verdict === undefined) return { kind: "silent", by, message: endOf(run) };
   if (verdict.kind === "clean") {
@@ -79,8 +89,7 @@ function verdictIn(output: string): SeedVerdict | undefined {
 }
 
 async function askTests(file: string, root: string): Promise<Verdict> {
-  // Does not use --test, so that there is only one process to kill.
-  const run = await runNode(root, ["--test-reporter=tap", file], FAILED);
+  const run = await runFile(root, file, [], FAILED);
   // The innermost test that failed is reported first.
   const failed = FAILED.exec(run.output)?.[1];
   if (failed !== undefined) return { kind: "found", by: file, seed: undefined, message: failed };
@@ -101,10 +110,26 @@ function endOf({ exitCode, errors }: Run): string {
   return `ended with ${exitCode} and no report: ${reason.trim()}`;
 }
 
+/** Bundles the file first, because loading the modules takes longer than finding most bugs. */
+async function runFile(
+  root: string,
+  file: string,
+  args: readonly string[],
+  enough?: RegExp,
+): Promise<Run> {
+  const bundled = join(root, `${randomUUID()}.mjs`);
+  await bundleOne(join(root, file), bundled);
+  try {
+    return await runNode(root, [bundled, ...args], enough);
+  } finally {
+    rmSync(bundled);
+  }
+}
+
 /** Ends the process once its output has `enough`: after a failure, later tests may hang. */
 function runNode(root: string, args: readonly string[], enough?: RegExp): Promise<Run> {
   const { NODE_TEST_CONTEXT: _ours, ...env } = process.env;
-  const child = spawn(process.execPath, [...IMPORTS, ...args], {
+  const child = spawn(process.execPath, [...FLAGS, ...args], {
     cwd: root,
     env,
     stdio: ["ignore", "pipe", "pipe"],

@@ -3,7 +3,7 @@
  * and then the same run on the clean copy, which must find nothing. So the report is about the bug,
  * and not about a weakness of the finder or of the current sources.
  */
-import { ask, SEEDS_MAX, type Verdict } from "./find.ts";
+import { ask, type Verdict } from "./find.ts";
 import type { FindableBug, Finder } from "./planted-bug.ts";
 import type { SourceTrees } from "./source-tree.ts";
 
@@ -14,8 +14,8 @@ export interface Hunted {
 
 export class Hunt {
   readonly #trees: SourceTrees;
-  /** The results of test files on the clean copy, since many bugs use the same file. */
-  readonly #cleanFiles = new Map<string, Promise<Verdict>>();
+  /** The results on the clean copy, since many bugs use the same file or seed. */
+  readonly #cleanRuns = new Map<string, Promise<Verdict>>();
 
   constructor(trees: SourceTrees) {
     this.#trees = trees;
@@ -49,11 +49,9 @@ export class Hunt {
   }
 
   #askClean(finder: Finder, seed: number | undefined): Promise<Verdict> {
-    const { clean } = this.#trees;
-    if (finder.kind !== "test")
-      return ask(finder, clean, seed ?? 1, seed === undefined ? SEEDS_MAX : 1);
-    const known = this.#cleanFiles.get(finder.file) ?? ask(finder, clean);
-    this.#cleanFiles.set(finder.file, known);
+    const key = JSON.stringify([finder, seed]);
+    const known = this.#cleanRuns.get(key) ?? ask(finder, this.#trees.clean, seed, 1);
+    this.#cleanRuns.set(key, known);
     return known;
   }
 }

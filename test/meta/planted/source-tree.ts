@@ -20,7 +20,7 @@ export class SourceTrees {
   readonly #directory = mkdtempSync(join(tmpdir(), "raft-kv-planted-"));
   /** The copy without any bug, in which no finder may find one. */
   readonly clean = join(this.#directory, "clean");
-  /** Copies are used again, because tsx finds its compiled files by their paths. */
+  /** Copies are used again, because making one takes longer than undoing the edits. */
   readonly #idle: string[] = [];
   #copies = 0;
 

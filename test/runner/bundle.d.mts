@@ -1,0 +1,1 @@
+export function bundleOne(file: string, outfile: string): Promise<void>;
