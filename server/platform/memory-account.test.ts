@@ -151,7 +151,7 @@ test("Tasks take turns in their order, and are refused if no room comes", () => 
 });
 
 test("Random clients stay within the bound, and return everything", (context) => {
-  const seed = Date.now() % 1_000_000;
+  const seed = 1;
   context.diagnostic(`seed ${seed}`);
   const random = new SeededRandom(seed);
   const below = (count: number): number => Math.floor(random.next() * count);

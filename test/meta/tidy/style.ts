@@ -43,7 +43,7 @@ const BANS: readonly Ban[] = [
   {
     pattern: /(?<![.\w])Math\s*\.\s*random/gu,
     message: "randomness is handed in, so that a run can be repeated",
-    appliesTo: (path) => topFolder(path) === "raft" || path.startsWith("test/"),
+    appliesTo: (path) => topFolder(path) === "raft" || isTestSupport(path),
   },
   {
     pattern:

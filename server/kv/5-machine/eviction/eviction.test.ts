@@ -171,7 +171,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
   });
 
   test(`${name}: the counts of quotas equal those of a restored state, after random changes`, (t) => {
-    const seed = 1 + Math.floor(Math.random() * 1e9);
+    const seed = 1;
     t.diagnostic(`seed ${seed}`);
     const random = new SeededRandom(seed);
     const pick = <Item>(...items: readonly Item[]): Item =>

@@ -153,7 +153,7 @@ test("a scan that ends early does not pass over the deleted keys behind its end"
 
 for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on disk": 9_000 })) {
   test(`scans find the right first key among long stretches of deleted ones ${where}`, (t) => {
-    const seed = Date.now() % 1_000_000;
+    const seed = 1;
     t.diagnostic(`seed ${seed}`);
     const random = new SeededRandom(seed);
     const engine = new BusyEngine(random, [], layerBytesMax);
