@@ -9,20 +9,19 @@ permissions:
   contents: read
 concurrency: release
 jobs:
-  test:
+  version:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 5
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          # With the last release, whose speed is compared.
-          fetch-depth: 0
-      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
-        with:
-          node-version: 20
       - name: The tag, package.json and the changelog name the same version
         run: .ci/version "$GITHUB_REF_NAME"
-      - run: .ci/run all
+
+  test:
+    needs: version
+    uses: ./.github/workflows/parts.yml
+    with:
+      command: all
 
   package:
     needs: test

@@ -29,6 +29,7 @@ export const RUN = program({
       if (difference === undefined) continue;
       differing += 1;
       console.log(`seed ${seed}:\n${describe(difference, sides)}`);
+      console.log(`replay: npm run long -- etcd --calls ${calls} --seeds 1 --from ${seed}`);
     }
     for (const side of sides) side.close();
     for (const nodes of [etcd, other]) nodes.stop();

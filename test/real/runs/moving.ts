@@ -14,20 +14,23 @@ import { compare, DATABASES, fill } from "../support/redis/whole-data.ts";
 import { snippetsOf } from "../support/snippets.ts";
 import { machineLine } from "./this-machine.ts";
 
-const PROGRAMS = ["redis-server", "redis-cli", "redis-shake"];
+const PROGRAMS = ["redis-server", "redis-cli"];
+const SHAKE = "redis-shake";
 const LIMIT_SECONDS = 3_600;
 const PATIENCE = { limitMs: LIMIT_SECONDS * 1_000, everyMs: 200 };
 const KEYS_PER_ROUND = 500;
 
 export const RUN = program({
-  details: `Needs ${PROGRAMS.join(", ")} in the PATH.`,
+  details: `Needs ${PROGRAMS.join(", ")} and ${SHAKE} in the PATH.`,
   options: {
     keys: count("how many keys the Redis has", 1_000_000),
     nodes: count("how many nodes the cluster has", 3),
     live: onOff("move here with RedisShake while the Redis takes writes, instead of an import"),
+    oneWay: onOff(`do not move back; an import needs no ${SHAKE}`),
   },
-  run: async ({ keys, nodes, live }) => {
-    const missing = PROGRAMS.filter((name) => findProgram(name) === undefined);
+  run: async ({ keys, nodes, live, oneWay }) => {
+    const needed = oneWay && !live ? PROGRAMS : [...PROGRAMS, SHAKE];
+    const missing = needed.filter((name) => findProgram(name) === undefined);
     if (missing.length > 0) throw new Error(`there is no ${missing.join(" and no ")}`);
     console.log(machineLine());
     const directory = mkdtempSync(join(tmpdir(), "raft-kv-moving-"));
@@ -64,6 +67,7 @@ export const RUN = program({
             "compared",
             async () => `${await compare(source, ours, live)} keys are the same`,
           );
+          if (oneWay) return;
           await timed(
             "moved back",
             async () =>
@@ -110,7 +114,7 @@ function shake(directory: string, reader: string, from: string, to: string) {
     join(directory, "shake.toml"),
     text.replace(/127\.0\.0\.1:\d+/gu, () => addresses.shift() ?? ""),
   );
-  return { file: "redis-shake", args: ["shake.toml"], directory };
+  return { file: SHAKE, args: ["shake.toml"], directory };
 }
 
 /** Creates, changes and deletes keys until the first copy is complete, and for some rounds more. */

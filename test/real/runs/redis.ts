@@ -9,7 +9,7 @@ import { RedisServer } from "../support/redis/redis-server.ts";
 
 export const RUN = program({
   details:
-    "Needs redis-server. Ends with code 1 when there are differences, and prints their seeds.",
+    "Needs redis-server. Ends with code 1 when there are differences, after the commands that repeat them.",
   options: {
     from: count("the first seed", 1),
     seeds: count("how many seeds", 100),
@@ -29,6 +29,13 @@ export const RUN = program({
     let differing = 0;
     let sent = 0;
     let refused = 0;
+    const replay = [
+      `replay: npm run long -- redis --commands ${commands}`,
+      ...(limits ? [`--limits --level ${level}`] : [`--together ${together}`]),
+      ...(scripts ? ["--scripts"] : []),
+      ...(type === undefined ? [] : [`--type ${type}`]),
+      "--seeds 1 --from",
+    ].join(" ");
     for (let seed = from; seed < from + seeds; seed += 1) {
       if (limits) {
         const compared = await compareAtLimits(redis, seed, commands, level);
@@ -38,11 +45,13 @@ export const RUN = program({
         differing += 1;
         print(seed, compared.difference);
         for (const unit of compared.difference.after) console.log(`  ${JSON.stringify(unit)}`);
+        console.log(`${replay} ${seed}`);
       } else {
         const kind = { family: type, together, inScripts: scripts };
         const differences = await compareReplies(redis, seed, commands, kind);
         differing += differences.length;
         for (const difference of differences) print(seed, difference);
+        if (differences.length > 0) console.log(`${replay} ${seed}`);
       }
     }
     redis.stop();

@@ -1,6 +1,6 @@
 /**
- * Runs the whole lab in virtual time, with one seed per test. Rare faults need more seeds: `.ci/run
- * lab` continues with the second one. run.ts can also run the scripts on real processes.
+ * Runs the whole lab in virtual time, with one seed per test. Rare faults need more seeds, which
+ * `.ci/run nightly` tries. run.ts can also run the scripts on real processes.
  *
  * LAB_SEEDS=n sets the number of seeds, and LAB_FROM=n the first one.
  */

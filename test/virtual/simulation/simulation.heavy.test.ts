@@ -4,7 +4,7 @@
  * faults.
  *
  * SIMULATION_SEEDS=n sets the number of seeds, and SIMULATION_FROM=n the first one. run.ts repeats
- * a single seed. Rare faults need more seeds, which `.ci/run seeds` runs after these.
+ * a single seed. Rare faults need more seeds, which `.ci/run nightly` tries.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

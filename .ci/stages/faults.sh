@@ -1,0 +1,36 @@
+# Real processes under faults. Safety is judged. With --any-speed, times are only printed, because
+# the machine may be slow or shared.
+
+stage_kill() { long kill --cycles 6 --seed 1 --any-speed; }
+
+stage_chaos() { long chaos --minutes 1 --seed 1 --any-speed; }
+
+stage_losses() {
+  unshare --net true || skip "there is no right to make network namespaces"
+  long losses --losses 10 --seed 1 --any-speed
+}
+
+stage_grow() { long grow --seed 2 --any-speed; }
+
+stage_watching() { long watching --kills 10 --seed 1; }
+
+stage_repair() { long repair --rounds 5 --seed 1; }
+
+stage_fuzz() {
+  long fuzz --minutes 0.3 --seed 1
+  long fuzz --minutes 0.3 --seed 2 --tls
+}
+
+stage_abuse() { long abuse --any-speed; }
+
+stage_jobs() { long jobs --jobs 5000 --kills 4 --seed 1; }
+
+stage_work() { long work --jobs 5000 --kills 4 --seed 1; }
+
+stage_queues() {
+  need_libraries
+  long queues --jobs 2000 --kills 4 --seed 1
+}
+
+# The load `values` misses its limit for the other clients (docs/performance.md).
+stage_steady() { long steady --loads commands,scripts --minutes 0.2 --faults 2 --seed 1; }

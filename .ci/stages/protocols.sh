@@ -1,0 +1,47 @@
+# Comparisons with Redis and etcd, and programs that were written for them.
+
+stage_redis() { compare_with_redis 101 3; }
+
+# compare_with_redis FROM SEEDS: every kind of comparison with these seeds.
+compare_with_redis() {
+  local seeds=(--from "$1" --seeds "$2") type
+  long redis "${seeds[@]}" --together 8
+  long redis "${seeds[@]}" --scripts
+  long redis "${seeds[@]}" --limits
+  for type in hashes lists sets sorted-sets streams derived; do
+    long redis "${seeds[@]}" --type "$type"
+  done
+}
+
+# The tests have the first five seeds.
+stage_etcd() {
+  need_etcd
+  long etcd --from 6 --seeds 40
+}
+
+# Thousands of requests made up from /openapi.json, and each answer held against it.
+stage_openapi() {
+  from_pypi schemathesis 4.32.5
+  start_cluster node 1 26000
+  schemathesis --config-file test/real/support/openapi/schemathesis.toml \
+    run http://127.0.0.1:26001/openapi.json --phases coverage,fuzzing
+  stop_cluster
+}
+
+# No registry has RedisShake, which the way back needs.
+stage_moving() { long moving --keys 20000 --one-way; }
+
+stage_clientv3() {
+  has go || skip "there is no Go"
+  long clientv3 --kills 5
+}
+
+stage_kubernetes() {
+  from_conda kube-apiserver kubernetes-server
+  long kubernetes
+}
+
+stage_patroni() {
+  from_debian patroni:patroni pg_ctlcluster:postgresql
+  long patroni
+}

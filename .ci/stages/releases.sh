@@ -1,0 +1,37 @@
+# This build beside earlier releases.
+
+# The commits of the releases 0.5.0, 0.4.0 and 0.3.0.
+LAST_RELEASE=e063208e
+SECOND_LAST_RELEASE=78ae7040
+THIRD_LAST_RELEASE=51669621
+
+# upgrade_from COMMIT
+upgrade_from() {
+  need_release "$1"
+  long upgrade --seed 1 --from "$(script_of "$1")"
+}
+
+stage_upgrade() { upgrade_from $LAST_RELEASE; }
+
+# Upgrades that skip releases, and one that begins before the previous one is finished.
+stage_skipping() {
+  upgrade_from $SECOND_LAST_RELEASE
+  upgrade_from $THIRD_LAST_RELEASE
+  need_release $LAST_RELEASE
+  long upgrade --seed 1 --roll-back \
+    --from "$(script_of $SECOND_LAST_RELEASE),$(script_of $LAST_RELEASE)"
+}
+
+stage_http_answers() {
+  need_release $LAST_RELEASE
+  long http-answers --seed 1 --requests 5000 --beside "$(script_of $LAST_RELEASE)"
+}
+
+stage_loadtest() { npm run loadtest -- --quick; }
+
+# The last release and this build take turns, so a busy machine slows both. Only a load that is a
+# quarter slower in each of five pairs fails.
+stage_speed() {
+  need_release $LAST_RELEASE
+  npm run bench -- builds --seconds 1 --beside "$(script_of $LAST_RELEASE)"
+}

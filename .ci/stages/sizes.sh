@@ -1,0 +1,20 @@
+# Large requests, much data and many clients.
+
+stage_memory() { long memory --clusters small --ways alone --timeout 20000; }
+
+stage_large() { long large --elements 10000; }
+
+stage_etcd_large() {
+  need_etcd
+  long etcd-large --keys 20000
+}
+
+stage_edits() { long edits --rounds 1 --calls 500; }
+
+stage_cache() { long cache --keys 5000 --writes 5000; }
+
+stage_bulk() { long bulk --keys 100000 --seconds 5; }
+
+stage_crowd() { long crowd --seconds 3; }
+
+stage_onlookers() { long onlookers --seconds 5; }

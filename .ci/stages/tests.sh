@@ -1,0 +1,46 @@
+# From a fresh clone to the tests.
+
+stage_install() {
+  need_programs &
+  local programs=$!
+  npm ci
+  wait "$programs"
+}
+
+stage_check() {
+  npm run check
+  npm run lint
+}
+
+# As a person types it: in a terminal, where programs behave otherwise than in a pipe.
+stage_terminal() {
+  run_tests script --quiet --return --command "npm test" /dev/null
+}
+
+# All tests that `npm test` leaves out. A test whose program is missing is skipped alone.
+stage_tests() {
+  need_libraries &
+  local libraries=$!
+  if has micromamba; then
+    from_conda minio minio-server
+    from_conda helm kubernetes-helm
+  fi
+  if has go; then need_etcd; fi
+  need_browser
+  wait "$libraries"
+  run_tests npm test -- --slow
+}
+
+# run_tests COMMAND...: keeps the runner's closing lines for the summary.
+run_tests() {
+  local code=0 totals
+  "$@" 2>&1 | tee "$WORK/tests.log" || code=$?
+  totals=$(sed -E 's/\x1b\[[0-9;]*[A-Za-z]//g; s/\r//g' "$WORK/tests.log" |
+    grep -aE '^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [0-9]+$')
+  printf '%s\n' "$totals" >>"$WORK/totals"
+  [ "$code" -eq 0 ] || return "$code"
+  grep -qx 'ℹ skipped 0' <<<"$totals" || skip "some tests cannot run on this machine; see above"
+}
+
+# Fails for each planted bug that no test finds.
+stage_planted() { long planted; }

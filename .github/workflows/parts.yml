@@ -1,0 +1,62 @@
+# Runs a command of .ci/run, with a job for each of its parts.
+name: parts
+on:
+  workflow_call:
+    inputs:
+      command:
+        description: gate, all or nightly
+        type: string
+        required: true
+permissions:
+  contents: read
+env:
+  COMMAND: ${{ inputs.command }}
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - id: list
+        run: |
+          parts=$(.ci/run parts "$COMMAND")
+          echo "parts=$parts" >>"$GITHUB_OUTPUT"
+
+  part:
+    name: ${{ matrix.part }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # Stages mount file systems and make namespaces, so they need root with all its rights. They
+    # install the packages of Debian 12.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          # Stages build earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+        with:
+          go-version: stable
+          cache: false
+      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Install Python and Java for the tests with their libraries
+        run: |
+          apt-get update -q
+          apt-get install -qy --no-install-recommends python3-venv default-jdk-headless maven
+      - name: Let git read a checkout that belongs to the runner's user
+        run: git config --global --add safe.directory '*'
+      - run: .ci/run "$COMMAND" "$PART"
+        env:
+          PART: ${{ matrix.part }}

@@ -1,0 +1,105 @@
+/** Runs .ci/run with stages of its own, and compares its parts with the stages and long runs. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+const CI = fileURLToPath(new URL("../../.ci", import.meta.url));
+/** These long runs only print the figures of docs/performance.md, so they cannot fail. */
+const MEASUREMENTS = ["handover", "http-cpu", "safeguards", "sizes", "regions"];
+
+const stageFiles = readdirSync(join(CI, "stages"));
+const stageText = stageFiles.map((file) => readFileSync(join(CI, "stages", file), "utf8")).join("");
+const STAGES = found(stageText, /^stage_(\w+)\(\)/gmu);
+
+function found(text: string, pattern: RegExp): readonly string[] {
+  return Array.from(text.matchAll(pattern), ([, name = ""]) => name);
+}
+
+const copy = mkdtempSync(join(tmpdir(), "raft-kv-ci-"));
+after(() => rmSync(copy, { recursive: true }));
+cpSync(CI, join(copy, ".ci"), { recursive: true });
+for (const file of stageFiles) rmSync(join(copy, ".ci", "stages", file));
+
+interface Run {
+  readonly code: number | null;
+  readonly output: string;
+  readonly stages: readonly string[];
+}
+
+/** Runs the copy, in which a stage does nothing unless `bodies` has its commands. */
+function run(args: readonly string[], bodies: Readonly<Record<string, string>> = {}): Run {
+  const stages = STAGES.map((name) => `stage_${name}() { ${bodies[name] ?? ":"}; }\n`);
+  const real = readFileSync(join(CI, "stages", "tests.sh"), "utf8");
+  writeFileSync(join(copy, ".ci", "stages", "own.sh"), real + stages.join(""));
+  const ended = spawnSync("bash", [join(copy, ".ci", "run"), ...args], { encoding: "utf8" });
+  const output = ended.stdout + ended.stderr;
+  return { code: ended.status, output, stages: found(output, /^== (\w+)$/gmu) };
+}
+
+const OPTIONS = { skip: process.platform === "linux" ? false : ".ci/run needs Linux" };
+
+test("Each stage belongs to all or to nightly, and all begins with the gate", OPTIONS, () => {
+  const gate = run([]);
+  const all = run(["all"]);
+  const nightly = run(["nightly"]);
+  assert.deepEqual([gate.code, all.code, nightly.code], [0, 0, 0]);
+  assert.deepEqual(all.stages.slice(0, gate.stages.length), gate.stages);
+  assert.deepEqual(new Set([...all.stages, ...nightly.stages]), new Set(STAGES));
+});
+
+test("The parts that the workflows get are the whole command", OPTIONS, () => {
+  const parts: readonly string[] = JSON.parse(run(["parts", "gate"]).output);
+  const stages = parts.flatMap((part) => run(["gate", part]).stages);
+  assert.deepEqual(new Set(stages), new Set(run([]).stages));
+});
+
+test("Each long run that can fail has a stage", () => {
+  const list = readFileSync(new URL("../long/runs.ts", import.meta.url), "utf8");
+  const runs = found(list, /^ {2}"?([\w-]+)"?: \(\) => import/gmu);
+  assert.deepEqual(
+    new Set([...found(stageText, /(?:^ +|\{ )long ([\w-]+)/gmu), ...MEASUREMENTS]),
+    new Set(runs),
+  );
+});
+
+test("A failed command ends its stage and the gate, while all goes on", OPTIONS, () => {
+  const bodies = { check: "false; echo went on" };
+  const gate = run([], bodies);
+  assert.deepEqual([gate.code, gate.stages], [1, ["install", "check"]]);
+  assert.doesNotMatch(gate.output, /went on/u);
+  const all = run(["all", "short"], bodies);
+  assert.deepEqual([all.code, all.stages], [1, ["install", "check", "terminal"]]);
+  assert.match(all.output, /repeat with: \.ci\/run check$/mu);
+});
+
+test("A skipped stage or test passes the gate aloud, and fails all", OPTIONS, () => {
+  for (const tests of ["skip 'no tool'", "run_tests echo 'ℹ skipped 1'"]) {
+    const gate = run(["gate", "slow"], { tests });
+    assert.equal(gate.code, 0);
+    assert.match(gate.output, /^tests .* SKIPPED$/mu);
+    assert.equal(run(["all", "slow"], { tests }).code, 1);
+  }
+});
+
+test("Failed tests fail the gate, and so does a runner that prints no totals", OPTIONS, () => {
+  const codeWith = (runner: string): number | null =>
+    run(["gate", "slow"], { tests: `run_tests sh -c "${runner}"` }).code;
+  assert.equal(codeWith("echo ℹ skipped 0"), 0);
+  assert.equal(codeWith("echo ℹ skipped 1; exit 1"), 1);
+  assert.equal(codeWith("true"), 1);
+});
+
+test("An unknown stage or part is refused before anything runs", OPTIONS, () => {
+  for (const args of [
+    ["check", "chek"],
+    ["all", "slow", "chek"],
+  ]) {
+    const { code, output, stages } = run(args);
+    assert.deepEqual([code, stages], [2, []]);
+    assert.match(output, /chek/u);
+  }
+});
