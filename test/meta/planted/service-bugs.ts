@@ -201,6 +201,6 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: ") return;",
       },
     ],
-    finders: [testFile("test/real/e2e/failed-start.e2e.test.ts")],
+    finders: [testFile("test/virtual/paused-machine.test.ts")],
   },
 ];
