@@ -50,6 +50,8 @@ export interface StorageStatistics {
   readonly snapshotBytes: number;
 }
 
+export type Integrity = "unchecked" | "damaged" | "intact";
+
 export interface Storage {
   /** Log, hard state and snapshot as found at the start. */
   readonly identity: Identity;
@@ -74,8 +76,13 @@ export interface Storage {
   /** The newest durable snapshot; undefined if there is none. */
   readonly snapshot: SnapshotDescription | undefined;
   /**
-   * The newest snapshot is useless for others: it was found damaged after a start that did not need
-   * it, or the log that the start has read begins after it. Another one is due.
+   * Whether a start without a saved state would succeed. The files that a start from such a state
+   * has skipped are checked in the background. A new snapshot and `compact` replace them.
+   */
+  readonly integrity: Integrity;
+  /**
+   * Another snapshot is due: skipped files are damaged, or another member needs a snapshot, and the
+   * log that the start has read begins after the newest one.
    */
   readonly needsSnapshot: boolean;
 
@@ -110,12 +117,9 @@ export interface Storage {
     done: (error: Error | undefined) => void,
   ): void;
 
-  /** Checks a snapshot that no start has read, in the background. Damage sets `needsSnapshot`. */
-  verifySnapshot(): void;
-
   /**
    * Opens the newest snapshot file for sending; undefined if that is not possible now. A snapshot
-   * that no start has read is checked first, and can be opened after that.
+   * that no start has read can be opened only after its check.
    */
   openSnapshot(): SnapshotSource | undefined;
 

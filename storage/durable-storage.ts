@@ -10,6 +10,7 @@ import type { Clock, Entry, LogIndex, RestoredState, SnapshotMetadata } from "..
 import { assert } from "../raft/index.ts";
 import type {
   Identity,
+  Integrity,
   PersistBatch,
   ReceivedSnapshot,
   SnapshotDescription,
@@ -35,6 +36,7 @@ import { Wal } from "./log/wal.ts";
 import type { PendingBarrier } from "./log/wal-queue.ts";
 import { recoverStorage } from "./recovery.ts";
 import type { StorageReport } from "./report.ts";
+import { SkippedFiles } from "./skipped-files.ts";
 import { SnapshotStore } from "./snapshots/snapshot-store.ts";
 
 export interface StorageOptions extends IdentityExpectation {
@@ -89,9 +91,10 @@ export class DurableStorage implements Storage {
   readonly #pool: SegmentPool;
   readonly #hardStateFile: HardStateFile;
   readonly #snapshots: SnapshotStore;
-  /** Removal of evidence and reads of old entries, for which only a close has to wait. */
+  /** Removal of evidence and reads of old segments, for which only a close has to wait. */
   readonly #jobs = new Jobs();
   readonly #reserve: StartReserve;
+  readonly #skipped: SkippedFiles;
   #failed = false;
   #saving = false;
   #installing = false;
@@ -146,6 +149,8 @@ export class DurableStorage implements Storage {
     });
     this.#reserve = new StartReserve(fileSystem, directory);
     this.#fillReserve();
+    const parts = { fileSystem, directory, clock, onReport, snapshots: this.#snapshots };
+    this.#skipped = new SkippedFiles({ ...parts, jobs: this.#jobs }, state.skipped);
   }
 
   get restored(): RestoredState {
@@ -164,8 +169,12 @@ export class DurableStorage implements Storage {
     return this.#snapshots.newest?.description;
   }
 
+  get integrity(): Integrity {
+    return this.#skipped.integrity;
+  }
+
   get needsSnapshot(): boolean {
-    return this.#snapshots.isDamaged || (this.#isSnapshotMissed && this.#isSnapshotTooOld());
+    return this.#skipped.needsSnapshot || (this.#isSnapshotMissed && this.#isSnapshotTooOld());
   }
 
   get isRecovering(): boolean {
@@ -250,10 +259,6 @@ export class DurableStorage implements Storage {
     this.#options.fileSystem.freeBytes(this.#options.directory, done);
   }
 
-  verifySnapshot(): void {
-    this.#snapshots.verify();
-  }
-
   openSnapshot(): SnapshotSource | undefined {
     if (!this.#isSnapshotTooOld()) return this.#snapshots.open();
     this.#isSnapshotMissed = true;
@@ -333,12 +338,16 @@ export class DurableStorage implements Storage {
     const newest = this.snapshot?.metadata.index ?? 0;
     assert(through <= newest, "the log goes no further than the newest snapshot covers it");
     if (this.#failed) return;
+    const replacing = this.#skipped.replace();
+    const skipped = this.#wal.dropOldest(replacing?.segmentCount ?? 0);
     const dropped = this.#wal.dropThrough(through);
     this.#chain.dropBefore(through);
-    if (dropped.length === 0) return;
+    if (dropped.length === 0 && replacing === undefined) return;
     // A missing segment counts as damage unless the hard state says that it was removed.
     this.#hardStateFile.dropBefore(this.#wal.oldestSegment, () => {
-      if (!this.#failed) this.#pool.retire(dropped);
+      if (this.#failed) return;
+      if (replacing !== undefined) this.#pool.remove(skipped, replacing.done);
+      this.#pool.retire(dropped);
     });
   }
 
@@ -363,6 +372,7 @@ export class DurableStorage implements Storage {
   close(done: () => void): void {
     if (this.#failed) return;
     this.#isClosing = true;
+    this.#skipped.cancel();
     const closeReserve = (): void => this.#reserve.close(() => this.#jobs.end(done));
     const closePool = (): void => this.#pool.close(closeReserve);
     const closeLog = (): void => this.#wal.close(() => this.#hardStateFile.close(closePool));
@@ -405,6 +415,7 @@ export class DurableStorage implements Storage {
     if (this.#failed) return;
     this.#failed = true;
     this.#wal.stop();
+    this.#skipped.cancel();
     this.#options.onFailure(new StorageFailedError(what, error));
   }
 }

@@ -32,6 +32,7 @@ import { type RecoveredLog, recoverLog } from "./log/log-recovery.ts";
 import { newerHardState } from "./log/log-replay.ts";
 import type { LogStart } from "./log/record-codec.ts";
 import { segmentName, segmentSequence } from "./log/segment-header.ts";
+import type { SkippedLog } from "./log/skipped-log.ts";
 import type { LiveSegment, WalPosition } from "./log/wal.ts";
 import { type BegunWal, beginWal } from "./log/wal-begin.ts";
 import type { StorageReport } from "./report.ts";
@@ -57,6 +58,7 @@ export interface RecoveredStorage {
   readonly segments: readonly LiveSegment[];
   readonly snapshotFiles: readonly SnapshotFile[];
   readonly snapshot: StoredSnapshot | undefined;
+  readonly skipped: SkippedLog;
 }
 
 interface Place extends IdentityExpectation {
@@ -89,9 +91,7 @@ export function recoverStorage(
   const ends = { newestSegment, newestBatch, oldestSegment };
   const snapshotFiles = listSnapshots(fileSystem, directory);
   const sources = { fileSystem, directory, identity, ...ends, onReport };
-  const { found, log, kept } =
-    readBehindKept(place, { ...sources, passesApplied: !isRepaired }, snapshotFiles) ??
-    readBehindSnapshot(place, sources, snapshotFiles);
+  const { found, log, kept } = readLog(place, sources, snapshotFiles, !isRepaired);
   if (stored === undefined && (log.hasBegun || snapshotFiles.length > 0)) {
     throw new HardStateLostError(`${directory}/${HARD_STATE_FILE}`, 0, "the file is missing");
   }
@@ -130,7 +130,14 @@ export function recoverStorage(
     snapshot,
     snapshotFiles: usable,
     aheadOfSnapshot: kept && log.applied,
+    skipped: skippedOf(log, indexOf(snapshot)),
   };
+}
+
+function skippedOf(log: RecoveredLog, snapshotIndex: LogIndex): SkippedLog {
+  const { skipped, start, isRestarted } = log;
+  const hasGap = start !== undefined && start.index > snapshotIndex;
+  return { segments: skipped, snapshotIndex, mustReach: hasGap ? start : undefined, isRestarted };
 }
 
 /**
@@ -163,13 +170,25 @@ interface ReadLog {
 
 type LogSources = Omit<Parameters<typeof recoverLog>[0], "coveredIndex" | "appliedIndex">;
 
-function readBehindSnapshot(
+function readLog(
   place: Place,
   sources: LogSources,
   files: readonly SnapshotFile[],
+  passesApplied: boolean,
 ): ReadLog {
+  const kept = place.findKept?.();
+  const skipping = { ...sources, passesApplied };
+  const isOutdated = kept !== undefined && kept.index < (files[0]?.index ?? 0);
+  const read = kept && !isOutdated ? readBehindKept(kept, skipping, files) : undefined;
+  if (read !== undefined) return read;
   const found = findSnapshot(place, sources.identity, files, sources.onReport);
-  const log = recoverLog({ ...sources, coveredIndex: indexOf(found.snapshot) });
+  const coveredIndex = indexOf(found.snapshot);
+  const readAll = (): RecoveredLog => recoverLog({ ...sources, coveredIndex });
+  // The last process may have ended after it saved a snapshot to replace damaged segments, but
+  // before it removed them. They are then skipped again.
+  const log = isOutdated
+    ? (orDamaged(readAll) ?? recoverLog({ ...skipping, coveredIndex, appliedIndex: coveredIndex }))
+    : readAll();
   return { found, log, kept: undefined };
 }
 
@@ -177,16 +196,14 @@ function readBehindSnapshot(
  * Starts from a state that the previous process saved, so that the time does not grow with the
  * data: the newest snapshot and segments without new entries are not read completely. They are read
  * if one of the two copies of term and vote is damaged, since they may have the last one. Returns
- * undefined if there is no saved state, or if the log does not agree.
+ * undefined if the log does not agree.
  */
 function readBehindKept(
-  { findKept }: Place,
+  kept: SnapshotMetadata,
   sources: LogSources,
   files: readonly SnapshotFile[],
 ): ReadLog | undefined {
-  const kept = findKept?.();
   const [newest] = files;
-  if (kept === undefined || (newest?.index ?? 0) > kept.index) return undefined;
   const snapshot = newest && orDamaged(() => describeSnapshotSync(sources, newest));
   if (newest !== undefined && snapshot === undefined) return undefined;
   const log = orDamaged(() =>

@@ -12,6 +12,9 @@ export type StorageReport =
     }
   /** The newest snapshot is damaged; an older one and the log reach as far. */
   | { readonly kind: "snapshot-skipped"; readonly file: string; readonly error: Error }
+  /** A file that the start has skipped is damaged or missing. The next snapshot replaces it. */
+  | { readonly kind: "damage-found"; readonly error: Error }
+  | { readonly kind: "damage-replaced" }
   | { readonly kind: "leftover-removed"; readonly file: string }
   /** There is no space for the next segment. The storage tries again until there is. */
   | { readonly kind: "allocation-failed"; readonly error: Error }

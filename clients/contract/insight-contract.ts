@@ -67,6 +67,8 @@ const reportFields = {
   isFull: optional(flag),
   /** The last checkpoint of its disk engine has failed. */
   checkpointsFail: optional(flag),
+  /** Its log or snapshot is damaged, and it has not yet replaced them from its intact state. */
+  hasDamagedFiles: optional(flag),
   /** For each port that has turned a client away in the last minutes, the last reason. */
   refusals: optional(listOf(object({ protocol: text, reason: text }))),
   /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */

@@ -110,6 +110,8 @@ export interface ReplicaStatus {
   readonly isLagUnknown?: boolean | undefined;
   /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
   readonly checkpointTrouble?: "failing" | "full" | undefined;
+  /** A file that the start has skipped is damaged, and no snapshot has replaced it yet. */
+  readonly hasDamagedFiles?: boolean;
   readonly stopping: boolean;
 }
 

@@ -107,7 +107,7 @@ test("a machine that continues from its images stays equal to one that never sto
     assert.equal(disk.save(restarted.machine), "saved");
     const file = disk.open();
     assert.equal(file.take()?.entryChecksum, METADATA.entryChecksum);
-    assert.deepEqual(disk.names, [], "an image is used once");
+    assert.deepEqual(disk.names, ["image"], "the image stays until the other files are checked");
     restarted = new LogWriter(new KvStateMachine(), steady.time, steady.index);
     file.of(restarted.machine)?.resume();
     assert.equal(restarted.machine.recordBytes, steady.machine.recordBytes);
@@ -115,7 +115,7 @@ test("a machine that continues from its images stays equal to one that never sto
   }
 });
 
-test("an image that is damaged, or of another build or cluster, is ignored and removed", () => {
+test("an image that is damaged, or of another build or cluster, is ignored and left over", () => {
   const disk = new Disk();
   const { machine } = begun();
   const cut = (): void =>
@@ -130,7 +130,7 @@ test("an image that is damaged, or of another build or cluster, is ignored and r
   for (const { harm, file } of ways) {
     disk.save(machine);
     harm();
-    assert.deepEqual([file.take(), disk.names], [undefined, []]);
+    assert.deepEqual([file.take(), file.of(machine)?.isLeftOver], [undefined, true]);
   }
   const damaged = Array.from({ length: 3 }, () => "it is damaged");
   assert.deepEqual(disk.reasons, [
@@ -138,6 +138,17 @@ test("an image that is damaged, or of another build or cluster, is ignored and r
     "another build or engine wrote it",
     "another node wrote it",
   ]);
+});
+
+test("An image that cannot be restored is removed, so that the next start ignores it", () => {
+  const disk = new Disk();
+  disk.save(begun().machine);
+  const file = disk.open();
+  file.take();
+  const machine = new KvStateMachine();
+  machine.beginRestore = () => assert.fail("the image is broken");
+  assert.throws(() => file.of(machine)?.resume(), /the image is broken/u);
+  assert.deepEqual(disk.names, []);
 });
 
 test("an image that is cancelled or has no room leaves no file", () => {

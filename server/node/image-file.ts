@@ -4,8 +4,9 @@
  *
  * - The file names its cluster, its node, its last entry and the build that wrote it. The storage
  *   accepts it only if the log has that entry.
- * - A start removes the file that it reads. So a state that makes the node fail is not read again,
- *   and no image outlives a repair.
+ * - The file stays until the node knows that snapshot and log are intact, because it may be the
+ *   only copy of the data. It is then removed (next-start.ts), so that a state that makes the node
+ *   fail is not read again. No image outlives a repair.
  */
 import { createHash } from "node:crypto";
 import { closeSync, openSync, readSync, rmSync } from "node:fs";
@@ -80,6 +81,7 @@ export class ImageFile {
   readonly #writer: Identity;
   readonly #build: string | undefined;
   readonly #log: ReplicaLog;
+  #isLeftOver = false;
   #found:
     | { readonly metadata: SnapshotMetadata; readonly sections: Map<number, Buffer[]> }
     | undefined;
@@ -93,13 +95,14 @@ export class ImageFile {
     this.#log = log;
   }
 
-  /** Reads the file into memory and removes it. Returns the last entry of a usable image. */
+  /** Reads the file into memory. Returns the last entry of a usable image. */
   take(): SnapshotMetadata | undefined {
     const { fileSystem, directory } = this.#file;
     this.#found = undefined;
     if (!fileSystem.listSync(directory).includes(NAME)) return undefined;
     const reason = this.#read();
-    removeStateFileSync(this.#file);
+    this.#isLeftOver = true;
+    if (this.#build === undefined) this.removeSync();
     if (reason !== undefined) this.#log.info({ reason }, "ignoring the image of the state");
     return this.found;
   }
@@ -131,7 +134,22 @@ export class ImageFile {
     this.#found = undefined;
   }
 
+  removeSync(): void {
+    this.discard();
+    this.#isLeftOver = false;
+    removeStateFileSync(this.#file);
+  }
+
   #resume(machine: Machine): void {
+    try {
+      this.#restore(machine);
+    } catch (error) {
+      this.removeSync();
+      throw error;
+    }
+  }
+
+  #restore(machine: Machine): void {
     const sections = this.#found?.sections;
     if (sections === undefined) throw new Error("no image was found");
     this.#found = undefined;
@@ -183,6 +201,7 @@ export class ImageFile {
     if (this.#build === undefined) return undefined;
     return {
       found: this.found,
+      isLeftOver: this.#isLeftOver,
       resume: () => this.#resume(machine),
       discard: () => this.discard(),
       estimate: () => {

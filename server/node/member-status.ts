@@ -60,6 +60,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     isLagging: replica.isLagging,
     isLagUnknown: replica.isLagUnknown,
     checkpointTrouble: replica.checkpointTrouble,
+    hasDamagedFiles: storage.integrity === "damaged",
     // While a disk is assigned, its replica has ended, but the node goes on.
     stopping: replica.isStopping && waiting === undefined,
   };

@@ -57,7 +57,7 @@ export class Modes implements NodeName {
       throw error;
     }
     engines?.close(() => {});
-    store.image.discard();
+    store.image.removeSync();
     return repair(context, opened.survey, () => this.#serve());
   }
 

@@ -88,6 +88,15 @@ function logReport(log: Logger, report: StorageReport): void {
     case "snapshot-skipped":
       log.warn({ file: report.file, error: report.error.message }, "skipped a damaged snapshot");
       return;
+    case "damage-found":
+      log.error(
+        { error: report.error.message },
+        "a file that the start skipped is damaged: replacing it with a snapshot of the state",
+      );
+      return;
+    case "damage-replaced":
+      log.info({}, "replaced the damaged files");
+      return;
     case "leftover-removed":
       log.info({ file: report.file }, "removed a leftover file");
       return;

@@ -1,6 +1,7 @@
 /**
  * Ends a replica: normally in order, after it has transferred leadership, answered the pending
- * requests and prepared the next start, or at once if its state differs from the majority's.
+ * requests, replaced damaged files and prepared the next start, or at once if its state differs
+ * from the majority's.
  */
 
 import type { Divergence } from "./health/state-guard.ts";
@@ -15,6 +16,8 @@ export const LEAVING_ELECTION_TIMEOUTS = 2;
 const PAUSE_MS_MAX = 20_000;
 /** How long a stop saves the state at most, as a part of its grace period. */
 const SAVING_MS_MAX = 3_000;
+const STOPPING_DAMAGED =
+  "stopping with damaged files: keep the data directory as it is, and start the same version again";
 
 export class Ending<Result> {
   readonly #options: ReplicaOptions<Result>;
@@ -23,6 +26,8 @@ export class Ending<Result> {
   /** Callbacks for the time when storage and network are closed; undefined afterwards. */
   #waiting: (() => void)[] | undefined = [];
   #skippedBeforeMs: number | undefined;
+  /** How long the stop has waited for the replacement of damaged files. */
+  #replacingMs = 0;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, loop: Loop<Result>) {
     this.#options = options;
@@ -34,10 +39,10 @@ export class Ending<Result> {
     return this.#parts.requests.service.isLeaving || this.#loop.isClosed;
   }
 
-  /** How long the deadlines of the stop have paused for long work, like those of requests. */
+  /** How long the deadlines of the stop have paused, for long work and for damaged files. */
   get pausedMs(): number {
     const { skippedMs } = this.#parts.longWork;
-    return skippedMs - (this.#skippedBeforeMs ?? skippedMs);
+    return skippedMs - (this.#skippedBeforeMs ?? skippedMs) + this.#replacingMs;
   }
 
   /**
@@ -103,7 +108,7 @@ export class Ending<Result> {
     // A replica that is closing already ends at its next tick.
     if (this.#parts.requests.service.isStopping || this.#loop.isClosed) return;
     this.#waiting?.push(then);
-    this.#end(0);
+    this.#end(undefined);
   }
 
   get #isBusy(): boolean {
@@ -112,22 +117,65 @@ export class Ending<Result> {
     return mustHandOver || requests.writes.size > 0;
   }
 
-  #end(savingMs: number): void {
+  /** `savingMs` is undefined for an end at once. */
+  #end(savingMs: number | undefined): void {
     const { requests, changes, members, stateGuard, nextStart } = this.#parts;
     this.#loop.close();
     requests.abandon(stateGuard.trust === "fenced" ? "fenced" : "stopping");
     changes.abandon();
     members.questions.abandon();
-    const { storage, keeper } = this.#options;
+    const { storage, keeper, clock } = this.#options;
     const closeStorage = (): void =>
       storage.close(() => {
         const waiting = this.#waiting ?? [];
         this.#waiting = undefined;
         for (const done of waiting) done();
       });
-    this.#loop.transport.close(() => {
+    const prepareStart = (limitMs: number): void => {
       if (keeper !== undefined) keeper.close(closeStorage);
-      else nextStart.stop(this.#loop, stateGuard.trustsState ? savingMs : 0, closeStorage);
+      else nextStart.stop(this.#loop, limitMs, closeStorage);
+    };
+    this.#loop.transport.close(() => {
+      if (savingMs === undefined || !stateGuard.trustsState) prepareStart(0);
+      else {
+        const endsMs = clock.now() + savingMs;
+        this.#awaitIntactFiles(endsMs, () => prepareStart(endsMs - clock.now()));
+      }
     });
+  }
+
+  /**
+   * Waits until `endsMs` for the check of the files that the start has skipped. If they are
+   * damaged, an image or a checkpoint is the only copy of the data, and an upgrade would discard
+   * it. So the deadlines pause for a snapshot, which gets one more attempt.
+   */
+  #awaitIntactFiles(endsMs: number, done: () => void): void {
+    const { storage, clock, timing, log } = this.#options;
+    const { snapshotter } = this.#parts;
+    let hasTried = false;
+    const goesOn = (): boolean => {
+      if (storage.integrity === "intact" || snapshotter.isInstalling) return false;
+      if (storage.integrity === "unchecked") return clock.now() < endsMs;
+      if (this.pausedMs >= PAUSE_MS_MAX) return false;
+      if (snapshotter.isTaking || !storage.needsSnapshot) return true;
+      if (hasTried) return false;
+      hasTried = true;
+      snapshotter.take(this.#loop.appliedIndex, this.#loop.appliedChecksum, "damaged files");
+      return true;
+    };
+    const look = (): void => {
+      const sinceMs = clock.now();
+      const isDamaged = storage.integrity === "damaged";
+      if (goesOn()) {
+        clock.after(timing.tickMs, () => {
+          if (isDamaged) this.#replacingMs += clock.now() - sinceMs;
+          look();
+        });
+        return;
+      }
+      if (isDamaged) log.error({}, STOPPING_DAMAGED);
+      done();
+    };
+    look();
   }
 }

@@ -88,6 +88,8 @@ export interface StateKeeper {
  * Like the data of a `StateKeeper`, the image may be deleted at any time.
  */
 export interface StateImages extends Pick<StateKeeper, "found" | "resume" | "discard"> {
+  /** Whether the start has left the file of an earlier process on the disk, used or not. */
+  readonly isLeftOver: boolean;
   /**
    * Returns how long it takes to load the current state from a snapshot, to copy it from an image,
    * and to save one. Returns undefined if this state can have no image.

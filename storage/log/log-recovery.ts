@@ -29,6 +29,7 @@ import { type SegmentHeader, segmentName, segmentSequence } from "./segment-head
 import {
   type ScannedBatch,
   type ScannedSegment,
+  type SegmentEnd,
   scanSegment,
   scanSegmentHeader,
 } from "./segment-scan.ts";
@@ -40,6 +41,12 @@ export interface RecoveredSegment {
   readonly lastIndex: number;
 }
 
+/** A segment of which the start has read only the header. */
+export interface SkippedSegment {
+  readonly header: SegmentHeader;
+  readonly end: SegmentEnd;
+}
+
 export interface RecoveredLog {
   /** The entries after `appliedIndex`. */
   readonly entries: readonly Entry[];
@@ -48,6 +55,10 @@ export interface RecoveredLog {
   readonly hardState: HardState | undefined;
   /** The beginning of the log, if a restart record or the first entry contains it. */
   readonly start: LogStart | undefined;
+  /** Whether `start` is that of a restart record, before which no entry counts. */
+  readonly isRestarted: boolean;
+  /** The oldest of `segments`, if they were not read. */
+  readonly skipped: readonly SkippedSegment[];
   /** Terms and checksums of all entries that no snapshot covers. */
   readonly entryChain: EntryChain;
   /** The positions of the entries that no snapshot covers. */
@@ -122,6 +133,7 @@ class LogRecovery {
   readonly #spares: { name: string; segmentBytes: number }[] = [];
   readonly #replay: Replay;
   readonly #places = new EntryPlaces();
+  readonly #skipped: SkippedSegment[] = [];
   #lostBeginning: CorruptionError | undefined;
   #scratch = Buffer.alloc(0);
 
@@ -147,6 +159,8 @@ class LogRecovery {
         entryChain,
         hardState,
         start,
+        isRestarted: false,
+        skipped: [],
         places: this.#places,
         segments: [],
         unproven: [],
@@ -159,14 +173,15 @@ class LogRecovery {
     const segments: RecoveredSegment[] = [];
     const first = this.#firstToRead(history);
     for (const [position, { sequence, header }] of history.entries()) {
-      if (position < first) {
+      const next = history[position + 1]?.header;
+      if (position < first && next !== undefined) {
         const { appliedIndex: lastIndex = 0 } = this.#options;
         const { segmentBytes } = header;
         this.#replay.pass(segmentBytes);
         segments.push({ sequence, segmentBytes, lastIndex });
+        this.#skipped.push({ header, end: next });
         continue;
       }
-      const next = history[position + 1]?.header;
       // The last segment was scanned when it was found to be the newest.
       const scanned = next === undefined ? newest.scanned : this.#scan(sequence, next);
       if (scanned.kind === "begun") this.#replaySegment(sequence, header, scanned, segments);
@@ -216,6 +231,8 @@ class LogRecovery {
       applied,
       hardState,
       start,
+      isRestarted: this.#replay.isRestarted,
+      skipped: this.#skipped,
       places: this.#places,
       nextSegment,
       superseded: undefined,
@@ -395,7 +412,7 @@ interface BatchContents {
   readonly coveredThrough: LogStart | undefined;
 }
 
-function recordsOf(batch: ScannedBatch, file: string, coveredIndex = 0): BatchContents {
+export function recordsOf(batch: ScannedBatch, file: string, coveredIndex = 0): BatchContents {
   const records: LogRecord[] = [];
   const add = (record: LogRecord): void => {
     records.push(record);

@@ -24,6 +24,8 @@ export class Replay {
   readonly #appliedIndex: LogIndex;
   hardState: HardState | undefined;
   start: LogStart | undefined;
+  /** Whether a restart record has made all entries before it void. */
+  isRestarted = false;
 
   constructor(coveredIndex: LogIndex, appliedIndex: LogIndex) {
     this.#coveredIndex = coveredIndex;
@@ -41,6 +43,7 @@ export class Replay {
         this.hardState = newerHardState(this.hardState, record.hardState);
         return;
       case "restart":
+        this.isRestarted = true;
         this.goOnAfter(record.start);
         return;
       case "entry":

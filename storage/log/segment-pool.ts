@@ -55,6 +55,8 @@ export class SegmentPool {
   /** The newest removed segment, kept for reuse. */
   #retired: RetiredSegment | undefined;
   #toUnlink: number[] = [];
+  /** Is called once nothing is left to unlink. */
+  #unlinked: (() => void) | undefined;
   #busy = false;
   #starved = false;
   #retry: Timer | undefined;
@@ -100,6 +102,16 @@ export class SegmentPool {
     this.#work();
   }
 
+  /**
+   * Removes the oldest segments of the log, which are not reused: a damaged sector would stay in
+   * the file until it is written over. Must be called before any segment is retired.
+   */
+  remove(segments: readonly RetiredSegment[], done: () => void): void {
+    this.#toUnlink.push(...segments.map(({ sequence }) => sequence));
+    this.#unlinked = done;
+    this.#work();
+  }
+
   /** Finishes the current job and the removals. The prepared file stays for the next start. */
   close(done: () => void): void {
     this.#retry?.cancel();
@@ -121,6 +133,9 @@ export class SegmentPool {
       this.#unlink(this.#path(segmentName(unlink)), () => this.#finished());
       return;
     }
+    const unlinked = this.#unlinked;
+    this.#unlinked = undefined;
+    unlinked?.();
     if (this.#closed !== undefined) {
       // The pool stays busy, so that no job follows.
       this.#busy = true;

@@ -74,13 +74,57 @@ export function scanSegment(
   return new SegmentScan(bytes, sequence, file, end).run();
 }
 
+/** Where the scan of a segment goes on. */
+export interface ScanPosition {
+  readonly offset: number;
+  /** How much the next piece must contain, for a batch that begins there. */
+  readonly neededBytes: number;
+  /** The next batch, the chain checksum before it, and the offset at which it would begin. */
+  readonly batch: number;
+  readonly chain: number;
+  readonly batchOffset: number;
+}
+
+export interface ScannedPiece {
+  readonly batches: readonly ScannedBatch[];
+  readonly next: ScanPosition;
+}
+
+export function firstPosition({ firstBatch, previousChain }: SegmentHeader): ScanPosition {
+  const place = { offset: PAGE_BYTES, neededBytes: 0, batchOffset: PAGE_BYTES };
+  return { ...place, batch: firstBatch, chain: previousChain };
+}
+
+/**
+ * Checks the pages from `from.offset` on, of a segment that a newer one follows. The rules are
+ * those of `scanSegment`, but the file need not be in memory at once.
+ */
+export function scanPiece(
+  bytes: Buffer,
+  file: string,
+  { header, end }: { readonly header: SegmentHeader; readonly end: SegmentEnd },
+  from: ScanPosition,
+): ScannedPiece {
+  const scan = new SegmentScan(bytes, header.sequence, file, end, from.offset);
+  return scan.piece(from, header.segmentBytes);
+}
+
 class SegmentScan {
   readonly #bytes: Buffer;
   readonly #sequence: number;
   readonly #file: string;
   readonly #end: SegmentEnd | undefined;
+  /** The offset of `#bytes` in the file. */
+  readonly #base: number;
 
-  constructor(bytes: Buffer, sequence: number, file: string, end: SegmentEnd | undefined) {
+  constructor(
+    bytes: Buffer,
+    sequence: number,
+    file: string,
+    end: SegmentEnd | undefined,
+    base = 0,
+  ) {
+    this.#base = base;
     this.#bytes = bytes;
     this.#sequence = sequence;
     this.#file = file;
@@ -110,6 +154,33 @@ class SegmentScan {
     const torn = this.#checkTail(at, expected);
     if (this.#end === undefined && batches.length === 0) return { kind: "unbegun", torn: true };
     return { kind: "begun", header, batches, tornOffset: torn ? at : undefined };
+  }
+
+  piece(from: ScanPosition, segmentBytes: number): ScannedPiece {
+    const base = this.#base;
+    const { length } = this.#bytes;
+    const isLast = base + length === segmentBytes;
+    const batches: ScannedBatch[] = [];
+    let { batch: expected, chain } = from;
+    let at = from.batchOffset - base;
+    const goOnAt = (offset: number, neededBytes: number): ScannedPiece => {
+      const place = { offset: base + offset, neededBytes, batchOffset: base + at };
+      return { batches, next: { ...place, batch: expected, chain } };
+    };
+    while (expected !== this.#end?.firstBatch) {
+      const first = at < length ? this.#classify(at) : undefined;
+      const neededBytes = pagesFor(first?.state === "ours" ? first.count : 1) * PAGE_BYTES;
+      if (at + neededBytes > length && !isLast) return goOnAt(at, neededBytes);
+      const batch = first && this.#batch(at, expected, chain);
+      if (batch === undefined) break;
+      batches.push(batch);
+      expected += 1;
+      chain = batch.chain;
+      at = batch.end - base;
+    }
+    this.#checkEnd(at, expected, chain);
+    this.#checkTail(at, expected);
+    return goOnAt(length, 0);
   }
 
   /** Returns undefined if the header was never written. */
@@ -170,9 +241,10 @@ class SegmentScan {
         throw this.#corrupt(offset, "the batch does not follow the one before");
       }
       const chain = batchChain(this.#bytes, offset, count, previousChain);
-      const end = offset + pagesFor(count) * PAGE_BYTES;
+      const begin = this.#base + offset;
+      const end = begin + pagesFor(count) * PAGE_BYTES;
       const { lastIndex } = header;
-      return { kind, sequence, offset, end, records, lastIndex, previousChain, chain };
+      return { kind, sequence, offset: begin, end, records, lastIndex, previousChain, chain };
     } catch (error) {
       if (error instanceof MalformedError) throw this.#corrupt(offset, error.message);
       throw error;
@@ -195,7 +267,7 @@ class SegmentScan {
     let torn = false;
     const bytes = this.#bytes;
     for (
-      let at = skipZeros(bytes, start);
+      let at = skipZeros(bytes, Math.max(0, start));
       at < bytes.length;
       at = skipZeros(bytes, at + SECTOR_BYTES)
     ) {
@@ -255,7 +327,7 @@ class SegmentScan {
   }
 
   #corrupt(offset: number, reason: string): CorruptionError {
-    return new CorruptionError(this.#file, offset, reason);
+    return new CorruptionError(this.#file, this.#base + offset, reason);
   }
 }
 

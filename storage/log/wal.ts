@@ -220,6 +220,11 @@ export class Wal {
       if (sequence >= this.#begunSegment || lastIndex > through) break;
       count += 1;
     }
+    return this.dropOldest(count);
+  }
+
+  /** Removes segments whose entries a durable snapshot covers. */
+  dropOldest(count: number): readonly LiveSegment[] {
     const dropped = this.#segments.splice(0, count);
     if (count > 0) this.#places.keepSegments(this.oldestSegment, this.#present().sequence);
     return dropped;

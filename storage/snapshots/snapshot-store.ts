@@ -108,9 +108,6 @@ export class SnapshotStore {
   /** Newest first. */
   #files: SnapshotFile[];
   #newest: StoredSnapshot | undefined;
-  /** Whether the newest file is damaged. */
-  #isDamaged = false;
-  #isExamining = false;
   #temporaries = 0;
   readonly #receivers = new Set<SnapshotFileSink>();
   /** Jobs that change the directory or read it for an installation. */
@@ -133,11 +130,6 @@ export class SnapshotStore {
 
   get newest(): StoredSnapshot | undefined {
     return this.#newest;
-  }
-
-  /** The newest snapshot, which the start did not need, was found damaged. */
-  get isDamaged(): boolean {
-    return this.#isDamaged;
   }
 
   readSync(onChunk: (bytes: Uint8Array) => void): void {
@@ -237,10 +229,7 @@ export class SnapshotStore {
         this.#files = this.#files.filter((other) => other.name !== file.name);
         this.#files.push(file);
         this.#files.sort(newestFirst);
-        if (this.#files[0] === file) {
-          this.#newest = { file, description, byteLength };
-          this.#isDamaged = false;
-        }
+        if (this.#files[0] === file) this.#newest = { file, description, byteLength };
         this.#prune(done);
       });
     });
@@ -252,11 +241,7 @@ export class SnapshotStore {
    */
   open(): SnapshotSource | undefined {
     const newest = this.#newest;
-    if (newest === undefined) return undefined;
-    if (newest.isUnread === true) {
-      this.#examine(newest);
-      return undefined;
-    }
+    if (newest === undefined || newest.isUnread === true) return undefined;
     try {
       return openSnapshotFile(this.#fileSystem, this.#path(newest.file.name), newest);
     } catch (error) {
@@ -265,22 +250,19 @@ export class SnapshotStore {
     }
   }
 
-  verify(): void {
-    if (this.#newest?.isUnread === true) this.#examine(this.#newest);
-  }
-
-  /** Checks the snapshot for the first time. The caller must ask again later. */
-  #examine(unread: StoredSnapshot): void {
-    if (this.#isExamining || this.#isDamaged || this.#isClosing) return;
-    this.#isExamining = true;
+  /** Checks the newest snapshot, unless the start has read it. */
+  verify(done: (error: Error | undefined) => void): void {
+    const unread = this.#newest;
+    if (unread?.isUnread !== true) {
+      done(undefined);
+      return;
+    }
     this.read(
       () => {},
       (error) => {
-        this.#isExamining = false;
-        // Another one replaced it meanwhile.
-        if (this.#newest !== unread) return;
-        if (error === undefined) this.#newest = { ...unread, isUnread: false };
-        else if (error instanceof CorruptionError) this.#isDamaged = true;
+        const isReplaced = this.#newest !== unread;
+        if (error === undefined && !isReplaced) this.#newest = { ...unread, isUnread: false };
+        done(isReplaced ? undefined : error);
       },
     );
   }

@@ -86,6 +86,9 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   // Damage and repair.
   ["durable data is damaged", "damaged"],
   ["damage", "damaged"],
+  ["a file that the start skipped is damaged", "damaged"],
+  ["stopping with damaged files", "damaged"],
+  ["replaced the damaged files", "repaired"],
   ["repaired the log", "repaired"],
   ["cannot repair the log yet", "repair-waits"],
   ["recovering", "recovering"],

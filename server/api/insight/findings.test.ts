@@ -96,6 +96,7 @@ test("a healthy cluster has nothing to look at, and each trouble has its finding
   assert.deepEqual(codes({}, { flushP99Ms: 126 }), ["slow-disk 3"]);
   assert.deepEqual(codes({}, { lagMs: 0 }), ["lagging 3"]);
   assert.deepEqual(codes({}, { checkpointsFail: true }), ["disk 3"]);
+  assert.deepEqual(codes({}, { hasDamagedFiles: true }), ["damaged 3"]);
   assert.deepEqual(codes({ behind: 10_001 }), ["behind 3"]);
   assert.deepEqual(codes({ clockAheadMs: -501 }), ["clock 3"]);
   assert.deepEqual(codes({}, { certificateEndsAt: 1e12 + 20 * 86_400_000 }), ["certificate 3"]);

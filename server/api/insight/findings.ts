@@ -36,6 +36,14 @@ const RULES: readonly Rule[] = [
       advice:
         "Do not touch the other nodes until this node is repaired. Its log says what is damaged.",
     },
+  ({ id }, { hasDamagedFiles }) =>
+    hasDamagedFiles === true && {
+      level: "error",
+      code: "damaged",
+      text: `The log or snapshot of node ${id} is damaged. Its state is intact, and a new snapshot will replace the damaged files.`,
+      advice:
+        'Do not upgrade the node or delete any of its files meanwhile. If this lasts, look for "could not save a snapshot" in its log, and free some space.',
+    },
   ({ id }, { flushP99Ms, electionTimeoutMs }) =>
     flushP99Ms > electionTimeoutMs / 2 && {
       level: "warning",

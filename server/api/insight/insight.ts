@@ -255,6 +255,7 @@ export class Insight {
       etcdUrl: etcdUrl(),
       isFull: holdings?.isFull,
       checkpointsFail: status.checkpointTrouble !== undefined,
+      hasDamagedFiles: status.hasDamagedFiles,
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
     };

@@ -28,6 +28,7 @@ class Bench {
   readonly appliedChecksum = 0;
   isServing = true;
   isShortOfSpace = false;
+  readonly integrity = "intact";
   free = Number.POSITIVE_INFINITY;
   readonly isInstalling = false;
   newestIndex = 0;
@@ -40,6 +41,7 @@ class Bench {
   constructor(estimate?: ReturnType<StateImages["estimate"]>) {
     const images: StateImages = {
       found: undefined,
+      isLeftOver: false,
       resume: () => {},
       discard: () => {},
       estimate: () => estimate,
@@ -86,8 +88,6 @@ class Bench {
   freeBytes(done: (bytes: number) => void): void {
     done(this.free);
   }
-
-  verifySnapshot(): void {}
 
   onTaken(listener: () => void): void {
     this.#listeners?.push(listener);

@@ -6,6 +6,8 @@
  *   applied, and the state machine is not tidied meanwhile.
  * - Neither begins without free space for itself and for the log, and an image is removed when a
  *   snapshot or the log needs its space.
+ * - No image is removed until the other files are known to be intact, because it may be the only
+ *   copy of the data.
  */
 import type { Clock, LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
@@ -23,6 +25,8 @@ const DOUBLINGS_MAX = 8;
 /** A start must become shorter by this time, and by this part of what remains of it. */
 const GAIN_MS_MIN = 200;
 const GAIN_PART_MIN = 1 / 8;
+/** An image is used once, so that of an earlier process counts as older than any snapshot. */
+const LEFT_OVER = { index: -1, workMs: 0 };
 
 export interface AppliedEntry {
   readonly appliedIndex: LogIndex;
@@ -31,7 +35,7 @@ export interface AppliedEntry {
 
 interface Deps {
   readonly node: Pick<RaftNode, "snapshotMetadata">;
-  readonly storage: Pick<Storage, "freeBytes" | "isShortOfSpace" | "verifySnapshot">;
+  readonly storage: Pick<Storage, "freeBytes" | "isShortOfSpace" | "integrity">;
   readonly snapshotter: Pick<
     Snapshotter<unknown>,
     | "growth"
@@ -86,6 +90,7 @@ export class NextStart {
     this.#deps = deps;
     this.#quiet = { sinceMs: deps.clock.now(), workMs: 0 };
     this.#still = { index: 0, sinceMs: this.#quiet.sinceMs, gapMs: 0 };
+    if (deps.images?.isLeftOver === true) this.#image = LEFT_OVER;
   }
 
   get isSavingImage(): boolean {
@@ -105,16 +110,13 @@ export class NextStart {
       this.#ruledOut.clear();
     }
     if (this.#afterFile !== undefined) return;
-    if (this.#image !== undefined && (!this.#hasImage || storage.isShortOfSpace))
-      this.#removeImage();
+    const isInTheWay = this.#image !== undefined && (!this.#hasImage || storage.isShortOfSpace);
+    if (isInTheWay && storage.integrity === "intact") this.#removeImage();
     else if (isServing && nowMs - this.#quiet.sinceMs >= PAUSE_MS) this.#usePause(applied, nowMs);
   }
 
   #usePause(applied: AppliedEntry, nowMs: MonotonicMs): void {
-    const { storage } = this.#deps;
     const stillMs = this.#expectedStillMs(nowMs);
-    // A start from an image has not read the snapshot, which must be intact when the image is gone.
-    storage.verifySnapshot();
     if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(stillMs / 2 ** this.#abandoned)) {
       this.#saveImage(applied, "a pause");
     } else if (this.#snapshotShare.isLeft(nowMs) && this.#isSnapshotDue(Number.POSITIVE_INFINITY)) {

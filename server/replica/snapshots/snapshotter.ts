@@ -120,6 +120,8 @@ export class Snapshotter<Result> {
   /** Starts writes that have waited, and removes the kept log once no follower needs it. */
   tick(): void {
     this.pace.tick();
+    // A node without writes has no turns in which it would begin the snapshot.
+    if (this.#deps.storage.needsSnapshot && this.mayTake) this.#deps.askTurn();
     const held = this.#held;
     if (held === undefined || this.#isInstalling) return;
     const { node } = this.#deps;
@@ -154,7 +156,9 @@ export class Snapshotter<Result> {
   reasonNow(isCaughtUp: boolean): string | undefined {
     const { policy, storage } = this.#deps;
     if (!this.mayTake) return undefined;
-    if (storage.needsSnapshot) return "the last one is of no use";
+    if (storage.needsSnapshot) {
+      return storage.integrity === "damaged" ? "damaged files" : "the last one is of no use";
+    }
     if (this.#beganScattered) return "a log in many small segments";
     // Clients wait for a node that has not caught up since its start, so its snapshot can wait. The
     // log that it replays is long already, and only what it receives makes the next start longer.
@@ -164,7 +168,8 @@ export class Snapshotter<Result> {
 
   get mayTake(): boolean {
     // Once a leader's snapshot is accepted, the log no longer describes the applied state.
-    if (this.isTaking || this.#isInstalling || this.#since.applied.entries === 0) return false;
+    if (this.isTaking || this.#isInstalling) return false;
+    if (this.#since.applied.entries === 0 && !this.#deps.storage.needsSnapshot) return false;
     return this.#deps.now() >= this.#notBeforeMs;
   }
 

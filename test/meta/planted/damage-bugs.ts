@@ -1,6 +1,8 @@
 /** Bugs with members whose disks lost more than Raft expects (raft/recovering.ts). */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
+const HIDDEN_DAMAGE = testFile("test/virtual/simulation/hidden-damage.slow.test.ts");
+
 export const DAMAGE_BUGS: readonly PlantedBug[] = [
   {
     number: 132,
@@ -66,5 +68,35 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [testFile("server/node/repair/repairing-replica.test.ts")],
+  },
+  {
+    number: 203,
+    title: "a start from a memory image hides a damaged log until the image is discarded",
+    edits: [
+      {
+        file: "storage/skipped-files.ts",
+        find: "else checkSkippedLog(this.#deps, this.#log, () => this.#isCancelled, done);",
+        replace: "else done(undefined);",
+      },
+    ],
+    finders: [HIDDEN_DAMAGE, simulation("stop", "bit-rot", "read-error", "truncated-file")],
+  },
+  {
+    number: 203,
+    title: "an image is removed while it is the only copy of the data",
+    edits: [
+      {
+        file: "server/replica/snapshots/next-start.ts",
+        find: 'isInTheWay && storage.integrity === "intact"',
+        replace: "isInTheWay",
+      },
+    ],
+    finders: [HIDDEN_DAMAGE],
+  },
+  {
+    number: 203,
+    title: "a stop leaves an image as the only copy of the data",
+    edits: [{ file: "server/replica/ending.ts", find: "if (goesOn()) {", replace: "if (false) {" }],
+    finders: [HIDDEN_DAMAGE],
   },
 ];

@@ -9,6 +9,7 @@ import {
   appendFileSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statfsSync,
@@ -23,9 +24,10 @@ import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { tlsFetch } from "../../../clients/tls.ts";
 import { createCluster } from "../../../loadtest/cluster.ts";
+import { writeByRedis } from "../../../loadtest/redis-writes.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
-import { flipBitIn } from "../runs/repair/damage.ts";
+import { flipBit, flipBitIn } from "../runs/repair/damage.ts";
 import {
   ask,
   clientOf,
@@ -34,6 +36,7 @@ import {
   readOwnRecord,
   serverScript,
   until,
+  untilLogged,
   withCluster,
 } from "../support/cluster-process.ts";
 import {
@@ -125,6 +128,41 @@ test("a disk that fills up", async (context) => {
       } finally {
         clearInterval(eating);
       }
+    });
+  } finally {
+    disk.unmount();
+  }
+});
+
+test("damage behind a memory image, on a disk without room for a snapshot", async (context) => {
+  const directory = directoryFor(context);
+  const home = join(directory, "node1");
+  const disk = RamDisk.mount(home, 256);
+  if (disk === undefined) return context.skip("this machine does not permit mounting a tmpfs");
+  try {
+    const flags = ["--segment-bytes", `${MIB}`, "--election-timeout-ms", "1500"];
+    await withCluster({ nodes: 1, directory, flags }, async (cluster) => {
+      const hasImage = (): boolean => readdirSync(home).includes("image");
+      const address = cluster.node(1).redis;
+      await writeByRedis({ address, count: 130_000, valueBytes: 32, keyOf: (n) => `key:${n}` });
+      await until({ what: "an image", limitMs: 3 * PATIENCE_MS }, () => hasImage() || undefined);
+      await cluster.end(1, "SIGTERM");
+      for (const name of readdirSync(home)) {
+        if (name.endsWith(".snap")) flipBit(join(home, name), 100_000);
+      }
+      const { bavail, bsize } = statfsSync(home);
+      writeFileSync(join(home, "ballast"), Buffer.alloc(bavail * bsize - 3 * MIB));
+      cluster.start(1);
+      await complains(cluster.endpoints, "damaged");
+      assert.ok(hasImage(), "the only copy is kept");
+
+      rmSync(join(home, "ballast"));
+      await untilLogged(cluster, 1, "replaced the damaged files");
+      await cluster.end(1, "SIGKILL");
+      rmSync(join(home, "image"), { force: true });
+      cluster.start(1);
+      await cluster.settled(3 * PATIENCE_MS);
+      assert.equal((await ask(cluster, 1, "/v1/kv/key:777")).status, 200);
     });
   } finally {
     disk.unmount();

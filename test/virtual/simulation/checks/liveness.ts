@@ -23,6 +23,8 @@ const CONVERGENCE_MS_MAX = 6_000;
 const TIDYING_MS_MAX = 4_000;
 /** The time in which a damaged disk must be repaired. */
 const REPAIR_MS_MAX = 10_000;
+/** More than the longest pause after a snapshot has failed on a full disk. */
+const REPLACEMENT_MS_MAX = 70_000;
 
 export async function healAndAgree(cluster: Cluster, clients: readonly Client[]): Promise<void> {
   for (const client of clients) client.stop();
@@ -43,6 +45,7 @@ export async function healAndAgree(cluster: Cluster, clients: readonly Client[])
   const isLeft = (): string | undefined =>
     cluster.ledger.staging.hasParts ? "parts of a long command are left" : whatWaits(cluster);
   await waitFor(cluster, patience(cluster), isLeft, "growth");
+  await waitFor(cluster, REPLACEMENT_MS_MAX, () => whoHasDamage(cluster));
   await losePower(cluster);
 }
 
@@ -99,6 +102,12 @@ function whoIsDown({ nodes, membership }: Cluster): string | undefined {
 function whoIsHurt({ nodes, membership }: Cluster): string | undefined {
   const hurt = nodes.find(({ id, faults }) => faults.mayLackData && !membership.isRemoved(id));
   return hurt === undefined ? undefined : `node ${hurt.id} is not whole again`;
+}
+
+/** Returns a node that has not yet checked or replaced the files that its start has skipped. */
+function whoHasDamage({ members }: Cluster): string | undefined {
+  const node = members.find(({ process }) => process?.storage.integrity !== "intact");
+  return node === undefined ? undefined : `the files of node ${node.id} are not intact`;
 }
 
 function whatDiffers(cluster: Cluster): string | undefined {

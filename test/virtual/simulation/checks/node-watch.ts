@@ -108,6 +108,7 @@ export class NodeWatch {
     if (message.startsWith("won the election")) tally.count("election won");
     if (message.includes("the one with the best log leads")) tally.count("the best copy leads");
     if (message.startsWith("the log is complete again")) tally.count("whole again");
+    if (message.startsWith("stopping with damaged files")) tally.count("stopped with damage");
     if (trace.keepsLines) trace.line(`node ${this.#id}: ${message} ${JSON.stringify(fields)}`);
   };
 }

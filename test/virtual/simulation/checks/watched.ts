@@ -304,6 +304,10 @@ export class WatchedStorage implements Storage {
     return this.#storage.aheadOfSnapshot;
   }
 
+  get integrity(): Storage["integrity"] {
+    return this.#storage.integrity;
+  }
+
   get needsSnapshot(): boolean {
     return this.#storage.needsSnapshot;
   }
@@ -386,10 +390,6 @@ export class WatchedStorage implements Storage {
 
   freeBytes(done: (bytes: number) => void): void {
     this.#storage.freeBytes(done);
-  }
-
-  verifySnapshot(): void {
-    this.#storage.verifySnapshot();
   }
 
   openSnapshot(): SnapshotSource | undefined {

@@ -25,6 +25,10 @@ export class DiskFaults {
   #hasRottenEngine = false;
   /** The start in which a wrong state was discarded, which each process does only once. */
   #gaveUpIn = 0;
+  #wasEverDamaged = false;
+  /** Whether the disk was damaged, and no process has found all of its files intact since. */
+  #mayHideDamage = false;
+  #ignoresSavedState = false;
 
   constructor(node: SimulatedNode, random: SeededRandom, trace: Trace) {
     this.#node = node;
@@ -83,6 +87,9 @@ export class DiskFaults {
     const what = harm(this.#node.drive);
     if (what === undefined) return false;
     this.#mayLackData = true;
+    this.#wasEverDamaged = true;
+    this.#mayHideDamage = true;
+    this.#ignoresSavedState = false;
     this.#node.durable.damaged();
     this.#trace.note(`node ${this.#node.id} damaged: ${what}`);
     return true;
@@ -105,6 +112,29 @@ export class DiskFaults {
   /** Notes that a process serves with the data of this disk. */
   served(isRecovering: boolean): void {
     if (!isRecovering && !this.#isWiped) this.#mayLackData = false;
+  }
+
+  get wasEverDamaged(): boolean {
+    return this.#wasEverDamaged;
+  }
+
+  /** If a process calls the files of a damaged disk intact, the next start reads them all. */
+  ended({ storage }: Process): void {
+    if (!this.#mayHideDamage || storage.integrity !== "intact") return;
+    this.#mayHideDamage = false;
+    this.ignoreSavedState();
+  }
+
+  /** The next start ignores image and checkpoint, as after an upgrade, and must find no damage. */
+  ignoreSavedState(): void {
+    this.#ignoresSavedState = true;
+  }
+
+  /** Returns whether this start must ignore image and checkpoint. */
+  takeIgnoresSavedState(): boolean {
+    const ignores = this.#ignoresSavedState;
+    this.#ignoresSavedState = false;
+    return ignores;
   }
 
   /** From now on the disk itself records that its data is incomplete. */

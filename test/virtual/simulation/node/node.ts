@@ -20,15 +20,17 @@ import {
   type ReplicaParts,
 } from "../../../../server/node/assemble-replica.ts";
 import { ImageFile } from "../../../../server/node/image-file.ts";
-import { openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
+import { type Opened, openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
 import { rebuildOf } from "../../../../server/node/repair/repairing-replica.ts";
 import type { Divergence } from "../../../../server/replica/health/state-guard.ts";
 import type { CalledBack } from "../../../../server/replica/members/recall.ts";
 import type { MembershipView, ReplicaLog } from "../../../../server/replica/options.ts";
 import type { Claim, TransportEvents } from "../../../../server/replica/peer/index.ts";
 import {
+  CorruptionError,
   type DamageSurvey,
   findRecall,
+  openStorage,
   type Recall,
   rebuildLog,
   recallDirectory,
@@ -235,10 +237,28 @@ export class SimulatedNode {
     const place = this.#storageOptions(clock);
     const hasImages = lasting === undefined && this.settings.hasImages === true;
     const image = hasImages ? new ImageFile(place, "simulated", this.#log) : undefined;
-    const options = { ...place, findKept: image ? () => image.take() : lasting?.findKept };
-    const opened = openOrSurvey(options, this.#initialConfiguration);
+    const findKept = image ? () => image.take() : lasting?.findKept;
+    const options = { ...place, findKept };
+    const opened = this.faults.takeIgnoresSavedState()
+      ? this.#openWhole(options)
+      : openOrSurvey(options, this.#initialConfiguration);
     if (opened.kind === "whole") this.#process = this.#serve(clock, opened.storage, lasting, image);
-    else this.#beginRepair(clock, options, opened.survey);
+    else {
+      image?.removeSync();
+      this.#beginRepair(clock, options, opened.survey);
+    }
+  }
+
+  /** Finds the saved state, but reads the snapshot and the whole log instead. */
+  #openWhole(options: StorageOptions): Opened {
+    options.findKept?.();
+    try {
+      return { kind: "whole", storage: openStorage({ ...options, findKept: undefined }) };
+    } catch (error) {
+      if (!(error instanceof CorruptionError)) throw error;
+      const what = `node ${this.id} needs its saved state to start: ${error.message}`;
+      throw new Violation(what, "lost-write");
+    }
   }
 
   get #log(): ReplicaLog {
@@ -271,6 +291,8 @@ export class SimulatedNode {
         throw new ProcessDied(error.message);
       },
       onReport: (report) => {
+        require(report.kind !== "damage-found" || this.faults.wasEverDamaged, () =>
+          `node ${this.id} finds damage on an intact disk`);
         this.#around.tally.count(report.kind);
         this.#around.trace.note(`node ${this.id} storage: ${report.kind}`);
       },
@@ -542,6 +564,7 @@ export class SimulatedNode {
     if (loss.names > 0) tally.count("unflushed names lost");
     if (repair !== undefined) network.closePort(repair.port);
     if (process === undefined) return;
+    this.faults.ended(process);
     network.closePort(process.port);
     this.#onEnd(this, process);
   }
