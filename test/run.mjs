@@ -17,16 +17,10 @@ import { serverScript } from "./real/support/compiled.mjs";
 import { bundle } from "./runner/bundle.mjs";
 import { chosenTests, nameOf, ROOT } from "./runner/choice.mjs";
 import { Report } from "./runner/report.mjs";
+import { V8_FLAGS } from "./runner/v8-flags.mjs";
 
 /** The limit for tests that hang. On two slow cores, the longest process takes a third of it. */
 const PROCESS_TIMEOUT_MS = 1_200_000;
-/** Most objects of a test are short-lived, so a larger young generation saves collections. */
-const SEMI_SPACE = "--max-semi-space-size=32";
-/**
- * The short tests end before V8's work in the background pays off, and their processes already use
- * all cores. These flags save an eighth of their CPU time.
- */
-const SHORT_FLAGS = ["--single-threaded-gc", "--max-inlined-bytecode-size-cumulative=200"];
 const HINT =
   "These were the short tests. All of them: npm run test:all. Those of one part: " +
   "node test/run.mjs server/replica";
@@ -61,7 +55,7 @@ async function main() {
   const chosen = chosenTests(process.argv.slice(2));
   const groups = [...chosen.heavy, ...chosen.endToEnd, ...chosen.others];
   // The tests run in separate processes, which get the arguments of this one.
-  process.execArgv.push("--enable-source-maps", SEMI_SPACE, ...(chosen.isShort ? SHORT_FLAGS : []));
+  process.execArgv.push("--enable-source-maps", ...V8_FLAGS);
   // Tests call no other machine, and reading a system's certificates doubles the start of Node.js.
   delete process.env.NODE_EXTRA_CA_CERTS;
   // The directory must be inside the project, so that the tests can find packages.

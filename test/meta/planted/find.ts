@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { bundleOne } from "../../runner/bundle.mjs";
+import { V8_FLAGS } from "../../runner/v8-flags.mjs";
 import type { Finder } from "./planted-bug.ts";
 import type { SeedFinder, SeedRange, SeedVerdict } from "./seeds.ts";
 
@@ -15,12 +16,7 @@ const SEEDS_MAX = 1000;
 const FINDER_MS_MAX = 900_000;
 
 /** Without --test, there is only one process to kill. */
-const FLAGS = [
-  "--test-reporter=tap",
-  "--max-semi-space-size=32",
-  "--single-threaded-gc",
-  "--no-turbo-inlining",
-];
+const FLAGS = ["--test-reporter=tap", ...V8_FLAGS];
 const FAILED = /^ *not ok \d+ - (.*)\n/mu;
 
 const running = new Set<ChildProcess>();

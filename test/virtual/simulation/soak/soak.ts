@@ -9,13 +9,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { amount, count, program } from "../../../../loadtest/options.ts";
+import { V8_FLAGS } from "../../../runner/v8-flags.mjs";
 import { replayCommand, shrink, simulate } from "../simulation.ts";
 import type { SoakJob, SoakResult } from "./soak-job.ts";
 import { SoakReport } from "./soak-report.ts";
 
 const WORKER = fileURLToPath(new URL("soak-worker.ts", import.meta.url));
-/** Most objects of a simulation are short-lived, so a larger young generation saves collections. */
-const WORKER_FLAGS = ["--max-semi-space-size=32"];
 const REPEATED_EVERY = 25;
 const SHRUNK_MAX = 3;
 const MINUTE_MS = 60_000;
@@ -60,7 +59,7 @@ class Soak {
   /** Sends seeds to one process until none are left. */
   #work(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const worker = fork(this.#options.worker, [], { execArgv: WORKER_FLAGS });
+      const worker = fork(this.#options.worker, [], { execArgv: [...V8_FLAGS] });
       this.#workers.add(worker);
       let first: SoakResult | undefined;
       let isDone = false;
