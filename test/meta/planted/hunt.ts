@@ -1,5 +1,5 @@
 /**
- * Searches for one planted bug: runs its finders in order on a copy of the sources with the bug,
+ * Searches for one planted bug: runs its finders one by one on a copy of the sources with the bug,
  * and then the same run on the clean copy, which must find nothing. So the report is about the bug,
  * and not about a weakness of the finder or of the current sources.
  */
@@ -10,6 +10,12 @@ import type { SourceTrees } from "./source-tree.ts";
 export interface Hunted {
   readonly verdict: Verdict;
   readonly seconds: number;
+}
+
+/** The simulator may need minutes to find a bug that the other finders find in seconds. */
+function simulationsLast(finders: readonly Finder[]): readonly Finder[] {
+  const rank = ({ kind }: Finder): number => (kind === "simulation" ? 1 : 0);
+  return [...finders].sort((one, other) => rank(one) - rank(other));
 }
 
 export class Hunt {
@@ -31,7 +37,7 @@ export class Hunt {
 
   async #search(finders: readonly Finder[], root: string): Promise<Verdict> {
     const silent: string[] = [];
-    for (const finder of finders) {
+    for (const finder of simulationsLast(finders)) {
       const answer = await ask(finder, root);
       const verdict = answer.kind === "found" ? await this.#confirmed(finder, answer) : answer;
       if (verdict.kind === "found") return verdict;

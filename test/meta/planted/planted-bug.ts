@@ -45,7 +45,7 @@ export interface FindableBug {
   readonly number: number;
   readonly title: string;
   readonly edits: readonly [Edit, ...Edit[]];
-  /** The finders, which run in this order until one finds the bug. */
+  /** The finders, which run in this order until one finds the bug; the simulator runs last. */
   readonly finders: readonly [Finder, ...Finder[]];
 }
 
