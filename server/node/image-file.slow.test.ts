@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { SnapshotMetadata } from "../../raft/index.ts";
 import { SimulatedFileSystem } from "../../storage/testing/simulated-file-system.ts";
@@ -14,7 +17,7 @@ import {
 } from "../kv/index.ts";
 import { captureChunks, LogWriter } from "../kv/testing/entries.ts";
 import { Samples } from "../kv/testing/samples.ts";
-import { ImageFile } from "./image-file.ts";
+import { distrustImage, ImageFile } from "./image-file.ts";
 
 const DIRECTORY = "/data";
 const PATH = "/data/image";
@@ -140,7 +143,7 @@ test("an image that is damaged, or of another build or cluster, is ignored and l
   ]);
 });
 
-test("An image that cannot be restored is removed, so that the next start ignores it", () => {
+test("An image that cannot be restored is hidden from the next start, and kept until one succeeds", () => {
   const disk = new Disk();
   disk.save(begun().machine);
   const file = disk.open();
@@ -148,6 +151,32 @@ test("An image that cannot be restored is removed, so that the next start ignore
   const machine = new KvStateMachine();
   machine.beginRestore = () => assert.fail("the image is broken");
   assert.throws(() => file.of(machine)?.resume(), /the image is broken/u);
+  const next = disk.open();
+  assert.equal(next.take(), undefined);
+  assert.deepEqual(disk.names, ["image.distrusted"]);
+  next.of(new KvStateMachine());
+  assert.deepEqual(disk.names, []);
+});
+
+test("A broken invariant hides the image, and does not delete it", (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-image-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  distrustImage(directory);
+  assert.deepEqual(readdirSync(directory), []);
+  writeFileSync(join(directory, "image"), "");
+  distrustImage(directory);
+  assert.deepEqual(readdirSync(directory), ["image.distrusted"]);
+});
+
+test("A node with another engine keeps the image until its storage has opened", () => {
+  const disk = new Disk();
+  disk.save(begun().machine);
+  const { fileSystem } = disk;
+  const place = { fileSystem, directory: DIRECTORY, clusterId: "cluster-1", nodeId: 1 };
+  const file = new ImageFile(place, undefined, { info() {}, warn() {}, error() {} });
+  assert.equal(file.take(), undefined);
+  assert.deepEqual(disk.names, ["image"]);
+  assert.equal(file.of(new KvStateMachine()), undefined);
   assert.deepEqual(disk.names, []);
 });
 

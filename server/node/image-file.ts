@@ -7,9 +7,10 @@
  * - The file stays until the node knows that snapshot and log are intact, because it may be the
  *   only copy of the data. It is then removed (next-start.ts), so that a state that makes the node
  *   fail is not read again. No image outlives a repair.
+ * - An image that may have made the node fail is renamed, and stays until a start succeeds.
  */
 import { createHash } from "node:crypto";
-import { closeSync, openSync, readSync, rmSync } from "node:fs";
+import { closeSync, existsSync, openSync, readSync, renameSync } from "node:fs";
 import type { SnapshotMetadata } from "../../raft/index.ts";
 import {
   type Identity,
@@ -26,6 +27,7 @@ import type { KvStateMachine } from "../kv/index.ts";
 import type { ImageOrder, ReplicaLog, StateImages } from "../replica/index.ts";
 
 const NAME = "image";
+const DISTRUSTED_NAME = "image.distrusted";
 /** Sessions, leases and the like, as in a snapshot. The lower sections are those of the stores. */
 const REST_SECTION = 64;
 /** What a slow core needs to load a record of a snapshot, and to copy a byte of an image. */
@@ -71,9 +73,10 @@ function digestOf(url: URL): string {
   }
 }
 
-/** Removes the image unread, because the state that it has may be wrong. */
+/** Hides the image from the next start, because the state that it has may be wrong. */
 export function distrustImage(directory: string): void {
-  rmSync(`${directory}/${NAME}`, { force: true });
+  const path = `${directory}/${NAME}`;
+  if (existsSync(path)) renameSync(path, `${directory}/${DISTRUSTED_NAME}`);
 }
 
 export class ImageFile {
@@ -82,6 +85,7 @@ export class ImageFile {
   readonly #build: string | undefined;
   readonly #log: ReplicaLog;
   #isLeftOver = false;
+  #hasDistrusted = false;
   #found:
     | { readonly metadata: SnapshotMetadata; readonly sections: Map<number, Buffer[]> }
     | undefined;
@@ -99,10 +103,11 @@ export class ImageFile {
   take(): SnapshotMetadata | undefined {
     const { fileSystem, directory } = this.#file;
     this.#found = undefined;
-    if (!fileSystem.listSync(directory).includes(NAME)) return undefined;
+    const names = fileSystem.listSync(directory);
+    this.#hasDistrusted = names.includes(DISTRUSTED_NAME);
+    if (!names.includes(NAME)) return undefined;
     const reason = this.#read();
     this.#isLeftOver = true;
-    if (this.#build === undefined) this.removeSync();
     if (reason !== undefined) this.#log.info({ reason }, "ignoring the image of the state");
     return this.found;
   }
@@ -144,7 +149,8 @@ export class ImageFile {
     try {
       this.#restore(machine);
     } catch (error) {
-      this.removeSync();
+      const { fileSystem, directory } = this.#file;
+      fileSystem.renameSync(`${directory}/${NAME}`, `${directory}/${DISTRUSTED_NAME}`);
       throw error;
     }
   }
@@ -196,8 +202,13 @@ export class ImageFile {
     fileSystem.unlink(`${directory}/${NAME}`, done);
   }
 
-  /** Returns undefined if this process writes no images. */
+  /**
+   * Must be called once the storage has opened, which shows that the node can do without the files
+   * that it will not use. Returns undefined if this process writes no images.
+   */
   of(machine: Machine): StateImages | undefined {
+    if (this.#hasDistrusted) removeStateFileSync({ ...this.#file, name: DISTRUSTED_NAME });
+    if (this.#build === undefined && this.#isLeftOver) this.removeSync();
     if (this.#build === undefined) return undefined;
     return {
       found: this.found,
