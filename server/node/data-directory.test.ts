@@ -117,19 +117,17 @@ test("A backup is restored into an empty directory beside the overridden one", a
   const damaged = await ofNode("damaged", 1);
   writeFileSync(join(damaged, "identity"), "damaged");
   const args = ["--restore", "today.backup"];
-  const environment = { RAFT_KV_RESTORE: "today.backup" };
   for (const [named, others] of [
     [{ flag: missing, file: used }, { args }],
     [{ flag: missing, file: damaged }, { args }],
     [{ flag: missing, variable: used }, { args }],
     [{ variable: missing, file: used }, { args }],
-    [{ variable: missing, file: used }, { environment }],
   ] as const) {
     assert.equal((await warningsOf(named, others)).length, 1);
   }
 });
 
-test("A `restore` that was left beside the overridden setting permits no empty directory", async (context) => {
+test("A `restore` that was left in the environment or the file permits no empty directory", async (context) => {
   const { used, missing } = await directories(context);
   const content = { restore: "old.backup" };
   const environment = { RAFT_KV_RESTORE: "old.backup" };
@@ -137,6 +135,7 @@ test("A `restore` that was left beside the overridden setting permits no empty d
     [{ variable: missing, file: used }, { content }],
     [{ flag: missing, file: used }, { content }],
     [{ flag: missing, variable: used }, { environment }],
+    [{ variable: missing, file: used }, { environment }],
   ] as const) {
     await assert.rejects(start(named, others), { code: "overridden-data" });
   }

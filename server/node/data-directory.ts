@@ -4,8 +4,8 @@
  * A flag or a variable may override the `data` of the config file, as the systemd unit does. If
  * that happens on all members, they found an empty cluster with the old id, and every check passes.
  * So a founder never starts on an empty directory while an overridden setting may name its data,
- * unless the override comes with a backup to restore. A `restore` beside the overridden setting
- * does not count: it may be left from the first start, and would bring back an old backup.
+ * unless it has the flag `--restore`. A `restore` in the environment or the file does not count: it
+ * may be left from the first start, and would bring back an old backup.
  */
 import { hostname } from "node:os";
 import { dirname, resolve } from "node:path";
@@ -21,7 +21,10 @@ import {
 import type { Logger } from "../platform/logger.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
-type DataSettings = Pick<ServerConfig, "id" | "data" | "members" | "overriddenData">;
+type DataSettings = Pick<
+  ServerConfig,
+  "id" | "data" | "members" | "overriddenData" | "hasRestoreFlag"
+>;
 
 interface DirectoryUser {
   readonly log: Logger;
@@ -57,14 +60,13 @@ export async function takeDataDirectory(
 }
 
 function checkOverridden(settings: DataSettings, directory: string, log: Logger): void {
-  const isFounder = settings.members.length > 0;
-  for (const { value, origin, overriddenBy, keysAbove } of settings.overriddenData) {
+  const mayBeAccident = settings.members.length > 0 && !settings.hasRestoreFlag;
+  for (const { value, origin, overriddenBy } of settings.overriddenData) {
     if (typeof value !== "string") continue;
     const ignored = resolve(value);
     if (ignored === directory) continue;
     const problem = `${overriddenBy} (${directory}) overrides ${origin} (${ignored})`;
     const risk = riskOfIgnoring(ignored, settings.id);
-    const mayBeAccident = isFounder && !keysAbove.includes("restore");
     if (risk !== undefined && mayBeAccident && ownerOf(directory) === undefined) {
       throw new OverriddenDataError(`${problem}, but ${directory} has no data, and ${risk}`);
     }

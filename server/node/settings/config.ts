@@ -342,11 +342,12 @@ export interface ServerConfig extends ServerOptions, SecretPlace {
   readonly warnings: readonly string[];
   /** Settings of `data` that a flag or a variable took precedence over. */
   readonly overriddenData: readonly OverriddenSetting[];
+  readonly hasRestoreFlag: boolean;
 }
 
 /** Throws a `ConfigError` that names everything wrong at once. */
 export function loadServerConfig(sources: OptionSources): ServerConfig {
-  const { options, warnings, overridden } = parseOptions(serverSchema, sources, {
+  const { options, warnings, overridden, flagged } = parseOptions(serverSchema, sources, {
     command: "server",
     fileAliases: new Map([["members", "cluster"]]),
     foreign: devSchema,
@@ -399,6 +400,7 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
     ...settled,
     warnings,
     overriddenData: overridden.filter(({ key }) => key === "data"),
+    hasRestoreFlag: flagged.includes("restore"),
   };
 }
 
@@ -417,7 +419,7 @@ interface Places {
 function settle(
   options: ServerOptions,
   { listen, peerListen, founders, own, secret }: Places,
-): Omit<ServerConfig, "warnings" | "overriddenData"> {
+): Omit<ServerConfig, "warnings" | "overriddenData" | "hasRestoreFlag"> {
   const members = founders.map(toMember).toSorted((a, b) => a.id - b.id);
   return {
     ...options,

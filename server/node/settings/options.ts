@@ -134,6 +134,8 @@ export interface Parsed<Options> {
   readonly warnings: readonly string[];
   /** The settings that a flag or a variable took precedence over. Their values are unchecked. */
   readonly overridden: readonly OverriddenSetting[];
+  /** The keys of the options that were given as flags. */
+  readonly flagged: readonly string[];
 }
 
 /** Gathers, merges and checks; throws a `ConfigError` with everything that is wrong. */
@@ -144,6 +146,7 @@ export function parseOptions<Schema extends OptionSchema>(
 ): Parsed<z.output<Schema>> {
   const gathering = new Gathering(optionsOf(schema), rules);
   gathering.takeFlags(sources.args);
+  const flagged = Object.keys(gathering.values());
   gathering.takeEnvironment(sources.environment);
   gathering.takeFile(sources.readFile);
   gathering.refuseLeftovers();
@@ -155,7 +158,8 @@ export function parseOptions<Schema extends OptionSchema>(
     if (problem !== undefined) problems.add(problem);
   }
   if (!parsed.success || problems.size > 0) throw new ConfigError(rules.command, [...problems]);
-  return { options: parsed.data, warnings: gathering.warnings, overridden: gathering.overridden };
+  const { warnings, overridden } = gathering;
+  return { options: parsed.data, warnings, overridden, flagged };
 }
 
 interface Setting {
@@ -168,8 +172,6 @@ export interface OverriddenSetting extends Setting {
   readonly key: string;
   /** The origin of the setting that counts instead. */
   readonly overriddenBy: string;
-  /** All keys that were set by sources which take precedence over the source of this setting. */
-  readonly keysAbove: readonly string[];
 }
 
 class Gathering {
@@ -216,12 +218,11 @@ class Gathering {
     const own = new Map(this.#options.map(({ variable, key }) => [variable, key]));
     const foreign = new Set(CLIENT_VARIABLES);
     for (const { variable } of this.#foreignOptions()) foreign.add(variable);
-    const keysAbove = [...this.#settings.keys()];
     for (const [name, value] of Object.entries(environment)) {
       if (!name.startsWith(VARIABLE_PREFIX) || value === undefined || value === "") continue;
       if (name === CLIENT_TOKEN_VARIABLE && CLIENT_TOKEN.test(value)) continue;
       const key = own.get(name);
-      if (key !== undefined) this.#setUnlessSet(key, { value, origin: name }, keysAbove);
+      if (key !== undefined) this.#setUnlessSet(key, { value, origin: name });
       else if (!foreign.has(name) && !describesNeighbour(name, value)) {
         // It may be for another version, or for a program that this one is started by.
         const guess = suggestion(name, [...own.keys()]);
@@ -237,7 +238,6 @@ class Gathering {
     const own = new Set(this.#options.map(({ key }) => key).filter((key) => key !== "config"));
     const foreign = new Set(this.#foreignOptions().map(({ key }) => key));
     const taken = new Set<string>();
-    const keysAbove = [...this.#settings.keys()];
     for (const [name, value] of content) {
       const key = this.#rules.fileAliases?.get(name) ?? name;
       const origin = `"${name}" in ${path}`;
@@ -249,7 +249,7 @@ class Gathering {
         this.problems.push(`${origin} sets the same option as another key`);
       } else {
         taken.add(key);
-        this.#setUnlessSet(key, { value, origin }, keysAbove);
+        this.#setUnlessSet(key, { value, origin });
       }
     }
   }
@@ -299,10 +299,10 @@ class Gathering {
     return this.#rules.foreign === undefined ? [] : optionsOf(this.#rules.foreign);
   }
 
-  #setUnlessSet(key: string, setting: Setting, keysAbove: readonly string[]): void {
+  #setUnlessSet(key: string, setting: Setting): void {
     const earlier = this.#settings.get(key);
     if (earlier === undefined) this.#settings.set(key, setting);
-    else this.overridden.push({ ...setting, key, overriddenBy: earlier.origin, keysAbove });
+    else this.overridden.push({ ...setting, key, overriddenBy: earlier.origin });
   }
 
   #readObject(path: string, readFile: OptionSources["readFile"]): readonly [string, unknown][] {
