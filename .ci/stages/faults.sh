@@ -3,7 +3,10 @@
 
 stage_kill() { long kill --cycles 6 --seed 1 --any-speed; }
 
-stage_chaos() { long chaos --minutes 1 --seed 1 --any-speed; }
+stage_chaos() {
+  long chaos --minutes 1 --seed 1 --any-speed
+  unshare --mount mount -t tmpfs tmpfs "$WORK" || skip "no disk could be filled without a tmpfs"
+}
 
 stage_losses() {
   unshare --net true || skip "there is no right to make network namespaces"
