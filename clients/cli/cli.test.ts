@@ -301,9 +301,11 @@ test("an answer that cannot be written is neither an absent key nor a failed wri
   assert.deepEqual(cluster.applied, ["PUT a 1"]);
 });
 
-test("whoever reads the answer may stop early", async () => {
+test("A list ends without an error if its reader stops early", async () => {
   const { run, cluster } = commandLine({ stdout: broken("EPIPE") });
-  cluster.fault = () => ({ status: 200, body: { ...ONE_PAGE, cursor: "more" } });
+  // Long lines fill the buffer for the first write within a few pages.
+  const items = ONE_PAGE.items.map((item) => ({ ...item, key: "k".repeat(1_000) }));
+  cluster.fault = () => ({ status: 200, body: { ...ONE_PAGE, items, cursor: "more" } });
   assert.deepEqual(await run("list"), [EXIT.ok, "", ""]);
 });
 
