@@ -229,9 +229,9 @@ test("history that no client compacts", async () => {
     const calm = await scrapeAll(cluster);
     const kv = clientOf(cluster);
     await kv.admin.changeSettings({ historyKept: true });
-    // So small a node keeps 4 MiB.
+    // A small node keeps 32 MiB.
     const value = "v".repeat(MIB / 8);
-    for (let version = 0; version < 28; version += 1) await kv.put("key", value);
+    for (let version = 0; version < 7 * 32; version += 1) await kv.put("key", value);
     await kv.close();
     await complains(cluster.endpoints, "history");
     await alerts(cluster, calm, "RaftKvHistory");
