@@ -166,6 +166,8 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
   while (replies.length < batch.length && waits <= batch.length) {
     const next = firstReply(talker.sent, at);
     if (next === undefined) {
+      // A pipeline also waits until a key that it wrote with a time in the past has expired.
+      await passTime(talker);
       talker.clock.advance(WAIT_MS);
       await talker.say("");
       waits += 1;
