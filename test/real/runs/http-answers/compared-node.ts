@@ -9,6 +9,7 @@ const OWN_NUMBERS =
   /"(time|ttlMs|expiresAt|expiresInMs|idleMs|oldestMs|dueInMs|keptMs|triedAt|lease)":\d+/gu;
 const OWN_TEXTS = /"(message|token|ticket|clusterId|join|\w+Address|leader)":"(?:[^"\\]|\\.)*"/gu;
 const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
+const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
 const ONLY_FIELDS = /^GET \/(?:v1\/(?:status|cluster|clients|events|leases|watch)|openapi\.json)$/u;
 const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.js)$/u;
@@ -81,6 +82,7 @@ function headerLines({ rawHeaders }: IncomingMessage, method: string): string {
 function comparable(call: string, body: string): string {
   if (ONLY_HEAD.test(call)) return "";
   if (ONLY_FIELDS.test(call)) return Object.keys(JSON.parse(body)).join();
+  if (call === "GET /") return body.replace(OWN_VERSION, "raft-kv,");
   const masked = body.replace(OWN_NUMBERS, "$1").replace(OWN_TEXTS, "$1").replace(OWN_IDS, "id");
   // The cursor of a stream contains the id of an entry.
   return call.includes("/collections/") ? masked.replace(/"cursor":"[^"]+"/u, "cursor") : masked;
