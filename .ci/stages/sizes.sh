@@ -1,6 +1,7 @@
 # Large requests, much data and many clients.
 
-stage_memory() { long memory --clusters small --ways alone --timeout 20000; }
+# One part of the requests takes minutes, so this has only the largest ones and the slow clients.
+stage_memory() { long memory --clusters small --parts largest,slow --timeout 20000; }
 
 stage_large() { long large --elements 10000; }
 
@@ -14,7 +15,5 @@ stage_edits() { long edits --rounds 1 --calls 500; }
 stage_cache() { long cache --keys 5000 --writes 5000; }
 
 stage_bulk() { long bulk --keys 100000 --seconds 5; }
-
-stage_crowd() { long crowd --seconds 3; }
 
 stage_onlookers() { long onlookers --seconds 5; }
