@@ -122,4 +122,17 @@ export const REGRESSIONS: readonly Regression[] = [
     durationMs: 100_000,
     plainClients: true,
   },
+  {
+    found: "a command of 940 parts was still being staged when the check of liveness gave up",
+    seed: 667_606_875,
+    faults: [
+      "partition",
+      "bit-rot",
+      "helical",
+      "concurrent-changes",
+      "wiped-founder",
+      "long-commands",
+    ],
+    durationMs: 8_000,
+  },
 ];

@@ -139,15 +139,24 @@ function agree(cluster: Cluster): void {
   }
 }
 
+/**
+ * A simulated part is tiny, so staging one command can take a thousand round trips. The limit begins
+ * anew while that command grows. A command that is staged again and again gains no time.
+ */
 async function waitFor(
   cluster: Cluster,
   limitMs: number,
   missing: () => string | undefined,
   kind: ViolationKind = "not-live",
 ): Promise<void> {
-  const { scheduler } = cluster;
-  const endMs = scheduler.nowMs + limitMs;
+  const { scheduler, ledger } = cluster;
+  let endMs = scheduler.nowMs + limitMs;
+  let partCountMax = ledger.staging.partCount;
   for (;;) {
+    if (ledger.staging.partCount > partCountMax) {
+      partCountMax = ledger.staging.partCount;
+      endMs = scheduler.nowMs + limitMs;
+    }
     const what = missing();
     if (what === undefined) return;
     promised(kind, scheduler.nowMs < endMs, () => `after ${limitMs} ms of calm: ${what}`);

@@ -15,6 +15,10 @@ export class PlainStaging {
     return this.#parts.length > 0;
   }
 
+  get partCount(): number {
+    return this.#parts.length;
+  }
+
   /** No snapshot needs more for staged parts. */
   get heaviestBytes(): number {
     return this.#heaviestBytes;
