@@ -140,8 +140,8 @@ function agree(cluster: Cluster): void {
 }
 
 /**
- * A simulated part is tiny, so staging one command can take a thousand round trips. The limit begins
- * anew while that command grows. A command that is staged again and again gains no time.
+ * A simulated part is tiny, so staging one command can take a thousand round trips. The limit
+ * begins anew while that command grows. A command that is staged again and again gains no time.
  */
 async function waitFor(
   cluster: Cluster,
