@@ -1,6 +1,6 @@
 /**
- * The ports of clients: HTTP, unless they come through a program, and those of Redis and etcd if
- * they are asked for.
+ * The ports of clients: HTTP, unless they come through a program, and those of Redis, Sentinel
+ * and etcd if they are asked for.
  */
 
 import type { MemberView, Protocol } from "../../clients/contract.ts";
@@ -9,7 +9,7 @@ import { valueAdvice, valueLimit } from "../api/access/value-limit.ts";
 import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
 import { createApp, createHttpServer, type HttpServer, NodeHeaders } from "../api/http/index.ts";
 import type { Insight } from "../api/insight/index.ts";
-import { type Channels, RespServer, RespService } from "../api/resp/index.ts";
+import { type Channels, RespServer, RespService, SentinelService } from "../api/resp/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -49,6 +49,7 @@ export class ClientPorts {
   readonly #certificate: Certificate | undefined;
   readonly #http: HttpServer | undefined;
   #redis: RespServer | undefined;
+  #sentinel: RespServer | undefined;
   #etcd: EtcdServer | undefined;
 
   constructor(parts: ClientPortParts) {
@@ -63,20 +64,38 @@ export class ClientPorts {
 
   /** Resolves when clients are being answered. */
   async open(): Promise<void> {
-    const { listen, redisListen, etcdListen } = this.#parts.config;
+    const { listen, redisListen, sentinelListen, etcdListen } = this.#parts.config;
     const http = this.#http;
     if (http !== undefined) await completion((done) => http.listen(listen.port, done));
     if (redisListen !== undefined) {
       const redis = this.#createRedis(redisListen.host);
       await completion((done) => redis.listen(redisListen.port, done));
       this.#redis = redis;
-      this.#announceRedis({ host: redisListen.host, port: redis.port });
+      const address = this.#announced({ host: redisListen.host, port: redis.port });
+      this.#parts.channels.others.announce(address);
+      if (sentinelListen !== undefined) await this.#openSentinel(sentinelListen, address);
     }
     if (etcdListen !== undefined) {
       const etcd = this.#createEtcd(etcdListen.host);
       await completion((done) => etcd.listen(etcdListen.port, done));
       this.#etcd = etcd;
     }
+  }
+
+  async #openSentinel(listen: HostPort, redis: HostPort): Promise<void> {
+    const { config, modes, channels } = this.#parts;
+    const server = this.#createRedis(listen.host, true);
+    await completion((done) => server.listen(listen.port, done));
+    this.#sentinel = server;
+    const sentinel = { host: this.#announced(listen).host, port: server.port };
+    this.redisService.sentinel = new SentinelService({
+      own: { id: config.id, redis, sentinel },
+      gateway: modes.gateway,
+      others: channels.others,
+      clock: new SystemClock(),
+      electionTimeoutMs: config.electionTimeoutMs,
+      clients: () => this.redisService.clients,
+    });
   }
 
   get certificateEndsAt(): number | undefined {
@@ -86,7 +105,7 @@ export class ClientPorts {
   get connections(): { readonly http: number; readonly redis: number; readonly etcd: number } {
     return {
       http: this.#http?.connectionCount ?? 0,
-      redis: this.#redis?.connectionCount ?? 0,
+      redis: (this.#redis?.connectionCount ?? 0) + (this.#sentinel?.connectionCount ?? 0),
       etcd: this.#etcd?.connectionCount ?? 0,
     };
   }
@@ -120,10 +139,22 @@ export class ClientPorts {
   }
 
   /** Sends clients away from a node that is about to stop. */
-  dismiss(done: () => void): void {
+  dismiss(done: () => void, clock: PausingClock): void {
+    let left = 2;
+    const oneDone = (): void => {
+      left -= 1;
+      if (left === 0) done();
+    };
     this.#etcd?.dismiss();
-    if (this.#http === undefined) done();
-    else this.#http.dismiss(done);
+    if (this.#http === undefined) oneDone();
+    else this.#http.dismiss(oneDone);
+    // Some libraries drop their connections at a switch, and repeat what was not answered yet.
+    const drained = (): void => {
+      this.redisService.sentinel?.choice.leave();
+      oneDone();
+    };
+    if (this.#redis === undefined) oneDone();
+    else this.#redis.drain(drained, clock);
   }
 
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
@@ -133,16 +164,18 @@ export class ClientPorts {
     else this.#http.drain(graceMs, done, clock);
     // Nothing waits for these ports, because an idle client may take seconds to notice its end.
     this.#redis?.close(graceMs, undefined, clock);
+    this.redisService.sentinel?.choice.close();
+    this.#sentinel?.close(graceMs, undefined, clock);
     this.#etcd?.close(graceMs, undefined, clock);
   }
 
   /** A port that listens on all interfaces is announced with the host for clients. */
-  #announceRedis(listening: HostPort): void {
-    const { config, channels } = this.#parts;
+  #announced(listening: HostPort): HostPort {
+    const { config } = this.#parts;
     const isEverywhere = listening.host === "0.0.0.0" || listening.host === "::";
     const ownHost = isEverywhere ? parseHostPort(config.own.client)?.host : undefined;
     const reached = { host: ownHost ?? listening.host, port: listening.port };
-    channels.others.announce(redisAddressOf(config, this.#certificate, reached));
+    return redisAddressOf(config, this.#certificate, reached);
   }
 
   #limitsOf(protocol: Protocol): PortLimits {
@@ -208,8 +241,9 @@ export class ClientPorts {
     });
   }
 
-  #createRedis(bindAddress: string): RespServer {
+  #createRedis(bindAddress: string, isSentinel = false): RespServer {
     return new RespServer({
+      isSentinel,
       service: this.redisService,
       clock: new SystemClock(),
       logger: this.#parts.log,
@@ -262,8 +296,8 @@ export function redisAddressOf(
 }
 
 function sharesOf(config: ServerConfig, hasHttp: boolean, log: Logger): Shares {
-  const { redisListen, etcdListen, maxConnections, maxWatches } = config;
-  const ports = [hasHttp, redisListen, etcdListen].filter(Boolean).length;
+  const { redisListen, sentinelListen, etcdListen, maxConnections, maxWatches } = config;
+  const ports = [hasHttp, redisListen, sentinelListen, etcdListen].filter(Boolean).length;
   const openFiles = openFilesLimit();
   const shares = shareFiles(openFiles, {
     members: config.members.length || MEMBERS_EXPECTED,

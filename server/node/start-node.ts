@@ -129,12 +129,13 @@ function logStart(
     readonly hasClientPort: boolean;
   },
 ): void {
-  const { listen, peerListen, redisListen, etcdListen, members } = config;
+  const { listen, peerListen, redisListen, sentinelListen, etcdListen, members } = config;
   log.info(
     {
       client: hasClientPort ? formatHostPort(listen) : undefined,
       peer: formatHostPort(peerListen),
       redis: redisListen === undefined ? undefined : formatHostPort(redisListen),
+      sentinel: sentinelListen === undefined ? undefined : formatHostPort(sentinelListen),
       etcd: etcdListen === undefined ? undefined : formatHostPort(etcdListen),
       members: members.length,
     },
@@ -159,9 +160,9 @@ interface Running {
  * requests are taken, and what is under way can end.
  */
 function stop(running: Running, done: () => void): void {
-  const { modes, clients, discovering } = running;
+  const { modes, clients, discovering, stopClock } = running;
   discovering.stop();
-  modes.leave(() => clients.dismiss(() => end(running, done)));
+  modes.leave(() => clients.dismiss(() => end(running, done), stopClock));
 }
 
 function end(running: Running, done: () => void): void {

@@ -73,9 +73,10 @@ export class CommandTable {
   /** The scripts that clients have sent. */
   readonly scripts = new ScriptTexts();
 
-  constructor(featureLevel: () => number) {
+  /** Without `commands`, the table has those of the Redis port. */
+  constructor(featureLevel: () => number, commands?: Commands) {
     this.#featureLevel = featureLevel;
-    this.#commands = {
+    this.#commands = commands ?? {
       ...STRING_COMMANDS,
       ...COUNTER_COMMANDS,
       ...BIT_COMMANDS,
@@ -125,9 +126,10 @@ export class CommandTable {
   /** Whether the command may have to wait until the cluster has its first feature level. */
   needsLevel([name = "", word]: readonly ByteString[]): boolean {
     if (featuresAt(this.featureLevel).hasLevel) return false;
-    if (name.toLowerCase() === "select") return word !== "0";
     const command = this.named(name);
-    if (command?.group === "scripting" || command?.flags.includes("write") === true) return true;
+    if (command === undefined) return false;
+    if (name.toLowerCase() === "select") return word !== "0";
+    if (command.group === "scripting" || command.flags.includes("write")) return true;
     return this.earlyText(name) !== undefined;
   }
 

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { createLogger } from "../../platform/logger.ts";
@@ -6,6 +7,7 @@ import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Channels } from "./channels/channels.ts";
 import { RespServer } from "./resp-server.ts";
 import { RespService } from "./resp-service.ts";
+import { PortNode } from "./testing/ports.ts";
 
 const PORT_BUSY = "a free port is needed";
 
@@ -78,4 +80,44 @@ test("a client that does not close after the end is cut off", async () => {
   await closed;
   leave();
   await new Promise<void>((resolve) => server.close(0, resolve));
+});
+
+async function listening({ service, gateway: { clock } }: PortNode, isSentinel: boolean) {
+  const logger = createLogger({ level: "error", format: "json", nodeId: 1 });
+  const place = { bindAddress: "127.0.0.1", connectionsMax: 10, isSentinel };
+  const server = new RespServer({ service, clock, logger, ...place });
+  const error = await new Promise<Error | undefined>((resolve) => server.listen(0, resolve));
+  assert.equal(error, undefined, PORT_BUSY);
+  return server;
+}
+
+test("a Sentinel port turns new connections away until its node has a leader", async () => {
+  const node = new PortNode(1, true);
+  node.setLeader(false);
+  const server = await listening(node, true);
+  const refused = await ask(server.port, "PING\r\n");
+  assert.equal(refused.told, "-CLUSTERDOWN this node has no leader: use another one\r\n");
+  node.setLeader(true);
+  const served = await ask(server.port, "DBSIZE\r\nQUIT\r\n");
+  assert.match(served.told, /^-ERR unknown command 'DBSIZE'.*\r\n\+OK\r\n$/u);
+  for (const { leave } of [refused, served]) leave();
+  await new Promise<void>((resolve) => server.close(0, resolve));
+});
+
+test("a port that drains waits one second for a transaction that is never finished", async () => {
+  const node = new PortNode(1, false);
+  const { clock } = node.gateway;
+  const server = await listening(node, false);
+  const socket = connect({ port: server.port, host: "127.0.0.1" });
+  socket.write("MULTI\r\n");
+  await once(socket, "data");
+  let isDrained = false;
+  server.drain(() => {
+    isDrained = true;
+  }, clock);
+  clock.advance(990);
+  assert.equal(isDrained, false);
+  clock.advance(10);
+  assert.equal(isDrained, true);
+  await new Promise<void>((resolve) => server.close(1_000, resolve));
 });

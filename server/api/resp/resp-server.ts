@@ -1,4 +1,4 @@
-/** The port for Redis clients: its sockets and their limits. connection/ handles the protocol. */
+/** The Redis or Sentinel port: its sockets and their limits. connection/ handles the protocol. */
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
@@ -8,6 +8,7 @@ import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
+import { NO_LEADER_TEXT } from "./commands/sentinel.ts";
 import type { Connection } from "./connection/connection.ts";
 import type { Port } from "./connection/output.ts";
 import type { ClientInfo } from "./connection/session.ts";
@@ -20,11 +21,16 @@ export interface RespServerOptions extends PortLimits {
   readonly bindAddress: string;
   /** Undefined for a port without TLS. */
   readonly certificate?: PortCertificate | undefined;
+  /** The port of `service.sentinel`, which must be set once the port listens. */
+  readonly isSentinel?: boolean;
   readonly handshakeMs?: number | undefined;
 }
 
 const KEEP_ALIVE_MS = 60_000;
 const HANDSHAKE_MS = 5_000;
+/** How long a stopping node goes on with the commands that it has received. */
+const DRAIN_MS_MAX = 1_000;
+const LOOK_MS = 10;
 const SPEAKS_TLS = "-ERR This port speaks TLS.\r\n";
 const TOO_MANY = "-ERR max number of clients reached\r\n";
 
@@ -71,7 +77,7 @@ export class RespServer {
   listen(port: number, done: (error: Error | undefined) => void): void {
     const { bindAddress: host, logger } = this.#options;
     this.#server.once("listening", () => {
-      this.#options.service.port = this.port;
+      if (this.#options.isSentinel !== true) this.#options.service.port = this.port;
     });
     listenAt(this.#server, { host, port }, done, (error) => {
       logger.error({ error: error.message }, "the server for Redis clients reported an error");
@@ -94,7 +100,23 @@ export class RespServer {
   }
 
   /**
-   * Accepts no more connections, and closes each one after its commands were answered, or after
+   * Accepts no more connections, and closes each one when it has answered what it has received.
+   * `done` is called when all are answered, or out of time. `clock` pauses during long work.
+   */
+  drain(done: () => void, clock: Pick<Clock, "after" | "now">): void {
+    this.#server.close();
+    for (const connection of this.#connections.values()) connection.drain();
+    const endsMs = clock.now() + DRAIN_MS_MAX;
+    const look = (): void => {
+      const isAnswering = [...this.#connections.keys()].some(({ writable }) => writable);
+      if (isAnswering && clock.now() < endsMs) clock.after(LOOK_MS, look);
+      else done();
+    };
+    look();
+  }
+
+  /**
+   * Accepts no more connections, and closes each one after its commands in progress, or after
    * `graceMs`. `done` is called once none is left.
    */
   close(graceMs: number, done: () => void = () => {}, clock?: Pick<Clock, "after">): void {
@@ -111,23 +133,31 @@ export class RespServer {
       socket.destroy();
       return;
     }
+    const { service, isSentinel = false } = this.#options;
+    // Lettuce asks the next Sentinel only if it cannot connect to this one.
+    if (isSentinel && service.sentinel?.choice.isCutOff !== false) {
+      socket.write(`-${NO_LEADER_TEXT}\r\n`);
+      endSoon(socket, this.#options.clock);
+      return;
+    }
     const free = this.#places.take(socket.remoteAddress ?? "");
     if (typeof free === "string") {
-      this.#options.service.traffic.rejectedConnections += 1;
+      service.traffic.rejectedConnections += 1;
       socket.write(TOO_MANY);
       endSoon(socket, this.#options.clock);
       return;
     }
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const { service } = this.#options;
     const client = service.newClient(
       `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? 0}`,
       `${socket.localAddress ?? "?"}:${socket.localPort ?? 0}`,
+      isSentinel,
     );
     const connection = service.connect({
       client,
       observed: service.activity.clientOf("redis", socket),
       port: portOf(socket, client, this.#options),
+      isSocket: true,
       destroy: () => socket.destroy(),
     });
     this.#connections.set(socket, connection);

@@ -1,6 +1,6 @@
 /**
  * What all Redis connections of a node share: commands, scripts and waiting clients.
- * A connection is a socket of the Redis port (resp-server.ts) or an HTTP request.
+ * A connection is a socket of the Redis or Sentinel port (resp-server.ts), or an HTTP request.
  */
 import type { Clock } from "../../../raft/index.ts";
 import type { HostPort } from "../../platform/address.ts";
@@ -30,7 +30,11 @@ import type { Traffic } from "./connection/traffic.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
 import { budgetOf } from "./level-rules.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import type { SentinelService } from "./sentinel/sentinel-service.ts";
 import { REDIS_VERSION } from "./version.ts";
+
+/** Beyond this number of addresses, the one that asked longest ago is forgotten. */
+const ASKERS_MAX = 10_000;
 
 export interface RespServiceOptions extends PortLimits {
   readonly gateway: NodeGateway;
@@ -56,6 +60,8 @@ interface Transport {
   /** The client that a trusted proxy has named. */
   readonly forwardedFor?: string | undefined;
   readonly port: Port;
+  /** False for an HTTP request, whose end tells its client nothing. */
+  readonly isSocket?: boolean;
   /** Closes the connection at once. */
   destroy(): void;
 }
@@ -63,6 +69,8 @@ interface Transport {
 export class RespService {
   /** The number of the Redis port; 0 without one. */
   port = 0;
+  /** Undefined without a Sentinel port. */
+  sentinel: SentinelService | undefined;
   readonly memory: MemoryAccount;
   readonly #options: RespServiceOptions;
   readonly #table: CommandTable;
@@ -74,6 +82,8 @@ export class RespService {
   readonly #connections = new Map<Connection, Transport>();
   readonly #node: NodeView;
   readonly #waiting: Waiting;
+  /** The addresses that have asked the Redis port for its master. */
+  readonly #askers = new Set<string>();
   #lastId = 0;
   #nodeId = 0;
 
@@ -86,7 +96,8 @@ export class RespService {
     this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
     const keyring = options.keyring ?? new Keyring(gateway);
     const longCalls = new LongCalls(keyring, clock);
-    this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
+    const onLost = (): void => void this.#accounts.outage.noticed();
+    this.#waiting = new Waiting({ gateway, clock, others: options.channels.others, onLost });
     const waiting = this.#waiting;
     const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
     const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
@@ -114,8 +125,7 @@ export class RespService {
   #nodeView(): NodeView {
     const options = this.#options;
     const { gateway } = options;
-    const clients = (): readonly ClientInfo[] =>
-      [...this.#connections.values()].map(({ client }) => client);
+    const clients = (): readonly ClientInfo[] => this.clients;
     return {
       clocks: gateway.clocks,
       clockOffset: new ClockOffset(),
@@ -154,10 +164,28 @@ export class RespService {
       },
       advertised: options.advertised,
       sentinels: () => sentinelsOf(gateway, options.channels.others),
+      askedForMaster: (client) => this.#noteAsker(hostOf(client)),
       evictionIn: (database) => policyOf(gateway.reader.quotas, database),
       info: (sections, isVisible, selected) =>
         infoText(gateway, this.#facts, sections, { isVisible, selected }),
     };
+  }
+
+  #noteAsker(host: string): void {
+    this.#askers.delete(host);
+    this.#askers.add(host);
+    const [oldest = host] = this.#askers;
+    if (this.#askers.size > ASKERS_MAX) this.#askers.delete(oldest);
+  }
+
+  /** A client without Sentinels would only come back, and lose the state of its connection. */
+  #shouldMove(client: ClientInfo): boolean {
+    if (!this.#accounts.outage.isLong) return false;
+    return this.sentinel !== undefined || this.#askers.has(hostOf(client));
+  }
+
+  get clients(): readonly ClientInfo[] {
+    return [...this.#connections.values()].map(({ client }) => client);
   }
 
   get #facts(): ServerFacts {
@@ -187,27 +215,30 @@ export class RespService {
     return this.#meters.activity;
   }
 
-  newClient(address: string, localAddress: string): ClientInfo {
+  newClient(address: string, localAddress: string, isAtSentinel = false): ClientInfo {
     this.#lastId += 1;
     this.#nodeId ||= this.#options.gateway.status().nodeId;
     const id = clientIdOf(this.#nodeId, this.#lastId);
     const sinceMs = this.#options.gateway.clocks.wallTimeMs;
-    return { id, address, localAddress, sinceMs, name: "", library: "", libraryVersion: "" };
+    const unnamed = { name: "", library: "", libraryVersion: "" };
+    return { id, address, localAddress, sinceMs, isAtSentinel, ...unnamed };
   }
 
   /** The transport must report its end to `closed`. */
   connect(transport: Transport): Connection {
     const { client, observed, port } = transport;
     observed.name = () => client.name;
+    const sentinel = client.isAtSentinel === true ? this.sentinel : undefined;
     const connection = new Connection({
       observer: new Observer(this.#meters, observed, transport.forwardedFor),
       port,
-      table: this.#table,
+      table: sentinel?.table ?? this.#table,
       accounts: this.#accounts,
       client,
       node: this.#node,
-      channels: this.#options.channels,
-      notifications: this.#notifications,
+      channels: sentinel?.channels ?? this.#options.channels,
+      notifications: sentinel?.notifications ?? this.#notifications,
+      shouldMove: transport.isSocket === true ? () => this.#shouldMove(client) : undefined,
       opening: this.#opening,
       allUnread: this.#allUnread,
     });
@@ -218,6 +249,10 @@ export class RespService {
   closed(connection: Connection): void {
     if (this.#connections.delete(connection)) connection.closed();
   }
+}
+
+function hostOf({ address }: ClientInfo): string {
+  return address.slice(0, address.lastIndexOf(":"));
 }
 
 /**

@@ -310,6 +310,11 @@ const BAD_VALUES: readonly (readonly [readonly string[], RegExp])[] = [
   [["--id", "1", "--lease-drift-bound", "1"], /must be a fraction from 0 to below 1/u],
   [["--id", "1", "--segment-bytes", "16MB"], /must be a number of bytes such as/u],
   [["--id", "1", "--log-format", "xml"], /must be one of auto, json, text/u],
+  [["--id", "1", "--sentinel-listen", "127.0.0.1:26379"], /needs --redis-listen/u],
+  [
+    ["--id", "1", "--redis-listen", "127.0.0.1:6379", "--sentinel-listen", "0.0.0.0:26379"],
+    /^--sentinel-listen 0\.0\.0\.0:26379 can be reached from other machines/u,
+  ],
   [["--id", "1", "--insecure=maybe"], /must be true or false/u],
   [["--id", "1", "--config", "none.json"], /^cannot read none\.json: ENOENT/u],
 ];

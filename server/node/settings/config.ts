@@ -138,7 +138,12 @@ export const serverSchema = z.strictObject({
   redisAdvertise: hostPort().optional().meta({
     title: "HOST:PORT",
     description:
-      "The address in answers to Sentinel clients. Default: the one at which the client has reached the node; if the certificate covers only the host of the address for clients, that host.",
+      "The address of the Redis port in answers to Sentinel clients; its host is also that of the Sentinel port. Default: the one at which the client has reached the node, or at which the port listens; if that is 0.0.0.0, or the certificate does not cover it, the host of the address for clients.",
+  }),
+  sentinelListen: hostPort().optional().meta({
+    title: "HOST:PORT",
+    description:
+      "The address at which Redis clients ask for a working node, as at a Redis Sentinel, such as 127.0.0.1:26391. Needs --redis-listen. Default: none.",
   }),
   etcdListen: hostPort().optional().meta({
     title: "HOST:PORT",
@@ -383,6 +388,9 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
   }
   if (options.tlsClientCa !== undefined && options.tlsCert === undefined) {
     problems.push("--tls-client-ca needs --tls-cert and --tls-key");
+  }
+  if (options.sentinelListen !== undefined && options.redisListen === undefined) {
+    problems.push("--sentinel-listen needs --redis-listen");
   }
   if (options.engine === "memory" && (options.stateBytesMax ?? 0) > STATE_BYTES_MAX) {
     problems.push("--state-bytes-max: more than 8GiB needs another --engine, such as disk");

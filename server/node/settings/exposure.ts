@@ -7,6 +7,7 @@ interface Exposure {
   readonly listen: HostPort;
   readonly peerListen: HostPort;
   readonly redisListen?: HostPort | undefined;
+  readonly sentinelListen?: HostPort | undefined;
   readonly etcdListen?: HostPort | undefined;
   readonly peerEncryption?: PeerEncryption | undefined;
   readonly tlsCert?: string | undefined;
@@ -28,6 +29,7 @@ export function exposureProblems(exposure: Exposure): readonly string[] {
   for (const [flag, address] of [
     ["--listen", listen],
     ["--redis-listen", redisListen],
+    ["--sentinel-listen", exposure.sentinelListen],
     ["--etcd-listen", etcdListen],
   ] as const) {
     if (address === undefined || isLoopback(address.host)) continue;

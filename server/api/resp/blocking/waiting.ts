@@ -45,6 +45,8 @@ interface Place {
 }
 
 export interface WaitingParts {
+  /** Called when a check finds that the node has lost the cluster. */
+  readonly onLost?: () => void;
   readonly gateway: Pick<NodeGateway, "clocks" | "onAdvance" | "read" | "reader" | "status">;
   readonly clock: Pick<Clock, "after">;
   readonly others: Pick<OtherNodes, "ownWaits" | "tellWaits" | "waits">;
@@ -79,6 +81,7 @@ export class Waiting {
   /** Changes up to this revision have woken their waiters. */
   #revision = 0;
   #isHooked = false;
+  readonly #onLost: WaitingParts["onLost"];
   #check: Timer | undefined;
   #lastId = 0;
   #lastSince = 0;
@@ -87,11 +90,12 @@ export class Waiting {
   #begun: Place[] = [];
   #ended: number[] = [];
 
-  constructor({ gateway, clock, others, origin = randomUUID() }: WaitingParts) {
+  constructor({ gateway, clock, others, onLost, origin = randomUUID() }: WaitingParts) {
     this.#gateway = gateway;
     this.#clock = clock;
     this.#others = others;
     this.#origin = origin;
+    this.#onLost = onLost;
   }
 
   /** The number of commands that wait. */
@@ -283,6 +287,7 @@ export class Waiting {
     if (this.#all.size === 0) return;
     this.#gateway.read(READ, (outcome) => {
       const isLost = outcome.kind === "refused";
+      if (isLost) this.#onLost?.();
       if (!isLost) for (const key of [...this.#places.keys()]) this.#serve(key);
       else if (wasLost) {
         for (const { waiter } of [...this.#all]) waiter.lost?.(refusalText(outcome.reason));

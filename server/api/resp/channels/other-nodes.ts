@@ -8,15 +8,15 @@
  * - A message that does not fit into the buffer for a node is lost. If that happens to a count, the
  *   node gets a new connection and all counts.
  *
- * The nodes also tell each other who waits for elements (waits.ts), of SCRIPT FLUSH, and where
- * their Redis ports are.
+ * The nodes also tell each other who waits for elements (waits.ts), of SCRIPT FLUSH, where their
+ * Redis ports are, and which node their Sentinel ports name.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { AsideListener, AsideState, AsideTalk } from "../../../replica/peer/index.ts";
 import { NAME_KINDS, Names } from "./names.ts";
-import { type Count, decodeTalk, encodeTalk } from "./talk.ts";
+import { type Beacon, type Count, decodeTalk, encodeTalk } from "./talk.ts";
 import { type Wait, Waits } from "./waits.ts";
 
 /** How long a subscription waits for the other nodes. */
@@ -68,6 +68,8 @@ export class OtherNodes implements AsideListener {
   readonly #flushListeners: (() => void)[] = [];
   #talk: AsideTalk | undefined;
   #address: HostPort | undefined;
+  #beacon: Beacon | undefined;
+  #beaconListener: (id: number, beacon: Beacon) => void = () => {};
   /** The number of the last question. */
   #asked = 0;
   #waiting: readonly Waiting[] = [];
@@ -98,6 +100,16 @@ export class OtherNodes implements AsideListener {
   announce(address: HostPort): void {
     this.#address = address;
     for (const [id, { state }] of this.#nodes) if (state === "open") this.#tellAddress(id);
+  }
+
+  /** A new connection begins with the last beacon. One that is dropped is not repeated. */
+  sendBeacon(beacon: Beacon): void {
+    this.#beacon = beacon;
+    for (const id of this.#nodes.keys()) this.#tellBeacon(id);
+  }
+
+  onBeacon(listener: (id: number, beacon: Beacon) => void): void {
+    this.#beaconListener = listener;
   }
 
   /** Returns the number of subscriptions to which the message was sent. */
@@ -157,6 +169,7 @@ export class OtherNodes implements AsideListener {
     node.isAwaited = state !== "closed";
     if (state === "open") {
       this.#tellAddress(id);
+      this.#tellBeacon(id);
       this.#tell(id, countsOf(this.#own.names));
       this.#tellWaits(id, this.ownWaits(), []);
       this.#ask(id);
@@ -210,6 +223,9 @@ export class OtherNodes implements AsideListener {
       case "address":
         node.port = { id, host: talk.host, port: talk.port, isConnected: true };
         return;
+      case "beacon":
+        this.#beaconListener(id, talk);
+        return;
       case undefined:
     }
   }
@@ -247,6 +263,10 @@ export class OtherNodes implements AsideListener {
   #tellAddress(id: number): void {
     if (this.#address === undefined) return;
     if (!this.#send(id, encodeTalk({ kind: "address", ...this.#address }))) this.#talk?.renew(id);
+  }
+
+  #tellBeacon(id: number): void {
+    if (this.#beacon !== undefined) this.#send(id, encodeTalk({ kind: "beacon", ...this.#beacon }));
   }
 
   #ask(id: number): void {

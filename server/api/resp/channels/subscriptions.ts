@@ -34,7 +34,7 @@ interface Prepared {
 
 export interface SubscriptionSources {
   readonly channels: Channels;
-  readonly notifications: Notifications;
+  readonly notifications: Pick<Notifications, "choose" | "setting" | "subscribe" | "unsubscribe">;
 }
 
 export class Subscriptions implements EventSubscriber {

@@ -22,6 +22,18 @@ const PINNED: readonly (readonly [Talk, hex: string])[] = [
   ],
   [{ kind: "script-flush" }, "05"],
   [{ kind: "address", host: "a", port: 6379 }, "060100000061eb180000"],
+  [
+    {
+      kind: "beacon",
+      host: "a",
+      port: 1,
+      state: "stopping",
+      epoch: 4,
+      master: 3,
+      isMasterDown: true,
+    },
+    "07010000006101000000020400000000000000030000000000000001",
+  ],
 ];
 
 const decodeHex = (hex: string) => decodeTalk(Buffer.from(hex, "hex"));
@@ -40,5 +52,5 @@ test("fields that a later release appends are ignored", () => {
 test("talk that is cut off, unknown or impossible is ignored", () => {
   for (const [, hex] of PINNED) assert.equal(decodeHex(hex.slice(0, -2)), undefined, hex);
   const toPattern = "00010000000000000000";
-  for (const hex of ["07", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
+  for (const hex of ["08", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
 });

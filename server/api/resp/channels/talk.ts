@@ -6,6 +6,7 @@
 import { ByteReader, type ByteRules, ByteWriter } from "../../../../storage/index.ts";
 import {
   choice,
+  FLAG,
   type Format,
   list,
   STRING,
@@ -34,7 +35,20 @@ export type Talk =
   | { readonly kind: "waits"; readonly begun: readonly Wait[]; readonly ended: readonly number[] }
   | { readonly kind: "script-flush" }
   /** Where clients find the Redis port of the node. */
-  | { readonly kind: "address"; readonly host: string; readonly port: number };
+  | { readonly kind: "address"; readonly host: string; readonly port: number }
+  | ({ readonly kind: "beacon" } & Beacon);
+
+/** What a node with a Sentinel port says twice a second (sentinel/master-choice.ts). */
+export interface Beacon {
+  /** Where clients find the Sentinel port of the node. */
+  readonly host: string;
+  readonly port: number;
+  readonly state: "ready" | "unready" | "stopping";
+  /** The latest choice that the node knows; both are 0 before the first one. */
+  readonly epoch: number;
+  readonly master: number;
+  readonly isMasterDown: boolean;
+}
 
 export interface Count {
   readonly kind: NameKind;
@@ -79,6 +93,17 @@ const TALK: TalkFormat<Talk> = union("kind", {
   waits: [4, { begun: list(U32, WAIT), ended: list(U32, UINT) }],
   "script-flush": [5, {}],
   address: [6, { host: STRING, port: U32 }],
+  beacon: [
+    7,
+    {
+      host: STRING,
+      port: U32,
+      state: choice("ready", "unready", "stopping"),
+      epoch: UINT,
+      master: UINT,
+      isMasterDown: FLAG,
+    },
+  ],
 });
 
 class TalkError extends Error {}

@@ -47,15 +47,20 @@ function hello([version, ...options]: readonly ByteString[], session: Session): 
     // HELLO may change the version for its own reply and the following ones.
     reply.protocol = protocol;
     session.reply.protocol = protocol;
-    reply.map(7);
+    const role = session.client.isAtSentinel
+      ? ([["mode", "sentinel"]] as const)
+      : ([
+          ["mode", "standalone"],
+          ["role", "master"],
+        ] as const);
     const fields = [
       ["server", "redis"],
       ["version", session.node.version],
       ["proto", protocol],
       ["id", session.client.id],
-      ["mode", "standalone"],
-      ["role", "master"],
+      ...role,
     ] as const;
+    reply.map(fields.length + 1);
     for (const [field, value] of fields) {
       reply.bulk(field);
       if (typeof value === "number") reply.integer(value);

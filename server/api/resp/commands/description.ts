@@ -39,6 +39,8 @@ export interface CommandDescription {
   readonly createsAt?: number;
   /** Returns the keys that have no fixed position, for COMMAND GETKEYS. */
   readonly movableKeys?: (words: readonly ByteString[]) => readonly ByteString[];
+  /** Any valid token may send the command, whatever channels it names. */
+  readonly isForAll?: boolean;
   readonly group:
     | "string"
     | "bitmap"

@@ -54,6 +54,15 @@ export function scriptInfoText(wanted: readonly string[]): string {
   return textOf({ server: SOFTWARE, replication: { role: "master" } }, wanted);
 }
 
+/** `own` are the fields of the section `server` that differ between nodes. */
+export function sentinelInfoText(
+  own: Section,
+  sentinel: Section,
+  wanted: readonly string[],
+): string {
+  return textOf({ server: { ...SOFTWARE, redis_mode: "sentinel", ...own }, sentinel }, wanted);
+}
+
 function textOf(all: Readonly<Record<string, Section>>, wanted: readonly string[]): string {
   const sections = Object.entries(all).filter(
     ([name]) => wanted.length === 0 || wanted.some((one) => ALL.has(one) || one === name),
@@ -112,7 +121,6 @@ function sectionsOf(
   selected: number,
 ): Readonly<Record<string, Section>> {
   const status = gateway.status();
-  const isLeader = status.role === "leader";
   return {
     server: {
       ...SOFTWARE,
@@ -146,8 +154,8 @@ function sectionsOf(
       keyspace_misses: facts.misses,
       evicted_keys: gateway.reader.cache.evictions,
     },
-    // Every node accepts writes, so tools that look for a master find one at each node.
-    replication: { role: "master", connected_slaves: isLeader ? status.progress.length : 0 },
+    // Every node accepts writes, so each is a master, and ROLE and SENTINEL list no replicas.
+    replication: { role: "master", connected_slaves: 0 },
     cluster: { cluster_enabled: 0 },
     raft: {
       // Libraries put all sections into one table, where `role` says that writes are taken.

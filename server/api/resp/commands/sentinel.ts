@@ -1,23 +1,27 @@
 /**
- * SENTINEL and ROLE: how clients find the node to talk to when theirs is gone. Every node takes
- * every command, so each one that is asked names itself, as long as it hears a leader. A client
- * with the addresses of all nodes as its Sentinels goes on at the next one.
+ * SENTINEL and ROLE: how clients find the node to talk to when theirs is gone. The Sentinel port
+ * (sentinel/) gives these answers with its own view.
+ *
+ * Every node takes every command, so a Redis port names itself, as long as it hears a leader. A
+ * client with the addresses of all nodes as its Sentinels goes on at the next one.
  *
  * Redisson instead polls a random Sentinel every second, and would move all its connections each
  * time. So a connection that polls is told the leader, on which all nodes agree.
  */
 import type { ByteString } from "../../../kv/index.ts";
+import type { HostPort } from "../../../platform/address.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Action, fail, now } from "../action.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
-import type { Sentinel, Session } from "../connection/session.ts";
+import type { ClientInfo, Sentinel, Session } from "../connection/session.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { runIdOf } from "./info.ts";
 
-/** The master's name in the examples of Sentinel. Any other name is answered, too. */
-const NAME = "mymaster";
-const NO_LEADER = fail("CLUSTERDOWN this node has no leader: use another one");
+/** The master's name in the examples of Sentinel. A Redis port answers any other name, too. */
+export const MASTER_NAME = "mymaster";
+export const NO_LEADER_TEXT = "CLUSTERDOWN this node has no leader: use another one";
+export const NO_LEADER = fail(NO_LEADER_TEXT);
 /** The fields that a master and a Sentinel share. */
 const LINK = {
   "link-pending-commands": 0,
@@ -25,10 +29,24 @@ const LINK = {
   "last-ping-sent": 0,
   "last-ok-ping-reply": 0,
   "last-ping-reply": 0,
-  "down-after-milliseconds": 30_000,
 } as const;
 /** Other libraries ask for the Sentinels once on a connection. */
 const POLLS_MIN = 2;
+
+interface Shown extends HostPort {
+  readonly runId: string;
+  readonly isDown: boolean;
+}
+
+/** What a port tells one client. */
+export interface SentinelView {
+  readonly hasLeader: boolean;
+  readonly epoch: number;
+  readonly downAfterMs: number;
+  readonly master: Shown;
+  /** The other ones. */
+  readonly sentinels: readonly Shown[];
+}
 
 export function sentinelsOf(gateway: Gateway, { ports }: OtherNodes): readonly Sentinel[] {
   const { clusterId } = gateway.status();
@@ -39,57 +57,61 @@ export function sentinelsOf(gateway: Gateway, { ports }: OtherNodes): readonly S
   }));
 }
 
-/** Returns the node to name as the master, unless it is this one. */
-function otherMasterOf({ client, node }: Session): Sentinel | undefined {
-  if ((client.sentinelPolls ?? 0) < POLLS_MIN) return undefined;
-  return node.sentinels?.().find(({ isLeader, isConnected }) => isLeader && isConnected);
+export function reachedAddress({ localAddress }: ClientInfo): HostPort {
+  const end = localAddress.lastIndexOf(":");
+  const host = localAddress.slice(0, end).replace(/^::ffff:(?=[\d.]+$)/u, "");
+  return { host, port: Number(localAddress.slice(end + 1)) };
 }
 
-function addressOf(session: Session): readonly [host: string, port: string] {
-  const { client, node } = session;
-  const other = otherMasterOf(session);
-  if (other !== undefined) return [other.host, String(other.port)];
-  const end = client.localAddress.lastIndexOf(":");
-  const host = client.localAddress.slice(0, end).replace(/^::ffff:(?=[\d.]+$)/u, "");
-  const reached = { host, port: Number(client.localAddress.slice(end + 1)) };
-  const shown = node.advertised?.(reached) ?? reached;
-  return [shown.host, String(shown.port)];
+function viewOfRedisPort({ client, node }: Session): SentinelView {
+  const { hasLeader, runId } = node;
+  const others = node.sentinels?.() ?? [];
+  const isPolling = (client.sentinelPolls ?? 0) >= POLLS_MIN;
+  const leader = others.find(({ isLeader, isConnected }) => isPolling && isLeader && isConnected);
+  const reached = reachedAddress(client);
+  const master = leader ?? { ...(node.advertised?.(reached) ?? reached), runId };
+  return {
+    hasLeader,
+    epoch: 0,
+    downAfterMs: 30_000,
+    master: { ...master, isDown: !hasLeader },
+    sentinels: others.map((other) => ({ ...other, isDown: !other.isConnected })),
+  };
 }
 
-function describe(name: ByteString, session: Session, reply: Reply): void {
-  const { node } = session;
-  const [ip, port] = addressOf(session);
+function describe(name: ByteString, view: SentinelView, reply: Reply): void {
+  const { host, port, runId, isDown } = view.master;
   answerFields(reply, {
     name,
-    ip,
+    ip: host,
     port,
-    runid: (otherMasterOf(session) ?? node).runId,
-    flags: node.hasLeader ? "master" : "master,s_down",
+    runid: runId,
+    flags: isDown ? "master,s_down" : "master",
     ...LINK,
+    "down-after-milliseconds": view.downAfterMs,
     "info-refresh": 0,
     "role-reported": "master",
     "role-reported-time": 0,
-    "config-epoch": 0,
+    "config-epoch": view.epoch,
     "num-slaves": 0,
-    "num-other-sentinels": node.sentinels?.().length ?? 0,
+    "num-other-sentinels": view.sentinels.length,
     quorum: 1,
     "failover-timeout": 180_000,
     "parallel-syncs": 1,
   });
 }
 
-function listSentinels({ client, node }: Session, reply: Reply): void {
-  const sentinels = node.sentinels?.() ?? [];
-  client.sentinelPolls = (client.sentinelPolls ?? 0) + 1;
+function listSentinels({ sentinels, downAfterMs }: SentinelView, reply: Reply): void {
   reply.list(sentinels.length);
-  for (const { runId, host, port, isConnected } of sentinels) {
+  for (const { runId, host, port, isDown } of sentinels) {
     answerFields(reply, {
       name: runId,
       ip: host,
       port,
       runid: runId,
-      flags: isConnected ? "sentinel" : "s_down,sentinel,disconnected",
+      flags: isDown ? "s_down,sentinel,disconnected" : "sentinel",
       ...LINK,
+      "down-after-milliseconds": downAfterMs,
       "last-hello-message": 0,
       "voted-leader": "?",
       "voted-leader-epoch": 0,
@@ -106,33 +128,46 @@ function answerFields(reply: Reply, values: Readonly<Record<string, string | num
   }
 }
 
-function sentinel([what = "", name]: readonly ByteString[], session: Session): Action {
+export function answerAsSentinel(
+  [what = "", name]: readonly ByteString[],
+  { node }: Session,
+  view: SentinelView,
+): Action {
   const asked = what.toUpperCase();
   if (asked === "MASTERS") {
     return now((reply) => {
       reply.list(1);
-      describe(NAME, session, reply);
+      describe(MASTER_NAME, view, reply);
     });
   }
-  if (asked === "MYID") return now((reply) => reply.bulk(session.node.runId));
+  if (asked === "MYID") return now((reply) => reply.bulk(node.runId));
   if (name === undefined) {
     return fail(`ERR wrong number of arguments for 'sentinel|${what.toLowerCase()}' command`);
   }
+  const { hasLeader, master } = view;
   switch (asked) {
     case "GET-MASTER-ADDR-BY-NAME":
-      return session.node.hasLeader ? now((reply) => reply.bulks(addressOf(session))) : NO_LEADER;
+      return hasLeader ? now((reply) => reply.bulks([master.host, `${master.port}`])) : NO_LEADER;
     case "MASTER":
-      return now((reply) => describe(name, session, reply));
+      return now((reply) => describe(name, view, reply));
     case "REPLICAS":
     case "SLAVES":
       return now((reply) => reply.list(0));
     case "SENTINELS":
-      return now((reply) => listSentinels(session, reply));
+      return now((reply) => listSentinels(view, reply));
     case "CKQUORUM":
-      return session.node.hasLeader ? now((reply) => reply.ok()) : NO_LEADER;
+      return hasLeader ? now((reply) => reply.ok()) : NO_LEADER;
     default:
       return fail(`ERR unknown subcommand '${what.slice(0, 128)}'. Try SENTINEL HELP.`);
   }
+}
+
+function sentinel(words: readonly ByteString[], session: Session): Action {
+  const { client, node } = session;
+  const asked = words[0]?.toUpperCase() ?? "";
+  if (asked.includes("MASTER")) node.askedForMaster?.(client);
+  if (asked === "SENTINELS") client.sentinelPolls = (client.sentinelPolls ?? 0) + 1;
+  return answerAsSentinel(words, session, viewOfRedisPort(session));
 }
 
 const server = { group: "server", keys: [0, 0, 0], flags: ["loading", "stale"] } as const;

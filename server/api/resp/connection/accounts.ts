@@ -77,7 +77,7 @@ export class Accounts {
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
   readonly tracked: TrackingTable;
-  readonly #outage: Outage;
+  readonly outage: Outage;
   readonly #gateways = new WeakMap<Principal, Gateway>();
   readonly #everybodys: Gateway;
 
@@ -85,14 +85,14 @@ export class Accounts {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
     this.tracked = new TrackingTable(parts);
-    this.#outage = new Outage(gateway, clock);
+    this.outage = new Outage(gateway, clock);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
   runsOf(caller: Caller | undefined, memory: RequestMemory, hasGone: () => boolean): Runs {
     const { clock, workClock, waiting, written, limits, valueBytesMax } = this.parts;
-    const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
+    const store = new PatientStore(this.#gatewayOf(caller), this.outage, hasGone);
     return new Runs({
       store,
       clock,
@@ -303,7 +303,7 @@ export class Account {
     if (caller === EVERYBODY || caller?.isAdmin === true) return undefined;
     const name = words[0]?.toLowerCase() ?? "";
     if (caller === undefined) return BEFORE_ALL.has(name) ? undefined : NO_AUTH;
-    const needs = channelNeeds(name, words);
+    const needs = command.isForAll === true ? [] : channelNeeds(name, words);
     if (!needs.every((need) => may(caller, need))) return NO_CHANNEL;
     switch (name) {
       case "client":

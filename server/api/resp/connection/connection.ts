@@ -19,9 +19,11 @@ import { Reply } from "../wire/reply.ts";
 import { Account } from "./accounts.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
+import { Dismissal } from "./dismissal.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { FirstLevelWait } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
+import { ReplySwitch } from "./reply-switch.ts";
 import { RequestMemory } from "./request-memory.ts";
 import {
   isLongToCompile,
@@ -44,6 +46,8 @@ type Understood = Extract<Parsed, { kind: "command" }>;
 export interface ConnectionParts extends SessionParts {
   readonly port: Port;
   readonly observer?: Observer | undefined;
+  /** See `Dismissal`. */
+  readonly shouldMove?: (() => boolean) | undefined;
   /** All connections of a port share this field and the following ones. */
   readonly opening: Pick<FirstLevelWait, "wait">;
   readonly allUnread: AllUnread;
@@ -81,12 +85,10 @@ export class Connection {
   readonly #commandAt = (position: number): Waiting | undefined =>
     this.#waiting[position] ?? this.#understandNext();
   #hasToldSome = false;
-  /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
-  #replies: ReplyMode = "on";
-  /** The number of runs until `skip` ends: the current one, and one with the next command. */
-  #skipsLeft = 0;
+  readonly #replies = new ReplySwitch();
   /** Ends a command that waits for elements. */
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
+  readonly #dismissal: Dismissal;
   #isPaused = false;
   #isOver = false;
   #isStopping = false;
@@ -97,6 +99,7 @@ export class Connection {
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
     const { client, port } = parts;
+    this.#dismissal = new Dismissal(parts.shouldMove);
     this.#parser = new CommandParser(() => this.#parserLimits());
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     const { clock, memory } = parts.accounts.parts;
@@ -117,7 +120,7 @@ export class Connection {
       reply: this.#reply,
       tell: (text) => this.#tell(text),
       sendTold: () => this.#sendTold(),
-      isSilent: () => this.#replies !== "on",
+      isSilent: () => this.#replies.mode !== "on",
       setReplies: (mode) => this.#setReplies(mode),
       quit: () => this.#end(),
     });
@@ -159,7 +162,14 @@ export class Connection {
     else if (this.#needsRoom) this.#sendPieces(this.#pieces);
   }
 
-  /** The node stops. Earlier commands are still answered. */
+  /** The node is about to stop. The received commands are answered, except for blocking ones. */
+  drain(): void {
+    this.#dismissal.isDraining = true;
+    if (this.#isBusy && isBlocking(this.#waiting[0]?.action)) this.stop();
+    else this.#advance();
+  }
+
+  /** Ends the connection after the commands that are in progress. */
   stop(): void {
     this.#isStopping = true;
     if (!this.#isBusy || this.#leaveQueue?.(true) === true) this.#end();
@@ -253,10 +263,10 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
-    const run = nextRun(this.#commandAt, this.#replies === "skip" ? 1 : RESP_LIMITS.runCommandsMax);
+    const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
+    const run = nextRun(this.#commandAt, commandsMax);
     const [first] = run;
-    const isFinished = this.#isInputOver && first === undefined && this.#early === undefined;
-    if (isFinished || (this.#isHalfClosed && isBlocking(first))) this.#end();
+    if (first === undefined ? this.#isFinished() : this.#mayNotWait(first)) this.#end();
     if (first === undefined || this.#isOver) return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
@@ -267,12 +277,22 @@ export class Connection {
     return true;
   }
 
+  #isFinished(): boolean {
+    if (this.#early !== undefined) return false;
+    return this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#parser.isEmpty);
+  }
+
+  #mayNotWait(action: Action): boolean {
+    return (this.#isHalfClosed || this.#dismissal.isDraining) && isBlocking(action);
+  }
+
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
     if (this.#uncountedBytes > UNCOUNTED_BYTES_MAX) this.#countInput(isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
-    const isMuch = isWaiting && this.#hasMuchInput() && !this.#isOver;
+    const isMuch =
+      isWaiting && (this.#hasMuchInput() || this.#dismissal.isDraining) && !this.#isOver;
     if (isMuch === this.#isPaused) return;
     this.#isPaused = isMuch;
     if (isMuch) this.#parts.port.pause();
@@ -306,8 +326,7 @@ export class Connection {
   #setReplies(mode: ReplyMode): void {
     // Earlier replies use the previous mode.
     this.#sendReplies();
-    this.#replies = mode;
-    this.#skipsLeft = mode === "skip" ? 2 : 0;
+    this.#replies.set(mode);
   }
 
   #done(answered: number): void {
@@ -315,10 +334,7 @@ export class Connection {
     this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
     for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#memory.hold(-heldBytes);
     this.#isBusy = false;
-    if (this.#replies === "skip" && answered > 0) {
-      this.#skipsLeft -= 1;
-      if (this.#skipsLeft === 0) this.#replies = "on";
-    }
+    if (this.#replies.mode === "skip" && answered > 0) this.#replies.skipped();
     if (this.#isStopping) this.#end();
     this.#advance();
   }
@@ -454,7 +470,7 @@ export class Connection {
     this.#unread.sendAllDue();
     const pieces = this.#reply.takePieces();
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
-    if (pieces.length > 0 && this.#replies === "on" && !this.#isOver) {
+    if (pieces.length > 0 && this.#replies.mode === "on" && !this.#isOver) {
       for (const { length } of pieces) this.#account.spend(length);
       this.#output.writePieces(pieces);
     }
@@ -463,7 +479,8 @@ export class Connection {
 
   #sendReply(text: ByteString): void {
     this.#parts.observer?.replied(text);
-    if (this.#replies === "on") this.#send(text);
+    if (text !== "") this.#dismissal.replied(text);
+    if (this.#replies.mode === "on") this.#send(text);
   }
 
   #send(text: ByteString): void {

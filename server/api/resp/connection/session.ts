@@ -28,6 +28,8 @@ export interface ClientInfo {
   database?: number;
   library: string;
   libraryVersion: string;
+  /** Whether the client is at the Sentinel port. */
+  readonly isAtSentinel?: boolean;
   /** How often the client has sent SENTINEL SENTINELS. */
   sentinelPolls?: number;
   /** Set by the connection, for the commands that concern other clients. */
@@ -69,6 +71,8 @@ export interface NodeView extends NodeLimits {
   readonly stateBytesMax?: number | undefined;
   /** The other nodes whose Redis port is known; undefined in a script. */
   readonly sentinels?: () => readonly Sentinel[];
+  /** Notes that the client has asked the Redis port for its master. */
+  readonly askedForMaster?: (client: ClientInfo) => void;
   /** Returns the policy of a quota that covers all of the database. Undefined in a script. */
   readonly evictionIn?: ((database: number) => EvictionPolicy | undefined) | undefined;
   /** Returns where clients find this node. The default is the address that was reached. */

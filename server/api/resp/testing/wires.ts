@@ -5,19 +5,21 @@ import { Channels } from "../channels/channels.ts";
 import { Talker } from "./talker.ts";
 
 /** Connects nodes in both directions. What is sent arrives when the test delivers it. */
-class Wires {
+export class Wires {
   readonly #listeners = new Map<number, AsideListener>();
   readonly #sent: { readonly from: number; readonly to: number; readonly body: Uint8Array }[] = [];
   /** The bytes that may wait, as in a connection that is not read. */
   room = Number.POSITIVE_INFINITY;
   renewed = 0;
+  /** Says which asides get lost without a sign. */
+  loses: (from: number, to: number) => boolean = () => false;
 
-  join(id: number, node: Talker): void {
+  join(id: number, node: Pick<Talker, "channels">): void {
     const talk: AsideTalk = {
       open: (listener) => this.#listeners.set(id, listener),
       send: (to, body) => {
         if (!this.#listeners.has(to) || body.length > this.room) return false;
-        this.#sent.push({ from: id, to, body });
+        if (!this.loses(id, to)) this.#sent.push({ from: id, to, body });
         return true;
       },
       renew: () => {

@@ -88,6 +88,11 @@ export class CommandParser {
     return this.#bytes;
   }
 
+  /** Whether no part of a command is waiting. */
+  get isEmpty(): boolean {
+    return this.#bytes === 0 && this.#unfinished === undefined;
+  }
+
   push(chunk: Buffer): void {
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;

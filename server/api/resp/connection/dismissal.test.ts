@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
+import { type PortClient, PortNode } from "../testing/ports.ts";
+import { encode } from "../testing/talker.ts";
+
+const DOWN = "-CLUSTERDOWN no leader can be reached; nothing was done\r\n";
+const INCR = encode(["INCR", "a"]);
+
+function start(hasSentinel: boolean): PortNode {
+  const node = new PortNode(1, hasSentinel);
+  node.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  return node;
+}
+
+/** Returns the replies to commands that wait for a leader in vain. */
+async function inVain(node: PortNode, client: PortClient, commands = INCR): Promise<string> {
+  node.setLeader(false);
+  const early = await client.say(commands);
+  node.gateway.clock.advance(2_000);
+  return early + (await client.say());
+}
+
+test("a node with a Sentinel port closes a connection after its last CLUSTERDOWN", async () => {
+  const others = [
+    ["GET", "a"],
+    ["EVAL", "return 1", "0"],
+    ["BLPOP", "b", "0"],
+  ];
+  for (const words of others) {
+    const node = start(true);
+    const idle = node.atRedis();
+    const client = node.atRedis();
+    const replies = await inVain(node, client, encode(words) + INCR + encode(["PING"]));
+    assert.equal(replies, `${DOWN}${DOWN}+PONG\r\n`, words[0]);
+    assert.equal(client.isEnded, true, words[0]);
+    assert.equal(await idle.command("PING"), "+PONG\r\n");
+    assert.equal(idle.isEnded, false);
+  }
+});
+
+test("a blocked client of a node that is cut off is sent away, too", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  await client.command("BLPOP", "b", "0");
+  node.setLeader(false);
+  node.gateway.clock.advance(5_000);
+  assert.equal(await client.say(), "");
+  node.gateway.clock.advance(5_000);
+  assert.equal(await client.say(), DOWN);
+  assert.equal(client.isEnded, true);
+});
+
+test("without a Sentinel port, only an address that has asked for the master is sent away", async () => {
+  const node = start(false);
+  await node.atRedis("10.0.0.1").command("SENTINEL", "get-master-addr-by-name", "mymaster");
+  await node.atRedis("10.0.0.2").command("SENTINEL", "MASTERS");
+  const clients = ["10.0.0.1", "10.0.0.2", "10.0.0.3"].map((host) => node.atRedis(host));
+  for (const client of clients) assert.equal(await inVain(node, client), DOWN);
+  assert.deepEqual(
+    clients.map(({ isEnded }) => isEnded),
+    [true, true, false],
+  );
+});
+
+test("a tracking or subscribed connection stays open after CLUSTERDOWN", async () => {
+  for (const words of [
+    ["CLIENT", "TRACKING", "ON"],
+    ["SUBSCRIBE", "news"],
+  ]) {
+    const node = start(true);
+    const client = node.atRedis();
+    await client.say(encode(["HELLO", "3"]) + encode(words));
+    assert.equal(await inVain(node, client), DOWN);
+    assert.equal(client.isEnded, false, words[0]);
+  }
+});
+
+test("a connection stays open after CLUSTERDOWN until its last command is whole", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  assert.equal(await inVain(node, client, INCR + INCR.slice(0, 4)), DOWN);
+  assert.equal(await client.say(INCR.slice(4) + encode(["MULTI"])), `${DOWN}+OK\r\n`);
+  assert.equal(client.isEnded, false);
+  assert.equal(await client.say(INCR + encode(["EXEC"])), `+QUEUED\r\n${DOWN}`);
+  assert.equal(client.isEnded, true);
+});
+
+test("CLUSTERDOWN closes nothing while the node has a leader", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  node.gateway.writeOutcome = { kind: "not-applied", reason: "disputed", leader: undefined };
+  assert.match(await client.say(INCR), /^-CLUSTERDOWN/u);
+  assert.equal(client.isEnded, false);
+});
+
+test("a node that stops answers all that it has received, and reads no more", async () => {
+  const node = start(false);
+  const client = node.atRedis();
+  node.gateway.isHolding = true;
+  await client.say(INCR);
+  await client.say(encode(["GET", "a"]) + INCR);
+  client.connection.drain();
+  assert.deepEqual([client.isPaused, client.isEnded], [true, false]);
+  node.gateway.isHolding = false;
+  node.gateway.release();
+  assert.equal(await client.say(), ":1\r\n$1\r\n1\r\n:2\r\n");
+  assert.equal(client.isEnded, true);
+  assert.equal(await client.say(INCR), "");
+  assert.equal(await node.atRedis().command("GET", "a"), "$1\r\n2\r\n");
+});
+
+test("a node that stops waits for the rest of a command or a transaction", async () => {
+  const client = start(false).atRedis();
+  await client.say(INCR.slice(0, 4));
+  client.connection.drain();
+  assert.equal(await client.say(INCR.slice(4) + encode(["MULTI"])), ":1\r\n+OK\r\n");
+  assert.deepEqual([client.isPaused, client.isEnded], [false, false]);
+  assert.equal(await client.say(INCR + encode(["EXEC"])), "+QUEUED\r\n*1\r\n:2\r\n");
+  assert.equal(client.isEnded, true);
+});
+
+test("a node that stops closes idle and blocked connections at once", async () => {
+  const node = start(false);
+  const blocking = encode(["BLPOP", "b", "0"]);
+  const idle = node.atRedis();
+  const blocked = node.atRedis();
+  const busy = node.atRedis();
+  await blocked.say(blocking);
+  node.gateway.isHolding = true;
+  await busy.say(INCR + blocking);
+  for (const { connection } of [idle, blocked, busy]) connection.drain();
+  assert.deepEqual([idle.isEnded, blocked.isEnded, busy.isEnded], [true, true, false]);
+  node.gateway.release();
+  assert.equal(await busy.say(), ":1\r\n");
+  assert.equal(busy.isEnded, true);
+});

@@ -1,0 +1,33 @@
+/**
+ * Decides whether a connection that has answered all of its commands is closed, so that its client
+ * looks for another node. Many libraries ask their Sentinels again only after that.
+ */
+import type { ByteString } from "../../../kv/index.ts";
+import type { Session } from "./session.ts";
+
+const CLUSTER_DOWN = /(?:^|\r\n)-CLUSTERDOWN /u;
+
+export class Dismissal {
+  /** The node stops. */
+  isDraining = false;
+  readonly #shouldMove: (() => boolean) | undefined;
+  #wasRefused = false;
+
+  /** `shouldMove` says whether the node has long had no leader, and the client can find another. */
+  constructor(shouldMove: (() => boolean) | undefined) {
+    this.#shouldMove = shouldMove;
+  }
+
+  replied(text: ByteString): void {
+    if (this.#shouldMove?.() !== true) this.#wasRefused = false;
+    else this.#wasRefused ||= CLUSTER_DOWN.test(text);
+  }
+
+  isDue({ transaction, subscriptions, tracking }: Session): boolean {
+    // A library that repeats the rest of a transaction elsewhere would send it without its MULTI.
+    if (this.isDraining) return !transaction.isOpen;
+    if (!this.#wasRefused || transaction.isOpen) return false;
+    // Messages still arrive without a leader, and tracking has its own rules for a cut-off node.
+    return subscriptions.size === 0 && tracking === undefined;
+  }
+}

@@ -1,0 +1,200 @@
+/**
+ * Chooses the node that the Sentinel ports name as the master (docs/design/sentinel.md). Every node
+ * takes every command, so a wrong choice costs clients time, but never data.
+ *
+ * - Each node with a Sentinel port sends the others a beacon: its state, and the choice it knows.
+ * - The choice with the highest epoch holds. It stays until its node is down, whoever leads.
+ * - If all Sentinels that are up agree that the master is down, the one with the highest id chooses
+ *   itself in the next epoch.
+ * - Only a ready node counts the silence of others, so a node that is cut off chooses nothing.
+ */
+import type { Clock, Timer } from "../../../../raft/index.ts";
+import type { HostPort } from "../../../platform/address.ts";
+import type { NodeGateway } from "../../gateway.ts";
+import type { OtherNodes } from "../channels/other-nodes.ts";
+import type { Beacon } from "../channels/talk.ts";
+
+const TICK_MS = 500;
+/** A node that has not been ready for this long is down. */
+export const DOWN_AFTER_MS = 3_000;
+/** The same for a node whose connection has closed. A living node opens another one sooner. */
+const CLOSED_DOWN_AFTER_MS = 1_000;
+/** Shorter than `DOWN_AFTER_MS`, so that a cut-off node is silent before the others choose. */
+const CUT_OFF_AFTER_MS = 2_000;
+/** A leader that is cut off steps down within fewer election timeouts. */
+const ALONE_ELECTION_TIMEOUTS = 3;
+
+export interface SentinelNode {
+  readonly id: number;
+  readonly redis: HostPort;
+  readonly sentinel: HostPort;
+  readonly isDown: boolean;
+}
+
+export interface MasterChoiceParts {
+  readonly own: Omit<SentinelNode, "isDown">;
+  readonly gateway: Pick<NodeGateway, "isReady" | "leader" | "longWorkMs">;
+  readonly others: Pick<OtherNodes, "onBeacon" | "ports" | "sendBeacon">;
+  readonly clock: Pick<Clock, "every">;
+  readonly electionTimeoutMs: number;
+  /** Called whenever `master` or `deputy` may have changed. */
+  readonly changed: () => void;
+}
+
+interface Heard {
+  readonly beacon: Beacon;
+  /** The time since the node last said that it is ready. */
+  silentMs: number;
+}
+
+export class MasterChoice {
+  readonly #parts: MasterChoiceParts;
+  readonly #heard = new Map<number, Heard>();
+  readonly #ticker: Timer;
+  #choice: Pick<Beacon, "epoch" | "master"> = { epoch: 0, master: 0 };
+  #deputy: SentinelNode | undefined;
+  /** What the last beacon said about the master. */
+  #wasMasterDown = true;
+  #isStopping = false;
+  /** How long this node has been ready while no other Sentinel was up. */
+  #aloneMs = 0;
+  #leaderlessMs = Number.POSITIVE_INFINITY;
+  #longWorkMs = 0;
+
+  constructor(parts: MasterChoiceParts) {
+    this.#parts = parts;
+    parts.others.onBeacon((id, beacon) => this.#hear(id, beacon));
+    this.#ticker = parts.clock.every(TICK_MS, () => this.#tick());
+    this.#sendBeacon();
+  }
+
+  get epoch(): number {
+    return this.#choice.epoch;
+  }
+
+  /** Whether this node has been without a leader for so long that its choice may be outdated. */
+  get isCutOff(): boolean {
+    return this.#leaderlessMs >= CUT_OFF_AFTER_MS && this.#parts.gateway.leader() === undefined;
+  }
+
+  /** The other members that have a Sentinel port. */
+  get others(): readonly SentinelNode[] {
+    return this.#parts.others.ports.flatMap(({ id, host, port, isConnected }) => {
+      const heard = this.#heard.get(id);
+      if (heard === undefined) return [];
+      const isDown = heard.silentMs >= (isConnected ? DOWN_AFTER_MS : CLOSED_DOWN_AFTER_MS);
+      return [{ id, redis: { host, port }, sentinel: heard.beacon, isDown }];
+    });
+  }
+
+  /** Until a choice is known, this is the node that is likely to be chosen. */
+  get master(): SentinelNode {
+    return this.#chosen ?? highest([this.#own, ...this.others]) ?? this.#own;
+  }
+
+  /** The master; but at the master itself another node, if there is one. */
+  get deputy(): SentinelNode {
+    const { master, others } = this;
+    if (master.id !== this.#parts.own.id) return master;
+    const last = others.find(({ id }) => id === this.#deputy?.id);
+    if (last?.isDown === false) return last;
+    return highest(others) ?? (this.#isAlone ? undefined : last) ?? master;
+  }
+
+  /** Lets the other Sentinels choose another master at once. */
+  leave(): void {
+    this.#isStopping = true;
+    this.#decide();
+    this.#sendBeacon();
+  }
+
+  close(): void {
+    this.#ticker.cancel();
+  }
+
+  get #own(): SentinelNode {
+    return { ...this.#parts.own, isDown: this.#isStopping };
+  }
+
+  get #chosen(): SentinelNode | undefined {
+    return [this.#own, ...this.others].find(({ id }) => id === this.#choice.master);
+  }
+
+  get #isMasterDown(): boolean {
+    return this.#chosen?.isDown ?? true;
+  }
+
+  get #isReady(): boolean {
+    return !this.#isStopping && this.#parts.gateway.isReady();
+  }
+
+  /** Whether the other Sentinels are gone, and it is not this node that is cut off from them. */
+  get #isAlone(): boolean {
+    return this.#aloneMs > TICK_MS + ALONE_ELECTION_TIMEOUTS * this.#parts.electionTimeoutMs;
+  }
+
+  /** Counts ticks instead of time, so that a pause of this process is not the others' silence. */
+  #tick(): void {
+    const { gateway } = this.#parts;
+    const { longWorkMs = 0 } = gateway;
+    const excusedMs = Math.min(TICK_MS, Math.max(0, longWorkMs - this.#longWorkMs));
+    this.#longWorkMs = longWorkMs;
+    const countedMs = this.#isReady ? TICK_MS - excusedMs : 0;
+    for (const heard of this.#heard.values()) heard.silentMs += countedMs;
+    const seemsAlone = this.#isReady && highest(this.others) === undefined;
+    this.#aloneMs = seemsAlone ? this.#aloneMs + countedMs : 0;
+    this.#leaderlessMs = gateway.leader() === undefined ? this.#leaderlessMs + TICK_MS : 0;
+    this.#decide();
+    this.#sendBeacon();
+  }
+
+  #hear(id: number, beacon: Beacon): void {
+    const { state, epoch, master } = beacon;
+    // A new node gets time to become ready, so that the nodes of a new cluster name the same one.
+    const unreadyMs = this.#heard.get(id)?.silentMs ?? 0;
+    const silentMs = { ready: 0, unready: unreadyMs, stopping: DOWN_AFTER_MS }[state];
+    this.#heard.set(id, { beacon, silentMs });
+    const known = this.#choice;
+    if ((epoch - known.epoch || master - known.master) > 0) this.#choice = { epoch, master };
+    this.#decide();
+    if (this.#choice !== known || this.#isMasterDown !== this.#wasMasterDown) this.#sendBeacon();
+  }
+
+  #decide(): void {
+    const { own, changed } = this.#parts;
+    if (this.#isSuccessor) this.#choice = { epoch: this.#choice.epoch + 1, master: own.id };
+    this.#deputy = this.deputy;
+    changed();
+  }
+
+  get #isSuccessor(): boolean {
+    if (!this.#isMasterDown || !this.#isReady) return false;
+    const up = this.others.filter(({ isDown }) => !isDown);
+    if (up.length === 0) return this.#isAlone;
+    return up.every(({ id }) => {
+      const beacon = this.#heard.get(id)?.beacon;
+      return id < this.#parts.own.id && beacon?.isMasterDown && beacon.epoch === this.epoch;
+    });
+  }
+
+  #sendBeacon(): void {
+    const { own, others } = this.#parts;
+    const readiness = this.#isReady ? "ready" : "unready";
+    const state = this.#isStopping ? "stopping" : readiness;
+    this.#wasMasterDown = this.#isMasterDown;
+    others.sendBeacon({
+      ...own.sentinel,
+      ...this.#choice,
+      state,
+      isMasterDown: this.#wasMasterDown,
+    });
+  }
+}
+
+/**
+ * Most libraries ask the first Sentinel of their list, and wait long if it hangs. Lists usually
+ * begin with node 1, so the master is the node with the highest id that is up.
+ */
+function highest(nodes: readonly SentinelNode[]): SentinelNode | undefined {
+  return nodes.filter(({ isDown }) => !isDown).toSorted((a, b) => b.id - a.id)[0];
+}
