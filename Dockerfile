@@ -31,7 +31,7 @@ COPY --from=build /commands/ /usr/local/bin/
 COPY --from=build --chown=node:node /data /data
 USER node
 VOLUME /data
-EXPOSE 8001 9001 6379 2379
+EXPOSE 8001 9001 6379 26379 2379
 ENV RAFT_KV_ID=1 RAFT_KV_DATA=/data RAFT_KV_LISTEN=0.0.0.0:8001
 # Without fixed thresholds, glibc keeps the memory of large requests, and the heap cannot use it.
 ENV MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608

@@ -37,6 +37,8 @@ export interface ClusterOptions {
   readonly hosts?: NodeHosts;
   /** Whether the nodes also serve clients of etcd. Releases before that do not know the flag. */
   readonly etcd?: boolean;
+  /** The same for Sentinel ports. */
+  readonly sentinel?: boolean;
   /** Whether to pass the path of the secret to the nodes, which otherwise find it by themselves. */
   readonly namesSecret?: boolean;
   /** Called with every line that a node writes. */
@@ -54,6 +56,7 @@ export interface ClusterNode {
   /** `host:port` for clients. `peer` is the same for the other nodes. */
   readonly client: string;
   readonly redis: string;
+  readonly sentinel: string;
   readonly etcd: string;
   readonly peer: string;
   /** The address at which the node listens for peers; differs from `peer` if there is a proxy. */
@@ -67,7 +70,7 @@ interface Answer {
 }
 
 /** How many ports a node needs, with one for a proxy. */
-const PORTS = 5;
+const PORTS = 6;
 const STATUS_TIMEOUT_MS = 500;
 const START_LIMIT_MS = 20_000;
 const STOP_LIMIT_MS = 30_000;
@@ -80,13 +83,14 @@ export async function createCluster(options: ClusterOptions): Promise<Cluster> {
   const ports = await freePorts(PORTS * options.nodes);
   const nodes: ClusterNode[] = [];
   for (let id = 1; id <= options.nodes; id += 1) {
-    const [client, peerPort, redis, etcd, spare = 0] = ports.slice(PORTS * (id - 1));
+    const [client, peerPort, redis, sentinel, etcd, spare = 0] = ports.slice(PORTS * (id - 1));
     const address = options.hosts?.address(id) ?? "127.0.0.1";
     const peerListen = `${address}:${peerPort}`;
     nodes.push({
       id,
       client: `${address}:${client}`,
       redis: `${address}:${redis}`,
+      sentinel: `${address}:${sentinel}`,
       etcd: `${address}:${etcd}`,
       peer: (await options.standBefore?.(id, peerListen, spare)) ?? peerListen,
       peerListen,
@@ -160,7 +164,7 @@ export class Cluster {
     flags: readonly string[] = [],
     nodeFlags: readonly string[] = [],
   ): ServiceProcess {
-    const { client, redis, etcd, peerListen, directory } = this.node(id);
+    const { client, redis, sentinel, etcd, peerListen, directory } = this.node(id);
     if (this.#processes.get(id)?.isRunning) throw new Error(`node ${id} runs already`);
     const members = this.nodes.map((node) => `${node.id}=${node.peer}/${node.client}`).join(",");
     const service = new ServiceProcess({
@@ -182,6 +186,7 @@ export class Cluster {
         peerListen,
         "--redis-listen",
         redis,
+        ...(this.#options.sentinel === true ? ["--sentinel-listen", sentinel] : []),
         ...(this.#options.etcd === true ? ["--etcd-listen", etcd] : []),
         "--log-format",
         "json",

@@ -19,7 +19,7 @@ export const PORT_MIN = 10_081;
 const OUTGOING_PORT_MIN = 32_768;
 const BLOCK_PORTS = 512;
 /**
- * The rest of a block is left for `raft-kv dev`, whose nodes also listen 200 and 300 above their
+ * The rest of a block is left for `raft-kv dev`, whose nodes also listen 200 to 300 above their
  * client ports.
  */
 const GIVEN_PORTS = 200;

@@ -48,6 +48,7 @@ spec:
   ports:
     - { name: https, port: 8001, targetPort: https }
     - { name: rediss, port: 6379, targetPort: rediss }
+    - { name: sentinel, port: 26379, targetPort: sentinel }
     - { name: etcd, port: 2379, targetPort: etcd }
 ---
 # The nodes find one another by this service, so it also lists those that are not ready.
@@ -68,6 +69,7 @@ spec:
     - { name: peers, port: 9001 }
     - { name: https, port: 8001 }
     - { name: rediss, port: 6379 }
+    - { name: sentinel, port: 26379 }
     - { name: etcd, port: 2379 }
 ---
 # Nothing in a pod depends on the number of replicas, so a change of it restarts none.
@@ -137,12 +139,14 @@ spec:
             - { name: RAFT_KV_PEER_LISTEN, value: "0.0.0.0:9001" }
             - { name: RAFT_KV_PEER_SECRET_FILE, value: "/secrets/peer-secret" }
             - { name: RAFT_KV_REDIS_LISTEN, value: "0.0.0.0:6379" }
+            - { name: RAFT_KV_SENTINEL_LISTEN, value: "0.0.0.0:26379" }
             - { name: RAFT_KV_TLS_CERT, value: "/tls/tls.crt" }
             - { name: RAFT_KV_TLS_KEY, value: "/tls/tls.key" }
           ports:
             - { name: https, containerPort: 8001 }
             - { name: peers, containerPort: 9001 }
             - { name: rediss, containerPort: 6379 }
+            - { name: sentinel, containerPort: 26379 }
             - { name: etcd, containerPort: 2379 }
           # A node may take ten minutes to read its data.
           startupProbe:

@@ -7,6 +7,8 @@ const NODES_MAX = 9;
 export const PEER_PORTS_ABOVE = 100;
 export const REDIS_PORTS_ABOVE = 200;
 export const ETCD_PORTS_ABOVE = 300;
+/** Not a round number, which could be the base port of another cluster on the same machine. */
+export const SENTINEL_PORTS_ABOVE = 270;
 const BASE_PORT_MAX = 65_535 - REDIS_PORTS_ABOVE - NODES_MAX;
 
 export const devSchema = z.strictObject({

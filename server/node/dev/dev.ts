@@ -12,7 +12,7 @@ import { askSupervisor, CONTROL_ACTIONS, type ControlRequest } from "./control.t
 import { dataProblems, restoreProblems } from "./data-problems.ts";
 import { devSchema } from "./dev-options.ts";
 import { MEMBERS_FILE, parseDevOptions, planDevCluster } from "./plan.ts";
-import { portProblems } from "./ports.ts";
+import { portProblems, withFreeSentinels } from "./ports.ts";
 import { openScreen, type Screen } from "./screen.ts";
 import { Supervisor } from "./supervisor.ts";
 
@@ -106,7 +106,7 @@ async function runCluster(sources: OptionSources, script: string): Promise<numbe
     sources.environment,
   );
   const supervisor = new Supervisor({
-    plan,
+    plan: await withFreeSentinels(plan, screen.say),
     script,
     environment: nodeEnvironment(sources.environment, screen),
     screen,

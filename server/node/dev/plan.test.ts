@@ -44,6 +44,8 @@ test("three nodes on the default ports, each with a directory of its own", () =>
     "127.0.0.1:63792",
     "--etcd-listen",
     "127.0.0.1:23792",
+    "--sentinel-listen",
+    "127.0.0.1:26392",
     "--peer-secret-file",
     "data/peer-secret",
     "--auto-upgrade",
@@ -61,13 +63,13 @@ test("-n gives the number of nodes", () => {
 test("--base-port moves all ports together", () => {
   const { nodes } = plan(["--base-port", "7000"]);
   assert.deepEqual(
-    nodes.map(({ client, peer, redis, etcd }) => {
-      return [client.port, peer.port, redis?.port, etcd?.port];
+    nodes.map(({ client, peer, redis, etcd, sentinel }) => {
+      return [client.port, peer.port, redis?.port, etcd?.port, sentinel?.port];
     }),
     [
-      [7001, 7101, 7201, 7301],
-      [7002, 7102, 7202, 7302],
-      [7003, 7103, 7203, 7303],
+      [7001, 7101, 7201, 7301, 7271],
+      [7002, 7102, 7202, 7302, 7272],
+      [7003, 7103, 7203, 7303, 7273],
     ],
   );
   assert.equal(plan(["-n", "9", "--base-port", "65326"]).nodes[8]?.redis?.port, 65_535);

@@ -19,6 +19,7 @@ import {
   ETCD_PORTS_ABOVE,
   PEER_PORTS_ABOVE,
   REDIS_PORTS_ABOVE,
+  SENTINEL_PORTS_ABOVE,
 } from "./dev-options.ts";
 
 export interface DevPlan {
@@ -36,6 +37,8 @@ export interface PlannedNode {
   readonly peer: HostPort;
   readonly redis: HostPort | undefined;
   readonly etcd: HostPort | undefined;
+  /** The Sentinel port, if `dev` has chosen it. */
+  readonly sentinel: HostPort | undefined;
   readonly data: string;
   readonly clusterId: string;
   /** The backup with which the node begins. */
@@ -120,6 +123,8 @@ interface Ports {
 
 const REDIS_PORTS: Ports = { base: 63_790, above: REDIS_PORTS_ABOVE };
 const ETCD_PORTS: Ports = { base: 23_790, above: ETCD_PORTS_ABOVE };
+/** Real Sentinels on the same machine usually have 26379 and the next ports. */
+const SENTINEL_PORTS: Ports = { base: 26_390, above: SENTINEL_PORTS_ABOVE };
 const PORT_MAX = 65_535;
 
 /** The address for clients of another protocol: 63791 and 23791 for client port 8001. */
@@ -140,6 +145,7 @@ function planNode(
   const name = `node${member.id}`;
   const hasRedis = has(extra, "--redis-listen");
   const hasEtcd = has(extra, "--etcd-listen");
+  const hasSentinel = has(extra, "--sentinel-listen");
   const flags = [
     "--id",
     String(member.id),
@@ -153,6 +159,7 @@ function planNode(
     member.peer,
     ...(hasRedis ? [] : ["--redis-listen", addressBeside(member, REDIS_PORTS)]),
     ...(hasEtcd ? [] : ["--etcd-listen", addressBeside(member, ETCD_PORTS)]),
+    ...(hasSentinel ? [] : ["--sentinel-listen", addressBeside(member, SENTINEL_PORTS)]),
     ...extra,
   ];
   const config = loadServerConfig({ ...sources, args: flags });
@@ -165,11 +172,17 @@ function planNode(
     peer: config.peerListen,
     redis: config.redisListen,
     etcd: config.etcdListen,
+    sentinel: hasSentinel ? undefined : config.sentinelListen,
     data: config.data,
     clusterId: config.clusterId,
     restore: config.restore,
     args: ["server", ...flags, ...(hasOwnFormat ? [] : format)],
   };
+}
+
+export function withoutSentinel(node: PlannedNode): PlannedNode {
+  const args = node.args.toSpliced(node.args.indexOf("--sentinel-listen"), 2);
+  return { ...node, sentinel: undefined, args };
 }
 
 function has(flags: readonly string[], name: string): boolean {

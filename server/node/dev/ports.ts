@@ -1,6 +1,7 @@
 /** Checks before the start which addresses are in use. */
 import { createServer } from "node:net";
 import { formatHostPort, type HostPort } from "../../platform/address.ts";
+import { type DevPlan, type PlannedNode, withoutSentinel } from "./plan.ts";
 
 /** The nodes of a recently killed supervisor may still be stopping. */
 const ATTEMPTS = 4;
@@ -16,6 +17,30 @@ export async function portProblems(addresses: readonly HostPort[]): Promise<read
     if (attempt < ATTEMPTS) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
   return problems;
+}
+
+/** Most programs need no Sentinel, so a node starts without a Sentinel port that is taken. */
+export async function withFreeSentinels(
+  plan: DevPlan,
+  warn: (text: string) => void,
+): Promise<DevPlan> {
+  const planned = plan.nodes.flatMap(({ client, peer, redis, etcd }) => [
+    client,
+    peer,
+    redis,
+    etcd,
+  ]);
+  const check = async (node: PlannedNode): Promise<PlannedNode> => {
+    const { name, sentinel } = node;
+    if (sentinel === undefined || sentinel.port === 0) return node;
+    const problem = planned.some((address) => address?.port === sentinel.port)
+      ? `port ${sentinel.port} has another use in this cluster`
+      : await problemOf(sentinel);
+    if (problem === undefined) return node;
+    warn(`warning: ${name} starts without a Sentinel port: ${problem}`);
+    return withoutSentinel(node);
+  };
+  return { ...plan, nodes: await Promise.all(plan.nodes.map(check)) };
 }
 
 function problemOf(address: HostPort): Promise<string | undefined> {

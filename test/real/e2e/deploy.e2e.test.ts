@@ -48,6 +48,7 @@ test("each node takes its settings of the Compose file", () => {
     for (const [advertised, inside] of [
       [config.redisAdvertise, config.redisListen],
       [config.etcdAdvertise, config.etcdListen],
+      [{ ...config.redisAdvertise, port: config.sentinelListen?.port }, config.sentinelListen],
     ]) {
       const published = `"${advertised?.host}:${advertised?.port}:${inside?.port}"`;
       assert.ok(service.includes(published), `node ${id} advertises a port of the host`);

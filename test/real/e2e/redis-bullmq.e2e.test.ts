@@ -70,10 +70,10 @@ test("a queue of BullMQ completes each job when a node is killed", { skip }, asy
 test("the queue of docs/redis-queues.md goes on whichever node is killed", { skip }, async () => {
   const shown =
     snippetsOf("docs/redis-queues.md").find(({ text }) => text.includes('"bullmq"'))?.text ?? "";
-  await withCluster({ nodes: 3 }, async (cluster) => {
-    const ports = cluster.nodes.map(({ redis }) => redis.split(":")[1] ?? "");
+  await withCluster({ nodes: 3, sentinel: true }, async (cluster) => {
+    const ports = cluster.nodes.map(({ sentinel }) => sentinel.split(":")[1] ?? "");
     // Only the ports differ from those of `npm start`.
-    const program = shown.replace("63791, 63792, 63793", ports.join());
+    const program = shown.replace("26391, 26392, 26393", ports.join());
     assert.notEqual(program, shown);
     const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
       cwd: LIBRARIES,

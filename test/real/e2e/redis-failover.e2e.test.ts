@@ -3,7 +3,17 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { PATIENCE_MS, ROOT, withCluster } from "../support/cluster-process.ts";
+import { Redis } from "ioredis";
+import { createSentinel } from "redis";
+import {
+  type Cluster,
+  everybodyReady,
+  PATIENCE_MS,
+  ROOT,
+  STEADY_LEADER,
+  until,
+  withCluster,
+} from "../support/cluster-process.ts";
 import { snippetsOf } from "../support/snippets.ts";
 
 /**
@@ -19,31 +29,96 @@ process.stdin.once("data", async () => {
 });
 `;
 
-test("a Redis client that has all addresses goes on when its node is killed", async () => {
+function portsOf({ nodes }: Cluster, kind: "redis" | "sentinel"): readonly number[] {
+  return nodes.map((node) => Number(node[kind].split(":")[1]));
+}
+
+function addressesOf(cluster: Cluster, kind: "redis" | "sentinel") {
+  return portsOf(cluster, kind).map((port) => ({ host: "127.0.0.1", port }));
+}
+
+async function snippetSurvivesKill(cluster: Cluster): Promise<void> {
   const snippet =
     snippetsOf("docs/redis-libraries.md").find(({ text }) => text.includes('"ioredis"'))?.text ??
     "";
-  await withCluster({ nodes: 3 }, async (cluster) => {
-    await cluster.settled(PATIENCE_MS);
-    const ports = [1, 2, 3].map((id) => cluster.node(id).redis.split(":")[1] ?? "");
-    const addressed = snippet
-      .replace(/\["10.*\]/u, JSON.stringify(ports))
-      .replace("({ host, port: 6379 })", '({ host: "127.0.0.1", port: Number(host) })');
-    assert.notEqual(addressed, snippet);
-    const child = spawn(process.execPath, ["--input-type=module", "-e", addressed + PROGRAM], {
-      cwd: ROOT,
-      stdio: ["pipe", "pipe", "inherit"],
-      timeout: PATIENCE_MS,
+  const addressed = snippet
+    .replace(/\["10.*\]/u, JSON.stringify(portsOf(cluster, "sentinel")))
+    .replace("({ host, port: 26379 })", '({ host: "127.0.0.1", port: host })');
+  assert.notEqual(addressed, snippet);
+  const child = spawn(process.execPath, ["--input-type=module", "-e", addressed + PROGRAM], {
+    cwd: ROOT,
+    stdio: ["pipe", "pipe", "inherit"],
+    timeout: PATIENCE_MS,
+  });
+  const said = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const port = Number((await said.next()).value);
+  const id = portsOf(cluster, "redis").indexOf(port) + 1;
+  assert.ok(id > 0, String(port));
+  await cluster.end(id, "SIGKILL");
+  child.stdin.write("again\n");
+  assert.equal((await said.next()).value, "hello");
+  cluster.start(id);
+  await everybodyReady(cluster);
+}
+
+async function nodeRedisSurvivesHang(cluster: Cluster): Promise<void> {
+  const sentinelRootNodes = addressesOf(cluster, "sentinel");
+  const client = createSentinel({ name: "mymaster", sentinelRootNodes });
+  // The library reports each lost connection, and goes on.
+  await client.on("error", () => {}).connect();
+  const port = client.getMasterNode()?.port ?? 0;
+  const hanging = cluster.process(portsOf(cluster, "redis").indexOf(port) + 1);
+  hanging.signal("SIGSTOP");
+  try {
+    await until({ what: "the client has another node", limitMs: PATIENCE_MS }, () => {
+      const now = client.getMasterNode();
+      return now?.port === port ? undefined : now;
     });
-    const said = createInterface(child.stdout)[Symbol.asyncIterator]();
-    const port = String((await said.next()).value);
-    const id = ports.indexOf(port) + 1;
-    assert.ok(id > 0, port);
-    cluster.process(id).signal("SIGKILL");
-    await cluster.process(id).exited;
-    child.stdin.write("again\n");
-    assert.equal((await said.next()).value, "hello");
-    cluster.start(id);
-    await cluster.settled(PATIENCE_MS);
+    assert.equal(await client.get("greeting"), "hello");
+  } finally {
+    hanging.signal("SIGCONT");
+    await client.destroy();
+  }
+  await everybodyReady(cluster);
+}
+
+/** Several commands of each connection are under way, so that some wait when the node stops. */
+async function restartsFailNothing(cluster: Cluster): Promise<void> {
+  const clients = (["sentinel", "redis"] as const).map((kind) =>
+    new Redis({ name: "mymaster", sentinels: addressesOf(cluster, kind) }).on("error", () => {}),
+  );
+  let isOver = false;
+  const count = async (client: Redis, key: string): Promise<void> => {
+    for (let next = 1; !isOver; next += 1) assert.equal(await client.incr(key), next);
+  };
+  const restart = async (): Promise<void> => {
+    for (const { id } of cluster.nodes.toReversed()) {
+      await Promise.all(clients.map((client) => client.ping()));
+      await cluster.end(id, "SIGTERM");
+      cluster.start(id);
+      await everybodyReady(cluster);
+    }
+  };
+  const counting = clients.flatMap((client, at) =>
+    ["a", "b", "c"].map((key) => count(client, `${key}${at}`)),
+  );
+  const restarting = restart().finally(() => {
+    isOver = true;
+  });
+  try {
+    await Promise.all([restarting, ...counting]);
+  } finally {
+    for (const client of clients) client.disconnect();
+  }
+}
+
+test("Redis clients with Sentinels go on", async (context) => {
+  await withCluster({ nodes: 3, sentinel: true, flags: STEADY_LEADER }, async (cluster) => {
+    await everybodyReady(cluster);
+    await context.test("ioredis, when its node is killed", () => snippetSurvivesKill(cluster));
+    await context.test("node-redis, when its node hangs", () => nodeRedisSurvivesHang(cluster));
+    await context.test("a rolling restart fails no INCR, and counts none twice", () =>
+      restartsFailNothing(cluster),
+    );
   });
 });

@@ -11,6 +11,7 @@
   "RAFT_KV_LISTEN" (printf "%s:8001" $any)
   "RAFT_KV_PEER_LISTEN" (printf "%s:9001" $any)
   "RAFT_KV_REDIS_LISTEN" (printf "%s:6379" $any)
+  "RAFT_KV_SENTINEL_LISTEN" (printf "%s:26379" $any)
   "RAFT_KV_ETCD_LISTEN" (printf "%s:2379" $any)
   "RAFT_KV_PEER_SECRET_FILE" "/secrets/peer-secret"
   "RAFT_KV_ADMIN_TOKEN_FILE" "/secrets/admin-token"
@@ -95,6 +96,7 @@ spec:
             - { name: https, containerPort: 8001 }
             - { name: peers, containerPort: 9001 }
             - { name: rediss, containerPort: 6379 }
+            - { name: sentinel, containerPort: 26379 }
             - { name: etcd, containerPort: 2379 }
           # A node may take ten minutes to read its data.
           startupProbe:

@@ -15,6 +15,7 @@ spec:
   ports:
     - { name: https, port: 8001, targetPort: https }
     - { name: rediss, port: 6379, targetPort: rediss }
+    - { name: sentinel, port: 26379, targetPort: sentinel }
     - { name: etcd, port: 2379, targetPort: etcd }
 ---
 # The nodes find one another by this service, so it also lists those that are not ready.
@@ -34,4 +35,5 @@ spec:
     - { name: peers, port: 9001 }
     - { name: https, port: 8001 }
     - { name: rediss, port: 6379 }
+    - { name: sentinel, port: 26379 }
     - { name: etcd, port: 2379 }
