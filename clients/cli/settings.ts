@@ -41,6 +41,8 @@ function changeOf(word: string): SettingsChange {
   if (name === "command-elements") return { commandElementsMax: count() };
   if (name === "command-bytes") return { commandBytesMax: bytes() };
   if (name === "tokens" && /^(?:on|off)$/u.test(value)) return { tokensRequired: value === "on" };
+  if (name === "legacy-errors" && /^(?:on|off)$/u.test(value))
+    return { legacyErrors: value === "on" || null };
   if (name === "history") return value === "kept" ? { historyKept: true } : { historyMs: ms() };
   if (name === "answers") return { answersKeptMs: ms() };
   throw new UsageError(`${WRONG} ${word}`);
@@ -59,6 +61,7 @@ function linesOf(settings: ClusterSettings): readonly string[] {
     ...(sessionsMax === undefined ? [] : [`sessions=${sessionsMax}`]),
     ...(commandElementsMax === undefined ? [] : [`command-elements=${commandElementsMax}`]),
     ...(commandBytesMax === undefined ? [] : [`command-bytes=${byteText(commandBytesMax)}`]),
+    ...(settings.legacyErrors === true ? ["legacy-errors=on"] : []),
   ];
 }
 

@@ -87,6 +87,8 @@ const settingsFields = {
   commandElementsMax: optional(whole),
   /** How many bytes one such command may write; 32 MiB by default. */
   commandBytesMax: optional(whole),
+  /** Whether an unknown outcome and passing refusals begin with `ERR` for Redis clients. */
+  legacyErrors: optional(yes),
 } as const;
 export interface ClusterSettings extends Infer<typeof settingsFields> {}
 export const clusterSettingsSchema: Schema<ClusterSettings> = object(settingsFields);
@@ -102,6 +104,7 @@ export interface SettingsChange {
   readonly sessionsMax?: number | null | undefined;
   readonly commandElementsMax?: number | null | undefined;
   readonly commandBytesMax?: number | null | undefined;
+  readonly legacyErrors?: true | null | undefined;
 }
 
 const keptBackupFields = {

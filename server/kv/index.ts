@@ -197,6 +197,7 @@ export {
 } from "./3-execution/system/quota-record.ts";
 export {
   HISTORY_MS,
+  LEGACY_ERRORS,
   NODE_AUTHOR,
   SESSIONS_MAX,
   type SystemReader,

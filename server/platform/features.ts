@@ -85,6 +85,8 @@ const FIRST_LEVELS = {
   hasEnvelopes: 9,
   /** The limit on a value does not refuse an edit that does not lengthen the value. */
   hasEditsAboveLimit: 9,
+  /** An upgrade sets `legacy-errors`. Without it, no passing Redis error begins with `ERR`. */
+  hasDistinctErrors: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

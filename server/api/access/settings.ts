@@ -3,7 +3,13 @@
  * node uses its own option.
  */
 import type { ClusterSettings, SettingsChange } from "../../../clients/contract.ts";
-import { BUDGET_RECORDS, HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../../kv/index.ts";
+import {
+  BUDGET_RECORDS,
+  HISTORY_MS,
+  LEGACY_ERRORS,
+  SESSIONS_MAX,
+  type SystemReader,
+} from "../../kv/index.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";
 
@@ -24,7 +30,17 @@ export function settingsIn(system: SystemReader): ClusterSettings {
     if (value === undefined) return [];
     return [Number.isFinite(value) ? ([name, value] as const) : (["historyKept", true] as const)];
   });
-  return { tokensRequired: system.needsTokens, ...Object.fromEntries(numbers) };
+  const isLegacy = system.setting(LEGACY_ERRORS.record) !== undefined;
+  return {
+    tokensRequired: system.needsTokens,
+    ...Object.fromEntries(numbers),
+    ...(isLegacy ? { legacyErrors: true } : {}),
+  };
+}
+
+/** Whether an upgrade has set `legacy-errors`, and no admin has confirmed or removed it since. */
+export function hasInheritedErrors(system: SystemReader): boolean {
+  return system.setting(LEGACY_ERRORS.record) === LEGACY_ERRORS.byUpgrade;
 }
 
 /** Returns the setting of the cluster, or else `own`. The result may change with the state. */
@@ -51,6 +67,10 @@ export function changeSettings(wanted: SettingsChange): Decide<TokenRefusal> {
       if (value === undefined) return [];
       return [{ name: RECORDS[name], value: value === null ? undefined : `${value}`, ttlMs: 0 }];
     });
-    return { compares: tokens.compares, changes: [...tokens.changes, ...numbers] };
+    const { legacyErrors } = wanted;
+    const value = legacyErrors === true ? `${LEGACY_ERRORS.byAdmin}` : undefined;
+    const errors =
+      legacyErrors === undefined ? [] : [{ name: LEGACY_ERRORS.record, value, ttlMs: 0 }];
+    return { compares: tokens.compares, changes: [...tokens.changes, ...numbers, ...errors] };
   };
 }

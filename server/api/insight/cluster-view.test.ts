@@ -50,6 +50,7 @@ class Watched {
       quotasWarned: () => 0,
       sessionCrowdedness: () => 0,
       historyFullness: () => 0,
+      hasInheritedErrors: () => false,
     });
     const ask = (_members: readonly Member[], done: typeof this.answerOf): void => {
       this.questions += 1;

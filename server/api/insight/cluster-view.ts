@@ -43,6 +43,7 @@ export interface ClusterSources {
   readonly quotasWarned: () => number;
   readonly sessionCrowdedness: () => number;
   readonly historyFullness: () => number;
+  readonly hasInheritedErrors: () => boolean;
 }
 
 interface Asked {
@@ -158,6 +159,7 @@ export class ClusterWatch {
       quotasWarned: this.#sources.quotasWarned(),
       sessionCrowdedness: this.#sources.sessionCrowdedness(),
       historyFullness: this.#sources.historyFullness(),
+      hasInheritedErrors: this.#sources.hasInheritedErrors(),
       wallMs: wallTimeMs(),
       startDoubt,
       unmet,

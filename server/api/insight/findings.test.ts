@@ -158,6 +158,17 @@ test("A node that has lost its disk does not blame the network for the others' s
   );
 });
 
+test("an upgraded cluster is advised to turn the legacy errors off", () => {
+  const members = [member(1)];
+  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 1, voters: 1 };
+  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
+  const [found] = findingsOf(
+    { ...cluster, votersHeard: 1, members, upgrade: null },
+    { ...known, wallMs: 1e12, hasInheritedErrors: true },
+  );
+  assert.match(found?.advice ?? "", /^raft-kv settings legacy-errors=off/u);
+});
+
 test("a backup that failed or never came is a finding, which says neither where nor why", () => {
   const hour = 3_600_000;
   const keptAgo = (hours: number, more: Partial<BackupNote> = {}): string[] => {

@@ -27,6 +27,15 @@ const WITHOUT_DATA: readonly (string | null)[] = [OTHER_DISK, EMPTY_DISK, OTHER_
 const RECOVER =
   "stop a node that has the data, make a backup of its disk with `raft-kv recover DIR FILE`, and restore that on empty disks.";
 
+const INHERITED_ERRORS: Finding = {
+  level: "warning",
+  code: "legacy-errors",
+  nodeId: null,
+  text: "As before the upgrade, Redis clients get an unknown outcome as an error that begins with ERR. PHP throws no exception for that, so a lost write can look like a success.",
+  advice:
+    'raft-kv settings legacy-errors=off; or legacy-errors=on, if a program matches "ERR outcome unknown"',
+};
+
 const RULES: readonly Rule[] = [
   (member, { state }) =>
     state !== "running" && {
@@ -161,6 +170,8 @@ export interface Known {
   readonly sessionCrowdedness: number;
   /** The used part of the limit on history that is kept until a client compacts it. */
   readonly historyFullness: number;
+  /** Whether an upgrade has set `legacy-errors`, and no admin has decided about it. */
+  readonly hasInheritedErrors?: boolean;
   readonly wallMs: number;
   /** The doubt of the node that answers. */
   readonly startDoubt?: StartDoubt | undefined;
@@ -195,6 +206,7 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
     ...ofQuotas(known.quotasWarned),
     ...ofSessions(known.sessionCrowdedness),
     ...ofHistory(known.historyFullness),
+    ...(known.hasInheritedErrors === true ? [INHERITED_ERRORS] : []),
   ];
   const all = [...common, ...ofNodes, ...linksOf(members), ...backups];
   return all.sort((one, other) => Number(other.level === "error") - Number(one.level === "error"));

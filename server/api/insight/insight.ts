@@ -10,6 +10,7 @@ import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { PeerTransport } from "../../replica/peer/index.ts";
 import { backupsIn } from "../access/backup-notes.ts";
+import { hasInheritedErrors } from "../access/settings.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Activity } from "./activity.ts";
 import { AuditLog } from "./audit-log.ts";
@@ -122,7 +123,13 @@ export class Insight {
     const quotasWarned = () => this.#quotas.look(served.gateway.reader.quotas);
     const sessionCrowdedness = () => served.gateway.reader.sessionCrowdedness;
     const historyFullness = () => served.gateway.reader.historyFullness;
-    const known = { backups, quotasWarned, sessionCrowdedness, historyFullness };
+    const known = {
+      backups,
+      quotasWarned,
+      sessionCrowdedness,
+      historyFullness,
+      hasInheritedErrors: () => hasInheritedErrors(served.gateway.reader.system),
+    };
     this.#cluster = new ClusterWatch({ clock, wallTimeMs, status, report, ...known });
     if (this.#transport !== undefined) this.#cluster.connect(this.#transport);
     this.#pulse.start();

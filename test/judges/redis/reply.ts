@@ -18,7 +18,7 @@ export function isRefusal(reply: Reply): boolean {
 }
 
 export function isUnknown(reply: Reply): boolean {
-  return typeof reply === "string" && reply.startsWith("-ERR outcome unknown");
+  return typeof reply === "string" && /^-(?:UNCERTAIN|ERR) outcome unknown/u.test(reply);
 }
 
 /** Reads a stream that may be divided anywhere, with one character per byte. */

@@ -67,7 +67,8 @@ async function count(cluster: Cluster, id: number, isOver: () => boolean): Promi
   while (!isOver()) {
     const line = await client.ask("INCR counter");
     if (line?.startsWith(":")) counted.done += 1;
-    else if (line === undefined || line.startsWith("-ERR outcome unknown")) counted.unknown += 1;
+    else if (line === undefined || line.startsWith("-UNCERTAIN outcome unknown"))
+      counted.unknown += 1;
     else assert.match(line, /^-(?:CLUSTERDOWN|TRYAGAIN|LOADING) /u);
   }
   client.close();

@@ -129,7 +129,7 @@ describe("a node ends with 0 on SIGTERM", { concurrency: 4 }, () => {
     const exit = await cluster.end(nodeId, "SIGTERM");
     const [overHttp = "", overRedis = "", overEtcd = ""] = await answers;
     assert.match(overHttp, /^HTTP\/1.1 50\d/u);
-    assert.match(overRedis, /^-ERR outcome unknown/u);
+    assert.match(overRedis, /^-UNCERTAIN outcome unknown/u);
     assert.match(overEtcd, /^HTTP\/1.1 50\d/u);
     assert.deepEqual(exit, { code: 0, signal: null });
   });

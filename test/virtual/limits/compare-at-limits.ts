@@ -14,12 +14,12 @@ import { EVERYBODY } from "../../../server/api/access/keyring.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
-import { UNKNOWN } from "../../../server/api/resp/execution/refusals.ts";
 import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type CommandLimits, KvStateMachine } from "../../../server/kv/index.ts";
 import { captureChunks, restoreFrom } from "../../../server/kv/testing/entries.ts";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
+import { isUnknown } from "../../judges/redis/reply.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
@@ -183,7 +183,7 @@ async function differenceAfterLoss(
 ): Promise<Difference | undefined> {
   const reply = String(done[0]?.reply);
   if (reply.startsWith("-CLUSTERDOWN ")) return await differenceAfter(reference, cluster, []);
-  if (reply !== `-${UNKNOWN}`) return await differenceAfter(reference, cluster, done);
+  if (!isUnknown(reply)) return await differenceAfter(reference, cluster, done);
   if ((await differenceInData(reference, cluster.leader)) === undefined) return undefined;
   await reference.askAll(done.flatMap(({ unit }) => commandsOf(unit)));
   return await differenceInData(reference, cluster.leader);

@@ -170,5 +170,10 @@ export const settingsWanted = z
     commandBytesMax: setting(BUDGET_FLOOR.bytesMax, BUDGET_CEILING.bytesMax).describe(
       "How many bytes one such command may write.",
     ),
+    legacyErrors: z
+      .literal(true, { error: "is true or null" })
+      .nullable()
+      .optional()
+      .describe("Keeps the first word ERR for an unknown outcome and for passing refusals."),
   })
   .describe("The settings to change; omitted ones stay as they are.");

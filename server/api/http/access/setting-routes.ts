@@ -49,6 +49,7 @@ settingRoutes.add(
       hasLargeValues: (wanted.valueBytesMax ?? 0) > ENTRY_VALUE_BYTES_MAX,
       hasBudget: names.some((name) => name.startsWith("command")),
       hasClientCompaction: wanted.historyKept === true,
+      hasDistinctErrors: wanted.legacyErrors !== undefined,
     };
     const show = (): object => {
       // This node may not have applied the change yet.

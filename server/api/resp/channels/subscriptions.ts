@@ -19,7 +19,7 @@ export const LONG_CHANNEL = beyondLimit(
 );
 /** The channel of a key has the name of the key behind a prefix. */
 const EVENT_CHANNEL_BYTES_MAX = "__keyspace@15__:".length + LIMITS.keyBytesMax;
-const TOO_MANY = "ERR this node has the maximum number of subscriptions";
+const TOO_MANY = "UNAVAILABLE this node has the maximum number of subscriptions";
 
 const PREFIXES: Readonly<Record<NameKind, string>> = { channel: "", pattern: "p", shard: "s" };
 

@@ -53,7 +53,9 @@ const BEFORE_ALL: ReadonlySet<string> = new Set(["auth", "hello", "quit", "reset
 const FREE: ReadonlySet<string> = new Set([...BEFORE_ALL, "exec", "discard"]);
 const TOO_MUCH = fail("TRYAGAIN this token has reached its limit at this node");
 const TOO_MANY_GUESSES = fail("TRYAGAIN too many wrong passwords came from this address");
-const TOO_MANY_WATCHES = fail("ERR this token has the maximum number of subscribed connections");
+const TOO_MANY_WATCHES = fail(
+  "UNAVAILABLE this token has the maximum number of subscribed connections",
+);
 /** The subcommands of CLIENT that show and close the connections of other clients. */
 const ABOUT_OTHERS: ReadonlySet<string> = new Set(["list", "kill"]);
 
@@ -281,7 +283,7 @@ export class Account {
     }
     if (!SUBSCRIBING.has(name) || this.#unsubscribe !== undefined) return undefined;
     const free = this.#accounts.parts.watches?.take(this.#address);
-    if (typeof free === "string") return fail(`ERR ${free}`);
+    if (typeof free === "string") return fail(`UNAVAILABLE ${free}`);
     const forget = allowance?.openWatch();
     if (allowance !== undefined && forget === undefined) {
       free?.();

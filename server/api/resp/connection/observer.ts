@@ -31,9 +31,15 @@ interface Metered {
 const FAILURES: readonly (readonly [RegExp, Failure])[] = [
   [/^(?:NOAUTH|WRONGPASS|TRYAGAIN too many wrong)/u, "unauthenticated"],
   [/^NOPERM/u, "forbidden"],
-  [/^(?:TRYAGAIN this token|ERR this token has the max|ERR All \d+ watches)/u, "limited"],
+  [
+    /^(?:TRYAGAIN this token|(?:ERR|UNAVAILABLE) (?:this token has the max|All \d+ watches))/u,
+    "limited",
+  ],
   [/^(?:OOM|MISCONF)/u, "full"],
-  [/^(?:TRYAGAIN|CLUSTERDOWN|LOADING|READONLY|ERR outcome unknown)/u, "unavailable"],
+  [
+    /^(?:TRYAGAIN|CLUSTERDOWN|LOADING|READONLY|UNAVAILABLE|UNCERTAIN|ERR outcome unknown)/u,
+    "unavailable",
+  ],
 ];
 const ENDS_TRANSACTION: ReadonlySet<string> = new Set(["exec", "discard", "reset"]);
 

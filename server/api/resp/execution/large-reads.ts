@@ -180,9 +180,10 @@ export class LargeReads {
       return `ERR the command needs more than ${keptBytesMax / MIB} MiB of memory; ${IN_PARTS}`;
     }
     if (hasGone()) return "ERR the connection is closed";
-    if (reader.isLost) return `ERR too much was written during the read; try again, or ${IN_PARTS}`;
+    if (reader.isLost)
+      return `UNAVAILABLE too much was written during the read; try again, or ${IN_PARTS}`;
     return this.#parts.clock.now() > deadlineMs
-      ? `ERR the read did not end within ${heldMsMax / 1_000} s; try again, or ${IN_PARTS}`
+      ? `UNAVAILABLE the read did not end within ${heldMsMax / 1_000} s; try again, or ${IN_PARTS}`
       : undefined;
   }
 }

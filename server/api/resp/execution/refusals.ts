@@ -1,6 +1,7 @@
 /**
  * The replies if a command was not executed, or its outcome is unknown. Client libraries react to
  * the first word: words after which they retry by themselves are only used if nothing was done.
+ * `ERR` is only for final refusals, since phpredis throws no exception for it (legacy-errors.ts).
  */
 
 import { budgetText, type Refused } from "../../../kv/index.ts";
@@ -36,7 +37,8 @@ export function refusalText(reason: Refusal | ReadRefusal): string {
 }
 
 /** No client library repeats a command after this reply. */
-export const UNKNOWN = "ERR outcome unknown: the command may have been applied, or may still be";
+export const UNKNOWN =
+  "UNCERTAIN outcome unknown: the command may have been applied, or may still be";
 
 export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
 

@@ -56,7 +56,7 @@ export function inParts(write: Write, { rest, stopsRun = true }: Cutting = {}): 
     },
     failed: (text: string, reply: Reply) => {
       const [cause] = text.replace(/^ERR /u, "").split(";");
-      const partly = `ERR the command is only partly done: it removed ${removed}, and then: ${cause}`;
+      const partly = `INCOMPLETE the command is only partly done: it removed ${removed}, and then: ${cause}`;
       reply.error(first === undefined || text === UNKNOWN ? text : partly);
     },
   };

@@ -5,6 +5,7 @@ import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
+import { wordedError } from "../execution/legacy-errors.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
 import type { Done, Short } from "../execution/runs.ts";
@@ -63,7 +64,7 @@ export function callLeader(
       valueBytesMax: carriedLimitOf(parts.valueBytesMax(), store.reader),
     });
     store.submit(encodeCall(text), true, (outcome) => {
-      const answers = answersOf(outcome);
+      const answers = answersOf(outcome, store.reader);
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
       else done(answerAll(run, answers, reply, parts));
     });
@@ -97,7 +98,10 @@ function isLoading(call: LeaderCall | CallTransaction): boolean {
 }
 
 /** One text for each unit that was executed, or one error for all of them. */
-function answersOf(outcome: WriteOutcome): readonly ByteString[] | ByteString {
+function answersOf(
+  outcome: WriteOutcome,
+  reader: Store["reader"],
+): readonly ByteString[] | ByteString {
   switch (outcome.kind) {
     case "applied": {
       const { result } = outcome;
@@ -108,7 +112,7 @@ function answersOf(outcome: WriteOutcome): readonly ByteString[] | ByteString {
     case "not-applied":
       return `-${refusalText(outcome.reason)}\r\n`;
     case "unknown":
-      return `-${UNKNOWN}\r\n`;
+      return `-${wordedError(UNKNOWN, reader)}\r\n`;
   }
 }
 

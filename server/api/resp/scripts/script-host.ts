@@ -27,6 +27,7 @@ import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
 import { TOO_LARGE_FOR_NODE } from "../connection/request-size.ts";
+import { wordedError } from "../execution/legacy-errors.ts";
 import { level5ScriptRules } from "../level-5/script-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { SureChanges } from "../tracking/sure-changes.ts";
@@ -66,7 +67,7 @@ export interface ScriptHostParts {
 const STEPS_TOGETHER_MAX = 2_000_000;
 const BROKEN = "-ERR the script failed because of an error in this node; nothing was done\r\n";
 const HALF_DONE =
-  "-ERR outcome unknown: a command of the script was refused, and its others were applied\r\n";
+  "UNCERTAIN outcome unknown: a command of the script was refused, and its others were applied";
 /** More than a reply needs besides its text in a message between nodes. */
 const REPLY_HEAD_BYTES = 80;
 const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false, keys: "" };
@@ -194,7 +195,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       ran,
       held,
       command: effects?.command,
-      answers: (result) => answersFor(answers, effects?.kinds ?? [], result),
+      answers: (result) => answersFor(answers, effects?.kinds ?? [], result, reader),
     };
   }
 
@@ -335,6 +336,7 @@ function answersFor(
   answers: readonly (readonly Answered[])[],
   expected: readonly (StepResult["kind"] | undefined)[],
   result: KvResult | undefined,
+  reader: KvReader,
 ): readonly KvResult[] | undefined {
   const block = result?.kind === "run" ? result.results[0] : undefined;
   if (result !== undefined && result.kind !== "run") return answers.map(() => result);
@@ -349,7 +351,7 @@ function answersFor(
         .some((one, place) => one.kind === "refused" && expected[from + place] !== one.kind);
       from = end;
       // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
-      if (isOther) return HALF_DONE;
+      if (isOther) return `-${wordedError(HALF_DONE, reader)}\r\n`;
       outbox?.send();
       return changes === undefined ? text : changes() + text;
     });

@@ -29,7 +29,7 @@ const OPT_SWITCH = fail(`ERR You can't switch OPTIN/OPTOUT mode ${SWITCH}`);
 const MANY_PREFIXES = fail(
   `ERR a connection has at most ${PREFIXES_MAX} prefixes of ${LIMITS.nameBytesMax} bytes`,
 );
-const NO_ROOM = "ERR this node has the maximum number of prefixes for tracking";
+const NO_ROOM = "UNAVAILABLE this node has the maximum number of prefixes for tracking";
 const NO_EXCEPTIONS = fail(
   "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or " +
     "OPTOUT mode enabled",

@@ -16,6 +16,8 @@ const NO_PIECES: readonly Buffer[] = [];
 
 export class Reply {
   protocol: Protocol = 2;
+  /** Gives each error its final text. */
+  worded: ((error: string) => string) | undefined = undefined;
   #text = "";
   /** The earlier bytes, kept outside the heap, where joined texts take ten times their size. */
   #pieces: Buffer[] | undefined;
@@ -95,7 +97,8 @@ export class Reply {
 
   /** `text` begins with a code in capitals, which clients use. */
   error(text: string): void {
-    this.#add(`-${text.replaceAll(/[\r\n]/gu, " ")}\r\n`);
+    const worded = this.worded?.(text) ?? text;
+    this.#add(`-${worded.replaceAll(/[\r\n]/gu, " ")}\r\n`);
   }
 
   integer(value: number | bigint): void {

@@ -44,7 +44,7 @@ export interface SystemRecord {
 
 /** Read access for protocols. */
 export interface SystemReader {
-  /** Changes whenever a record other than the dropped revision does, and at no other time. */
+  /** Changes whenever a record changes with a new revision, and at no other time. */
   readonly version: number;
   /** Whether requests without a token are refused. */
   readonly needsTokens: boolean;
@@ -70,7 +70,11 @@ const SETTINGS = "setting/";
 export const HISTORY_MS = "setting/history-ms";
 /** The maximum number of sessions. */
 export const SESSIONS_MAX = "setting/sessions-max";
+/** If the record exists, Redis errors have their old first word. Its value says who has set it. */
+export const LEGACY_ERRORS = { record: "setting/legacy-errors", byUpgrade: 1, byAdmin: 2 } as const;
 const DROPPED_REVISION = "history/dropped";
+/** These records can change without a new revision. */
+const QUIET_RECORDS = [DROPPED_REVISION, LEGACY_ERRORS.record] as const;
 const TOKEN = /^token\/(\d+)\/([0-9a-f]+)$/;
 const NONE: readonly ByteString[] = [];
 const FULL: Refused = { kind: "refused", reason: "no-room", at: 0 };
@@ -178,10 +182,19 @@ export class SystemSpace implements SystemReader {
     return Number(this.find(DROPPED_REVISION)?.value ?? 0);
   }
 
-  /** `revision` is the current one: like a compaction, this change has no revision of its own. */
   setDroppedRevision(dropped: number, revision: number): void {
+    this.#setQuietly(DROPPED_REVISION, dropped, revision);
+  }
+
+  keepLegacyErrors(revision: number): void {
+    this.#setQuietly(LEGACY_ERRORS.record, LEGACY_ERRORS.byUpgrade, revision);
+  }
+
+  /** `revision` is the current one: like a compaction, this change has no revision of its own. */
+  #setQuietly(name: (typeof QUIET_RECORDS)[number], value: number, revision: number): void {
     const times = { revision, lease: 0, expiresAt: 0, time: 0, principal: 0 };
-    this.#store.put(rangeOf(DROPPED_REVISION), rangeOf(`${dropped}`), { type: "text", ...times });
+    this.#store.put(rangeOf(name), rangeOf(`${value}`), { type: "text", ...times });
+    this.#know(name, `${value}`);
     this.#store.forgetPast();
   }
 
@@ -215,25 +228,29 @@ export class SystemSpace implements SystemReader {
 
   // ---- Snapshots -------------------------------------------------------------------------------
 
-  /** The dropped revision may change again within the held revision, so the view has a copy. */
+  /** A quiet record may change again within the held revision, so the view has a copy. */
   hold(): HeldView {
     const held = this.#store.hold(this.#store.revision);
-    const key = rangeOf(DROPPED_REVISION);
-    const record = this.#store.find(key)?.copy();
-    const copy = record && {
-      ...record,
-      key,
-      valueBytes: rangeOf(record.value),
-      copy: () => record,
-      copyWithKey: () => ({ key: DROPPED_REVISION, record }),
+    const quiet = QUIET_RECORDS.map((name) => ({ key: rangeOf(name), copy: this.#copyOf(name) }));
+    const quietAt = (sought: ByteRange) => quiet.find(({ key }) => isEqual(sought, key));
+    const visitHeld = (visit: Visit, stored: StoredRecord): boolean => {
+      const { copy } = quietAt(stored.key) ?? { copy: stored };
+      return copy === undefined || visit(copy);
     };
-    const visitHeld = (visit: Visit, stored: StoredRecord): boolean =>
-      isEqual(stored.key, key) ? copy === undefined || visit(copy) : visit(stored);
     return {
       ...held,
-      find: (sought) => (isEqual(sought, key) ? copy : held.find(sought)),
+      find: (sought) => (quietAt(sought) ?? { copy: held.find(sought) }).copy,
       scan: (range, visit, passOver) => held.scan(range, (one) => visitHeld(visit, one), passOver),
     };
+  }
+
+  #copyOf(name: ByteString): StoredRecord | undefined {
+    const key = rangeOf(name);
+    const record = this.#store.find(key)?.copy();
+    if (record === undefined) return undefined;
+    const valueBytes = rangeOf(record.value);
+    const copyWithKey = () => ({ key: name, record });
+    return { ...record, key, valueBytes, copy: () => record, copyWithKey };
   }
 
   /** Adds an item of a snapshot. Items arrive in the order of their keys. */

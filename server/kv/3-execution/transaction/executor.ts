@@ -180,8 +180,10 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** The log raises the feature level with the entry at this index. */
   raiseLevel(from: number, to: number, index: number): void {
-    if (!featuresAt(from).hasQuietLeases && featuresAt(to).hasQuietLeases)
-      this.leases.renumber(index);
+    const before = featuresAt(from);
+    if (!before.hasQuietLeases && featuresAt(to).hasQuietLeases) this.leases.renumber(index);
+    if (before.hasLevel && !before.hasDistinctErrors && featuresAt(to).hasDistinctErrors)
+      this.system.keepLegacyErrors(this.revision);
   }
 
   /** Begins an entry. Expired records are removed before anything else happens. */

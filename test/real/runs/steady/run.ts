@@ -138,7 +138,7 @@ async function stop030(cluster: Cluster, load: Load, id: number): Promise<void> 
   // The clients report the last reply of that node before these answers.
   await answers(load, 2);
   const givenUp = [...load.errors.keys()].find(
-    (text) => !earlier.has(text) && text.includes(`at node ${id}: ERR outcome unknown`),
+    (text) => !earlier.has(text) && text.includes(`at node ${id}: UNCERTAIN outcome unknown`),
   );
   if (givenUp === undefined || load.errors.get(givenUp) !== 1) return;
   load.errors.delete(givenUp);
