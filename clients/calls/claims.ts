@@ -1,7 +1,7 @@
 /**
  * The claim that all ways to get jobs share. The jobs of a claim whose answer nobody reads stay
- * hidden, and count a delivery. So a claim never waits, and is not given up lightly; the wait for a
- * job is a request of its own, which changes nothing.
+ * hidden, and count a delivery. So a claim never waits; the wait for a job is a request of its own,
+ * which changes nothing. After a lost answer, the session returns the same jobs again.
  */
 import { jobReadySchema } from "../contract/queue-contract.ts";
 import { API_PREFIX, jobsSchema } from "../contract.ts";
@@ -9,9 +9,9 @@ import { decode } from "../encoding/decode.ts";
 import { type QueryParameters, wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { fromBase64 } from "../entry.ts";
-import { RefusedError } from "../errors.ts";
+import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ClaimOptions } from "../options.ts";
-import type { ApiCall } from "../transport/caller.ts";
+import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 
 interface Claim extends Pick<ApiCall, "onDoubt"> {
@@ -23,6 +23,12 @@ type Claimed<Value> = readonly (Job<Value> & { readonly receipt?: string | undef
 
 /** Nodes up to release 0.4.0 have no wait without a claim, so the client claims this often. */
 const POLL_MS = 250;
+
+/** Nodes up to release 0.5.0 refuse a claim in a session, and so does an unfinished upgrade. */
+const UNSUPPORTED: ReadonlySet<string> = new Set(["BAD_REQUEST", "UPGRADING"]);
+const UNSUPPORTED_MS = 60_000;
+/** Until when a client claims without its session. */
+const PLAIN_UNTIL_MS = new WeakMap<ClusterCaller, number>();
 
 export function deadLetterParameters({ maxDeliveries, deadLetter }: QueueTarget): QueryParameters {
   return [
@@ -55,8 +61,41 @@ export async function claimNow<Value>(
     ["limit", decimal(limit)],
     ...otherQueues(queue),
   ]);
-  const call = { method: "POST", path, needsAnswer: true, onDoubt } as const;
-  const body = await queue.caller.call(call, options);
+  const { caller } = queue;
+  const isTried =
+    caller.hasSession && caller.clock.now() >= (PLAIN_UNTIL_MS.get(caller) ?? -Infinity);
+  const jobs = isTried ? await claimInSession<Value>(caller, path, options) : undefined;
+  if (jobs !== undefined) return jobs;
+  const body = await caller.call({ method: "POST", path, needsAnswer: true, onDoubt }, options);
+  if (isTried) PLAIN_UNTIL_MS.set(caller, caller.clock.now() + UNSUPPORTED_MS);
+  return jobsIn(body);
+}
+
+/** Returns undefined if the cluster does not support it. Then no attempt has taken a job. */
+async function claimInSession<Value>(
+  caller: ClusterCaller,
+  path: string,
+  options: CallOptions,
+): Promise<Claimed<Value> | undefined> {
+  const paths = { path, repeatPath: `${path}${path.includes("?") ? "&" : "?"}repeat=true` };
+  let wasRepeated = false;
+  const onDoubt = (): void => {
+    wasRepeated = true;
+  };
+  let jobs: Claimed<Value>;
+  try {
+    const write = { ...paths, method: "POST", headers: {}, hasFallback: true, onDoubt } as const;
+    jobs = jobsIn((await caller.write(write, options)).body);
+  } catch (error) {
+    const refused = error instanceof OutcomeUnknownError ? error.cause : error;
+    if (refused instanceof RefusedError && UNSUPPORTED.has(refused.code)) return undefined;
+    throw error;
+  }
+  // A repeat takes no jobs of its own, so the queue may still have some.
+  return wasRepeated && jobs.length === 0 ? claimInSession(caller, path, options) : jobs;
+}
+
+function jobsIn<Value>(body: unknown): Claimed<Value> {
   return decode(jobsSchema, body, "unknown").jobs.map(({ type, ...job }) => ({
     ...job,
     value: (type === "binary" ? fromBase64(String(job.value)) : job.value) as Value,

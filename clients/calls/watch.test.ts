@@ -90,7 +90,7 @@ function clientOf(...scripts: readonly Script[]) {
     return streamOf(connection);
   };
   const kv = new KvClient({ endpoints: ["n1:8001", "n2:8001"], fetch, clock, random: () => 0 });
-  return { kv, clock, asked, connections };
+  return { kv, clock, cluster, asked, connections };
 }
 
 async function take(
@@ -220,6 +220,32 @@ test("a silent connection, and a node without a leader, are left for another nod
   );
   assert(client.connections.slice(0, 3).every(({ isCancelled }) => isCancelled));
   assert.equal(Math.round(client.clock.now()), 5_000 + 15_000);
+});
+
+test("a watch leaves a node that hangs after two seconds", async () => {
+  const client = clientOf(
+    { events: [event("synced", { revision: 1 })], hangs: true },
+    { events: [change(2)] },
+  );
+  client.cluster.fault = ({ endpoint }) => (endpoint.includes("n1") ? "hang" : undefined);
+  await take(client, {}, 2);
+  assert.deepEqual(client.asked, ["n1/v1/watch", "n2/v1/watch?from=1"]);
+  assert.equal(Math.round(client.clock.now()), 2_000);
+});
+
+test("the silent watches of a client share their health checks", async () => {
+  const silent = { events: [event("synced", { revision: 1 })], hangs: true };
+  const client = clientOf(...Array<Script>(20).fill(silent));
+  const signal = signalAt(client.clock, 10_000);
+  const watches = Array.from({ length: 20 }, async (_, at) => {
+    await new Promise<void>((resolve) => client.clock.after(100 * at, resolve));
+    const watch = client.kv.watch({ signal });
+    await watch.next();
+    await assert.rejects(watch.next(), AbortedError);
+  });
+  await client.clock.settle(Promise.all(watches));
+  const checks = client.cluster.seen.filter(({ path }) => path === "/livez").length;
+  assert.ok(checks >= 4 && checks <= 10, `${checks} checks in ten seconds`);
 });
 
 for (const json of ["value", "text"] as const) {

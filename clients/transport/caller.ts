@@ -49,7 +49,12 @@ export interface Read {
   readonly isList?: boolean;
 }
 
-export interface Write extends Pick<Request, "hasFallback"> {
+interface Doubting {
+  /** Called if the call succeeds, but an earlier attempt may have had an effect, too. */
+  readonly onDoubt?: ((lastFailure: KvClientError) => void) | undefined;
+}
+
+export interface Write extends Pick<Request, "hasFallback" | "repeatPath">, Doubting {
   readonly method: "PUT" | "POST" | "DELETE";
   readonly path: string;
   readonly body?: Body;
@@ -58,9 +63,11 @@ export interface Write extends Pick<Request, "hasFallback"> {
 }
 
 export interface ApiCall
-  extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer"> {
-  /** Called if the call succeeds, but an earlier attempt may have had an effect, too. */
-  readonly onDoubt?: ((lastFailure: KvClientError) => void) | undefined;
+  extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer">,
+    Doubting {}
+
+function tellDoubt({ onDoubt }: Doubting, { isInDoubt, lastFailure }: Operation): void {
+  if (isInDoubt && lastFailure !== undefined) onDoubt?.(lastFailure);
 }
 
 function guard(write: Write, { lock }: GuardedOptions): Write {
@@ -146,6 +153,10 @@ export class ClusterCaller {
     return this.#closing.signal;
   }
 
+  get hasSession(): boolean {
+    return this.#options.session !== false;
+  }
+
   get clock(): ClientClock {
     return this.#options.clock ?? systemClock;
   }
@@ -169,7 +180,7 @@ export class ClusterCaller {
       if (!isReader(result.body))
         throw new InvalidArgumentError("this fetch does not support streams");
       operation.retries = 0;
-      yield result.body;
+      yield this.#requester.watched(result.body, nodes);
       operation.check();
       nodes.unreachable(nodes.next().endpoint);
       await this.#requester.pause(operation);
@@ -232,11 +243,13 @@ export class ClusterCaller {
         ? this.#writeOnce(write, operation)
         : this.#writeInSession(write, operation),
     );
-    if (result.kind === "answer" || result.code === "CONDITION_FAILED") return result;
-    throw refusalError(result, operation);
+    if (result.kind === "refusal" && result.code !== "CONDITION_FAILED")
+      throw refusalError(result, operation);
+    tellDoubt(write, operation);
+    return result;
   };
 
-  /** Calls without a session, as for locks, leases and claims. They are repeated until answered. */
+  /** Calls without a session, as for locks and leases. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.#checkOpen();
     const { waitMs = 0 } = call;
@@ -254,8 +267,7 @@ export class ClusterCaller {
       this.#requester.send(request, this.#leader, operation),
     );
     if (result.kind === "refusal") throw refusalError(result, operation);
-    const { isInDoubt, lastFailure } = operation;
-    if (isInDoubt && lastFailure !== undefined) call.onDoubt?.(lastFailure);
+    tellDoubt(call, operation);
     return result.body;
   }
 

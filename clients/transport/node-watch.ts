@@ -18,6 +18,9 @@ export class NodeWatch {
   /** Concurrent checks of the same node share one request. */
   readonly #looks = new Map<string, Promise<TryResult>>();
 
+  /** When each node last passed a check. */
+  readonly #wellAtMs = new Map<string, number>();
+
   /** How long the last two successful checks took. */
   #lastLookMs = 0;
   #earlierLookMs = 0;
@@ -44,6 +47,7 @@ export class NodeWatch {
     const look = sendOnce(this.#fetch, this.#clock, request, limits).then((result) => {
       this.#looks.delete(url);
       if (result.kind === "answer") {
+        this.#wellAtMs.set(url, this.#clock.now());
         this.#earlierLookMs = this.#lastLookMs;
         this.#lastLookMs = this.#clock.now() - startMs;
       }
@@ -56,11 +60,16 @@ export class NodeWatch {
   /**
    * After half of `silenceMs` the health of the node is checked, and it has the other half to
    * answer. If it is healthy, this repeats; otherwise `giveUp` is called. Returns a function that
-   * stops the checks.
+   * stops the checks. With `trustsOthers`, a check that another caller made meanwhile is enough.
    */
-  watch(url: string, silenceMs: number, giveUp: () => void): () => void {
+  watch(url: string, silenceMs: number, giveUp: () => void, trustsOthers = false): () => void {
     const wait = (run: () => void) => this.#clock.after(silenceMs / 2, run);
     const ask = () => {
+      const wellAtMs = this.#wellAtMs.get(url) ?? -Infinity;
+      if (trustsOthers && this.#clock.now() - wellAtMs < silenceMs / 2) {
+        cancel = wait(ask);
+        return;
+      }
       let isWell = false;
       void this.look(url).then(({ kind }) => {
         isWell = kind === "answer";

@@ -11,7 +11,15 @@ import { UnexpectedResponseError } from "../errors.ts";
 import { ClusterIdentity } from "./cluster-identity.ts";
 import { type Candidates, type SurveyParts, survey } from "./cluster-survey.ts";
 import type { EndpointChooser, Target } from "./endpoint.ts";
-import type { Body, Expected, ReceivedAnswer, Refusal, TryLimits, TryResult } from "./http-try.ts";
+import type {
+  Body,
+  Expected,
+  ReceivedAnswer,
+  Refusal,
+  StreamReader,
+  TryLimits,
+  TryResult,
+} from "./http-try.ts";
 import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
 import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
 import { NodeWatch } from "./node-watch.ts";
@@ -22,6 +30,8 @@ export interface Request extends Repeatability {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   /** Path and query. Each attempt may add parameters. */
   readonly path: string;
+  /** Replaces `path` once an attempt may have been applied. */
+  readonly repeatPath?: string;
   readonly body?: Body;
   /** How long the node may wait before it answers. */
   readonly waitMs?: number;
@@ -99,6 +109,25 @@ export class Requester {
     }
   }
 
+  /**
+   * Ends a silent stream when its node hangs. The node's own heartbeats are too rare for that. A
+   * stream may be silent all day, so its node is checked half as often as for a request.
+   */
+  watched(reader: StreamReader, chooser: EndpointChooser): StreamReader {
+    if (!chooser.hasOthers) return reader;
+    const health = `${chooser.next().endpoint}${chooser.healthPath}`;
+    const giveUp = () => void reader.cancel().catch(() => undefined);
+    return {
+      read: () =>
+        reader.read().finally(this.#nodes.watch(health, 2 * this.#silenceMs, giveUp, true)),
+      cancel: () => reader.cancel(),
+    };
+  }
+
+  get #silenceMs(): number {
+    return Math.max(this.#parts.retry.tryTimeoutMs, this.#nodes.silenceMsMin);
+  }
+
   /** Waits before another attempt, at least as long as a server requested. */
   pause(operation: Operation, delayMsMin = 0): Promise<void> {
     const { retry, random } = this.#parts;
@@ -126,10 +155,11 @@ export class Requester {
     operation.check();
     const { fetch, clock } = this.#parts;
     const { endpoint, forward } = target;
-    const joint = request.path.includes("?") ? "&" : "?";
+    const path = (operation.isInDoubt && request.repeatPath) || request.path;
+    const joint = path.includes("?") ? "&" : "?";
     const suffix = forward ? "" : `${joint}forward=false`;
     const http = {
-      url: `${endpoint}${request.path}${suffix}`,
+      url: `${endpoint}${path}${suffix}`,
       method: request.method,
       headers: request.headers?.() ?? {},
       body: request.body ?? null,
@@ -184,10 +214,7 @@ export class Requester {
     const answerMs = Math.max(ANSWER_MS, tryTimeoutMs) + bodyMs + waitMs;
     if (!hasOthers || needsAnswer === true) return { ...common, answerMs };
     const health = `${endpoint}${healthPath}`;
-    const silenceMs = Math.min(
-      Math.max(tryTimeoutMs, this.#nodes.silenceMsMin),
-      patienceMs ?? Infinity,
-    );
+    const silenceMs = Math.min(this.#silenceMs, patienceMs ?? Infinity);
     const watch = (giveUp: () => void) => this.#nodes.watch(health, silenceMs, giveUp);
     return { ...common, answerMs, watch };
   }

@@ -87,6 +87,8 @@ const FIRST_LEVELS = {
   hasEditsAboveLimit: 9,
   /** An upgrade sets `legacy-errors`. Without it, no passing Redis error begins with `ERR`. */
   hasDistinctErrors: 9,
+  /** A session remembers a claim only if it took jobs, and then without their values. */
+  hasRepeatedClaims: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

@@ -12,25 +12,31 @@ function connect(context: TestContext) {
   const clock = new FakeClock();
   const link = {
     /** The time that a request needs, and its answer. */
-    delayMs: (_path: string, _way: "request" | "answer"): number => 0,
+    delayMs: (_path: string, _way: "request" | "answer", _host: string): number => 0,
     /** Like nodes up to release 0.4.0. */
     lacksWait: false,
+    /** Like nodes up to release 0.5.0. */
+    lacksRepeat: false,
     paths: [] as string[],
   };
   let onRequest = (): void => {};
   const fetch: Fetch = async (url, { method, headers, body, signal }) => {
-    const { pathname, search } = new URL(url);
+    const { host, pathname, search } = new URL(url);
     const travel = (way: "request" | "answer"): Promise<void> =>
       new Promise((resolve, reject) => {
         signal.throwIfAborted();
         signal.addEventListener("abort", () => reject(signal.reason));
-        clock.after(link.delayMs(pathname, way), resolve);
+        clock.after(link.delayMs(pathname, way, host), resolve);
       });
     link.paths.push(pathname);
     onRequest();
     await travel("request");
     const path = link.lacksWait ? pathname.replace(/\/ready$/u, "/unknown") : pathname;
-    const answer = await kv.fetch(`http://localhost${path}${search}`, {
+    const query =
+      link.lacksRepeat && path.endsWith("/claim") && "session" in headers
+        ? `${search}&unknown`
+        : search;
+    const answer = await kv.fetch(`http://localhost${path}${query}`, {
       method,
       headers,
       body,
@@ -67,6 +73,7 @@ for (const lacksWait of [false, true]) {
   test(`a distant worker runs each job at its first delivery, with ${nodes}`, async (context) => {
     const { near, link, ran, errors, pass, work } = connect(context);
     link.lacksWait = lacksWait;
+    link.lacksRepeat = lacksWait;
     const worker = await work();
     link.delayMs = () => 600;
     const jobs = [0, 1, 2, 3, 4, 5, 6, 7];
@@ -85,6 +92,7 @@ for (const lacksWait of [false, true]) {
     for (let stopMs = 0; stopMs <= 400; stopMs += 20) {
       const { near, link, ran, errors, pass, work } = connect(context);
       link.lacksWait = lacksWait;
+      link.lacksRepeat = lacksWait;
       link.delayMs = () => 25;
       const worker = await work();
       await pass(100);
@@ -103,17 +111,19 @@ for (const lacksWait of [false, true]) {
   });
 }
 
-test("a slow health check ends no claim of receive", async (context) => {
+test("with nodes of release 0.5.0, a slow health check ends no claim", async (context) => {
   const { near, queue, settle, link } = connect(context);
+  link.lacksRepeat = true;
+  await settle(queue.receive());
   await near.add("job");
-  await settle(queue.counts());
   link.delayMs = (_path, way) => (way === "answer" ? 4_000 : 0);
   const [job] = await settle(queue.receive({ wait: "5s" }));
   assert.deepEqual([job?.value, job?.deliveries], ["job", 1]);
 });
 
-test("a worker tells onError of a claim whose answer was lost", async (context) => {
+test("with nodes of release 0.5.0, onError hears of a lost claim", async (context) => {
   const { near, link, errors, pass, work } = connect(context);
+  link.lacksRepeat = true;
   const worker = await work();
   let lostAnswers = 1;
   link.delayMs = (path, way) =>
@@ -125,6 +135,35 @@ test("a worker tells onError of a claim whose answer was lost", async (context) 
     errors.map((error) => Object(error).code),
     ["OUTCOME_UNKNOWN"],
   );
+});
+
+for (const lost of ["request", "answer"] as const) {
+  test(`a worker goes on within 1.5 s if a node hangs before a claim's ${lost}`, async (context) => {
+    const { near, link, ran, errors, pass, work } = connect(context);
+    const worker = await work();
+    let hanging: string | undefined;
+    link.delayMs = (path, way, host) => {
+      if (path.endsWith("/claim") && way === lost) hanging ??= host;
+      return host === hanging ? Infinity : 0;
+    };
+    await near.add("job");
+    await pass(1_500);
+    // With `maxDeliveries` of 1, a second delivery would have made the job a dead letter.
+    assert.deepEqual([ran, errors], [["job"], []]);
+    await worker.stop();
+    const { waiting, claimed, dead } = await near.counts();
+    assert.deepEqual([waiting, claimed, dead], [0, 0, 0]);
+  });
+}
+
+test("a claim without receipts gets its job although the first answer is lost", async (context) => {
+  const { near, queue, settle, link } = connect(context);
+  await near.addMany(["first", "second"]);
+  let lostAnswers = 1;
+  link.delayMs = (path, way) =>
+    path.endsWith("/claim") && way === "answer" && lostAnswers-- > 0 ? Infinity : 0;
+  const job = await settle(queue.claim());
+  assert.deepEqual([job?.value, job?.deliveries], ["first", 1]);
 });
 
 test("one job wakes one of many idle workers", async (context) => {

@@ -103,4 +103,16 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     ],
     finders: [SPECIFIED],
   },
+  {
+    number: 204,
+    title: "a repeated claim takes other jobs, and those of its first attempt stay hidden",
+    edits: [
+      {
+        file: "server/kv/3-execution/sessions/recall.ts",
+        find: "result.items.length === 0) return undefined;",
+        replace: "result.items.length >= 0) return undefined;",
+      },
+    ],
+    finders: [testFile("test/conformance/repeated-claims.test.ts")],
+  },
 ];

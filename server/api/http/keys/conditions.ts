@@ -43,6 +43,8 @@ const guardHeaders = z
   })
   .check(atMostOne("Session", "Idempotency-Key"));
 
+export const sessionHeaders = z.object({ Session: guardHeaders.shape.Session });
+
 export const conditionalHeaders = guardHeaders
   .safeExtend({
     "If-Match": headerOf(/^(\*|"(0|[1-9]\d{0,14})(-bytes)?")$/, parseMatch).describe(

@@ -4,33 +4,21 @@
  */
 
 import { ERRORS } from "../../../../clients/contract.ts";
-import {
-  type ByteString,
-  encodeOperation,
-  type QueueChange,
-  type QueueView,
-} from "../../../kv/index.ts";
+import type { QueueView } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
-import type { Gateway } from "../../gateway.ts";
-import { collectionRefusedResponse } from "../collections/change-answer.ts";
-import { submit } from "../keys/write.ts";
 import { isAnswer, type PlainResponse } from "../response/answer.ts";
-import {
-  errorResponse,
-  internalErrorResponse,
-  readRefusedResponse,
-  refuse,
-  writeFailedResponse,
-} from "../response/error-response.ts";
+import { readRefusedResponse, refuse, writeFailedResponse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
-import { type Claim, jobsAnswer, receiptText } from "./jobs.ts";
+import { type Claim, jobOf, jobsAnswer } from "./jobs.ts";
+import { answerAgain, isRemembered } from "./repeated-claim.ts";
 import { claimInStream } from "./stream-claim.ts";
+import { takeJobs } from "./take-jobs.ts";
 
 /**
  * The log decides who gets a job. So a node that sees jobs saves the round trip of a linearizable
@@ -121,7 +109,7 @@ async function claimJobs(
   onlyPending: boolean,
 ): Promise<PlainResponse | undefined> {
   const { deps, gateway, request } = call;
-  const { key, forward, showsQueue, ...wanted } = claim;
+  const { key, forward, showsQueue: _, session, ...wanted } = claim;
   const reserved = Math.min(bytesMax, RESULT_BYTES_MAX);
   const room = reserved > LARGE_BYTES ? deps.answers.begin(request, "value", reserved) : undefined;
   if (room instanceof RequestRefusal) return refuse(request, room);
@@ -130,7 +118,12 @@ async function claimJobs(
     key,
     { does: "claim", ...wanted, bytesMax, onlyPending },
     forward,
+    session,
   );
+  if (session !== undefined && !isAnswer(result) && isRemembered(result)) {
+    room?.end();
+    return answerAgain(call, claim, session, result);
+  }
   if (isAnswer(result) || result.count === 0) {
     room?.end();
     if (isAnswer(result)) return result;
@@ -138,32 +131,9 @@ async function claimJobs(
     const moreBytes = Math.min(Math.max(2 * bytesMax, ENTRY_VALUE_BYTES_MAX), REPLY_BYTES_MAX);
     return result.isMore ? claimJobs(call, claim, moreBytes, onlyPending) : undefined;
   }
-  const jobs = result.items
-    .filter((entry) => entry !== undefined)
-    .map((entry) => {
-      const receipt = wanted.hasReceipts ? receiptText(entry.name, result.count) : undefined;
-      return { entry, deliveries: entry.score, receipt, queue: showsQueue ? key : undefined };
-    });
-  return jobsAnswer(jobs, room);
-}
-
-/** Submits a claim or a move, which may meet a limit before its first job (`isMore`). */
-export async function takeJobs(
-  gateway: Gateway,
-  key: ByteString,
-  change: QueueChange<ByteString>,
-  forward: boolean,
-) {
-  const command = encodeOperation({ kind: "change-queue", key, change }, {});
-  const outcome = await submit(gateway, command, forward);
-  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
-  const { result } = outcome;
-  if (result.kind === "refused" && result.reason === "wrong-type") {
-    return errorResponse(
-      "WRONG_TYPE",
-      "The key of the queue or of its dead-letter queue has another type. Nothing changed.",
-    );
-  }
-  if (result.kind === "refused") return collectionRefusedResponse(result);
-  return result.kind === "elements" ? result : internalErrorResponse();
+  const entries = result.items.filter((entry) => entry !== undefined);
+  return jobsAnswer(
+    entries.map((entry) => jobOf(entry, claim, result.count)),
+    room,
+  );
 }

@@ -15,6 +15,7 @@ import {
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
   type Receipt,
+  type SessionStamp,
   splitFailure,
   textOfId,
   unpackFields,
@@ -42,11 +43,19 @@ export interface Claim {
   readonly forward: boolean;
   /** Whether the request names several queues, so that each job must name its own. */
   readonly showsQueue: boolean;
+  /** Set if the client may repeat the claim. */
+  readonly session: ClaimSession | undefined;
+}
+
+export interface ClaimSession {
+  readonly stamp: SessionStamp;
+  /** All queues of the request. */
+  readonly keys: readonly ByteString[];
 }
 
 export const RECEIPT = /^(\d{1,20}-\d{1,20})\.([1-9]\d{0,14})$/;
 
-export function receiptText(id: ByteString, revision: number): string {
+function receiptText(id: ByteString, revision: number): string {
   return `${textOfId(id)}.${revision}`;
 }
 
@@ -83,6 +92,13 @@ export interface Job {
   readonly receipt?: string | undefined;
   /** The key of the queue, if the answer shows it. */
   readonly queue?: ByteString | undefined;
+}
+
+/** `revision` is that of the claim. */
+export function jobOf(entry: Element, claim: Claim, revision: number): Job {
+  const receipt = claim.hasReceipts ? receiptText(entry.name, revision) : undefined;
+  const queue = claim.showsQueue ? claim.key : undefined;
+  return { entry, deliveries: entry.score, receipt, queue };
 }
 
 /** With reserved `room`, the answer is sent in pieces. */

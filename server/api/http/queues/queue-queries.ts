@@ -114,8 +114,21 @@ export const claimQuery = waitQuery
     receipts: flag.describe("Give each job a receipt, and a deadline that other claims respect."),
     maxDeliveries,
     deadLetter,
+    repeat: flag.describe(
+      "After a lost answer: take no jobs, but return those of the claim with the same `Session`.",
+    ),
   })
   .check(needs("deadLetter", "maxDeliveries"));
+
+export function refusalOfSession(
+  { repeat, or, receipts }: z.output<typeof claimQuery>,
+  hasSession: boolean,
+): RequestRefusal | undefined {
+  if (!hasSession) return repeat ? badRequest("Give repeat only with a Session.") : undefined;
+  // Only a receipt tells to which of the queues a remembered id belongs.
+  const isAmbiguous = or !== undefined && !receipts;
+  return isAmbiguous ? badRequest("With a Session, give or only with receipts.") : undefined;
+}
 
 export const ackQuery = queueQuery
   .extend({

@@ -1,6 +1,5 @@
 /**
- * The routes of queues. A claim needs no session: the jobs of a lost answer come again after the
- * visibility timeout. Any further ending below /v1/queues would be the name of somebody's queue,
+ * The routes of queues. Any further ending below /v1/queues would be the name of somebody's queue,
  * so newer actions are below /v1/jobs.
  */
 
@@ -23,7 +22,12 @@ import {
 import { featuresAt } from "../../../platform/features.ts";
 import { OF_QUEUES } from "../../access/principal.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
-import { type GuardedCall, guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
+import {
+  type GuardedCall,
+  guardsOf,
+  sessionHeaders,
+  unconditionalHeaders,
+} from "../keys/conditions.ts";
 import { readOf, runRead, toReadKey } from "../keys/read.ts";
 import { runWrite, submit } from "../keys/write.ts";
 import { GUARDED, json, READING, WRITING } from "../openapi/call.ts";
@@ -37,7 +41,6 @@ import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
 import { addJob } from "./add.ts";
-import { takeJobs } from "./claim.ts";
 import { countsAnswer } from "./counts.ts";
 import { type Claim, entryOf, WORKERS } from "./jobs.ts";
 import {
@@ -52,12 +55,15 @@ import {
   queueName,
   redriveQuery,
   refusalOfDeadKey,
+  refusalOfSession,
   releaseQuery,
   renewQuery,
   visibilityOf,
   waitQuery,
 } from "./queue-queries.ts";
+import { refusalOfRepeatable, repeatClaim } from "./repeated-claim.ts";
 import { claimOf, NO_QUEUE } from "./stream-claim.ts";
+import { takeJobs } from "./take-jobs.ts";
 import { claimOrWait, waitForJob } from "./waiting.ts";
 
 /** A misspelled /claim would otherwise add an empty job to a new queue. */
@@ -127,23 +133,55 @@ queueRoutes.add(
     },
     param: queueName,
     query: claimQuery,
+    header: sessionHeaders,
+    body: NO_FIELDS_IN_WRITE,
     answers: [
       json(described(jobsSchema, "The claimed jobs."), "The jobs; none if the time has ended."),
     ],
-    errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
+    errors: [
+      "BAD_KEY",
+      "BAD_JSON",
+      "WRONG_TYPE",
+      "NO_ROOM",
+      "READ_TIMEOUT",
+      "CLAIM_LOST",
+      "SESSION_EXPIRED",
+      "SESSION_CONFLICT",
+      "SESSIONS_FULL",
+      ...WRITING,
+    ],
   },
-  (c) => {
-    const { query, request } = c.var;
+  async (c) => {
+    const { gateway, query, header, request } = c.var;
     const { db, limit, receipts: hasReceipts, forward, wait, waitMs = wait ?? 0 } = query;
     const visibilityMs = visibilityOf(query);
     const showsQueue = query.or !== undefined;
+    const stamp = header.Session;
+    const wrong = refuseHeaders(request, "session") ?? refusalOfSession(query, stamp !== undefined);
+    if (wrong !== undefined) return toResponse(refuse(request, wrong));
+    const keys = forEachQueue(c.var).map(({ param }) => keyIn(db, param));
+    const session = stamp && { stamp, keys };
     const claims: Claim[] = [];
     for (const queue of forEachQueue(c.var)) {
       const deadLetter = deadLetterOf(queue);
       if (deadLetter instanceof RequestRefusal) return toResponse(refuse(request, deadLetter));
       const key = keyIn(db, queue.param);
-      claims.push({ key, limit, visibilityMs, hasReceipts, deadLetter, forward, showsQueue });
+      claims.push({
+        key,
+        limit,
+        visibilityMs,
+        hasReceipts,
+        deadLetter,
+        forward,
+        showsQueue,
+        session,
+      });
     }
+    const refusal = session && (await refusalOfRepeatable(gateway, forward));
+    if (refusal !== undefined) return toResponse(refusal);
+    const [first] = claims;
+    if (query.repeat && first?.session !== undefined)
+      return respond(repeatClaim(c.var, first, first.session));
     return respond(claimOrWait(c.var, claims, waitMs));
   },
 );

@@ -39,9 +39,9 @@ const HEADERS_OF_WRITES = [
 ];
 
 /** These calls can be repeated safely without a session or an Idempotency-Key. */
-export function refuseHeaders(request: RequestView): RequestRefusal | undefined {
+export function refuseHeaders(request: RequestView, allowed?: string): RequestRefusal | undefined {
   for (const name of HEADERS_OF_WRITES) {
-    if (request.header(name) !== undefined)
+    if (name !== allowed && request.header(name) !== undefined)
       return badRequest(`This call does not support the header ${name}.`);
   }
   return undefined;

@@ -6,8 +6,8 @@
  * - A sequence number is executed at most once: its answer is remembered until the client has that
  *   answer, and lower numbers are refused.
  * - Every answer is remembered, including failed conditions, because the condition might hold at a
- *   retry. The only exception is a write whose answer there was no room to remember; its retry may
- *   be executed.
+ *   retry. The exceptions are a write whose answer there was no room to remember, and a claim that
+ *   took no job; their retries may be executed.
  */
 import type { ClusterTime } from "../../../../raft/index.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -23,7 +23,8 @@ export interface Repeatable extends Fingerprints {
 
 export interface Executor<Command, Result> {
   execute(command: Command): Result;
-  remembered(result: Result): Remembered;
+  /** Returns undefined for a command that may be executed again. */
+  remembered(result: Result, command: Command): Remembered | undefined;
   /** Returns the answer to a retry of `command`. */
   recall(remembered: Remembered, command: Command): Result;
 }
@@ -53,7 +54,8 @@ export function executeOnce<Command extends Repeatable, Result>(
   }
   if (!sessions.canRemember(session, sequence, lowest)) return FULL;
   const result = executor.execute(command);
-  const answer = { sequence, fingerprint, requestFingerprint, ...executor.remembered(result) };
+  const remembered = executor.remembered(result, command);
+  const answer = remembered && { sequence, fingerprint, requestFingerprint, ...remembered };
   sessions.use(session, now, lowest, answer);
   return result;
 }

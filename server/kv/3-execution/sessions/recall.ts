@@ -1,6 +1,7 @@
 /** Converts the result of a write into what its session remembers, and back for a retry. */
 
 import { unreachable } from "../../../../raft/index.ts";
+import type { Features } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { RecordView } from "../../1-store/records/record-store.ts";
 import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
@@ -18,8 +19,27 @@ const HAVE_RECORDS: ReadonlySet<WriteResult["kind"]> = new Set([
   "described",
 ]);
 
+/**
+ * The jobs of a claim may have megabytes, but stay in their queue, so only their ids are kept. A
+ * claim without jobs is not remembered, so that its request can try another command or queue.
+ */
+export function remember(
+  result: WriteResult,
+  command: ExecutableCommand,
+  { hasRepeatedClaims }: Features,
+): Remembered | undefined {
+  if (!hasRepeatedClaims || !isClaim(command)) return rememberAll(result);
+  if (result.kind !== "elements" || result.items.length === 0) return undefined;
+  return rememberAll({ ...result, items: result.items.map((job) => job && { ...job, value: "" }) });
+}
+
+function isClaim(command: ExecutableCommand): boolean {
+  if (command.kind !== "operation") return false;
+  return command.operation.kind === "change-queue" && command.operation.change.does === "claim";
+}
+
 /** Numbers describe a plain write completely: the records are in the store, or deleted. */
-export function remember(result: WriteResult): Remembered {
+function rememberAll(result: WriteResult): Remembered {
   const isPlain = !HAVE_RECORDS.has(result.kind);
   const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
   return { result: toNumbers(result), whole };

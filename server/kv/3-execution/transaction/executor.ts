@@ -380,8 +380,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#nested.execute(transaction, this.#moment, limits);
   }
 
-  remembered(result: WriteResult): Remembered {
-    return remember(result);
+  remembered(result: WriteResult, command: ExecutableCommand): Remembered | undefined {
+    return remember(result, command, this.features);
   }
 
   recall(remembered: Remembered, command: ExecutableCommand): WriteResult {

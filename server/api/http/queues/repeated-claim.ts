@@ -1,0 +1,113 @@
+/**
+ * A claim in a session, which its client may repeat (docs/design/queues.md). The session remembers
+ * the ids of the claimed jobs, and the answer to a repeat takes their values from the queue.
+ */
+import type { Element } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
+import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
+import type { Gateway } from "../../gateway.ts";
+import { isAnswer, type PlainResponse } from "../response/answer.ts";
+import { readRefusedResponse, refuse, writeFailedResponse } from "../response/error-response.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import type { RouteCall } from "../routing/route.ts";
+import { queueAt } from "./counts.ts";
+import { type Claim, type ClaimSession, jobOf, jobsAnswer } from "./jobs.ts";
+import { type Taken, takeJobs } from "./take-jobs.ts";
+
+/** Returns a refusal unless the cluster remembers claims. */
+export async function refusalOfRepeatable(
+  gateway: Gateway,
+  forward: boolean,
+): Promise<PlainResponse | undefined> {
+  const isSupported = (): boolean => featuresAt(gateway.reader.featureLevel).hasRepeatedClaims;
+  if (isSupported()) return undefined;
+  // The client takes this refusal as proof that no earlier attempt took a job.
+  return afterRead(gateway, forward, () =>
+    isSupported()
+      ? undefined
+      : writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined }),
+  );
+}
+
+/**
+ * Answers with the jobs of the first attempt. If that attempt has taken none, a renewal of no jobs
+ * uses up the sequence number, so that a late copy of the attempt takes none either.
+ */
+export async function repeatClaim(
+  call: RouteCall,
+  claim: Claim,
+  session: ClaimSession,
+): Promise<PlainResponse> {
+  const { key, visibilityMs, forward } = claim;
+  const nothing = { does: "renew", receipts: [], visibilityMs } as const;
+  const taken = await takeJobs(call.gateway, key, nothing, forward, session);
+  return isAnswer(taken) ? taken : answerAgain(call, claim, session, taken);
+}
+
+/** Whether the result comes from a session's memory, which has no values. */
+export function isRemembered({ items }: Taken): boolean {
+  return items[0]?.value === "";
+}
+
+/** Leaves out the jobs that have been claimed again or deleted meanwhile. */
+export async function answerAgain(
+  call: RouteCall,
+  claim: Claim,
+  { keys }: ClaimSession,
+  { items, count: revision }: Taken,
+): Promise<PlainResponse> {
+  const { gateway } = call;
+  const { hasReceipts, visibilityMs, forward } = claim;
+  const jobs = items.filter((item) => item !== undefined);
+  if (jobs.length === 0) return jobsAnswer([]);
+  if (!hasReceipts) return afterRead(gateway, forward, () => show(call, claim, jobs, revision));
+  // The worker gets the whole visibility timeout. A receipt is valid in only one of the queues.
+  const receipts = jobs.map(({ name }) => ({ id: name, revision }));
+  for (const key of keys) {
+    const renewed = await takeJobs(
+      gateway,
+      key,
+      { does: "renew", receipts, visibilityMs },
+      forward,
+    );
+    if (isAnswer(renewed)) return renewed;
+    const held = jobs.filter((_, at) => renewed.items[at]?.value === "held");
+    if (held.length > 0)
+      return afterRead(gateway, forward, () => show(call, { ...claim, key }, held, revision));
+  }
+  return jobsAnswer([]);
+}
+
+function show(
+  { gateway, deps, request }: RouteCall,
+  claim: Claim,
+  remembered: readonly Element[],
+  revision: number,
+): PlainResponse {
+  const queue = queueAt(gateway, claim.key);
+  if (queue === undefined || isAnswer(queue)) return queue ?? jobsAnswer([]);
+  const bytes = remembered.reduce((sum, { name }) => sum + queue.bytesOf(name), 0);
+  const reserved = Math.min(bytes, RESULT_BYTES_MAX);
+  const room = bytes > LARGE_BYTES ? deps.answers.begin(request, "value", reserved) : undefined;
+  if (room instanceof RequestRefusal) return refuse(request, room);
+  const jobs = remembered.flatMap((item) => {
+    const job = queue.job(item.name);
+    return job?.deliveries === item.score
+      ? [jobOf({ ...item, value: job.entry }, claim, revision)]
+      : [];
+  });
+  return jobsAnswer(jobs, room);
+}
+
+function afterRead<Result>(
+  gateway: Gateway,
+  forward: boolean,
+  look: () => Result,
+): Promise<Result | PlainResponse> {
+  return new Promise((resolve) => {
+    gateway.read({ consistency: "linearizable", minRevision: 0, forward }, (outcome) =>
+      resolve(outcome.kind === "granted" ? look() : readRefusedResponse(outcome)),
+    );
+  });
+}
