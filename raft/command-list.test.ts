@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commandCount, encodeCommands, forEachCommand, wallClockOf } from "./command-list.ts";
+import {
+  commandCount,
+  encodeCommands,
+  forEachCommand,
+  leasesEndByOf,
+  trailerOf,
+  wallClockOf,
+} from "./command-list.ts";
 
 const WALL_MS = 1_797_000_000_123.5;
 
@@ -27,6 +34,19 @@ test("a list gives back its commands, empty and long ones too", () => {
     const place = { group: 0, term: 1, index: 1, time: 0 } as const;
     assert.equal(wallClockOf({ ...place, type: "command", data }), WALL_MS);
   }
+});
+
+test("A trailer changes neither the commands nor the times of a list", () => {
+  const commands = [Uint8Array.of(1, 2), Uint8Array.of()];
+  const trailer = Uint8Array.of(7, 8, 9);
+  for (const leasesEndBy of [undefined, 40]) {
+    const data = encodeCommands(commands, WALL_MS, leasesEndBy, trailer);
+    const entry = { group: 0, term: 1, index: 1, time: 50, type: "command", data } as const;
+    assert.deepEqual([commandsIn(data), trailerOf(data)], [commands, trailer]);
+    assert.deepEqual([wallClockOf(entry), leasesEndByOf(entry)], [WALL_MS, leasesEndBy ?? 50]);
+    assert.equal(trailerOf(encodeCommands(commands, WALL_MS, leasesEndBy)), undefined);
+  }
+  assert.equal(trailerOf(Uint8Array.of(1, 2, 3)), undefined);
 });
 
 test("a payload of an earlier build is one command", () => {

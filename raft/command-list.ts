@@ -2,13 +2,16 @@
  * The payload of a command entry. A host proposes the commands of one turn as one list, so that
  * they share an entry with its header, its checksum, and its place in the log and in messages.
  *
- *     2 (1) | 0 (1) | count (2) | wall clock (8) | count x { length (4) | command }
- *     2 (1) | 1 (1) | count (2) | wall clock (8) | leases end by (8) | count x { ... }
+ *     2 (1) | flags (1) | count (2) | wall clock (8)
+ *     with flag 1: leases end by (8)
+ *     count x { length (4) | command }
+ *     with flag 2: trailer | its length (4)
  *
  * The wall clock is the leader's, in milliseconds. It is shown to people, and new ids in streams
  * have it unless that would make them lower than earlier ones. Nothing else depends on it, since
- * clocks jump. The second form names a cluster time before the entry's stamp: leases with a later
- * deadline do not end yet, because their renewals may be waiting.
+ * clocks jump. Flag 1 names a cluster time before the entry's stamp: leases with a later deadline
+ * do not end yet, because their renewals may be waiting. The trailer is for the host alone, and not
+ * for its state machine.
  *
  * Numbers are little-endian. A payload that begins with another byte is a single command. A host
  * that proposes such payloads must not have commands that begin with a 2.
@@ -17,7 +20,9 @@ import { assert } from "./assert.ts";
 import type { ClusterTime, CommandEntry, Entry } from "./types.ts";
 
 const LIST = 2;
-const FORM_AT = 1;
+const FLAGS_AT = 1;
+const HAS_LEASE_TIME = 1;
+const HAS_TRAILER = 2;
 const COUNT_AT = 2;
 const WALL_CLOCK_AT = 4;
 const HEADER_BYTES = 12;
@@ -30,10 +35,11 @@ export function encodeCommands(
   commands: readonly Uint8Array[],
   wallMs: number,
   leasesEndBy?: ClusterTime,
+  trailer?: Uint8Array,
 ): Uint8Array {
   assert(commands.length <= COUNT_MAX, "a list of commands is short");
   let at = leasesEndBy === undefined ? HEADER_BYTES : HEADER_BYTES + TIME_BYTES;
-  let bytes = at;
+  let bytes = trailer === undefined ? at : at + trailer.length + LENGTH_BYTES;
   for (const command of commands) bytes += LENGTH_BYTES + command.length;
   const data = new Uint8Array(bytes);
   data[0] = LIST;
@@ -42,7 +48,7 @@ export function encodeCommands(
   const view = new DataView(data.buffer, data.byteOffset);
   view.setFloat64(WALL_CLOCK_AT, wallMs, true);
   if (leasesEndBy !== undefined) {
-    data[FORM_AT] = 1;
+    data[FLAGS_AT] = HAS_LEASE_TIME;
     view.setFloat64(HEADER_BYTES, leasesEndBy, true);
   }
   for (const command of commands) {
@@ -53,6 +59,11 @@ export function encodeCommands(
     data[at + 3] = length >>> 24;
     data.set(command, at + LENGTH_BYTES);
     at += LENGTH_BYTES + length;
+  }
+  if (trailer !== undefined) {
+    data[FLAGS_AT] = (data[FLAGS_AT] ?? 0) | HAS_TRAILER;
+    data.set(trailer, at);
+    view.setUint32(at + trailer.length, trailer.length, true);
   }
   return data;
 }
@@ -73,7 +84,7 @@ export function wallClockOf(entry: Entry): number {
 
 /** Returns the time up to which a list of commands ends leases; at most its stamp. */
 export function leasesEndByOf({ data, time }: CommandEntry): ClusterTime {
-  if (data[0] !== LIST || data[FORM_AT] !== 1) return time;
+  if (!has(data, HAS_LEASE_TIME)) return time;
   return Math.min(time, new DataView(data.buffer, data.byteOffset).getFloat64(HEADER_BYTES, true));
 }
 
@@ -87,13 +98,27 @@ export function forEachCommand(
     return;
   }
   const count = commandCount(data);
-  let at = data[FORM_AT] === 1 ? HEADER_BYTES + TIME_BYTES : HEADER_BYTES;
+  let at = has(data, HAS_LEASE_TIME) ? HEADER_BYTES + TIME_BYTES : HEADER_BYTES;
   for (let ordinal = 0; ordinal < count; ordinal += 1) {
     const from = at + LENGTH_BYTES;
     at = from + lengthAt(data, at);
     see(data.subarray(from, at), ordinal);
   }
-  assert(at === data.length, "a list of commands ends where its entry does");
+  assert(at === commandsEndOf(data), "a list of commands ends where its entry does");
+}
+
+/** Returns a view of the trailer, if the payload has one. */
+export function trailerOf(data: Uint8Array): Uint8Array | undefined {
+  return has(data, HAS_TRAILER) ? data.subarray(commandsEndOf(data), -LENGTH_BYTES) : undefined;
+}
+
+function commandsEndOf(data: Uint8Array): number {
+  const lengthFrom = data.length - LENGTH_BYTES;
+  return has(data, HAS_TRAILER) ? lengthFrom - lengthAt(data, lengthFrom) : data.length;
+}
+
+function has(data: Uint8Array, flag: number): boolean {
+  return data[0] === LIST && ((data[FLAGS_AT] ?? 0) & flag) !== 0;
 }
 
 function lengthAt(data: Uint8Array, at: number): number {

@@ -20,6 +20,7 @@ export {
   encodeCommands,
   forEachCommand,
   leasesEndByOf,
+  trailerOf,
   wallClockOf,
 } from "./command-list.ts";
 export { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from "./config.ts";
