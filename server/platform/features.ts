@@ -85,6 +85,8 @@ const FIRST_LEVELS = {
   hasEnvelopes: 9,
   /** The limit on a value does not refuse an edit that does not lengthen the value. */
   hasEditsAboveLimit: 9,
+  /** An entry names the origins of its forwarded commands, and can be a fence. */
+  hasOrigins: 9,
   /** An upgrade sets `legacy-errors`. Without it, no passing Redis error begins with `ERR`. */
   hasDistinctErrors: 9,
   /** A session remembers a claim only if it took jobs, and then without their values. */

@@ -32,6 +32,9 @@ export const GATHERED_BYTES_MAX = 256 * KIB;
  */
 export const FRAME_BYTES_MAX = 2 * ENTRY_VALUE_BYTES_MAX;
 
+/** The log carries the reply of a forwarded script up to this size (docs/design/forwarding.md). */
+export const LOGGED_REPLY_BYTES_MAX = MIB;
+
 /** The frame of one forwarded long command, or of its result, with the data around each value. */
 export const LONG_FRAME_BYTES_MAX = 2 * REPLY_BYTES_MAX;
 

@@ -175,6 +175,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         this.#step(message.envelope);
         return;
       case "forward":
+      case "logged-forward":
         requests.writes.takeForward(message, isGuest);
         return;
       case "forward-results":

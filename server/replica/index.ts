@@ -20,4 +20,4 @@ export type {
 } from "./options.ts";
 export { Replica } from "./replica.ts";
 export type { AppliedEntries } from "./requests/applied-entries.ts";
-export type { Call, CallRunner, CallsRun } from "./requests/calls.ts";
+export type { Call, CallRunner, CallsRun, Execution } from "./requests/calls.ts";

@@ -436,7 +436,7 @@ export class Loop<Result> {
     };
     const fromMs = isLong ? this.#now() : 0;
     const count = isLong ? undefined : machine.applyShort?.(offered, answer);
-    if (count === undefined) machine.apply(offered, answer, requests.writes.longRoomBytes);
+    if (count === undefined) machine.apply(offered, answer, requests.writes.longRoomFor(offered));
     const entries = (count ?? Infinity) < offered.length ? offered.slice(0, count) : offered;
     const last = entries[entries.length - 1];
     assert(last !== undefined, "the first entry is applied");

@@ -12,6 +12,11 @@ export type Refusal =
   | "overloaded"
   /** The connection to the leader has no room for the write. Never sent between members. */
   | "link-full"
+  /**
+   * The leader that got this call (requests/calls.ts) fell silent, perhaps because of the call.
+   * Never sent between members.
+   */
+  | "leader-silent"
   | "disk-full"
   /** The checkpoints of the disk engine fail. Other members are told "disk-full". */
   | "unsaved"

@@ -67,13 +67,13 @@ test("a write whose leader dies is done once, whether that leader had it or not"
     send(["INCR", "n"]);
     cluster.scheduler.runFor(seed / 4);
     loseLeader(cluster);
-    replies.add(heard.text.slice(0, 26));
+    replies.add(heard.text.slice(0, 20));
     heard.text = "";
     send(["GET", "n"]);
     cluster.scheduler.runFor(100);
     assert.equal(heard.text, "$1\r\n1\r\n", `seed ${seed}`);
   }
-  assert.deepEqual(replies, new Set(["-UNCERTAIN outcome unknown", ":1\r\n"]));
+  assert.deepEqual(replies, new Set([":1\r\n"]));
 });
 
 test("nobody notices that there was no majority for a moment", () => {

@@ -196,6 +196,7 @@ type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
 const REFUSALS: Readonly<Record<Refusal | ReadRefusal, Status>> = {
   "no-leader": WITHOUT_LEADER,
   "not-leader": WITHOUT_LEADER,
+  "leader-silent": WITHOUT_LEADER,
   overloaded: TOO_MANY_REQUESTS,
   "link-full": TOO_MANY_REQUESTS,
   "disk-full": NO_SPACE,

@@ -10,10 +10,9 @@ import type { WriteOutcome } from "../outcome.ts";
  * A batch of client writes that is forwarded to the leader. The leader accepts it only if
  * `leaderTerm` is its own term, and `sequence` is greater than all that it has seen from this
  * incarnation of the origin. So a duplicated or delayed frame is never executed twice. The
- * transport never sends a batch again: if the connection is lost, the outcome is unknown.
+ * transport never sends a batch again.
  */
-export interface Forward {
-  readonly kind: "forward";
+interface Batch {
   readonly from: number;
   readonly to: number;
   readonly leaderTerm: number;
@@ -22,6 +21,12 @@ export interface Forward {
   readonly sequence: number;
   readonly requests: readonly { readonly id: number; readonly command: Uint8Array }[];
 }
+
+export type Forward =
+  /** Below feature level 9. */
+  | (Batch & { readonly kind: "forward" })
+  /** The log must name the origins. `fence` asks for a fence up to that id, unless it is 0. */
+  | (Batch & { readonly kind: "logged-forward"; readonly fence: number });
 
 /** Answers to forwarded writes, in any order, at most one for each. */
 export interface ForwardResults<Result = KvResult> {

@@ -64,10 +64,7 @@ export interface TransportEvents<Result = KvResult> {
   refusedBy(id: number, code: "WRONG_INCARNATION" | "UNKNOWN_MEMBER"): void;
   /** A caller expected another cluster or another disk under this node's id. */
   claimed(claim: Claim): void;
-  /**
-   * The connection is lost. Writes that were forwarded on it and not answered have an unknown
-   * outcome.
-   */
+  /** The connection is lost. Writes and answers that were sent on it may not have arrived. */
   peerDown(id: number): void;
 }
 

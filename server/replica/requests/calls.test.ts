@@ -13,10 +13,12 @@ function setUp() {
   const answers: string[] = [];
   const runner: CallRunner<number> = {
     isCall: () => true,
+    executionOf: () => assert.fail("no origin is logged"),
     run: (calls) => {
       const seen = state.number;
       return {
         ran: calls.map((_, at) => at),
+        loggedReplyOf: () => undefined,
         command: Uint8Array.of(seen, calls.length),
         answers: (result) => (result === seen ? calls.map((_, at) => seen + at + 1) : undefined),
       };
@@ -43,7 +45,7 @@ function setUp() {
     const [seen = 0, more = 0] = effects.command;
     const result = state.number;
     if (result === seen) state.number += more;
-    effects.settle({ kind: "applied", result });
+    effects.waiter.done({ kind: "applied", result });
   };
   return { state, answers, calls, add, apply };
 }
@@ -82,7 +84,7 @@ test("calls whose outcome is unknown do not run again", () => {
   add(1);
   const effects = calls.run(false);
   assert.ok(typeof effects === "object");
-  effects.settle({ kind: "unknown", reason: "leadership-lost" });
+  effects.waiter.done({ kind: "unknown", reason: "leadership-lost" });
   assert.deepEqual(answers, ["1: unknown"]);
   assert.equal(calls.size, 0);
 });
@@ -98,7 +100,13 @@ test("a call that waited too long is given back", () => {
 test("calls without effects that do not fit together run in turns of their own", () => {
   const runner: CallRunner<number> = {
     isCall: () => true,
-    run: () => ({ ran: [0], command: undefined, answers: () => [1] }),
+    executionOf: () => assert.fail("no origin is logged"),
+    run: () => ({
+      ran: [0],
+      command: undefined,
+      answers: () => [1],
+      loggedReplyOf: () => undefined,
+    }),
   };
   let answered = 0;
   let turns = 0;

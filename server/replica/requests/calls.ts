@@ -14,8 +14,8 @@
 import { assert, type MonotonicMs } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
-import type { Waiter } from "./pending-proposals.ts";
 import type { ResultRoom } from "./result-room.ts";
+import { type DerivedWaiter, isLogged, type LoggedOrigin, type Waiter } from "./waiter.ts";
 
 /** What some calls did on a state that has not changed yet. */
 export interface CallsRun<Result> {
@@ -30,12 +30,27 @@ export interface CallsRun<Result> {
    * was done because something had changed.
    */
   answers(result: Result | undefined): readonly Result[] | undefined;
+  /**
+   * Returns what the log carries beside the effects for the call at this position of `ran`, for
+   * `executionOf`. Undefined if the call has no effects, so that its origin may repeat it.
+   */
+  loggedReplyOf(position: number): string | undefined;
 }
+
+/** What an applied command has done for a forwarded write. */
+export type Execution<Result> =
+  | { readonly kind: "applied"; readonly result: Result }
+  /** Nothing. The leader may try again. */
+  | { readonly kind: "none" }
+  /** The write was executed, but this node does not have its whole result. */
+  | { readonly kind: "unanswered" };
 
 export interface Call {
   readonly command: Uint8Array;
   /** Its answer has to fit into a message between members. */
   readonly isForwarded: boolean;
+  /** The log carries its reply, if the call has effects. */
+  readonly isLogged?: boolean;
 }
 
 export interface CallRunner<Result> {
@@ -53,6 +68,8 @@ export interface CallRunner<Result> {
     isLong?: boolean,
     roomBytes?: number,
   ): CallsRun<Result> | "alone" | "long";
+  /** Called at the origin of a call, with its logged reply and the result of its effects. */
+  executionOf(reply: string, result: Result): Execution<Result>;
 }
 
 export interface Waiting<Result> {
@@ -67,7 +84,7 @@ export interface Waiting<Result> {
 export interface Effects<Result> {
   readonly command: Uint8Array;
   readonly isLong: boolean;
-  readonly settle: (outcome: WriteOutcome<Result>) => void;
+  readonly waiter: DerivedWaiter<Result>;
 }
 
 interface Deps<Result> {
@@ -157,7 +174,11 @@ export class Calls<Result> {
     const { runner, room, defer, askTurn } = this.#deps;
     assert(runner !== undefined, "only a runner takes a command for a call");
     const run = runner.run(
-      first.map(({ command, waiter }) => ({ command, isForwarded: waiter.kind === "forwarded" })),
+      first.map(({ command, waiter }) => ({
+        command,
+        isForwarded: waiter.kind === "forwarded",
+        isLogged: isLogged(waiter),
+      })),
       isAlone,
       isLong,
       room.bytes,
@@ -194,7 +215,7 @@ export class Calls<Result> {
     calls: readonly Waiting<Result>[],
   ): Effects<Result> {
     this.#running = calls;
-    const settle = (outcome: WriteOutcome<Result>): void => {
+    const done = (outcome: WriteOutcome<Result>): void => {
       this.#running = undefined;
       if (this.#waiting.length > 0) this.#deps.askTurn();
       if (outcome.kind !== "applied") {
@@ -209,7 +230,14 @@ export class Calls<Result> {
         this.#deps.askTurn();
       }
     };
-    return { command, isLong: calls[0]?.isLong === true, settle };
+    const origins: LoggedOrigin[] = [];
+    calls.forEach(({ waiter }, position) => {
+      if (!isLogged(waiter)) return;
+      const reply = run.loggedReplyOf(position);
+      if (reply !== undefined) origins.push({ waiter, reply });
+    });
+    const isLong = calls[0]?.isLong === true;
+    return { command, isLong, waiter: { kind: "derived", origins, done } };
   }
 
   #settle(calls: readonly Waiting<Result>[], results: readonly Result[]): void {
@@ -217,6 +245,13 @@ export class Calls<Result> {
       const result = results[at];
       if (result !== undefined) this.#deps.answer(waiter, { kind: "applied", result });
     }
+  }
+
+  /** Removes and returns the waiting calls of these waiters. */
+  takeOf(isMeant: (waiter: Waiter<Result>) => boolean): readonly Waiting<Result>[] {
+    const taken = this.#waiting.filter(({ waiter }) => isMeant(waiter));
+    if (taken.length > 0) this.#waiting = this.#waiting.filter(({ waiter }) => !isMeant(waiter));
+    return taken;
   }
 
   /** Removes and returns the waiting calls that are long work. */

@@ -3,7 +3,7 @@
  * entry. The batch belongs to the term in which it was begun, and is never proposed in another one.
  */
 import type { Term } from "../../../raft/index.ts";
-import type { Waiter } from "./pending-proposals.ts";
+import type { Waiter } from "./waiter.ts";
 
 /** A larger command gets its own entry. */
 const BYTES_MAX = 64 * 1024;

@@ -63,7 +63,7 @@ export class Evictions<Result> {
     this.#underWay += 1;
     this.#proposer.add(eviction.command, {
       kind: "local",
-      forward: false,
+      write: undefined,
       done: ({ kind }) => {
         eviction.ended();
         this.#underWay -= 1;

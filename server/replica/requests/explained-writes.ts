@@ -4,7 +4,7 @@
  */
 import type { LogIndex, MonotonicMs } from "../../../raft/index.ts";
 import type { Milestones } from "../outcome.ts";
-import type { Waiter } from "./pending-proposals.ts";
+import type { Waiter } from "./waiter.ts";
 
 interface Explained {
   readonly index: LogIndex;

@@ -1,10 +1,13 @@
+/** Forwarding below feature level 9, and what all levels share. See also logged-forward.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Entry, encodeCommands } from "../../../raft/index.ts";
 import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Forward } from "../peer/index.ts";
-import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
+import { ForwardIntake } from "./forward-intake.ts";
+import { ForwardOrigin } from "./forwarder.ts";
+import type { Done } from "./waiter.ts";
 
 const SELF = { id: 2, incarnation: 77 };
 const NOT_TAKEN = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
@@ -12,13 +15,22 @@ const NOT_TAKEN = { kind: "not-applied", reason: "no-leader", leader: undefined 
 function setUp(isCall = (_command: Uint8Array): boolean => false) {
   const log: string[] = [];
   const sent: Forward[] = [];
-  const origin = new ForwardOrigin<string>(SELF, 0, { isCall, endedBy: () => undefined });
+  const origin = new ForwardOrigin<string>(SELF, 0, {
+    isCall,
+    endedBy: () => undefined,
+    hasOrigins: () => false,
+    isUnordered: () => false,
+    executionOf: () => assert.fail("no origin is logged"),
+    patientUntil: () => assert.fail("no origin is logged"),
+  });
+  let places = 0;
+  const add = (command: Uint8Array, done: Done<string>, deadlineMs = 100, patientUntilMs = 40) =>
+    origin.queue({ command, place: ++places, deadlineMs }, patientUntilMs, done);
   let queued = 0;
   const queue = (name: string, deadlineMs = 100, patientUntilMs = 40) => {
     queued += 1;
-    origin.queue(new Uint8Array([queued]), patientUntilMs, deadlineMs, (outcome) =>
-      log.push(`${name}: ${describe(outcome)}`),
-    );
+    const done: Done<string> = (outcome) => log.push(`${name}: ${describe(outcome)}`);
+    add(new Uint8Array([queued]), done, deadlineMs, patientUntilMs);
   };
   const send = (message: Forward) => {
     sent.push(message);
@@ -31,7 +43,7 @@ function setUp(isCall = (_command: Uint8Array): boolean => false) {
   };
   /** Returns each write by its position in the queue, which is the first byte of its command. */
   const writesSent = () => sent.map(({ requests }) => requests.map(({ command }) => command[0]));
-  return { origin, queue, send, sent, answer, writesSent, log };
+  return { origin, add, queue, send, sent, answer, writesSent, log };
 }
 
 function describe(outcome: WriteOutcome<string>): string {
@@ -58,19 +70,19 @@ test("what gathers in a turn leaves as one message with a rising sequence", () =
 });
 
 test("large writes of one turn leave in frames of their own", () => {
-  const { origin, send, writesSent } = setUp();
+  const { origin, add, send, writesSent } = setUp();
   const sizes = [1, COMMAND_BYTES_MAX, 100_000, 100_000, 100_000];
   for (const [at, size] of sizes.entries()) {
-    origin.queue(new Uint8Array(size).fill(at + 1), 40, 100, () => {});
+    add(new Uint8Array(size).fill(at + 1), () => {});
   }
   origin.flush(1, 4, send);
   assert.deepEqual(writesSent(), [[1], [2], [3, 4], [5]]);
 });
 
 test("when one frame cannot be sent, those behind it wait with it", () => {
-  const { origin, send, writesSent } = setUp();
+  const { origin, add, send, writesSent } = setUp();
   for (let n = 1; n <= 3; n += 1) {
-    origin.queue(new Uint8Array(COMMAND_BYTES_MAX).fill(n), 40, 100, () => {});
+    add(new Uint8Array(COMMAND_BYTES_MAX).fill(n), () => {});
   }
   let frames = 0;
   origin.flush(1, 4, (message) => {
@@ -249,16 +261,20 @@ test("the leader takes each batch once, whichever process of its origin sent it"
     sequence,
     requests: [],
   });
-  assert.equal(intake.admit(batch(77, 1)), true);
-  assert.equal(intake.admit(batch(77, 1)), false);
-  assert.equal(intake.admit(batch(77, 5)), true);
-  assert.equal(intake.admit(batch(77, 3)), false);
-  assert.equal(intake.admit(batch(78, 1)), true);
-  assert.equal(intake.admit(batch(76, 9)), true, "a straggler of a life nobody heard of");
-  assert.equal(intake.admit(batch(78, 2)), true, "does not silence the present one");
-  assert.equal(intake.admit(batch(76, 9)), false);
-  assert.equal(intake.admit(batch(77, 5)), false);
-  assert.equal(intake.admit(batch(78, 2)), false);
+  assert.equal(intake.admit(batch(77, 1)) !== undefined, true);
+  assert.equal(intake.admit(batch(77, 1)) !== undefined, false);
+  assert.equal(intake.admit(batch(77, 5)) !== undefined, true);
+  assert.equal(intake.admit(batch(77, 3)) !== undefined, false);
+  assert.equal(intake.admit(batch(78, 1)) !== undefined, true);
+  assert.equal(
+    intake.admit(batch(76, 9)) !== undefined,
+    true,
+    "a straggler of a life nobody heard of",
+  );
+  assert.equal(intake.admit(batch(78, 2)) !== undefined, true, "does not silence the present one");
+  assert.equal(intake.admit(batch(76, 9)) !== undefined, false);
+  assert.equal(intake.admit(batch(77, 5)) !== undefined, false);
+  assert.equal(intake.admit(batch(78, 2)) !== undefined, false);
 });
 
 test("answers gather by origin and leave once", () => {
@@ -276,12 +292,12 @@ test("answers gather by origin and leave once", () => {
 });
 
 test("what waits for a leader or its answer is bounded in bytes, however it ends", () => {
-  const { origin, send, answer, log } = setUp();
+  const { origin, add, send, answer, log } = setUp();
   const command = new Uint8Array(COMMAND_BYTES_MAX);
   const fill = (): number => {
     let count = 0;
     for (; origin.hasRoomFor(command); count += 1) {
-      origin.queue(command, 40, 100, ({ kind }) => log.push(kind));
+      add(command, ({ kind }) => log.push(kind));
     }
     return count;
   };
@@ -422,10 +438,10 @@ test("a call that the replaced leader refuses in time is sent to the next one", 
 });
 
 test("the outcomes of many writes are found without a pause that would cost the next leader", () => {
-  const { origin, send, sent } = setUp();
+  const { origin, add, send, sent } = setUp();
   const commands = Array.from({ length: 10_000 }, (_, at) => Buffer.from(String(10_000 + at)));
   let unknown = 0;
-  for (const command of commands) origin.queue(command, 40, 100, () => unknown++);
+  for (const command of commands) add(command, () => unknown++);
   origin.flush(1, 4, send);
   const entries = Array.from({ length: 6 }, (_, at) => {
     const data = encodeCommands(commands.slice(at * 1_000, (at + 1) * 1_000), 0);

@@ -1,88 +1,97 @@
 /**
- * Forwards writes to the leader, and handles both ends.
+ * The origin's end of forwarding (docs/design/forwarding.md). Writes wait in order of arrival for
+ * the end of the turn or for a leader, and leave as one Forward. Each is answered once: by the
+ * leader's results, or by this node's own `apply` of the command that names it (origins.ts).
  *
- * At the origin, writes wait in order of arrival for the end of the turn or for a leader, and leave
- * as one Forward. Each is answered once: by the leader's results, when the log continues under
- * another leader (passed-entries.ts), or else with an unknown outcome: after a timeout, or after a
- * lost connection that no other leader follows. Only a write that was certainly not executed is
- * sent again.
+ * Invariant: only a write that was certainly not executed, and never will be, is sent again. That
+ * is so if the leader has refused it, or if this node has applied a fence or an entry of a later
+ * term, and no execution of the write before.
  *
- * A call (calls.ts) may be the reason why its leader hangs, and would then stop the next one, too.
- * So it is sent again only if that leader has refused it, or if its connection was closed, as when
- * a process ends.
- *
- * Invariant at the origin: if two writes are both executed, the earlier one comes first in the log,
+ * Invariant: if two ordered writes are both executed, the earlier one comes first in the log,
  * whatever happens to the leaders in between. Connections keep the order, so only a returned write
  * could be overtaken; it is refused once a later one may have been executed.
- *
- * The leader accepts a Forward only in the term for which it was sent, and only if its sequence
- * number is above all earlier ones of the same process. So copies and late messages are not
- * executed.
  */
 
-import type { Entry, LogIndex, MonotonicMs, NodeId, Term } from "../../../raft/index.ts";
+import type {
+  CommandEntry,
+  Entry,
+  LogIndex,
+  MonotonicMs,
+  NodeId,
+  Term,
+} from "../../../raft/index.ts";
 import { GATHERED_BYTES_MAX } from "../../platform/limits.ts";
 import { scaled } from "../../platform/memory.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults } from "../peer/index.ts";
-import { type CommandRules, PassedEntries } from "./passed-entries.ts";
+import type { ForwardRules } from "./forward-rules.ts";
+import { PassedEntries } from "./level-8/passed-entries.ts";
+import { OwnOrigins } from "./own-origins.ts";
 import { SlidingWindow } from "./sliding-window.ts";
+import type { Done, Forwardable } from "./waiter.ts";
 
 /** The amount that a leader accepts before it has committed any of it. */
 const FORWARDED_BYTES_MAX = scaled(64 * 1024 * 1024);
-
-/** How long a replaced leader that still works may take to answer its last calls. */
+/** Below level 9: how long a replaced leader that still works may take to answer its last calls. */
 const LAST_ANSWER_MS = 100;
+/** A leader may be unable to append a fence, for example while it tries a transfer. */
+const FENCE_AGAIN_MS = 100;
 
 /** A write from a client of this node. */
-interface ClientWrite<Result> {
-  /** Increases in order of arrival. */
-  readonly place: number;
+interface ClientWrite<Result> extends Forwardable {
   /** New for each attempt, so that a late copy of a refusal does not affect a later attempt. */
   id: number;
-  readonly command: Uint8Array;
   /** Until then, the write may wait for a leader. */
-  readonly patientUntilMs: MonotonicMs;
+  patientUntilMs: MonotonicMs;
   deadlineMs: MonotonicMs;
-  readonly done: (outcome: WriteOutcome<Result>) => void;
+  readonly done: Done<Result>;
+  /** Whether the leader keeps the write in order with other such writes. */
+  isOrdered: boolean;
   /** The leader to which it was last sent, and its term. */
   to: NodeId;
   term: Term;
   sentAfter: LogIndex;
+  /** Whether the log names the origin of this attempt. */
+  isLogged: boolean;
   /** The connection to that leader was lost, so that its answer is not expected any more. */
   isCutOff: boolean;
+  /** The log may have executed the write without giving this node its result. */
+  mayBeDone: boolean;
 }
 
+type Self = { readonly id: NodeId; readonly incarnation: number };
+type Send = (message: Forward) => boolean;
+
 export class ForwardOrigin<Result> {
-  /** Writes that were not sent, or were sent and refused, by ascending place. */
+  /** Writes that were not sent, or were sent and not executed; by place unless `#isUnsorted`. */
   #waiting: ClientWrite<Result>[] = [];
+  #isUnsorted = false;
   /** Writes without an answer. The lowest id has the earliest deadline. */
   readonly #outstanding = new SlidingWindow<ClientWrite<Result>>();
-  readonly #self: { readonly id: NodeId; readonly incarnation: number };
+  readonly #self: Self;
+  readonly #own: OwnOrigins;
   readonly #passed: PassedEntries;
-  readonly #rules: CommandRules;
+  readonly #rules: ForwardRules<Result>;
   /** The size of all commands for which this node waits. */
   #bytes = 0;
-  #nextPlace = 1;
   #nextId = 1;
   #nextSequence = 1;
   /** The last place among the sent writes. */
   #newestSent = 0;
-  /** The last place among the writes that were executed, or may have been. */
+  /** The last place among the ordered writes that were executed, or may have been. */
   #newestDone = 0;
   /** The leader of this term refuses writes at the moment; it is asked again after a tick. */
   #refusingTerm: Term = 0;
   /** The leader to which the last message could not be sent; 0 if the message has left. */
   #unsentTo: NodeId = 0;
+  #tickedMs: MonotonicMs = 0;
+  #fenceAskedMs: MonotonicMs = Number.NEGATIVE_INFINITY;
   #isStopping = false;
 
-  constructor(
-    self: { readonly id: NodeId; readonly incarnation: number },
-    appliedIndex: LogIndex = 0,
-    rules: CommandRules = { isCall: () => false, endedBy: () => undefined },
-  ) {
+  constructor(self: Self, appliedIndex: LogIndex, rules: ForwardRules<Result>) {
     this.#self = self;
     this.#rules = rules;
+    this.#own = new OwnOrigins(self, (id) => this.#outstanding.get(id) !== undefined);
     this.#passed = new PassedEntries(appliedIndex, rules);
   }
 
@@ -99,58 +108,102 @@ export class ForwardOrigin<Result> {
     return this.#waiting.length > 0;
   }
 
+  /** A lost connection cuts off all writes that were sent until then, so they are the oldest. */
+  get awaitsFence(): boolean {
+    const oldest = this.#outstanding.oldest?.value;
+    return oldest?.isCutOff === true && oldest.isLogged;
+  }
+
   /** Whether a leader of an earlier term got writes whose outcome is not known yet. */
   awaitsFate(term: Term): boolean {
     return (this.#outstanding.oldest?.value.term ?? term) < term;
   }
 
-  queue(
-    command: Uint8Array,
-    patientUntilMs: MonotonicMs,
-    deadlineMs: MonotonicMs,
-    done: (outcome: WriteOutcome<Result>) => void,
-  ): void {
-    const place = this.#nextPlace++;
+  queue(write: Forwardable, patientUntilMs: MonotonicMs, done: Done<Result>): void {
+    const { command, place, deadlineMs } = write;
     this.#bytes += sizeOf(command);
-    const unsent = { id: 0, to: 0, term: 0, sentAfter: 0, isCutOff: false };
-    this.#waiting.push({ place, command, patientUntilMs, deadlineMs, done, ...unsent });
+    this.#wait({
+      command,
+      place,
+      deadlineMs,
+      patientUntilMs,
+      done,
+      isOrdered: !this.#rules.isUnordered(command),
+      id: 0,
+      to: 0,
+      term: 0,
+      sentAfter: 0,
+      isLogged: false,
+      isCutOff: false,
+      mayBeDone: false,
+    });
+  }
+
+  #wait(write: ClientWrite<Result>): void {
+    this.#isUnsorted ||= write.place < (this.#waiting.at(-1)?.place ?? 0);
+    this.#waiting.push(write);
   }
 
   /**
    * Sends the waiting writes if there is a leader. `send` returns false if nothing left this node.
+   * Writes whose outcome the log will show shortly came first, so the others wait for that.
    */
-  flush(leaderId: NodeId, leaderTerm: Term, send: (message: Forward) => boolean): void {
-    if (!this.hasWaiting || leaderId === 0 || leaderTerm === this.#refusingTerm) return;
-    // The writes of the previous leader came first, and their outcome is known shortly.
-    if (this.awaitsFate(leaderTerm)) return;
+  flush(leaderId: NodeId, leaderTerm: Term, send: Send): void {
+    if (this.size === 0 || leaderId === 0 || this.awaitsFate(leaderTerm)) return;
+    if (this.awaitsFence) this.#askForFence(leaderId, leaderTerm, send);
+    else if (this.hasWaiting && leaderTerm !== this.#refusingTerm) {
+      this.#sendWaiting(leaderId, leaderTerm, send);
+    }
+  }
+
+  #askForFence(to: NodeId, leaderTerm: Term, send: Send): void {
+    if (this.#tickedMs < this.#fenceAskedMs + FENCE_AGAIN_MS) return;
+    if (send(this.#message(to, leaderTerm, [], this.#nextId - 1))) {
+      this.#fenceAskedMs = this.#tickedMs;
+    }
+  }
+
+  #sendWaiting(to: NodeId, leaderTerm: Term, send: Send): void {
     let leaving = this.#takeInOrder();
     while (leaving.length > 0) {
       const count = countWithin(leaving, GATHERED_BYTES_MAX);
       const requests = count === leaving.length ? leaving : leaving.slice(0, count);
       for (const write of requests) write.id = this.#nextId++;
-      const sent = send({
-        kind: "forward",
-        from: this.#self.id,
-        to: leaderId,
-        leaderTerm,
-        originIncarnation: this.#self.incarnation,
-        sequence: this.#nextSequence++,
-        requests,
-      });
-      this.#unsentTo = sent ? 0 : leaderId;
+      const message = this.#message(to, leaderTerm, requests, 0);
+      const sent = send(message);
+      this.#unsentTo = sent ? 0 : to;
       if (!sent) break;
-      this.#sent(requests, leaderId, leaderTerm);
+      this.#sent(requests, message);
       leaving = leaving.slice(count);
     }
-    this.#comeBack(leaving, leaderTerm);
+    for (const write of leaving) this.#comeBack(write, leaderTerm);
   }
 
-  #sent(writes: readonly ClientWrite<Result>[], leaderId: NodeId, leaderTerm: Term): void {
+  #message(to: NodeId, leaderTerm: Term, requests: Forward["requests"], fence: number): Forward {
+    const { id: from, incarnation: originIncarnation } = this.#self;
+    const sequence = this.#nextSequence++;
+    return this.#rules.hasOrigins()
+      ? {
+          kind: "logged-forward",
+          from,
+          to,
+          leaderTerm,
+          originIncarnation,
+          sequence,
+          requests,
+          fence,
+        }
+      : { kind: "forward", from, to, leaderTerm, originIncarnation, sequence, requests };
+  }
+
+  #sent(writes: readonly ClientWrite<Result>[], { kind, to, leaderTerm }: Forward): void {
     for (const write of writes) {
-      write.to = leaderId;
+      write.to = to;
       write.term = leaderTerm;
       write.sentAfter = this.#passed.appliedIndex;
+      write.isLogged = kind === "logged-forward";
       write.isCutOff = false;
+      write.mayBeDone = false;
       this.#outstanding.add(write.id, write);
       this.#newestSent = Math.max(this.#newestSent, write.place);
     }
@@ -165,72 +218,119 @@ export class ForwardOrigin<Result> {
 
   results(message: ForwardResults<Result>, nowMs: MonotonicMs): void {
     if (message.originIncarnation !== this.#self.incarnation) return;
-    const refused: ClientWrite<Result>[] = [];
     for (const { id, outcome } of message.results) {
       const write = this.#outstanding.get(id);
+      if (write === undefined) continue;
       const isRefused = outcome.kind === "not-applied" && outcome.reason === "no-leader";
-      if (isRefused && write !== undefined && this.#isPatient(write, nowMs)) {
-        this.#outstanding.take(id);
-        refused.push(write);
-      } else {
-        this.#settle(id, outcome);
-      }
+      if (isRefused) this.#repeat(write, nowMs, outcome);
+      // The log will show what the leader does not know.
+      else if (outcome.kind !== "unknown" || !write.isLogged) this.#settle(id, outcome);
     }
-    this.#comeBack(refused, refused[0]?.term ?? 0);
   }
 
-  /**
-   * A replaced leader may never answer. Its writes are sent to the next one if the log shows that
-   * they were not executed.
-   */
+  /** Whether this node needs the result of the entry's only command. */
+  awaitsResultOf(entry: Entry): boolean {
+    if (entry.type !== "command" || this.#outstanding.size === 0) return false;
+    return this.#own.writesAt(entry, 0).some(({ reply }) => reply === undefined);
+  }
+
+  commandApplied(entry: CommandEntry, ordinal: number, result: Result): void {
+    if (this.#outstanding.size === 0) return;
+    for (const { id, reply } of this.#own.writesAt(entry, ordinal)) {
+      const write = this.#outstanding.get(id);
+      if (write === undefined) continue;
+      const execution = this.#rules.executionOf(result, reply);
+      if (execution.kind === "applied") this.#settle(id, execution);
+      // The leader proposes the write again, behind later ones.
+      else if (execution.kind === "none") write.isOrdered = false;
+      // Only the leader has a long reply of a call, and only the origin a long result.
+      else if (reply !== undefined) write.mayBeDone = true;
+      else this.#settle(id, TIMEOUT);
+    }
+  }
+
+  /** Ends the attempts that no later entry can execute: those of earlier terms, and fenced ones. */
   applied(entries: readonly Entry[], nowMs: MonotonicMs): void {
     const oldest = this.#outstanding.oldest?.value;
-    this.#passed.applied(entries, oldest);
+    this.#passed.applied(entries, oldest?.isLogged === false ? oldest : undefined);
+    if (oldest === undefined) return;
     const term = entries.at(-1)?.term ?? 0;
-    if (oldest === undefined || oldest.term >= term) return;
-    const left: ClientWrite<Result>[] = [];
-    this.#outstanding.forEach((_id, write) => {
-      if (write.term < term) left.push(write);
+    const fence = this.#own.fenceIn(entries);
+    if (oldest.term >= term && oldest.id > fence) return;
+    const unlogged: ClientWrite<Result>[] = [];
+    this.#outstanding.forEach((id, write) => {
+      if (!write.isLogged) {
+        if (write.term < term) unlogged.push(write);
+      } else if (id <= fence) this.#endAttempt(write, nowMs, false);
+      else if (write.term < term) this.#endAttempt(write, nowMs, !write.isCutOff);
     });
-    const mayBeDone = this.#passed.mayHold(left);
-    const refused: ClientWrite<Result>[] = [];
-    for (const write of left) {
+    if (unlogged.length > 0) this.#endUnlogged(unlogged, nowMs);
+  }
+
+  /** `isSilent`: the leader has neither answered nor closed its connection, so it may hang. */
+  #endAttempt(write: ClientWrite<Result>, nowMs: MonotonicMs, isSilent: boolean): void {
+    if (write.mayBeDone) this.#settle(write.id, LEADER_LOST);
+    else if (isSilent && this.#rules.isCall(write.command)) this.#settle(write.id, LEADER_SILENT);
+    else this.#repeat(write, nowMs, NO_LEADER);
+  }
+
+  /** Below level 9, no call is repeated that may have hung its leader. */
+  #endUnlogged(writes: readonly ClientWrite<Result>[], nowMs: MonotonicMs): void {
+    const mayBeDone = this.#passed.mayHold(writes);
+    for (const write of writes) {
       if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);
       else if (this.#rules.isCall(write.command) && !write.isCutOff) {
         write.deadlineMs = Math.min(write.deadlineMs, nowMs + LAST_ANSWER_MS);
-      } else if (!this.#isPatient(write, nowMs)) this.#settle(write.id, NO_LEADER);
-      else {
-        this.#outstanding.take(write.id);
-        refused.push(write);
-      }
+      } else this.#repeat(write, nowMs, NO_LEADER);
     }
-    this.#comeBack(refused, refused[0]?.term ?? 0);
+  }
+
+  /** Queues a write that was certainly not executed, or refuses it if its time is up. */
+  #repeat(write: ClientWrite<Result>, nowMs: MonotonicMs, refusal: WriteOutcome<Result>): void {
+    if (write.isLogged) {
+      const renewedMs = this.#rules.patientUntil(nowMs, write.deadlineMs);
+      write.patientUntilMs = Math.max(write.patientUntilMs, renewedMs);
+    }
+    if (!this.#isPatient(write, nowMs)) this.#settle(write.id, refusal);
+    else {
+      this.#outstanding.take(write.id);
+      this.#comeBack(write, write.term);
+    }
   }
 
   /** After a snapshot, the entries up to `index` are not known individually. */
   snapshotInstalled(index: LogIndex): void {
     this.#passed.skipped(index);
+    this.#outstanding.forEach((_id, write) => {
+      write.mayBeDone = true;
+    });
   }
 
   #isPatient({ patientUntilMs }: ClientWrite<Result>, nowMs: MonotonicMs): boolean {
     return patientUntilMs > nowMs && !this.#isStopping;
   }
 
-  /** The leader has probably died, and the log of the next one will show what it executed. */
   linkLost(to: NodeId, nowMs: MonotonicMs): void {
+    this.#fenceAskedMs = Number.NEGATIVE_INFINITY;
     this.#outstanding.forEach((_id, write) => {
       if (write.to === to) write.isCutOff = true;
     });
-    this.#giveUpCutOff((write) => !this.#isPatient(write, nowMs));
+    this.#giveUpImpatient(nowMs);
   }
 
-  /** The leader lives, so no other one is likely to show what it executed. */
+  /** The leader lives, so below level 9 nothing is likely to show what it executed. */
   linkBack(to: NodeId): void {
-    this.#giveUpCutOff((write) => write.to === to);
+    this.#giveUpCutOff((write) => !write.isLogged && write.to === to);
+  }
+
+  /** A write that the log names is awaited until its deadline, unless this node stops. */
+  #giveUpImpatient(nowMs: MonotonicMs): void {
+    this.#giveUpCutOff((write) =>
+      write.isLogged ? this.#isStopping : !this.#isPatient(write, nowMs),
+    );
   }
 
   #giveUpCutOff(isOver: (write: ClientWrite<Result>) => boolean): void {
-    // A lost connection cuts off all writes that were sent until then, so they are the oldest.
     if (this.#outstanding.oldest?.value.isCutOff !== true) return;
     this.#outstanding.forEach((id, write) => {
       if (write.isCutOff && isOver(write)) this.#settle(id, LINK_LOST);
@@ -239,8 +339,9 @@ export class ForwardOrigin<Result> {
 
   /** `linkedLeader` is the leader if there is a connection to it, and otherwise 0. */
   tick(nowMs: MonotonicMs, linkedLeader: NodeId = 0): void {
+    this.#tickedMs = nowMs;
     this.#refusingTerm = 0;
-    this.#giveUpCutOff((write) => !this.#isPatient(write, nowMs));
+    this.#giveUpImpatient(nowMs);
     let { oldest } = this.#outstanding;
     while (oldest !== undefined && oldest.value.deadlineMs <= nowMs) {
       this.#settle(oldest.key, TIMEOUT);
@@ -254,12 +355,13 @@ export class ForwardOrigin<Result> {
    * Refuses writes whose time limit has passed, even if there is a leader that cannot be reached.
    */
   #expireWaiting(nowMs: MonotonicMs, refusal: WriteOutcome<Result>): void {
+    this.#sortWaiting();
     let late = 0;
     while ((this.#waiting[late]?.patientUntilMs ?? Number.POSITIVE_INFINITY) <= nowMs) late++;
     if (late > 0) this.#refuse(this.#waiting.splice(0, late), refusal);
   }
 
-  /** Sends nothing more. Sent writes may still be answered. */
+  /** Sends no more writes. Sent writes may still be answered. */
   stop(refusal: WriteOutcome<Result>): void {
     this.#isStopping = true;
     this.#giveUpCutOff(() => true);
@@ -274,7 +376,7 @@ export class ForwardOrigin<Result> {
   }
 
   /** Returns all waiting writes in order, because this node leads now. */
-  takeWaiting(): readonly ClientWrite<Result>[] {
+  takeWaiting(): readonly (Forwardable & { readonly done: Done<Result> })[] {
     const taken = this.#takeInOrder();
     for (const { command } of taken) this.#bytes -= sizeOf(command);
     return taken;
@@ -285,33 +387,39 @@ export class ForwardOrigin<Result> {
    * overtaken.
    */
   #takeInOrder(): readonly ClientWrite<Result>[] {
+    this.#sortWaiting();
     const waiting = this.#waiting;
     this.#waiting = [];
     const first = waiting[0];
     if (first === undefined || first.place > this.#newestSent) return waiting;
     let newestDone = this.#newestDone;
-    this.#outstanding.forEach((_id, { place }) => {
-      newestDone = Math.max(newestDone, place);
+    this.#outstanding.forEach((_id, { place, isOrdered }) => {
+      if (isOrdered) newestDone = Math.max(newestDone, place);
     });
-    const overtaken = waiting.filter(({ place }) => place <= newestDone);
-    this.#refuse(overtaken, NO_LEADER);
-    return waiting.filter(({ place }) => place > newestDone);
+    const isOvertaken = ({ place, isOrdered }: ClientWrite<Result>): boolean =>
+      isOrdered && place <= newestDone;
+    this.#refuse(waiting.filter(isOvertaken), NO_LEADER);
+    return waiting.filter((write) => !isOvertaken(write));
   }
 
-  /** Returns refused writes to their places in the queue. */
-  #comeBack(refused: readonly ClientWrite<Result>[], leaderTerm: Term): void {
-    if (refused.length === 0) return;
+  #sortWaiting(): void {
+    if (this.#isUnsorted) this.#waiting.sort((one, other) => one.place - other.place);
+    this.#isUnsorted = false;
+  }
+
+  /** The original message may still be on its way, so a copy of the write gets the new id. */
+  #comeBack(write: ClientWrite<Result>, leaderTerm: Term): void {
     this.#refusingTerm = leaderTerm;
-    // The original message may still be on its way, so the write gets a new id.
-    const again = refused.map((write) => ({ ...write }));
-    this.#waiting = [...again, ...this.#waiting].sort((one, other) => one.place - other.place);
+    this.#wait({ ...write });
   }
 
   #settle(id: number, outcome: WriteOutcome<Result>): void {
     const write = this.#outstanding.take(id);
     if (write === undefined) return;
     this.#bytes -= sizeOf(write.command);
-    if (outcome.kind !== "not-applied") this.#newestDone = Math.max(this.#newestDone, write.place);
+    if (outcome.kind !== "not-applied" && write.isOrdered) {
+      this.#newestDone = Math.max(this.#newestDone, write.place);
+    }
     write.done(outcome);
   }
 
@@ -346,81 +454,4 @@ const LEADER_LOST = { kind: "unknown", reason: "leadership-lost" } as const;
 const TIMEOUT = { kind: "unknown", reason: "timeout" } as const;
 const NO_LEADER = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
 const LINK_FULL = { kind: "not-applied", reason: "link-full", leader: undefined } as const;
-
-/** More starts of one node than occur within a term. */
-export const PROCESSES_MAX = 64;
-
-export class ForwardIntake<Result> {
-  readonly #self: number;
-  /**
-   * The newest sequence number of each process of each origin. The most recent processes come last.
-   */
-  readonly #seen = new Map<number, Map<number, number>>();
-  /** The answers of this turn, by the process that asked. */
-  #answers: Answers<Result>[] = [];
-
-  constructor(self: number) {
-    this.#self = self;
-  }
-
-  /** The number of processes of other nodes whose newest sequence number is remembered. */
-  get remembered(): number {
-    let processes = 0;
-    for (const seen of this.#seen.values()) processes += seen.size;
-    return processes;
-  }
-
-  /**
-   * Returns true for a new batch; copies and late messages must be dropped without an answer. It is
-   * unknown which of two processes of an origin is the later one, so each has its own counter.
-   */
-  admit({ from, originIncarnation, sequence }: Forward): boolean {
-    const seen = this.#seen.get(from) ?? new Map<number, number>();
-    this.#seen.set(from, seen);
-    if (sequence <= (seen.get(originIncarnation) ?? 0)) return false;
-    seen.delete(originIncarnation);
-    seen.set(originIncarnation, sequence);
-    if (seen.size > PROCESSES_MAX) {
-      for (const oldest of seen.keys()) {
-        seen.delete(oldest);
-        break;
-      }
-    }
-    return true;
-  }
-
-  answer(to: number, incarnation: number, id: number, outcome: WriteOutcome<Result>): void {
-    let answers = this.#answers.find((one) => one.to === to && one.incarnation === incarnation);
-    if (answers === undefined) {
-      answers = { to, incarnation, results: [] };
-      this.#answers.push(answers);
-    }
-    // Older releases cannot decode this reason.
-    const isUnsaved = outcome.kind === "not-applied" && outcome.reason === "unsaved";
-    answers.results.push({
-      id,
-      outcome: isUnsaved ? { ...outcome, reason: "disk-full" } : outcome,
-    });
-  }
-
-  flush(send: (message: ForwardResults<Result>) => void): void {
-    if (this.#answers.length === 0) return;
-    const answers = this.#answers;
-    this.#answers = [];
-    for (const { to, incarnation, results } of answers) {
-      send({
-        kind: "forward-results",
-        from: this.#self,
-        to,
-        originIncarnation: incarnation,
-        results,
-      });
-    }
-  }
-}
-
-interface Answers<Result> {
-  readonly to: number;
-  readonly incarnation: number;
-  readonly results: { readonly id: number; readonly outcome: WriteOutcome<Result> }[];
-}
+const LEADER_SILENT = { kind: "not-applied", reason: "leader-silent", leader: undefined } as const;

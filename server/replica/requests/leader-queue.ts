@@ -16,10 +16,10 @@ import { type CallRunner, Calls, type Waiting } from "./calls.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
 import { Evictions, type EvictionsDeps } from "./evictions.ts";
 import { LongCommands, type LongRules } from "./long-commands.ts";
-import type { Waiter } from "./pending-proposals.ts";
 import type { Proposer, ProposerDeps, Unproposed } from "./proposer.ts";
 import type { ResultRoom } from "./result-room.ts";
 import type { Trials } from "./trials.ts";
+import { isFencedOff, type Waiter } from "./waiter.ts";
 
 export interface LeaderQueueDeps<Result>
   extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
@@ -81,8 +81,7 @@ export class LeaderQueue<Result> {
       },
       refusalOf: (command) =>
         service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
-      propose: (part, done, asOf) =>
-        proposer.proposeAlone(part, { kind: "local", forward: false, done }, asOf),
+      propose: (part, waiter, asOf) => proposer.proposeAlone(part, waiter, asOf),
     });
   }
 
@@ -157,7 +156,7 @@ export class LeaderQueue<Result> {
     this.evictions.tick();
     const late = [
       ...this.#calls.take(nowMs),
-      ...this.long.take(nowMs),
+      ...this.long.takeLate(nowMs),
       ...this.evictions.take(nowMs),
     ];
     for (const { waiter } of late) {
@@ -165,6 +164,16 @@ export class LeaderQueue<Result> {
     }
     if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
     if (this.long.size > 0) askTurn();
+  }
+
+  /** The proposer would refuse them, but only after work that delays their next attempts. */
+  discardFencedOff(): void {
+    const { node, service } = this.#deps;
+    const isMeant = (waiter: Waiter<Result>): boolean => isFencedOff(waiter, node.term);
+    for (const { waiter } of [...this.#calls.takeOf(isMeant), ...this.long.take(isMeant)]) {
+      this.#parts.answer(waiter, service.writeRefusal("no-leader"));
+    }
+    if (!this.#calls.needsAlone) this.#goOn();
   }
 
   /** Removes the commands that are known to be long work, and have done nothing yet. */
@@ -195,10 +204,8 @@ export class LeaderQueue<Result> {
     if (isAlone) trials.allApplied(node.term);
     const next = this.#calls.run(isAlone, trials.areQuotasKnown(node.term));
     if (next === "trial") this.#runTrials();
-    else if (next?.isLong === true) this.long.proposeEffects(next.command, next.settle);
-    else if (next !== undefined) {
-      proposer.add(next.command, { kind: "local", forward: false, done: next.settle });
-    }
+    else if (next?.isLong === true) this.long.proposeEffects(next.command, next.waiter);
+    else if (next !== undefined) proposer.add(next.command, next.waiter);
     if (!this.#calls.needsAlone) this.#goOn();
   }
 

@@ -17,10 +17,17 @@ import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
-import type { CommandIdentity } from "./passed-entries.ts";
-import type { Waiter } from "./pending-proposals.ts";
+import type { CommandIdentity } from "./level-8/passed-entries.ts";
 import type { ResultRoom } from "./result-room.ts";
 import type { Service } from "./service.ts";
+import {
+  type DerivedWaiter,
+  type Done,
+  isLogged,
+  type LoggedOrigin,
+  originsOf,
+  type Waiter,
+} from "./waiter.ts";
 
 /** What the state machine says about long commands. */
 export interface LongRules<Result> {
@@ -40,8 +47,6 @@ export interface LongRules<Result> {
   endedBy(entry: Entry): CommandIdentity | undefined;
 }
 
-type Done<Result> = (outcome: WriteOutcome<Result>) => void;
-
 interface Deps<Result> {
   readonly rules: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
@@ -53,7 +58,7 @@ interface Deps<Result> {
   readonly holds: (write: Waiting<Result>) => boolean;
   readonly room: Pick<ResultRoom, "bytes">;
   /** Appends an entry with this part alone. */
-  readonly propose: (part: Uint8Array, done: Done<Result>, asOf?: ClusterTime) => void;
+  readonly propose: (part: Uint8Array, waiter: Waiter<Result>, asOf?: ClusterTime) => void;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
   readonly askTurn: () => void;
 }
@@ -69,6 +74,8 @@ interface Staging<Result> {
 const WAITING_BYTES_MAX = Math.min(256 * 1024 * 1024, (2 / 3) * ACCOUNT_BYTES);
 /** Other writes may enlarge a result between its trial and its entry. */
 const ROOM_AFTER_TRIAL = 1.5;
+/** The leader builds and sends a forwarded result up to this size. The origin builds any other. */
+const SENT_RESULT_BYTES_MAX = 1024 * 1024;
 /** A slow disk needs a second for each part. */
 const SLOW_BYTES_PER_MS = 1024;
 
@@ -90,6 +97,11 @@ export class LongCommands<Result> {
   /** The room for the result of the next long entry. Nobody needs that of a script's effects. */
   get roomBytes(): number {
     if (this.#current === undefined) return 0;
+    return isLogged(this.#current.write.waiter) ? SENT_RESULT_BYTES_MAX : this.wholeRoomBytes;
+  }
+
+  /** The room for a result on the node that answers the client. */
+  get wholeRoomBytes(): number {
     return this.#needsTrial ? ROOM_AFTER_TRIAL * this.#deps.room.bytes : Number.POSITIVE_INFINITY;
   }
 
@@ -137,37 +149,48 @@ export class LongCommands<Result> {
    * write may come between the state that the script saw and its effects. For the same reason, they
    * get the time at which the script began: no key expires in the middle of a script.
    */
-  proposeEffects(command: Uint8Array, done: Done<Result>): void {
+  proposeEffects(command: Uint8Array, { origins, done }: DerivedWaiter<Result>): void {
     const { rules, refusalOf, service, longWork } = this.#deps;
-    const propose = (part: Uint8Array, ended: Done<Result>): void =>
-      this.#deps.propose(part, ended, longWork.beganAt);
+    const propose = (part: Uint8Array, waiter: Waiter<Result>): void =>
+      this.#deps.propose(part, waiter, longWork.beganAt);
     const refusal = refusalOf(command);
     let failure: WriteOutcome<Result> | undefined = refusal && service.writeRefusal(refusal);
     const parts = [...(rules?.partsOf(command) ?? [])];
     const last = parts.pop() ?? command;
     for (const part of parts) {
       if (failure !== undefined) break;
-      propose(part, (outcome) => {
-        if (outcome.kind === "not-applied") failure = outcome;
-      });
+      propose(
+        part,
+        waiterOfPart([], (outcome) => {
+          if (outcome.kind === "not-applied") failure = outcome;
+        }),
+      );
     }
     const ended: Done<Result> = (outcome) => {
       this.#hasLeftovers ||= outcome.kind !== "applied" && parts.length > 0;
       done(outcome);
     };
-    if (failure === undefined) propose(last, ended);
+    if (failure === undefined) propose(last, waiterOfPart(origins, ended));
     else ended(failure);
   }
 
-  /** Returns the commands that waited too long; without a time, all that can still do nothing. */
-  take(nowMs: MonotonicMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
+  /** Removes and returns the commands that have waited too long to begin. */
+  takeLate(nowMs: MonotonicMs): readonly Waiting<Result>[] {
     const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
     if (late.length > 0) this.#waiting = this.#waiting.filter((write) => !late.includes(write));
+    return late;
+  }
+
+  /** Removes and returns the commands of these waiters, unless their last part is proposed. */
+  take(isMeant = (_waiter: Waiter<Result>): boolean => true): readonly Waiting<Result>[] {
+    const taken = this.#waiting.filter(({ waiter }) => isMeant(waiter));
+    if (taken.length > 0) this.#waiting = this.#waiting.filter(({ waiter }) => !isMeant(waiter));
     const current = this.#current;
-    if (Number.isFinite(nowMs) || current === undefined || current.parts.length === 0) return late;
+    if (current === undefined || current.parts.length === 0) return taken;
+    if (!isMeant(current.write.waiter)) return taken;
     this.#current = undefined;
     this.#hasLeftovers = true;
-    return [current.write, ...late];
+    return [current.write, ...taken];
   }
 
   /** Called on each tick of a leader. The first part of an empty command drops all earlier ones. */
@@ -175,9 +198,12 @@ export class LongCommands<Result> {
     if (!this.#hasLeftovers || this.#current !== undefined) return;
     this.#hasLeftovers = false;
     for (const part of this.#deps.rules?.partsOf(new Uint8Array()) ?? []) {
-      this.#deps.propose(part, ({ kind }) => {
-        this.#hasLeftovers ||= kind !== "applied";
-      });
+      this.#deps.propose(
+        part,
+        waiterOfPart([], ({ kind }) => {
+          this.#hasLeftovers ||= kind !== "applied";
+        }),
+      );
     }
   }
 
@@ -201,7 +227,7 @@ export class LongCommands<Result> {
     const part = staging.parts.shift() ?? staging.write.command;
     const isLast = staging.parts.length === 0;
     staging.isWaiting = true;
-    propose(part, (outcome) => {
+    const done: Done<Result> = (outcome) => {
       if (this.#current !== staging) return;
       staging.isWaiting = false;
       askTurn();
@@ -215,6 +241,15 @@ export class LongCommands<Result> {
       // Without its last part, the command has done nothing, whatever became of this one.
       const isKnown = isLast || outcome.kind === "not-applied";
       answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));
-    });
+    };
+    propose(part, waiterOfPart(isLast ? originsOf(staging.write.waiter) : [], done));
   }
+}
+
+/** Only the last part executes a command, so no other part has origins. */
+function waiterOfPart<Result>(
+  origins: readonly LoggedOrigin[],
+  done: Done<Result>,
+): DerivedWaiter<Result> {
+  return { kind: "derived", origins, done };
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { WriteOutcome } from "../outcome.ts";
-import { PendingProposals, type Waiter } from "./pending-proposals.ts";
+import { PendingProposals } from "./pending-proposals.ts";
+import type { Waiter } from "./waiter.ts";
 
 function setUp() {
   const log: string[] = [];
@@ -11,7 +12,7 @@ function setUp() {
   const waiters = (...names: readonly string[]): readonly Waiter<string>[] =>
     names.map((name) => ({
       kind: "local",
-      forward: true,
+      write: undefined,
       done: (outcome) => log.push(`${name}: ${describe(outcome)}`),
     }));
   return { pending, waiters, log };

@@ -7,24 +7,9 @@
  * timeout, or a snapshot beyond the index, makes the outcome unknown.
  */
 import { assert, type LogIndex, type Term } from "../../../raft/index.ts";
-import type { Milestones, WriteOutcome } from "../outcome.ts";
+import type { WriteOutcome } from "../outcome.ts";
 import { SlidingWindow } from "./sliding-window.ts";
-
-/** The recipient of the answer: a client of this node, or the node that forwarded the command. */
-export type Waiter<Result> =
-  | {
-      readonly kind: "local";
-      /** Whether another node may execute the command if this one does not propose it. */
-      readonly forward: boolean;
-      readonly done: (outcome: WriteOutcome<Result>) => void;
-      readonly milestones?: Milestones | undefined;
-    }
-  | {
-      readonly kind: "forwarded";
-      readonly from: number;
-      readonly incarnation: number;
-      readonly id: number;
-    };
+import type { Waiter } from "./waiter.ts";
 
 interface Pending<Result> {
   readonly term: Term;
@@ -46,6 +31,11 @@ export class PendingProposals<Result> {
   /** The number of entries with waiting callers. */
   get size(): number {
     return this.#byIndex.size;
+  }
+
+  /** Whether this node has proposed entries in an earlier term whose outcome is not known yet. */
+  awaitsFate(term: Term): boolean {
+    return this.#byIndex.size > 0 && this.#lowestTerm < term;
   }
 
   add(index: LogIndex, term: Term, waiters: readonly Waiter<Result>[], deadlineMs: number): void {

@@ -1,6 +1,9 @@
 /**
  * Appends a leader's commands to the log. The commands of one turn share an entry. The log cannot
  * refuse anything, so the limits on size, disk space and state are checked here.
+ *
+ * Invariant: a command whose origin the log must name is appended only with that origin, only in
+ * the term for which it was sent, and never behind a fence for it (docs/design/forwarding.md).
  */
 
 import {
@@ -19,12 +22,15 @@ import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import { CommandBatch } from "./command-batch.ts";
 import type { ExplainedWrites } from "./explained-writes.ts";
-import type { PendingProposals, Waiter } from "./pending-proposals.ts";
+import type { Sender } from "./forward-intake.ts";
+import { OriginWriter } from "./origins.ts";
+import type { PendingProposals } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
 import type { Trials } from "./trials.ts";
+import { isFencedOff, type Waiter } from "./waiter.ts";
 
 export interface ProposerDeps {
-  readonly node: Pick<RaftNode, "term" | "uncommittedBytes" | "propose">;
+  readonly node: Pick<RaftNode, "term" | "commitIndex" | "uncommittedBytes" | "propose">;
   readonly storage: Pick<Storage, "hasRoom">;
   readonly checkpoints?: Pick<Checkpoints, "isFull"> | undefined;
   readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
@@ -60,8 +66,11 @@ export class Proposer<Result> {
   readonly #deps: ProposerDeps;
   readonly #parts: Parts<Result>;
   readonly #batch = new CommandBatch<Result>();
+  readonly #origins = new OriginWriter();
   /** The size of this turn's commands in the log, which the storage does not know yet. */
   #bytesOfTurn = 0;
+  /** The last entry with replies of calls, which never reach the state. One is open at a time. */
+  #lastReplies = { index: 0, bytes: 0 };
   /** Whether a client asked for the milestones of a write in the batch. */
   #isExplained = false;
 
@@ -85,26 +94,41 @@ export class Proposer<Result> {
     if (command.length > bytesMax) return "too-large";
     if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
     if (checkpoints?.isFull === true) return "unsaved";
-    return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
+    const { index, bytes } = this.#lastReplies;
+    const uncommittedBytes = Math.max(
+      0,
+      node.uncommittedBytes - (node.commitIndex < index ? bytes : 0),
+    );
+    return quota?.admits(command, uncommittedBytes + this.#batch.bytes) === false
       ? "over-quota"
       : undefined;
   }
 
   /** Adds the command to the entry of this turn, or refuses the command. */
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const refusal = this.refusalOf(command);
+    const refusal = this.refusalOf(command) ?? this.#refusalOfReplies(command, waiter);
     if (refusal === undefined) this.addChecked(command, waiter);
     else this.#parts.answer(waiter, this.#deps.service.writeRefusal(refusal));
   }
 
+  #refusalOfReplies(command: Uint8Array, waiter: Waiter<Result>): Refusal | undefined {
+    if (waiter.kind !== "derived") return undefined;
+    const bytes = this.#bytesOfTurn + command.length + replyBytesOf(waiter);
+    return this.#deps.storage.hasRoom(bytes) ? undefined : "disk-full";
+  }
+
   /** Adds a command for which `refusalOf` has found no reason. */
   addChecked(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, machine, askTurn } = this.#deps;
+    const { node, machine, service, askTurn } = this.#deps;
+    if (isFencedOff(waiter, node.term)) {
+      this.#parts.answer(waiter, service.writeRefusal("no-leader"));
+      return;
+    }
     this.#parts.trials.accepted(command);
     if (!this.#batch.hasRoomFor(command)) this.propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
-    this.#bytesOfTurn += command.length + RECORD_BYTES;
+    this.#bytesOfTurn += command.length + RECORD_BYTES + replyBytesOf(waiter);
     if (!featuresAt(machine.featureLevel).hasCommandLists) this.propose();
     askTurn();
   }
@@ -119,17 +143,19 @@ export class Proposer<Result> {
   /** Proposes the added commands as one entry. */
   propose(asOf?: ClusterTime): void {
     if (this.#batch.size === 0) return;
-    const { node, machine, clock, requestClock, wallClock, requestTimeoutMs, service } = this.#deps;
+    const { node, machine, clock, requestClock, requestTimeoutMs, service } = this.#deps;
     const { trials, proposals, explained, answer } = this.#parts;
     const { commands, waiters } = this.#batch.take();
+    const replyBytes = waiters.reduce((sum, waiter) => sum + replyBytesOf(waiter), 0);
     const [only] = commands;
     const isOld = !featuresAt(machine.featureLevel).hasCommandLists && only !== undefined;
     const nowMs = clock.now();
-    const data = isOld ? only : encodeCommands(commands, wallClock(), this.#deps.grace.leasesEndBy);
+    const data = isOld ? only : this.#encode(commands, waiters);
     const proposed = node.propose(data, nowMs, asOf);
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
       trials.proposed(proposed.id);
+      if (replyBytes > 0) this.#lastReplies = { index, bytes: replyBytes };
       proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
       if (this.#isExplained) explained.proposed(index, waiters, nowMs);
       this.#isExplained = false;
@@ -137,6 +163,37 @@ export class Proposer<Result> {
     }
     const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
     for (const waiter of waiters) answer(waiter, service.writeRefusal(reason));
+  }
+
+  /**
+   * Discards the sender's writes up to an id that are not appended yet, and appends an entry that
+   * says so. If that fails, the sender asks again or waits for its timeout.
+   */
+  fence(sender: Sender, through: number): void {
+    const { node, storage, clock, askTurn } = this.#deps;
+    this.propose();
+    sender.fencedThrough = Math.max(sender.fencedThrough, through);
+    if (!storage.hasRoom(this.#bytesOfTurn + RECORD_BYTES)) return;
+    this.#bytesOfTurn += RECORD_BYTES;
+    this.#origins.fence({ from: sender.from, incarnation: sender.incarnation, id: through });
+    node.propose(this.#encode([], []), clock.now());
+    askTurn();
+  }
+
+  #encode(commands: readonly Uint8Array[], waiters: readonly Waiter<Result>[]): Uint8Array {
+    const { wallClock, grace } = this.#deps;
+    const origins = this.#origins;
+    waiters.forEach((waiter, ordinal) => {
+      if (waiter.kind === "forwarded") {
+        if (waiter.logged !== undefined) origins.command(waiter, ordinal);
+      } else if (waiter.kind === "derived") {
+        for (const { waiter: origin, reply } of waiter.origins) {
+          if (reply === undefined) origins.command(origin, ordinal);
+          else origins.call(origin, ordinal, reply);
+        }
+      }
+    });
+    return encodeCommands(commands, wallClock(), grace.leasesEndBy, origins.take());
   }
 
   /** The storage gets the entries of this turn before other input arrives. */
@@ -152,4 +209,9 @@ export class Proposer<Result> {
       return waiter === undefined ? [] : [{ command, waiter }];
     });
   }
+}
+
+function replyBytesOf<Result>(waiter: Waiter<Result>): number {
+  if (waiter.kind !== "derived") return 0;
+  return waiter.origins.reduce((sum, { reply = "" }) => sum + RECORD_BYTES + reply.length, 0);
 }

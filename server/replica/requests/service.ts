@@ -1,5 +1,5 @@
 /** Decides whether this node accepts requests from clients now, and how it refuses them. */
-import type { Member, RaftNode } from "../../../raft/index.ts";
+import type { Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Trust } from "../health/state-guard.ts";
 import type { ReadOutcome, Refusal } from "../outcome.ts";
 
@@ -66,6 +66,14 @@ export class Service {
       const now = this.#settings.find((each) => each.id === id && each.peerAddress === peerAddress);
       return now === undefined ? member : { ...member, clientAddress: now.clientAddress };
     });
+  }
+
+  /**
+   * Returns until when a write that a leader has not executed may wait for the next one. Just
+   * before its deadline, a refusal is better than an attempt whose outcome would stay unknown.
+   */
+  patientUntil(nowMs: MonotonicMs, deadlineMs: MonotonicMs): MonotonicMs {
+    return Math.min(nowMs + this.patienceMs, deadlineMs - this.patienceMs / 2);
   }
 
   leave(): void {

@@ -9,7 +9,14 @@ import { Writes } from "./writes.ts";
 
 type Node = Pick<
   RaftNode,
-  "role" | "term" | "leaderId" | "lastIndex" | "isLeaderChanging" | "uncommittedBytes" | "propose"
+  | "role"
+  | "term"
+  | "leaderId"
+  | "lastIndex"
+  | "commitIndex"
+  | "isLeaderChanging"
+  | "uncommittedBytes"
+  | "propose"
 >;
 
 /**
@@ -26,6 +33,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     term: 4,
     leaderId: 1,
     lastIndex: 0,
+    commitIndex: 0,
     isLeaderChanging: false,
     uncommittedBytes: 0,
     propose: (data) => {
@@ -141,7 +149,13 @@ test("what not every member understands yet is refused by the node that is asked
 test("a script waits for a feature level that is in the log, since its effects come behind it", () => {
   const { node, writes, proposed, submit, turn } = setUp(5, undefined, {
     isCall: () => true,
-    run: () => ({ ran: [0], command: Uint8Array.of(9), answers: () => ["done"] }),
+    executionOf: () => assert.fail("no origin is logged"),
+    run: () => ({
+      ran: [0],
+      command: Uint8Array.of(9),
+      answers: () => ["done"],
+      loggedReplyOf: () => "",
+    }),
   });
   Object.assign(node, { role: "leader", leaderId: 2 });
   const entry = { term: 4, group: 0, time: 1 } as const;
@@ -295,13 +309,13 @@ test("A long command whose result has no room is refused before the log gets it"
 
 test("A result has room only where a client waits, and no client gets one with blanks", () => {
   const { writes, log, submit, turn } = withLittleRoom({ hasBlanks: () => true });
-  assert.equal(writes.longRoomBytes, 0);
+  assert.equal(writes.longRoomFor([]), 0);
   submit(1);
   turn();
-  assert.equal(writes.longRoomBytes, 150);
+  assert.equal(writes.longRoomFor([]), 150);
   const data = encodeCommands([Uint8Array.of(1)], 0);
   writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
-  assert.deepEqual([log, writes.longRoomBytes], [["1: unknown"], 0]);
+  assert.deepEqual([log, writes.longRoomFor([])], [["1: unknown"], 0]);
 });
 
 const STOPPING = { kind: "not-applied", reason: "stopping", leader: undefined } as const;
@@ -329,7 +343,13 @@ test("A stop refuses the writes that wait for a change of the leader, and forwar
 test("A stop refuses waiting scripts, and a script whose effects met a conflict", () => {
   const parts = setUp(5, undefined, {
     isCall: () => true,
-    run: () => ({ ran: [0], command: Uint8Array.of(9), answers: () => undefined }),
+    executionOf: () => assert.fail("no origin is logged"),
+    run: () => ({
+      ran: [0],
+      command: Uint8Array.of(9),
+      answers: () => undefined,
+      loggedReplyOf: () => "",
+    }),
   });
   const { node, writes, proposed, log, submit, turn } = parts;
   Object.assign(node, { role: "leader", leaderId: 2 });

@@ -3,7 +3,7 @@
  *
  * - on a leader, in the queue (leader-queue.ts), then in the entry of this turn (proposer.ts), and
  *   then for that entry to be applied (pending-proposals.ts);
- * - on another node, for a leader and for the leader's answer (forwarder.ts);
+ * - on another node, for a leader, and then for its answer or its entry (forwarder.ts);
  * - if it must not be forwarded, until a change of the leader has ended (held-writes.ts).
  *
  * Invariant: every callback is called exactly once, with a true outcome.
@@ -19,16 +19,20 @@ import {
   type NodeId,
   type RaftNode,
 } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { Milestones, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
 import type { Evictions } from "./evictions.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
-import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
+import { ForwardIntake, type Sender } from "./forward-intake.ts";
+import { forwardRulesOf } from "./forward-rules.ts";
+import { ForwardOrigin } from "./forwarder.ts";
 import { HeldWrites } from "./held-writes.ts";
 import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
-import { PendingProposals, type Waiter } from "./pending-proposals.ts";
+import { PendingProposals } from "./pending-proposals.ts";
 import { Proposer, type ProposerDeps } from "./proposer.ts";
 import { type TrialRunner, Trials } from "./trials.ts";
+import type { Done, Forwardable, Waiter } from "./waiter.ts";
 
 interface OwnDeps {
   readonly node: Pick<RaftNode, "role" | "leaderId" | "isLeaderChanging">;
@@ -41,7 +45,6 @@ interface OwnDeps {
 }
 
 type Deps<Result> = OwnDeps & ProposerDeps & LeaderQueueDeps<Result>;
-type Done<Result> = (outcome: WriteOutcome<Result>) => void;
 
 export class Writes<Result> {
   readonly explained = new ExplainedWrites();
@@ -54,6 +57,9 @@ export class Writes<Result> {
   readonly #proposer: Proposer<Result>;
   readonly #proposals: PendingProposals<Result>;
   #appliedIndex: LogIndex;
+  #nextPlace = 1;
+  /** Messages that wait while `#awaitsOwnEntries`. Their origins limit their size. */
+  readonly #early: Forward[] = [];
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -67,17 +73,14 @@ export class Writes<Result> {
     this.#proposals = proposals;
     this.#proposer = proposer;
     this.#accepted = new LeaderQueue(deps, { proposer, trials, answer });
-    this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, {
-      isCall: (command) => deps.calls?.isCall(command) === true,
-      endedBy: (entry) => deps.longRules?.endedBy(entry),
-    });
+    this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, forwardRulesOf(deps));
     this.#intake = new ForwardIntake(deps.self.id);
   }
 
   /** The number of waiting entries and commands, here or at the leader. */
   get size(): number {
     const unproposed = this.#accepted.size + this.#proposer.batch.size + this.#held.size;
-    return unproposed + this.#proposals.size + this.#origin.size;
+    return unproposed + this.#early.length + this.#proposals.size + this.#origin.size;
   }
 
   /** The number of processes whose forwarded writes are counted. */
@@ -89,8 +92,11 @@ export class Writes<Result> {
     return this.#accepted.evictions;
   }
 
-  get longRoomBytes(): number {
-    return this.#accepted.long.roomBytes;
+  /** Returns how much of the result of a long entry is needed on this node. */
+  longRoomFor([entry]: readonly Entry[]): number {
+    const { long } = this.#accepted;
+    const isOwn = entry !== undefined && this.#origin.awaitsResultOf(entry);
+    return isOwn ? long.wholeRoomBytes : long.roomBytes;
   }
 
   // ---- From clients and peers ------------------------------------------------------------------
@@ -124,10 +130,17 @@ export class Writes<Result> {
     else if (this.#mayPropose && !this.#isSettling) {
       this.#takeWaiting();
       this.#origin.overtake();
-      this.#accepted.add(command, { kind: "local", forward, done, milestones });
+      const write = forward ? this.#arrived(command) : undefined;
+      this.#accepted.add(command, { kind: "local", write, done, milestones });
     } else if (!forward) this.#holdOrRefuse(command, done, milestones);
     else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
-    else this.#queue(command, done);
+    else this.#queue(this.#arrived(command), done);
+  }
+
+  #arrived(command: Uint8Array, place = this.#nextPlace++): Forwardable {
+    const { requestClock, requestTimeoutMs } = this.#deps;
+    const timeoutMs = requestTimeoutMs + this.#accepted.long.stagingMsOf(command);
+    return { command, place, deadlineMs: requestClock.now() + timeoutMs };
   }
 
   /** A leader that stops, or is transferring leadership, appends nothing more. */
@@ -138,12 +151,12 @@ export class Writes<Result> {
 
   /**
    * Whether this node has just become the leader, and does not know the outcome of the writes that
-   * it had forwarded to the previous one. They came first, so its own writes wait until its first
-   * entry is applied.
+   * it had forwarded or proposed in an earlier term. They came first, so its own writes wait until
+   * its first entry is applied.
    */
   get #isSettling(): boolean {
     const { node } = this.#deps;
-    return node.role === "leader" && this.#origin.awaitsFate(node.term);
+    return this.#awaitsOwnEntries || (node.role === "leader" && this.#origin.awaitsFate(node.term));
   }
 
   /** Clients that may use another node get the leader's address, if it is known. */
@@ -167,22 +180,52 @@ export class Writes<Result> {
 
   /**
    * Accepts the writes of a follower, only in the term for which they were sent
-   * (docs/design/members.md), and only from members.
+   * (docs/design/forwarding.md), and only from members.
    */
   takeForward(message: Forward, isGuest: boolean): void {
-    if (!this.#intake.admit(message)) return;
+    if (!isGuest && (this.#early.length > 0 || this.#awaitsOwnEntries)) this.#early.push(message);
+    else this.#takeForward(message, isGuest);
+  }
+
+  /**
+   * Whether this node leads again, and has open proposals from an earlier term. If a new entry took
+   * the index of one, its outcome would stay unknown.
+   */
+  get #awaitsOwnEntries(): boolean {
+    const { node } = this.#deps;
+    return node.role === "leader" && this.#proposals.awaitsFate(node.term);
+  }
+
+  #takeForward(message: Forward, isGuest: boolean): void {
+    const sender = this.#intake.admit(message);
+    if (sender === undefined) return;
     const { node, machine, accepts, service } = this.#deps;
-    const { from, originIncarnation: incarnation } = message;
-    const isMeant = !isGuest && node.role === "leader" && node.term === message.leaderTerm;
+    const { from, incarnation } = sender;
+    const logged = message.kind === "logged-forward" ? { term: node.term, sender } : undefined;
+    // The origin may have applied the feature level before its leader.
+    const hasLevel = logged === undefined || featuresAt(machine.featureLevel).hasOrigins;
+    const isInTerm = node.term === message.leaderTerm;
+    const isMeant = !isGuest && node.role === "leader" && isInTerm && hasLevel;
+    if (isMeant && message.kind === "logged-forward") {
+      sender.receivedThrough = message.requests.at(-1)?.id ?? sender.receivedThrough;
+      if (message.fence > 0) this.#fence(sender, message.fence);
+    }
     for (const { id, command } of message.requests) {
       if (isMeant && service.distrust === "disputed") {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("disputed"));
       } else if (isMeant && service.isOpen && accepts(command, machine.featureLevel)) {
-        this.#accepted.add(command, { kind: "forwarded", from, incarnation, id });
+        this.#accepted.add(command, { kind: "forwarded", from, incarnation, id, logged });
       } else {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("no-leader"));
       }
     }
+  }
+
+  #fence(sender: Sender, through: number): void {
+    this.#giveBackStale();
+    if (!this.#mayPropose) return;
+    this.#proposer.fence(sender, through);
+    this.#accepted.discardFencedOff();
   }
 
   results(message: ForwardResults<Result>): void {
@@ -193,8 +236,12 @@ export class Writes<Result> {
     this.#origin.linkLost(peer, this.#deps.requestClock.now());
   }
 
+  /** Each direction has its own connection, so the peer may not know that answers were lost. */
   linkBack(peer: number): void {
     this.#origin.linkBack(peer);
+    const sender = this.#intake.lastSenderOf(peer);
+    if (sender === undefined || sender.receivedThrough <= sender.fencedThrough) return;
+    this.#fence(sender, sender.receivedThrough);
   }
 
   // ---- From the loop ---------------------------------------------------------------------------
@@ -207,31 +254,37 @@ export class Writes<Result> {
     for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
     this.#accepted.tick(nowMs);
     if (this.#mayPropose && this.#proposer.batch.size === 0) this.#accepted.long.dropLeftovers();
+    if (this.#early.length > 0) askTurn();
     if (node.isLeaderChanging) return;
-    if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
+    const hasMessage = this.#origin.hasWaiting || this.#origin.awaitsFence;
+    if (this.#held.size > 0 || (hasMessage && node.leaderId !== 0)) askTurn();
   }
 
   startTurn(transport: Pick<Transport<Result>, "forward" | "isBehindWithResults">): void {
     const { node } = this.#deps;
     this.#giveBackStale();
     this.#releaseHeld();
+    if (this.#early.length > 0 && !this.#awaitsOwnEntries) {
+      for (const message of this.#early.splice(0)) this.#takeForward(message, false);
+    }
     if (this.#mayPropose) {
       if (!this.#isSettling) {
         this.#takeWaiting();
         this.#accepted.advance(this.#appliedIndex, transport);
       }
       this.#proposer.propose();
-    } else if (node.role !== "leader") {
+    } else if (node.role !== "leader" && !this.#proposals.awaitsFate(node.term)) {
       this.#origin.flush(node.leaderId, node.term, (message) => transport.forward(message));
     }
     this.#proposer.turnProposed();
   }
 
-  endTurn(transport: Transport<Result>): void {
+  endTurn(transport: Pick<Transport<Result>, "forwardResults">): void {
     this.#intake.flush((message) => transport.forwardResults(message));
   }
 
   commandApplied(entry: CommandEntry, ordinal: number, result: Result): void {
+    this.#origin.commandApplied(entry, ordinal, result);
     const deferral = this.#deps.longRules?.deferralOf(result);
     if (deferral === undefined) {
       this.#proposals.applied(entry.index, entry.term, ordinal, result);
@@ -256,13 +309,15 @@ export class Writes<Result> {
   entriesApplied(entries: readonly Entry[]): void {
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
     this.#origin.applied(entries, this.#deps.requestClock.now());
-    const isCallDue = this.#accepted.isCallDue(this.#appliedIndex);
-    if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
-    if (this.#proposals.size === 0) return;
-    for (const entry of entries) {
-      if (entry.type !== "command") this.#proposals.replaced(entry.index);
+    if (this.#proposals.size > 0) {
+      for (const entry of entries) {
+        if (entry.type !== "command") this.#proposals.replaced(entry.index);
+      }
+      this.#proposals.overtaken(entries.at(-1)?.term ?? 0);
     }
-    this.#proposals.overtaken(entries.at(-1)?.term ?? 0);
+    const isCallDue = this.#accepted.isCallDue(this.#appliedIndex);
+    const hasWaiting = this.#origin.hasWaiting || this.#held.size > 0 || this.#early.length > 0;
+    if (hasWaiting || isCallDue) this.#deps.askTurn();
   }
 
   /** A snapshot has set the state to `index`; the entries before it are not known individually. */
@@ -289,11 +344,9 @@ export class Writes<Result> {
 
   // ---- Helpers ---------------------------------------------------------------------------------
 
-  #queue(command: Uint8Array, done: Done<Result>): void {
-    const { requestClock, service, requestTimeoutMs, askTurn } = this.#deps;
-    const nowMs = requestClock.now();
-    const timeoutMs = requestTimeoutMs + this.#accepted.long.stagingMsOf(command);
-    this.#origin.queue(command, nowMs + service.patienceMs, nowMs + timeoutMs, done);
+  #queue(write: Forwardable, done: Done<Result>, patientUntilMs?: MonotonicMs): void {
+    const { requestClock, service, askTurn } = this.#deps;
+    this.#origin.queue(write, patientUntilMs ?? requestClock.now() + service.patienceMs, done);
     askTurn();
   }
 
@@ -302,8 +355,8 @@ export class Writes<Result> {
     if (!this.#origin.hasWaiting) return;
     const waiting = this.#origin.takeWaiting();
     if (waiting.length > 0) this.#origin.overtake();
-    for (const { command, done } of waiting) {
-      this.#accepted.add(command, { kind: "local", forward: true, done });
+    for (const write of waiting) {
+      this.#accepted.add(write.command, { kind: "local", write, done: write.done });
     }
   }
 
@@ -335,9 +388,10 @@ export class Writes<Result> {
 
   /** This node does not propose a command that it had accepted. */
   #return(command: Uint8Array, waiter: Waiter<Result>): void {
-    if (waiter.kind === "forwarded" || this.#deps.service.isStopping) this.#turnAway(waiter);
-    else if (waiter.forward) this.#queue(command, waiter.done);
-    else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+    if (waiter.kind !== "local" || this.#deps.service.isStopping) this.#turnAway(waiter);
+    else if (waiter.write === undefined)
+      this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+    else this.#queue(this.#arrived(command, waiter.write.place), waiter.done);
   }
 
   /**
@@ -350,12 +404,27 @@ export class Writes<Result> {
 
   /** A follower sends its write to the next leader. A client of this node asks another node. */
   #turnAway(waiter: Waiter<Result>): void {
-    if (waiter.kind === "local") waiter.done(this.#stoppingRefusal(waiter.forward));
+    if (waiter.kind === "local") waiter.done(this.#stoppingRefusal(waiter.write !== undefined));
     else this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
   }
 
   #answer(waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void {
-    if (waiter.kind === "local") waiter.done(outcome);
-    else this.#intake.answer(waiter.from, waiter.incarnation, waiter.id, outcome);
+    if (waiter.kind === "forwarded") {
+      this.#intake.answer(waiter.from, waiter.incarnation, waiter.id, outcome);
+      return;
+    }
+    const isLost = outcome.kind === "not-applied" && outcome.reason === "no-leader";
+    const write = isLost && waiter.kind === "local" ? waiter.write : undefined;
+    if (write === undefined || !this.#repeat(write, waiter.done)) waiter.done(outcome);
+  }
+
+  /** A deposed leader forwards the writes of its own clients whose entries were replaced. */
+  #repeat(write: Forwardable, done: Done<Result>): boolean {
+    const { requestClock, service } = this.#deps;
+    const nowMs = requestClock.now();
+    const patientUntilMs = service.patientUntil(nowMs, write.deadlineMs);
+    if (patientUntilMs <= nowMs || !service.isOpen || service.isLeaving) return false;
+    this.#queue(write, done, patientUntilMs);
+    return true;
   }
 }

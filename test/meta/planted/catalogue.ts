@@ -15,6 +15,7 @@ import { LIMIT_BUGS } from "./limit-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LONG_BUGS } from "./long-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./membership-bugs.ts";
+import { ORIGIN_BUGS } from "./origin-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { READ_BUGS } from "./read-bugs.ts";
 import { RECOVERY_BUGS } from "./recovery-bugs.ts";
@@ -57,4 +58,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LIMIT_BUGS,
   ...LONG_BUGS,
   ...SCRIPT_BUGS,
+  ...ORIGIN_BUGS,
 ].toSorted((a, b) => a.number - b.number);

@@ -192,7 +192,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/proposer.ts",
-        find: "node.uncommittedBytes + this.#batch.bytes",
+        find: "uncommittedBytes + this.#batch.bytes",
         replace: "0",
       },
     ],

@@ -10,7 +10,7 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     title: "a follower misses its staged command in the log, and sends it to the next leader",
     edits: [
       {
-        file: "server/replica/requests/passed-entries.ts",
+        file: "server/replica/requests/level-8/passed-entries.ts",
         find: "if (ended !== undefined) logged.add(fingerprintOf(ended, entry.term));",
         replace: "",
       },
@@ -108,8 +108,8 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/long-commands.ts",
-        find: "this.#deps.propose(part, ended, longWork.beganAt);",
-        replace: "this.#deps.propose(part, ended, longWork.beganAt + 1e9);",
+        find: "this.#deps.propose(part, waiter, longWork.beganAt);",
+        replace: "this.#deps.propose(part, waiter, longWork.beganAt + 1e9);",
       },
     ],
     finders: [testFile("test/virtual/limits/long-work-expiry.heavy.test.ts")],

@@ -40,8 +40,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
       },
       {
         file: "server/replica/requests/forwarder.ts",
-        find: "this.#waiting = [...again, ...this.#waiting].sort((one, other) => one.place - other.place);",
-        replace: "this.#waiting.push(...again);",
+        find: "if (this.#isUnsorted) this.#waiting.sort((one, other) => one.place - other.place);",
+        replace: "",
       },
     ],
     finders: [testFile("test/virtual/order.slow.test.ts")],
@@ -184,7 +184,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a script that a lost leader has run is run again by the next one",
     edits: [
       {
-        file: "server/replica/requests/passed-entries.ts",
+        file: "server/replica/requests/level-8/passed-entries.ts",
         find: "isCall && sentAfter < (lastIndexOfTerm",
         replace: "isCall && sentAfter > (lastIndexOfTerm",
       },

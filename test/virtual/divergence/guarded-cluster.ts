@@ -264,6 +264,7 @@ export class GuardedNode {
         return host.load && loading;
       },
       isCall: (command) => host.isCall(command),
+      executionOf: (reply, result) => host.executionOf(reply, result),
       run: (calls, isAlone, isLong) => {
         loading();
         const run = host.run(calls, isAlone, isLong);

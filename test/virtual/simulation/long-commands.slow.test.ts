@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastPartIn } from "../../../server/kv/5-machine/staging.ts";
-import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_9 } from "../../../server/kv/testing/levels.ts";
 import type { ReadOutcome } from "../../../server/replica/outcome.ts";
 import { fork } from "./environment/chance.ts";
 import type { SimulatedNode } from "./node/node.ts";
@@ -109,13 +109,15 @@ for (const leaseDriftBound of [undefined, 0.1]) {
   });
 }
 
-for (const [origin, reason] of [
-  ["leader", "timeout"],
-  ["follower", "leadership-lost"],
+for (const [origin, level, knows, reason] of [
+  ["leader", LEVEL_7, "no outcome", "timeout"],
+  ["follower", LEVEL_7, "no outcome", "leadership-lost"],
+  ["follower", LEVEL_9, "the result", "run"],
 ] as const) {
-  test(`a ${origin} knows no outcome if the leader is cut off behind the last part`, () => {
+  test(`At level ${level}, a ${origin} knows ${knows} if the leader is cut off behind the last part`, () => {
     const timing = { ...drawShape(6).timing, requestTimeoutMs: 2_000 };
-    const scene = longScene(6, { timing, long: { largeBytes: 1_024, partBytes: 512, workMs: 0 } });
+    const long = { largeBytes: 1_024, partBytes: 512, workMs: 0 };
+    const scene = longScene(6, { timing, long }, level);
     const { cluster, leader } = scene;
     let isCut = false;
     cluster.network.conduct = (message) => {

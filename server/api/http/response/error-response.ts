@@ -90,6 +90,7 @@ export const UNSAVED =
 function explain(reason: RefusalReason): readonly [ErrorCode, string] {
   switch (reason) {
     case "no-leader":
+    case "leader-silent":
       return [
         "NO_LEADER",
         "There is no leader; an election may be in progress. Try again shortly. " +

@@ -12,6 +12,7 @@ const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
 const REFUSALS: Readonly<Record<Refusal, string>> = {
   "no-leader": DOWN,
   "not-leader": DOWN,
+  "leader-silent": "TRYAGAIN two leaders failed while they had this script; nothing was done",
   overloaded: "TRYAGAIN overloaded; nothing was done",
   "link-full": "TRYAGAIN overloaded: the connection to the leader is full; nothing was done",
   "disk-full": "MISCONF the disk is full; nothing was done",

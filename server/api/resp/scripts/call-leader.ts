@@ -15,6 +15,7 @@ import { skipReplies } from "../wire/skip-replies.ts";
 import {
   changesInAnswer,
   encodeCallText,
+  hasScripts,
   NEEDS_SCRIPTS,
   partsOfAnswer,
   type Unit,
@@ -24,6 +25,12 @@ import type { ScriptTexts } from "./script-texts.ts";
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
 const EXECUTED = /^\*\d/u;
+
+/**
+ * The scripts that a leader had when it fell silent. They stay suspects if the next leader needs
+ * their texts, or leaves them for another run.
+ */
+const suspects = new WeakSet<Action>();
 
 /** For the audit log: what the leader has written for each call, which only it knows. */
 export type WrittenKeys = WeakMap<Action, readonly Keys<ByteString>[]>;
@@ -61,9 +68,16 @@ export function callLeader(
       units,
       wantsKeys: written !== undefined,
       wantsChanges: calls[0]?.onChanged !== undefined,
+      isSuspect: calls.some((call) => suspects.has(call)),
       valueBytesMax: carriedLimitOf(parts.valueBytesMax(), store.reader),
     });
     store.submit(encodeCall(text), true, (outcome) => {
+      if (outcome.kind === "not-applied" && outcome.reason === "leader-silent") {
+        const scripts = calls.filter((call) => hasScripts(unitOf(call)));
+        const isSecond = scripts.some((call) => suspects.has(call));
+        for (const call of scripts) suspects.add(call);
+        if (!isSecond) return ask(isLastTry);
+      }
       const answers = answersOf(outcome, store.reader);
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
       else done(answerAll(run, answers, reply, parts));

@@ -14,6 +14,10 @@ export interface Unit {
   readonly watched: ReadonlyMap<ByteString, number> | undefined;
 }
 
+export function hasScripts({ commands }: Unit): boolean {
+  return commands.some(([name = ""]) => name.startsWith("evalsha"));
+}
+
 export interface CallText {
   /** The version of the protocol that the client speaks. */
   readonly protocol: Protocol;
@@ -26,6 +30,8 @@ export interface CallText {
   readonly wantsKeys: boolean;
   /** For NOLOOP, from feature level 8 on: each answer begins with the keys that it changed. */
   readonly wantsChanges?: boolean;
+  /** From feature level 9 on: the scripts may have hung a leader, so their time is short. */
+  readonly isSuspect?: boolean;
   /** The node's limit on a value, if it is below that of the log. It follows as a further word. */
   readonly valueBytesMax?: number | undefined;
 }
@@ -34,6 +40,8 @@ export interface CallText {
 const KEYS = "K";
 /** The same for a line with the changed keys, which comes first. */
 const CHANGES = "C";
+/** Begins the second word of a call whose scripts may have hung a leader. */
+const SUSPECT = "S";
 const ZERO = "0".charCodeAt(0);
 
 /** JSON escapes line ends, and the marks of databases. */
@@ -68,7 +76,8 @@ export const NEEDS_SCRIPTS = "";
 
 export function encodeCallText(call: CallText): ByteString {
   const { protocol, isLastTry, scripts, units, wantsKeys, valueBytesMax } = call;
-  const words: ByteString[] = [String(protocol), isLastTry ? "1" : "0", String(scripts.length)];
+  const attempt = (call.isSuspect === true ? SUSPECT : "") + (isLastTry ? "1" : "0");
+  const words: ByteString[] = [String(protocol), attempt, String(scripts.length)];
   for (const script of scripts) words.push(script);
   words.push(String(units.length));
   for (const { database, commands, watched } of units) {
@@ -95,11 +104,17 @@ export function wordCountOf(text: ByteString): number {
   return count;
 }
 
+/** Decodes no argument, since the call may be too large for this node. */
+export function isSuspectCall(text: ByteString): boolean {
+  return text.startsWith(SUSPECT, text.indexOf(";") + 2);
+}
+
 /** Database 0 is left out, as by releases without others. */
 function withDatabase(word: number | string, database: number): ByteString {
   return database === 0 ? String(word) : `${word}@${database}`;
 }
 
+/** Leaves `isSuspect` to `isSuspectCall`. */
 export function decodeCallText(text: ByteString): CallText {
   const bodyAt = text.indexOf(";") + 1;
   let at = bodyAt;
@@ -119,7 +134,7 @@ export function decodeCallText(text: ByteString): CallText {
     return items;
   };
   const protocol = word() === "3" ? 3 : 2;
-  const isLastTry = word() === "1";
+  const isLastTry = word().endsWith("1");
   const scripts = list(Number(word()), word);
   const units = list(Number(word()), (): Unit => {
     const first = word();

@@ -5,7 +5,6 @@
 
 import { assert } from "../../../../raft/index.ts";
 import {
-  answerToCall,
   type ByteString,
   type Clocks,
   type Draft,
@@ -16,26 +15,34 @@ import {
   type KvResult,
   Level5Draft,
   mayHaveLongKeys,
-  type StepResult,
 } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
+import { LOGGED_REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
-import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
+import type { Call, CallRunner, CallsRun, Execution } from "../../../replica/index.ts";
 import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
 import { TOO_LARGE_FOR_NODE } from "../connection/request-size.ts";
-import { wordedError } from "../execution/legacy-errors.ts";
 import { level5ScriptRules } from "../level-5/script-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { SureChanges } from "../tracking/sure-changes.ts";
 import { memoryOf } from "../wire/parser.ts";
 import {
+  type Answered,
+  answersFor,
+  executionOf,
+  LoggedReplies,
+  refusalsIn,
+} from "./call-answers.ts";
+import {
   type CallText,
   changesLine,
   decodeCallText,
+  hasScripts,
+  isSuspectCall,
   keysLine,
   NEEDS_SCRIPTS,
   type Unit,
@@ -43,7 +50,7 @@ import {
 } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
 import { ReplyCache } from "./reply-cache.ts";
-import { LONG_RULES, type ScriptRules, SHORT_RULES } from "./script-rules.ts";
+import { LONG_RULES, type ScriptRules, SHORT_RULES, SUSPECT_RULES } from "./script-rules.ts";
 import { ScriptTexts } from "./script-texts.ts";
 import { UnitRun } from "./unit-run.ts";
 import { TOGETHER_TIME, type WorkClock, WorkLimit } from "./work-limit.ts";
@@ -66,23 +73,17 @@ export interface ScriptHostParts {
 
 const STEPS_TOGETHER_MAX = 2_000_000;
 const BROKEN = "-ERR the script failed because of an error in this node; nothing was done\r\n";
-const HALF_DONE =
-  "UNCERTAIN outcome unknown: a command of the script was refused, and its others were applied";
 /** More than a reply needs besides its text in a message between nodes. */
 const REPLY_HEAD_BYTES = 80;
 const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false, keys: "" };
+const NOTHING_RAN: CallsRun<KvResult> = {
+  ran: [],
+  command: undefined,
+  answers: () => [],
+  loggedReplyOf: () => undefined,
+};
 /** Keeps the effects of one batch of scripts below the size of long work. */
 const WORK_TOGETHER_MAX = 24_000;
-
-/** What one unit of a call did. */
-interface Answered {
-  readonly text: ByteString;
-  /** The number of steps of the draft up to here. */
-  readonly end: number;
-  readonly outbox: Outbox | undefined;
-  /** Returns the line with the unit's changed keys. Later units of the batch may shorten it. */
-  readonly changes?: (() => ByteString) | undefined;
-}
 
 /** What the calls of one author share when they run together. */
 interface Batch {
@@ -136,6 +137,10 @@ export class ScriptHost implements CallRunner<KvResult> {
     return isCall(command);
   }
 
+  executionOf(reply: string, result: KvResult): Execution<KvResult> {
+    return executionOf(reply, result);
+  }
+
   run(
     calls: readonly Call[],
     isAlone: boolean,
@@ -148,25 +153,22 @@ export class ScriptHost implements CallRunner<KvResult> {
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
     const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
-    const rules =
-      draft instanceof Level5Draft
-        ? level5ScriptRules(this.#limits)
-        : isLong
-          ? LONG_RULES
-          : SHORT_RULES;
+    const rules = this.#rulesFor(draft, isLong, decoded[0]?.payload ?? "");
     const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
     const ran: number[] = [];
     const held: number[] = [];
     const answers: (readonly Answered[])[] = [];
+    const logged = new LoggedReplies(answers);
     this.#steps = 0;
     this.#work = 0;
     this.#limitTogether.begin(TOGETHER_TIME);
     for (const [at, call] of decoded.entries()) {
       // The log has one author for all effects.
       if (call !== undefined && call.author !== author) continue;
-      if (ran.length + held.length > 0 && (this.#isMuch() || draft.isFull)) break;
+      if (ran.length + held.length > 0 && (this.#isMuch() || draft.isFull || logged.isFull)) break;
       const payload = call?.payload ?? "";
-      const room = rules.replyBytesMax(roomBytes, calls[at]?.isForwarded === true);
+      const { isForwarded = false, isLogged = false } = calls[at] ?? {};
+      const room = { bytes: rules.replyBytesMax(roomBytes, isForwarded), isLogged };
       // A node with more memory may have accepted the call.
       const answered =
         memoryOf(wordCountOf(payload), payload.length) > this.#limits.requestBytesMax
@@ -179,9 +181,10 @@ export class ScriptHost implements CallRunner<KvResult> {
       else {
         ran.push(at);
         answers.push(answered);
+        if (isLogged) logged.count(ran.length - 1);
       }
     }
-    if (ran.length === 0) return { ran, held, command: undefined, answers: () => [] };
+    if (ran.length === 0) return { ...NOTHING_RAN, held };
     if (reader.evicts) for (const key of draft.seenKeys()) reader.noteRead(key);
     // Without an entry, the scripts would count as not run if this node fails, and publish again.
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
@@ -191,12 +194,22 @@ export class ScriptHost implements CallRunner<KvResult> {
       !isEarly || featuresAt(this.#table.featureLevel).hasLongKeys,
       "every member can read the effects",
     );
+    const kinds = effects?.kinds ?? [];
+    const refusals = refusalsIn(kinds);
     return {
       ran,
       held,
       command: effects?.command,
-      answers: (result) => answersFor(answers, effects?.kinds ?? [], result, reader),
+      answers: (result) => answersFor(answers, kinds, result, reader),
+      loggedReplyOf: (position) => logged.replyOf(position, refusals),
     };
+  }
+
+  /** Long work is one call, whose text is `payload`. */
+  #rulesFor(draft: Draft, isLong: boolean, payload: ByteString): ScriptRules {
+    if (draft instanceof Level5Draft) return level5ScriptRules(this.#limits);
+    if (!isLong) return SHORT_RULES;
+    return isSuspectCall(payload) ? SUSPECT_RULES : LONG_RULES;
   }
 
   /**
@@ -208,7 +221,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     batch: Batch,
     caller: Caller | undefined,
     isFirst: boolean,
-    room: number,
+    { bytes: room, isLogged }: { readonly bytes: number; readonly isLogged: boolean },
   ): readonly Answered[] | "held" | undefined {
     const { draft, rules, replies } = batch;
     if (call.wantsChanges === true && batch.changes === undefined) {
@@ -221,6 +234,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     }
     draft.limitValues(call.valueBytesMax);
     const answered: Answered[] = [];
+    const stepsBefore = draft.stepCount;
+    let hasEffects = false;
     let replyBytes = 0;
     for (const unit of call.units) {
       if (answered.length > 0 && this.#isMuch()) break;
@@ -232,7 +247,11 @@ export class ScriptHost implements CallRunner<KvResult> {
       replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
       this.#work += draft.meter.work;
       const problem = rules.problemOf(draft, text, replyBytes > room ? room : undefined);
-      const isKept = problem === undefined && !isUndone;
+      // The unit gets a call of its own, whose reply may still fit into the log.
+      hasEffects ||= draft.stepCount > stepsBefore || outbox.hasMessages;
+      const isTooLarge = isLogged && hasEffects && replyBytes > LOGGED_REPLY_BYTES_MAX;
+      const isLater = isTooLarge && answered.length > 0;
+      const isKept = problem === undefined && !isUndone && !isLater;
       const isHeld = isKept && this.#mustWait(draft);
       if (!isKept || isHeld) {
         draft.undo();
@@ -240,7 +259,7 @@ export class ScriptHost implements CallRunner<KvResult> {
         outbox.clear();
         keys = "";
       }
-      if (isHeld) return answered.length > 0 ? answered : "held";
+      if (isHeld || isLater) return answered.length > 0 ? answered : "held";
       if (problem !== undefined) {
         if (answered.length > 0) break;
         if (problem === "long" || (!isFirst && draft.isFull)) return undefined;
@@ -325,36 +344,4 @@ export class ScriptHost implements CallRunner<KvResult> {
       keys: written === undefined ? "" : keysLine(written),
     };
   }
-}
-
-function hasScripts({ commands }: Unit): boolean {
-  return commands.some(([name = ""]) => name.startsWith("evalsha"));
-}
-
-/** Undefined if something had changed, so that the log did nothing. */
-function answersFor(
-  answers: readonly (readonly Answered[])[],
-  expected: readonly (StepResult["kind"] | undefined)[],
-  result: KvResult | undefined,
-  reader: KvReader,
-): readonly KvResult[] | undefined {
-  const block = result?.kind === "run" ? result.results[0] : undefined;
-  if (result !== undefined && result.kind !== "run") return answers.map(() => result);
-  if (block?.kind === "refused") return answers.map(() => block);
-  if (block?.kind === "block" && !block.succeeded) return undefined;
-  const results = block?.kind === "block" ? block.results : [];
-  let from = 0;
-  return answers.map((units) => {
-    const texts = units.map(({ text, end, outbox, changes }) => {
-      const isOther = results
-        .slice(from, end)
-        .some((one, place) => one.kind === "refused" && expected[from + place] !== one.kind);
-      from = end;
-      // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
-      if (isOther) return `-${wordedError(HALF_DONE, reader)}\r\n`;
-      outbox?.send();
-      return changes === undefined ? text : changes() + text;
-    });
-    return answerToCall(texts);
-  });
 }

@@ -4,7 +4,7 @@
  */
 import { type ByteString, budgetText, type Draft, type Excess } from "../../../kv/index.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
-import { LONG_TIME, SHORT_TIME, type TimeLimit } from "./work-limit.ts";
+import { LONG_TIME, SHORT_TIME, SUSPECT_TIME, type TimeLimit } from "./work-limit.ts";
 
 export interface ScriptRules {
   readonly time: TimeLimit;
@@ -30,8 +30,8 @@ export const SHORT_RULES: ScriptRules = {
   stepsMax: STEPS_MAX,
   replyBytesMax: () => SHORT_REPLY_BYTES_MAX,
   problemOf({ meter }, reply, exceededBytes) {
-    const isLate = reply.startsWith("-") && reply.includes(TOO_LONG);
-    return meter.stop !== undefined || exceededBytes !== undefined || isLate ? "long" : undefined;
+    const isLong = meter.stop !== undefined || exceededBytes !== undefined || isLate(reply);
+    return isLong ? "long" : undefined;
   },
 };
 
@@ -46,3 +46,20 @@ export const LONG_RULES: ScriptRules = {
     return typeof stop === "object" ? `-ERR ${budgetText(stop)}\r\n` : undefined;
   },
 };
+
+const NOT_REPEATED =
+  "-TRYAGAIN the leader failed while it had this script, which takes too long to be repeated " +
+  "safely; nothing was done\r\n";
+
+/** Replaces the long rules for a script that may have hung a leader, and must not stop another. */
+export const SUSPECT_RULES: ScriptRules = {
+  ...LONG_RULES,
+  time: SUSPECT_TIME,
+  stepsMax: STEPS_MAX,
+  problemOf: (draft, reply, exceededBytes) =>
+    isLate(reply) ? NOT_REPEATED : LONG_RULES.problemOf(draft, reply, exceededBytes),
+};
+
+function isLate(reply: ByteString): boolean {
+  return reply.startsWith("-") && reply.includes(TOO_LONG);
+}

@@ -19,6 +19,8 @@ export interface TimeLimit {
 /** A script that needs more than this runs again as long work. */
 export const SHORT_TIME: TimeLimit = { mostMs: 50, farMs: 50 };
 export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };
+/** The time of a script that may have hung a leader. */
+export const SUSPECT_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
 /** After this, the scripts that came together go on in another turn. */
 export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
 /**

@@ -55,6 +55,8 @@ export const FRAME_KINDS = {
   "busy-noted": 22,
   /** Only sent while a quota evicts, which needs feature level 8. */
   "keys-read": 23,
+  /** Replaces `forward` from feature level 9 on. */
+  "logged-forward": 24,
 } as const satisfies Record<Message["kind"], number> & Record<string, number>;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];

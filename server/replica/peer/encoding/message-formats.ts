@@ -206,6 +206,13 @@ const OUTCOME = union<Outcome, "kind", ByteReader, ByteWriter>("kind", {
 export const ANSWER = struct<ForwardResults["results"][number]>({ id: UINT, outcome: OUTCOME });
 
 const BETWEEN = { from: UINT, to: UINT };
+const OF_FORWARD = {
+  ...BETWEEN,
+  leaderTerm: UINT,
+  originIncarnation: UINT,
+  sequence: UINT,
+  requests: list(U32, struct<Forward["requests"][number]>({ id: UINT, command: BYTES })),
+};
 const OF_STATE = {
   ...BETWEEN,
   index: UINT,
@@ -215,13 +222,8 @@ const OF_STATE = {
 const OF_TALK = { ...BETWEEN, id: UINT, text: text(1024 * 1024) };
 
 export const OTHER_MESSAGES = framesOf<Forward | ForwardResults | ReplicaMessage>({
-  forward: {
-    ...BETWEEN,
-    leaderTerm: UINT,
-    originIncarnation: UINT,
-    sequence: UINT,
-    requests: list(U32, struct<Forward["requests"][number]>({ id: UINT, command: BYTES })),
-  },
+  forward: OF_FORWARD,
+  "logged-forward": { ...OF_FORWARD, fence: UINT },
   "forward-results": { ...BETWEEN, originIncarnation: UINT, results: list(U32, ANSWER) },
   "repair-request": { ...BETWEEN, first: UINT, last: UINT, wantsSnapshot: FLAG },
   "repair-answer": {

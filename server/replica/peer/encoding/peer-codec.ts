@@ -33,7 +33,7 @@ export function encodeMessage(writer: ByteWriter, message: Forward | ReplicaMess
   const { code, write } = OTHER_MESSAGES.named(message.kind);
   const start = beginFrame(writer, code);
   write(writer, message);
-  return endFrame(writer, start, message.kind === "forward" ? LONG_FRAME_BYTES_MAX : undefined);
+  return endFrame(writer, start, "requests" in message ? LONG_FRAME_BYTES_MAX : undefined);
 }
 
 /**
@@ -80,6 +80,7 @@ export function encodeKeepAlive(writer: ByteWriter): void {
 const KINDS_WITH_DATA: ReadonlySet<number | undefined> = new Set([
   FRAME_KINDS["append-entries"],
   FRAME_KINDS.forward,
+  FRAME_KINDS["logged-forward"],
   FRAME_KINDS["repair-answer"],
 ]);
 

@@ -111,6 +111,16 @@ export const PEER_MESSAGES: readonly PeerMessage[] = [
     ],
   },
   {
+    kind: "logged-forward",
+    from: 1,
+    to: 2,
+    leaderTerm: 7,
+    originIncarnation: MAX,
+    sequence: 2,
+    requests: [{ id: 3, command: Buffer.from("a command") }],
+    fence: 2,
+  },
+  {
     kind: "forward-results",
     from: 1,
     to: 2,

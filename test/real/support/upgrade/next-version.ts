@@ -42,7 +42,7 @@ export const NEXT_EDITS: readonly Edit[] = [
   },
   { file: COMMAND_LIST, find: "return data[0] === LIST ?", replace: "return isList(data) ?" },
   { file: COMMAND_LIST, find: "|| entry.data[0] !== LIST", replace: "|| !isList(entry.data)" },
-  { file: COMMAND_LIST, find: "if (data[0] !== LIST ||", replace: "if (!isList(data) ||" },
+  { file: COMMAND_LIST, find: "return data[0] === LIST &&", replace: "return isList(data) &&" },
   { file: COMMAND_LIST, find: "if (data[0] !== LIST) {", replace: "if (!isList(data)) {" },
   // One section of snapshots has a new version.
   {

@@ -17,7 +17,7 @@ type Proposals = PendingProposals<KvResult>;
 const SEEDS_MAX = 10;
 /** Higher than any log index of these runs. */
 const FAR_AWAY = 1_000_000;
-const NOBODY = [{ kind: "local", forward: true, done: () => {} }] as const;
+const NOBODY = [{ kind: "local", write: undefined, done: () => {} }] as const;
 const FORGOTTEN_READ = {
   done: () => {},
   minRevision: 0,

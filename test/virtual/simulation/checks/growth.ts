@@ -6,7 +6,7 @@
  * The limits for files and entries follow from the snapshot policy, not from the writes of a run,
  * so they are the same for a run that is ten times as long.
  */
-import { PROCESSES_MAX } from "../../../../server/replica/requests/forwarder.ts";
+import { PROCESSES_MAX } from "../../../../server/replica/requests/forward-intake.ts";
 import type { DiskFile } from "../../../../storage/testing/simulated-disk.ts";
 import type { Cluster } from "../cluster.ts";
 import { DIRECTORY } from "../environment/drive.ts";

@@ -135,6 +135,11 @@ export class Ledger {
     return attempt;
   }
 
+  /** Returns where a client's command was executed; 0 if nowhere yet, or if it is a call. */
+  indexOf(command: Uint8Array): number {
+    return this.#attempts.get(attemptIdOf(command))?.index ?? 0;
+  }
+
   /** Checks election safety (section 5.2): each term has at most one leader. */
   led(nodeId: number, term: number): void {
     const known = this.#leaders.get(term);

@@ -18,6 +18,8 @@ export const VIOLATION_KINDS = [
   "early-promise",
   /** The cluster did not heal, answer or converge after the faults. */
   "not-live",
+  /** A client was told that an outcome is unknown, although its node could have known it. */
+  "needless-unknown",
   /** Something exceeds its limit. */
   "growth",
   /** A callback took so long that it blocked everything else in its process. */

@@ -102,6 +102,11 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#appliedIndex;
   }
 
+  /** The index of the last snapshot that has replaced the state, or is replacing it. */
+  get restoringIndex(): number {
+    return this.#restoringIndex;
+  }
+
   isLong(entry: Entry): boolean {
     return this.#machine.isLong(entry);
   }

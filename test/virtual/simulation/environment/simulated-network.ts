@@ -212,6 +212,13 @@ export class SimulatedNetwork {
     this.#reconnect(to, from);
   }
 
+  /** Closes the connection of one direction, which only its caller notices, and opens a new one. */
+  reset(from: number, to: number): void {
+    const port = this.port(from);
+    if (port !== undefined) this.#disconnect(port, to);
+    this.#reconnect(from, to);
+  }
+
   isCut(from: number, to: number): boolean {
     return this.#cuts.has(linkOf(from, to));
   }

@@ -57,7 +57,8 @@ export function messaging(message: PeerMessage): number {
         ? MESSAGE_MS + bytesOf(body.entries) * BYTE_MS
         : MESSAGE_MS;
     }
-    case "forward": {
+    case "forward":
+    case "logged-forward": {
       const bytes = message.requests.reduce((sum, { command }) => sum + command.length, 0);
       return MESSAGE_MS + bytes * BYTE_MS;
     }

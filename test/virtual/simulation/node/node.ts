@@ -46,6 +46,7 @@ import { DurableLog } from "../checks/durable-log.ts";
 import { Ledger } from "../checks/ledger.ts";
 import { MembershipLedger } from "../checks/membership-ledger.ts";
 import { NodeWatch } from "../checks/node-watch.ts";
+import { watchOutcomes } from "../checks/unknown-outcomes.ts";
 import { promised, require, Violation } from "../checks/violation.ts";
 import { WatchedMachine, WatchedStorage } from "../checks/watched.ts";
 import { DIRECTORY, Drive } from "../environment/drive.ts";
@@ -393,6 +394,7 @@ export class SimulatedNode {
       onCalledBack: (call) => this.#calledBack(clock, call),
     };
     const { replica } = assembleReplica(parts, this.#kvParts(machine, clock));
+    watchOutcomes(replica, { machine, clock, timing, around: this.#around });
     const { port } = opened;
     if (port === undefined) throw new Violation("a replica opens its transport");
     // The node becomes reachable only now, because the transport asks the replica which callers to

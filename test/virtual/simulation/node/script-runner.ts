@@ -4,12 +4,13 @@
  */
 import type { Clock } from "../../../../raft/index.ts";
 import { Channels } from "../../../../server/api/resp/channels/channels.ts";
+import { executionOf } from "../../../../server/api/resp/scripts/call-answers.ts";
 import type { ScriptHost } from "../../../../server/api/resp/scripts/script-host.ts";
 import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
 import { WIDE_VERSION } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { decodeCall, encodeCall, isCall, type KvResult } from "../../../../server/kv/index.ts";
 import type { KvParts } from "../../../../server/node/assemble-replica.ts";
-import type { Call, CallRunner } from "../../../../server/replica/index.ts";
+import type { Call, CallRunner, Execution } from "../../../../server/replica/index.ts";
 import { Violation } from "../checks/violation.ts";
 import { intentOf, withRequestId } from "../workload/translation.ts";
 import type { NodeSurroundings, Process } from "./node-parts.ts";
@@ -21,6 +22,9 @@ interface RunnerParts extends Pick<Process, "clock"> {
   readonly newHost: () => ScriptHost;
   readonly around: Pick<NodeSurroundings, "ledger" | "longSteps" | "tally">;
 }
+
+/** The logged reply of a call without Lua, whose answer is the result of its effects. */
+const AS_RESULT = "the result";
 
 /** Returns a call without Lua, which is long work, and whose effects are this command. */
 export function asScript(command: Uint8Array): Uint8Array {
@@ -43,13 +47,18 @@ export class ScriptRunner implements CallRunner<KvResult> {
     this.#parts = parts;
   }
 
+  executionOf(reply: string, result: KvResult): Execution<KvResult> {
+    return reply === AS_RESULT ? { kind: "applied", result } : executionOf(reply, result);
+  }
+
   run(calls: readonly Call[], isAlone: boolean, isLong = false, roomBytes?: number): Run {
     const { around, nodeId, clock } = this.#parts;
     if (isLong) around.longSteps.work("script", nodeId, clock);
     const commands = calls.map(commandIn);
     const [command] = commands;
     if (command !== undefined) {
-      return isLong ? { ran: [0], command, answers: (result) => result && [result] } : "long";
+      if (!isLong) return "long";
+      return { ran: [0], command, answers: (one) => one && [one], loggedReplyOf: () => AS_RESULT };
     }
     const end = commands.findIndex((other) => other !== undefined);
     this.#host ??= this.#parts.newHost();

@@ -28,6 +28,7 @@ const VIOLATION_NAMES: Readonly<Record<ViolationKind, string>> = {
   undecided: "undecided checks",
   "non-deterministic": "non-deterministic seeds",
   "early-promise": "promises before they were durable",
+  "needless-unknown": "outcomes that were unknown without need",
   "not-live": "clusters that did not heal",
   growth: "unbounded growth",
   "long-step": "steps that took too long",

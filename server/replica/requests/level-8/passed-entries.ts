@@ -1,17 +1,17 @@
 /**
- * Determines the outcome of writes that were forwarded to a former leader, which may hang and never
- * answer. Once an entry of a later leader is applied here, everything that the former one will ever
- * commit has been applied, too (Log Matching). So a write that is missing there was not executed,
- * and never will be.
+ * Below feature level 9, the log does not name the origins of commands, so a follower looks for the
+ * checksums of the writes that it had forwarded to a former leader. Once an entry of a later leader
+ * is applied here, everything that the former one will ever commit has been applied, too (Log
+ * Matching). So a write that is missing there was not executed, and never will be.
  *
- * The log has the effects of a call (calls.ts) instead of its bytes. So each command of that leader
- * may be what became of a call. A call without an entry has had no effect. A long command is in the
- * log in parts, of which the last one names it.
+ * The log has the effects of a call (../calls.ts) instead of its bytes. So each command of that
+ * leader may be what became of a call. A call without an entry has had no effect. A long command is
+ * in the log in parts, of which the last one names it.
  *
  * For this purpose, the entries since the oldest unanswered write are kept.
  */
-import { type Entry, forEachCommand, type LogIndex, type Term } from "../../../raft/index.ts";
-import { checksum } from "../../../storage/index.ts";
+import { type Entry, forEachCommand, type LogIndex, type Term } from "../../../../raft/index.ts";
+import { checksum } from "../../../../storage/index.ts";
 
 /** If the entries are larger than this, the oldest are forgotten. */
 const BYTES_MAX = 16 * 1024 * 1024;
