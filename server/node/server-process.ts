@@ -33,7 +33,7 @@ import { onStopSignal } from "./stop-signal.ts";
 import { readVersion } from "./version.ts";
 
 /** A second signal, or this long after the time for a hand-over, ends the process without grace. */
-const STOP_PATIENCE_MS = 5_500;
+const STOP_PATIENCE_MS = 6_300;
 
 /** `raft-kv join`: the first argument says who this node is, and in which cluster. */
 export function runJoin(sources: OptionSources, codeCache: CacheOutcome): Promise<number> {

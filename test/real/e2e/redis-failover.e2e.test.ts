@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import {
@@ -89,7 +90,11 @@ async function restartsFailNothing(cluster: Cluster): Promise<void> {
   );
   let isOver = false;
   const count = async (client: Redis, key: string): Promise<void> => {
-    for (let next = 1; !isOver; next += 1) assert.equal(await client.incr(key), next);
+    for (let next = 1; !isOver; next += 1) {
+      assert.equal(await client.incr(key), next);
+      // The pause leaves the processor to the node that starts.
+      await setTimeout(next % 10);
+    }
   };
   const restart = async (): Promise<void> => {
     for (const { id } of cluster.nodes.toReversed()) {

@@ -266,7 +266,8 @@ export class Connection {
     const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
     const run = nextRun(this.#commandAt, commandsMax);
     const [first] = run;
-    if (first === undefined ? this.#isFinished() : this.#mayNotWait(first)) this.#end();
+    const isLeaving = this.#isHalfClosed || this.#dismissal.isDraining;
+    if (first === undefined ? this.#isFinished() : isLeaving && isBlocking(first)) this.#end();
     if (first === undefined || this.#isOver) return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
@@ -280,10 +281,6 @@ export class Connection {
   #isFinished(): boolean {
     if (this.#early !== undefined) return false;
     return this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#parser.isEmpty);
-  }
-
-  #mayNotWait(action: Action): boolean {
-    return (this.#isHalfClosed || this.#dismissal.isDraining) && isBlocking(action);
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
@@ -479,8 +476,9 @@ export class Connection {
 
   #sendReply(text: ByteString): void {
     this.#parts.observer?.replied(text);
+    if (this.#replies.mode !== "on") return;
     if (text !== "") this.#dismissal.replied(text);
-    if (this.#replies.mode === "on") this.#send(text);
+    this.#send(text);
   }
 
   #send(text: ByteString): void {

@@ -86,6 +86,13 @@ test("a connection stays open after CLUSTERDOWN until its last command is whole"
   assert.equal(client.isEnded, true);
 });
 
+test("a client that has switched its replies off is not sent away", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  assert.equal(await inVain(node, client, encode(["CLIENT", "REPLY", "OFF"]) + INCR), "");
+  assert.equal(client.isEnded, false);
+});
+
 test("CLUSTERDOWN closes nothing while the node has a leader", async () => {
   const node = start(true);
   const client = node.atRedis();
