@@ -164,7 +164,7 @@ export class ClientPorts {
     else this.#http.drain(graceMs, done, clock);
     // Nothing waits for these ports, because an idle client may take seconds to notice its end.
     this.#redis?.close(graceMs, undefined, clock);
-    this.redisService.sentinel?.choice.close();
+    this.redisService.sentinel?.close();
     this.#sentinel?.close(graceMs, undefined, clock);
     this.#etcd?.close(graceMs, undefined, clock);
   }

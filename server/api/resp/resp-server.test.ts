@@ -121,3 +121,35 @@ test("a port that drains waits one second for a transaction that is never finish
   assert.equal(isDrained, true);
   await new Promise<void>((resolve) => server.close(1_000, resolve));
 });
+
+/** Returns the counter after a pause, in which one client has sent INCR and left. */
+async function countAfterPause(pauseMs: number, longWorkMs: number): Promise<string> {
+  const node = new PortNode(1, true);
+  const { clock } = node.gateway;
+  node.gateway.raiseLevel(3);
+  const server = await listening(node, false);
+  clock.nowMs += pauseMs;
+  Object.assign(node.gateway, { longWorkMs });
+  const leaving = connect({ port: server.port, host: "127.0.0.1" });
+  await once(leaving.end("INCR a\r\n").resume(), "close");
+  let answer: Awaited<ReturnType<typeof ask>> | undefined;
+  const asking = ask(server.port, "INCR a\r\nQUIT\r\n").then((given) => {
+    answer = given;
+  });
+  while (answer === undefined) {
+    await Promise.race([asking, new Promise(setImmediate)]);
+    clock.runSoon();
+  }
+  answer.leave();
+  await new Promise<void>((resolve) => server.close(0, resolve));
+  return answer.told;
+}
+
+test("after a hang, only the commands of clients that are still there are executed", async () => {
+  assert.equal(await countAfterPause(3_000, 0), ":1\r\n+OK\r\n");
+});
+
+test("after a short pause or long work, a client that has closed its side is served", async () => {
+  assert.equal(await countAfterPause(2_000, 0), ":2\r\n+OK\r\n");
+  assert.equal(await countAfterPause(10_000, 9_000), ":2\r\n+OK\r\n");
+});

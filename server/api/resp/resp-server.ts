@@ -161,17 +161,7 @@ export class RespServer {
       destroy: () => socket.destroy(),
     });
     this.#connections.set(socket, connection);
-    const { traffic } = service;
-    socket.on("data", (chunk) => {
-      traffic.reads += 1;
-      traffic.inputBytes += chunk.length;
-      connection.receive(chunk);
-    });
-    socket.allowHalfOpen = true;
-    socket.on("end", () => {
-      connection.halfClosed();
-      connection.endInput();
-    });
+    readInput(socket, connection, this.#options);
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {
       this.#connections.delete(socket);
@@ -179,6 +169,39 @@ export class RespServer {
       service.closed(connection);
     });
   }
+}
+
+/**
+ * After a hang, input waits until the socket was read once more, which shows whether its client has
+ * left meanwhile. A client that is still there notices nothing.
+ */
+function readInput(socket: Socket, connection: Connection, options: RespServerOptions): void {
+  const { service, clock } = options;
+  let held: Buffer[] | undefined;
+  const release = (): void => {
+    const chunks = socket.destroyed ? [] : (held ?? []);
+    held = undefined;
+    for (const chunk of chunks) connection.receive(chunk);
+  };
+  socket.on("data", (chunk) => {
+    service.traffic.reads += 1;
+    service.traffic.inputBytes += chunk.length;
+    if (held !== undefined) held.push(chunk);
+    else if (service.sentinel?.waking.hasJustWoken() !== true) connection.receive(chunk);
+    else {
+      held = [chunk];
+      clock.soon(() => clock.soon(release));
+    }
+  });
+  socket.allowHalfOpen = true;
+  socket.on("end", () => {
+    if (held !== undefined) {
+      socket.destroy();
+      return;
+    }
+    connection.halfClosed();
+    connection.endInput();
+  });
 }
 
 function portOf(socket: Socket, client: ClientInfo, options: RespServerOptions): Port {

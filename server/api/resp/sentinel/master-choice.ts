@@ -14,7 +14,7 @@ import type { NodeGateway } from "../../gateway.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
 import type { Beacon } from "../channels/talk.ts";
 
-const TICK_MS = 500;
+export const TICK_MS = 500;
 /** A node that has not been ready for this long is down. */
 export const DOWN_AFTER_MS = 3_000;
 /** The same for a node whose connection has closed. A living node opens another one sooner. */

@@ -20,6 +20,7 @@ import {
   type MasterChoiceParts,
   type SentinelNode,
 } from "./master-choice.ts";
+import { Waking } from "./waking.ts";
 
 /**
  * The libraries, by their names in CLIENT SETINFO, that depend on one Sentinel. They would not
@@ -39,7 +40,7 @@ type Named = "master" | "deputy";
 
 export interface SentinelServiceOptions extends Omit<MasterChoiceParts, "changed"> {
   readonly gateway: NodeGateway;
-  readonly clock: Pick<Clock, "after" | "every">;
+  readonly clock: Pick<Clock, "after" | "every" | "now">;
   /** Returns the clients of all ports. */
   readonly clients: () => readonly ClientInfo[];
 }
@@ -50,6 +51,7 @@ export class SentinelService implements SubscriptionSources {
   readonly channels: Channels;
   readonly notifications = NO_NOTIFICATIONS;
   readonly choice: MasterChoice;
+  readonly waking: Waking;
   readonly #options: SentinelServiceOptions;
   /** The addresses that clients may have been told. */
   readonly #named: Record<Named, HostPort>;
@@ -60,8 +62,14 @@ export class SentinelService implements SubscriptionSources {
     this.channels = new Channels(clock);
     this.#named = { master: own.redis, deputy: own.redis };
     this.choice = new MasterChoice({ ...options, changed: () => this.#announce() });
+    this.waking = new Waking(gateway, clock);
     const commands = sentinelPortCommands(own.sentinel.port, (client) => this.#viewOf(client));
     this.table = new CommandTable(() => gateway.reader.featureLevel, commands);
+  }
+
+  close(): void {
+    this.choice.close();
+    this.waking.close();
   }
 
   #viewOf(client: ClientInfo): SentinelView {
