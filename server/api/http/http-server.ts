@@ -26,6 +26,7 @@ import {
 } from "../../platform/limits.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { closeIfSilent, listenAt, PortSockets } from "../../platform/port-sockets.ts";
+import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Activity } from "../insight/index.ts";
@@ -122,6 +123,8 @@ export class HttpServer {
   /** Connections with ordinary requests, which need no node:http. */
   readonly #direct: DirectConnections | undefined;
   readonly #streams: Streams;
+  /** A thousand connections may time out at once, and ending them would hold the event loop. */
+  readonly #timeouts: SlicedWork;
   /** Callbacks of requests whose answer may take long. */
   readonly #waiting = new Set<() => void>();
   /**
@@ -146,6 +149,7 @@ export class HttpServer {
     this.#streams = new Streams(watchPlaces(limits), this.#connections);
     this.#requests = new RequestRecords(options.activity ?? new Activity(options.clock), PATHS);
     this.#listener = this.#createListener();
+    this.#timeouts = new SlicedWork(options.clock);
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);
     this.#direct = this.#readDirectly(timeouts);
@@ -266,8 +270,9 @@ export class HttpServer {
     server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
       const refusal = refusalOf(error);
       // The position of the next request is unknown, so the connection must be closed.
-      if (socket instanceof Socket && refusal !== undefined) this.#refuse(socket, refusal);
-      else socket.destroy();
+      if (!(socket instanceof Socket) || refusal === undefined) socket.destroy();
+      else if (refusal.code === "REQUEST_TIMEOUT") this.#refuseLater(socket, refusal);
+      else this.#refuse(socket, refusal);
     });
     server.on("connect", (_incoming, socket) => {
       if (!(socket instanceof Socket)) return;
@@ -326,7 +331,9 @@ export class HttpServer {
       refuse: (socket: Socket, refusal: RequestRefusal) => this.#refuse(socket, refusal),
     };
     const { accelerator } = app;
-    const direct = accelerator && new DirectConnections({ ...parts, accelerator }, limits.checkMs);
+    const direct =
+      accelerator &&
+      new DirectConnections({ ...parts, accelerator }, limits.checkMs, this.#timeouts);
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
       // node:http closes connections with destroySoon(), which does not wait for the client.
@@ -342,6 +349,16 @@ export class HttpServer {
 
   #refuse(socket: Socket, refusal: RequestRefusal): void {
     answerBrokenSocket(socket, refusal, this.#options.node);
+  }
+
+  /** The rest of the request is not read meanwhile, so it cannot be executed. */
+  #refuseLater(socket: Socket, refusal: RequestRefusal): void {
+    socket.pause();
+    this.#timeouts.add(() => {
+      this.#refuse(socket, refusal);
+      socket.resume();
+      return true;
+    });
   }
 
   #onRequest(incoming: IncomingMessage, outgoing: ServerResponse): void {

@@ -1,17 +1,20 @@
 /** All connections that are served without node:http. */
 import type { Socket } from "node:net";
 import type { Timer } from "../../../../raft/index.ts";
+import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { DirectConnection, type DirectParts } from "./direct-connection.ts";
 
 export class DirectConnections {
   readonly #parts: DirectParts;
   readonly #checkMs: number;
+  readonly #work: SlicedWork;
   readonly #open = new Set<DirectConnection>();
   #timer: Timer | undefined;
 
-  constructor(parts: Omit<DirectParts, "left">, checkMs: number) {
+  constructor(parts: Omit<DirectParts, "left">, checkMs: number, work: SlicedWork) {
     this.#parts = { ...parts, left: (connection) => this.#forget(connection) };
     this.#checkMs = checkMs;
+    this.#work = work;
   }
 
   open(socket: Socket): void {
@@ -36,9 +39,12 @@ export class DirectConnections {
     return clock.after(this.#checkMs, () => {
       this.#timer = this.#nextCheck();
       const nowMs = clock.now();
-      // Requests that arrived during long work must be read first.
-      clock.soon(() => {
-        for (const connection of this.#open) connection.check(nowMs);
+      const connections = [...this.#open];
+      // The work begins after the requests that arrived during long work are read.
+      this.#work.add(() => {
+        const connection = connections.pop();
+        if (connection !== undefined && this.#open.has(connection)) connection.check(nowMs);
+        return connections.length === 0;
       });
     });
   }
