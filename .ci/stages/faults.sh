@@ -33,6 +33,7 @@ stage_work() { long work --jobs 5000 --kills 4 --seed 1; }
 stage_queues() {
   need_libraries
   long queues --jobs 2000 --kills 4 --seed 1
+  long one-attempt --faults 4 --seed 1
 }
 
 # The load `values` misses its limit for the other clients (docs/performance.md).
