@@ -1,18 +1,19 @@
 /** Production nodes in virtual time, with many clients that each send one request in a round. */
 import { createApp } from "../../server/api/http/index.ts";
 import { encode } from "../../server/api/resp/testing/talker.ts";
-import { GuardedCluster } from "../virtual/divergence/guarded-cluster.ts";
+import { GuardedCluster, type GuardedNode } from "../virtual/divergence/guarded-cluster.ts";
 import { gatewayOf } from "../virtual/limits/redis-cluster.ts";
 import { connectWith, partsOf } from "../virtual/simulation/node/redis-front.ts";
 
 export const CLIENTS = 50;
 
 export class CountedCluster extends GuardedCluster {
-  readonly #gateway = gatewayOf(this.leader);
-  readonly #parts = partsOf(this.#gateway, this.leader.clock);
+  readonly #asked = this.asked();
+  readonly #gateway = gatewayOf(this.#asked);
+  readonly #parts = partsOf(this.#gateway, this.#asked.clock);
   readonly #app = createApp({
     gateway: this.#gateway,
-    clock: this.leader.clock,
+    clock: this.#asked.clock,
     logger: console,
     version: "counted",
   });
@@ -22,6 +23,11 @@ export class CountedCluster extends GuardedCluster {
     return connectWith(this.#parts, { write, end() {}, cutOff() {}, pause() {}, resume() {} });
   });
 
+  /** Returns the node to which the clients connect. */
+  protected asked(): GuardedNode {
+    return this.leader;
+  }
+
   /** A real node takes snapshots so seldom that no workload would meet one. */
   override get logSizes() {
     return { snapshotEntries: 1e9, segmentBytes: 4 * 1024 * 1024 };
@@ -30,7 +36,7 @@ export class CountedCluster extends GuardedCluster {
   /** Sends each command on a connection of its own. All replies must begin with `expected`. */
   redis(commands: readonly (readonly string[])[], expected: string): void {
     this.#replies = [];
-    this.leader.clock.deliver(() => {
+    this.#asked.clock.deliver(() => {
       for (const [at, words] of commands.entries()) {
         this.#connections[at]?.receive(Buffer.from(encode(words), "latin1"));
       }
@@ -60,5 +66,13 @@ export class CountedCluster extends GuardedCluster {
     });
     this.until("all values are written", () => machine.revision === revision);
     await Promise.all(answers);
+  }
+}
+
+export class ForwardingCluster extends CountedCluster {
+  protected override asked(): GuardedNode {
+    const [follower] = this.followers;
+    if (follower === undefined) throw new Error("nobody follows");
+    return follower;
   }
 }

@@ -5,7 +5,7 @@
 import { Session } from "node:inspector/promises";
 import { SeededRandom } from "../../raft/index.ts";
 import { drawHashSecret } from "../../server/kv/1-store/hashes/keyed-hash.ts";
-import { CountedCluster } from "./cluster.ts";
+import { CountedCluster, ForwardingCluster } from "./cluster.ts";
 import { WORKLOADS } from "./workloads.ts";
 
 async function main([name = "", warmUps, rounds, calls]: readonly string[]): Promise<void> {
@@ -16,7 +16,10 @@ async function main([name = "", warmUps, rounds, calls]: readonly string[]): Pro
   await session?.post("Profiler.enable");
   await session?.post("Profiler.startPreciseCoverage", { callCount: true });
   drawHashSecret(new SeededRandom(1));
-  const cluster = new CountedCluster(1, workload.nodes);
+  const cluster = new (workload.isForwarded ? ForwardingCluster : CountedCluster)(
+    1,
+    workload.nodes,
+  );
   workload.prepare?.(cluster);
   for (let round = 0; round < Number(warmUps) + Number(rounds); round += 1) {
     // Taking the counts resets them.

@@ -8,6 +8,8 @@ export interface Workload {
   readonly unit: string;
   readonly unitsPerRound: number;
   readonly nodes: number;
+  /** Whether the clients connect to a follower. */
+  readonly isForwarded?: boolean;
   /** The rounds that warm up, and then as many that count: of calls, and of instructions. */
   readonly rounds: readonly [calls: number, instructions: number];
   readonly prepare?: (cluster: CountedCluster) => void;
@@ -50,8 +52,33 @@ const addJob = callOf(ADD_JOB);
 const nextJob = callOf(NEXT_JOB);
 const PLAIN = { unit: "request", unitsPerRound: CLIENTS, nodes: 3, rounds: [20, 600] } as const;
 
+const JOB: Workload = {
+  unit: "job",
+  unitsPerRound: CLIENTS,
+  nodes: 1,
+  rounds: [4, 100],
+  prepare(cluster) {
+    cluster.redis(
+      [ADD_JOB, NEXT_JOB].map((text) => ["SCRIPT", "LOAD", text]),
+      "$40",
+    );
+    cluster.redis([["HSET", "queue:mail:meta", "events", "500"]], ":1");
+  },
+  round(cluster, round) {
+    cluster.redis(
+      each(round, () => addJob('{"to":"somebody@example.com"}')),
+      ":",
+    );
+    cluster.redis(
+      each(round - 1, (n) => nextJob(`${n + 1}`)),
+      "*2",
+    );
+  },
+};
+
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   set: { ...PLAIN, round: set },
+  "forwarded-set": { ...PLAIN, isForwarded: true, round: set },
   put: { ...PLAIN, round: (cluster, round) => cluster.put(each(round, keyOf), Buffer.from(VALUE)) },
   get: {
     ...PLAIN,
@@ -85,29 +112,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       );
     },
   },
-  job: {
-    unit: "job",
-    unitsPerRound: CLIENTS,
-    nodes: 1,
-    rounds: [4, 100],
-    prepare(cluster) {
-      cluster.redis(
-        [ADD_JOB, NEXT_JOB].map((text) => ["SCRIPT", "LOAD", text]),
-        "$40",
-      );
-      cluster.redis([["HSET", "queue:mail:meta", "events", "500"]], ":1");
-    },
-    round(cluster, round) {
-      cluster.redis(
-        each(round, () => addJob('{"to":"somebody@example.com"}')),
-        ":",
-      );
-      cluster.redis(
-        each(round - 1, (n) => nextJob(`${n + 1}`)),
-        "*2",
-      );
-    },
-  },
+  job: JOB,
+  "forwarded-job": { ...JOB, nodes: 3, isForwarded: true },
   script: {
     unit: "call",
     unitsPerRound: 2 * MEMBERS,

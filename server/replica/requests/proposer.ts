@@ -27,7 +27,7 @@ import { OriginWriter } from "./origins.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
 import type { Trials } from "./trials.ts";
-import { isFencedOff, type Waiter } from "./waiter.ts";
+import { type DerivedWaiter, isFencedOff, type Waiter } from "./waiter.ts";
 
 export interface ProposerDeps {
   readonly node: Pick<RaftNode, "term" | "commitIndex" | "uncommittedBytes" | "propose">;
@@ -106,13 +106,13 @@ export class Proposer<Result> {
 
   /** Adds the command to the entry of this turn, or refuses the command. */
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const refusal = this.refusalOf(command) ?? this.#refusalOfReplies(command, waiter);
+    let refusal = this.refusalOf(command);
+    if (waiter.kind === "derived") refusal ??= this.#refusalOfReplies(command, waiter);
     if (refusal === undefined) this.addChecked(command, waiter);
     else this.#parts.answer(waiter, this.#deps.service.writeRefusal(refusal));
   }
 
-  #refusalOfReplies(command: Uint8Array, waiter: Waiter<Result>): Refusal | undefined {
-    if (waiter.kind !== "derived") return undefined;
+  #refusalOfReplies(command: Uint8Array, waiter: DerivedWaiter<Result>): Refusal | undefined {
     const bytes = this.#bytesOfTurn + command.length + replyBytesOf(waiter);
     return this.#deps.storage.hasRoom(bytes) ? undefined : "disk-full";
   }
@@ -120,7 +120,7 @@ export class Proposer<Result> {
   /** Adds a command for which `refusalOf` has found no reason. */
   addChecked(command: Uint8Array, waiter: Waiter<Result>): void {
     const { node, machine, service, askTurn } = this.#deps;
-    if (isFencedOff(waiter, node.term)) {
+    if (waiter.kind !== "local" && isFencedOff(waiter, node.term)) {
       this.#parts.answer(waiter, service.writeRefusal("no-leader"));
       return;
     }
@@ -128,7 +128,8 @@ export class Proposer<Result> {
     if (!this.#batch.hasRoomFor(command)) this.propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
-    this.#bytesOfTurn += command.length + RECORD_BYTES + replyBytesOf(waiter);
+    this.#bytesOfTurn += command.length + RECORD_BYTES;
+    if (waiter.kind === "derived") this.#bytesOfTurn += replyBytesOf(waiter);
     if (!featuresAt(machine.featureLevel).hasCommandLists) this.propose();
     askTurn();
   }
@@ -146,7 +147,8 @@ export class Proposer<Result> {
     const { node, machine, clock, requestClock, requestTimeoutMs, service } = this.#deps;
     const { trials, proposals, explained, answer } = this.#parts;
     const { commands, waiters } = this.#batch.take();
-    const replyBytes = waiters.reduce((sum, waiter) => sum + replyBytesOf(waiter), 0);
+    let replyBytes = 0;
+    for (const waiter of waiters) if (waiter.kind === "derived") replyBytes += replyBytesOf(waiter);
     const [only] = commands;
     const isOld = !featuresAt(machine.featureLevel).hasCommandLists && only !== undefined;
     const nowMs = clock.now();
@@ -183,7 +185,7 @@ export class Proposer<Result> {
   #encode(commands: readonly Uint8Array[], waiters: readonly Waiter<Result>[]): Uint8Array {
     const { wallClock, grace } = this.#deps;
     const origins = this.#origins;
-    waiters.forEach((waiter, ordinal) => {
+    for (const [ordinal, waiter] of waiters.entries()) {
       if (waiter.kind === "forwarded") {
         if (waiter.logged !== undefined) origins.command(waiter, ordinal);
       } else if (waiter.kind === "derived") {
@@ -192,7 +194,7 @@ export class Proposer<Result> {
           else origins.call(origin, ordinal, reply);
         }
       }
-    });
+    }
     return encodeCommands(commands, wallClock(), grace.leasesEndBy, origins.take());
   }
 
@@ -211,7 +213,6 @@ export class Proposer<Result> {
   }
 }
 
-function replyBytesOf<Result>(waiter: Waiter<Result>): number {
-  if (waiter.kind !== "derived") return 0;
+function replyBytesOf<Result>(waiter: DerivedWaiter<Result>): number {
   return waiter.origins.reduce((sum, { reply = "" }) => sum + RECORD_BYTES + reply.length, 0);
 }
