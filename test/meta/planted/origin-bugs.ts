@@ -11,7 +11,7 @@ function bug(number: number, title: string, edit: Edit, finder: Finder): Planted
 
 export const ORIGIN_BUGS: readonly PlantedBug[] = [
   bug(
-    204,
+    205,
     "a leader appends a write behind its fence",
     {
       file: `${REQUESTS}waiter.ts`,
@@ -21,13 +21,13 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     PAIR,
   ),
   bug(
-    205,
+    206,
     "a leader appends a write in a later term than it was sent for",
     { file: `${REQUESTS}waiter.ts`, find: "waiter.logged.term !== term || ", replace: "" },
     PAIR,
   ),
   bug(
-    206,
+    207,
     "a write that a snapshot may contain is sent again",
     {
       file: `${REQUESTS}forwarder.ts`,
@@ -37,7 +37,7 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     PAIR,
   ),
   bug(
-    207,
+    208,
     "the last part of a staged command has no origin",
     {
       file: `${REQUESTS}long-commands.ts`,
@@ -47,7 +47,7 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     CLIENTS,
   ),
   bug(
-    208,
+    209,
     "the origin takes effects whose condition failed for an execution",
     {
       file: "server/api/resp/scripts/call-answers.ts",
