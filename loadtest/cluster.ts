@@ -76,7 +76,6 @@ const START_LIMIT_MS = 20_000;
 const STOP_LIMIT_MS = 30_000;
 /** The number of log lines per node that are shown if a cluster does not become ready. */
 const LINES_SHOWN = 20;
-const ASK_EVERY_MS = 10;
 
 export async function createCluster(options: ClusterOptions): Promise<Cluster> {
   const directory = options.directory ?? mkdtempSync(join(tmpdir(), "raft-kv-cluster-"));
@@ -269,8 +268,7 @@ export class Cluster {
 
   /** Waits for a leader that a majority of all nodes follows, including itself. */
   async leader(limitMs = START_LIMIT_MS): Promise<StatusResponse> {
-    const patience = { what: "a majority follows a leader", limitMs, everyMs: ASK_EVERY_MS };
-    return await until(patience, async () => {
+    return await until({ what: "a majority follows a leader", limitMs }, async () => {
       this.assertAlive();
       const answers = await Promise.all(this.running.map(({ id }) => this.status(id)));
       const statuses = answers.filter((answer) => answer !== undefined);
@@ -291,9 +289,8 @@ export class Cluster {
    */
   async settled(limitMs = START_LIMIT_MS): Promise<StatusResponse> {
     const what = this.#hasSettled ? "every node follows the leader" : "every founder is ready";
-    const patience = { what, limitMs, everyMs: ASK_EVERY_MS };
     try {
-      return await until(patience, async () => {
+      return await until({ what, limitMs }, async () => {
         const leader = await this.leader(limitMs);
         const statuses = await Promise.all(this.running.map(({ id }) => this.status(id)));
         const follow = (status: StatusResponse | undefined): boolean =>

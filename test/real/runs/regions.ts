@@ -85,7 +85,7 @@ async function measure(delayMs: number, timeoutMs: number, losses: number): Prom
         const { nodeId } = await cluster.settled(PATIENCE_MS);
         const lostMs = performance.now();
         network.set(between([nodeId], IDS), { kind: "held" });
-        await until({ what: "another leader", limitMs: PATIENCE_MS }, () =>
+        await until({ what: "another leader", limitMs: PATIENCE_MS, everyMs: 20 }, () =>
           committingLeader(cluster, nodeId),
         );
         times.add("failover", performance.now() - lostMs);

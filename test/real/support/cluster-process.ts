@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { listResponseSchema, recordSchema } from "../../../clients/contract.ts";
 import { KvClient } from "../../../clients/index.ts";
 import { type Cluster, type ClusterOptions, createCluster } from "../../../loadtest/cluster.ts";
-import { until } from "../../../loadtest/until.ts";
+import { type Patience, until } from "../../../loadtest/until.ts";
 import { serverScript } from "./compiled.mjs";
 
 export type { Cluster, ClusterNode } from "../../../loadtest/cluster.ts";
@@ -84,8 +84,11 @@ export async function ask(
 }
 
 /** Waits until every node reports that it is ready. Throws if one died unexpectedly. */
-export async function everybodyReady(cluster: Cluster, limitMs = PATIENCE_MS): Promise<void> {
-  await until({ what: "every node is ready", limitMs }, async () => {
+export async function everybodyReady(
+  cluster: Cluster,
+  patience: Omit<Patience, "what"> = { limitMs: PATIENCE_MS },
+): Promise<void> {
+  await until({ what: "every node is ready", ...patience }, async () => {
     cluster.assertAlive();
     const ready = await Promise.all(cluster.endpoints.map(isReady));
     return ready.every(Boolean) ? true : undefined;

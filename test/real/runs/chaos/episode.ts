@@ -44,7 +44,7 @@ export async function runEpisode(
   world.network.heal();
   const endedAtMs = performance.now();
   const writeAtMs = await nextWrite(pulse, endedAtMs);
-  await everybodyReady(cluster, RECOVERY_LIMIT_MS);
+  await everybodyReady(cluster, { limitMs: RECOVERY_LIMIT_MS, everyMs: 20 });
   return {
     number,
     kinds: faults.map(({ kind }) => kind),

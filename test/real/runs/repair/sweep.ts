@@ -179,7 +179,8 @@ class World {
 
 /** Waits until a node serves again as a full member. */
 async function whole(cluster: Cluster, id: number): Promise<void> {
-  await until({ what: `node ${id} is whole`, limitMs: 2 * PATIENCE_MS }, async () => {
+  const patience = { what: `node ${id} is whole`, limitMs: 2 * PATIENCE_MS, everyMs: 20 };
+  await until(patience, async () => {
     cluster.assertAlive();
     const status = await cluster.status(id);
     if (status?.state !== "running") return undefined;

@@ -33,7 +33,7 @@ export async function complains(
   let found: readonly string[] = [];
   const what = `raft-kv doctor finds ${code}`;
   // Each check starts a process.
-  const patience = { what, limitMs: 2 * PATIENCE_MS, everyMs: 250 };
+  const patience = { what, limitMs: 2 * PATIENCE_MS, everyMs: 1_000 };
   try {
     await until(patience, async () => {
       found = await doctor(endpoints, env);

@@ -20,7 +20,7 @@ import { PATIENCE_MS, serverScript, until } from "../cluster-process.ts";
 const DOCUMENTED = "10.0.0.";
 const IDS = [1, 2, 3, 4, 5];
 const LIMIT_MS = 10_000;
-export const PATIENCE = { limitMs: 2 * PATIENCE_MS, everyMs: 250 };
+export const PATIENCE = { limitMs: 2 * PATIENCE_MS, everyMs: 1_000 };
 
 export interface Typed {
   readonly code: number;
