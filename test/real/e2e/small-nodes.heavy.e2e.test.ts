@@ -20,8 +20,8 @@ function reading(times: number): string[][] {
 }
 
 /** Large values need the feature level that also brings other databases. */
-async function start(context: TestContext, leaderMiB: number): Promise<Cluster> {
-  const cluster = await startWithMemories(serverScript(), [leaderMiB, 512, 512], TIMEOUT_MS);
+async function start(context: TestContext, memoriesMiB: readonly number[]): Promise<Cluster> {
+  const cluster = await startWithMemories(serverScript(), memoriesMiB, TIMEOUT_MS);
   context.after(() => cluster.dispose());
   for (const node of cluster.nodes) {
     await until({ what: "the feature level has risen", limitMs: PATIENCE_MS }, async () => {
@@ -33,7 +33,7 @@ async function start(context: TestContext, leaderMiB: number): Promise<Cluster> 
 }
 
 test("Redis replies over HTTP may be larger than a node", { skip }, async (context) => {
-  const cluster = await start(context, 512);
+  const cluster = await start(context, [512]);
   // JSON needs six bytes for each of these.
   await send(cluster.node(1), requestOf([["set", "k", "\0".repeat(VALUE_BYTES)]]), 100);
   const body = JSON.stringify(new Array(24).fill(["get", "k"]));
@@ -51,7 +51,7 @@ test("Redis replies over HTTP may be larger than a node", { skip }, async (conte
 });
 
 test("Unread lists of large values do not exhaust a node", { skip }, async (context) => {
-  const cluster = await start(context, 512);
+  const cluster = await start(context, [512]);
   for (const key of "abcd") {
     await send(cluster.node(1), requestOf([["set", key, "v".repeat(VALUE_BYTES)]]), 100);
   }
@@ -90,7 +90,7 @@ test("A small disk node spills a large command, which survives kill -9", async (
 
 for (const leaderMiB of [512, 2048]) {
   test(`No request ends a node, with a leader of ${leaderMiB} MiB`, { skip }, async (context) => {
-    const cluster = await start(context, leaderMiB);
+    const cluster = await start(context, [leaderMiB, 512, 512]);
     const ask = (commands: string[][]) => send(cluster.node(2), requestOf(commands), 100);
     await ask([["set", "k", "v".repeat(VALUE_BYTES)]]);
     assert.match((await ask(reading(31))).text, /^ERR the reply has more than 33554432 bytes/u);

@@ -16,8 +16,9 @@ import (
 // A task whose worker lost its node is found after a minute and a half.
 const quiet = 3 * time.Minute
 
-// Each server takes one task at a time, so a long run needs many of them.
-const servers = 16
+// Each server takes one task at a time, so a long run needs many of them. Idle ones keep polling.
+const serversMax = 16
+const tasksPerServer = 20
 
 // tasks are those that were done.
 type tasks struct {
@@ -49,17 +50,18 @@ func runQueue(addresses []string) {
 	mux := asynq.NewServeMux()
 	mux.HandleFunc("mail", all.do)
 	soon := func(int, error, *asynq.Task) time.Duration { return time.Second }
-	for range servers {
-		config := asynq.Config{Concurrency: 10, RetryDelayFunc: soon, LogLevel: asynq.FatalLevel}
-		if err := asynq.NewServer(nodes, config).Start(mux); err != nil {
-			panic(err)
-		}
-	}
+	config := asynq.Config{Concurrency: 10, RetryDelayFunc: soon, LogLevel: asynq.FatalLevel}
+	servers := 0
 	client := asynq.NewClient(nodes)
 	var adding sync.WaitGroup
 	count := 0
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		number, _ := strconv.Atoi(lines.Text())
+		for ; servers < min(serversMax, 1+number/tasksPerServer); servers++ {
+			if err := asynq.NewServer(nodes, config).Start(mux); err != nil {
+				panic(err)
+			}
+		}
 		for range number {
 			count++
 			id := fmt.Sprintf("task-%d", count)

@@ -10,6 +10,8 @@ const JARS = join(LIBRARIES, "dist/jars");
 const OWN_PYTHON = join(LIBRARIES, "dist/python/bin/python");
 const PYTHON = existsSync(OWN_PYTHON) ? OWN_PYTHON : "python3";
 const INSTALL = "test/real/libraries/install.sh";
+/** Java's optimizing compiler costs these programs more than it saves. */
+const SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 /** The command takes the Redis ports behind it. */
 export interface LibraryProgram {
@@ -49,5 +51,5 @@ export function inJava(file: string, ...options: readonly string[]): LibraryProg
     existsSync(JARS) && readdirSync(JARS).length > 0 && canRun("java", "-version");
   const skip = isInstalled ? false : `needs Java, Maven and ${INSTALL}`;
   const source = join(LIBRARIES, "java", file);
-  return { command: ["java", ...options, "-cp", join(JARS, "*"), source], skip };
+  return { command: ["java", ...SHORT_LIVED, ...options, "-cp", join(JARS, "*"), source], skip };
 }
