@@ -4,7 +4,7 @@
 stage_kill() { long kill --cycles 6 --seed 1 --any-speed; }
 
 stage_chaos() {
-  long chaos --minutes 1 --seed 1 --any-speed
+  long chaos --minutes 1 --seed 1 --faults-only --any-speed
   unshare --mount mount -t tmpfs tmpfs "$WORK" || skip "no disk could be filled without a tmpfs"
 }
 
@@ -13,7 +13,10 @@ stage_losses() {
   long losses --losses 10 --seed 1 --any-speed
 }
 
-stage_grow() { long grow --seed 2 --any-speed; }
+stage_grow() {
+  long grow --seed 1 --any-speed
+  long grow --seed 2 --any-speed
+}
 
 stage_watching() { long watching --kills 10 --seed 1; }
 

@@ -3,7 +3,16 @@
  * off, and disks become full or damaged. Then all faults end, and every answer and every
  * acknowledged write is checked.
  */
-import { amount, count, list, oneOf, program, seed, text } from "../../../loadtest/options.ts";
+import {
+  amount,
+  count,
+  list,
+  oneOf,
+  onOff,
+  program,
+  seed,
+  text,
+} from "../../../loadtest/options.ts";
 import { startAgain } from "../../long/again.ts";
 import { CATALOG } from "./chaos/catalog.ts";
 import { describeEpisode, describeReport, EPISODE_HEAD } from "./chaos/report.ts";
@@ -25,10 +34,12 @@ export const RUN = program({
     clients: count("clients that work meanwhile", 6),
     largeClients: count("further clients, whose commands write 20,000 elements", 2),
     faults: list("of the faults above (all)", oneOf(FAULTS)),
+    faultsOnly: onOff("end after the faults, without what operators do"),
     out: text("DIR", "keeps history, logs and data there in any case"),
     anySpeed: ANY_SPEED,
   },
-  run: async ({ minutes, seed, nodes, clients, largeClients, faults, out, anySpeed }) => {
+  run: async (options) => {
+    const { minutes, seed, nodes, clients, largeClients, faults, out, anySpeed } = options;
     const kinds = CATALOG.filter(({ name }) => faults?.includes(name) ?? true);
     console.log(`chaos: seed ${seed}, ${nodes} nodes, ${clients} clients, ${minutes} minutes`);
     console.log(`faults: ${kinds.map(({ name }) => name).join(", ")}\n`);
@@ -53,7 +64,7 @@ export const RUN = program({
       return 1;
     }
     console.log("kept: every promise");
-    if (faults !== undefined) return 0;
+    if (faults !== undefined || options.faultsOnly) return 0;
     console.log();
     const speed = anySpeed ? ["--any-speed"] : [];
     return await startAgain(TRUSTING, ["grow", "--seed", String(seed), ...speed]);
