@@ -8,10 +8,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Coverage } from "./testing/coverage.ts";
 import { ViolationError } from "./testing/history.ts";
+import { sized } from "./testing/sized.ts";
 import { KINDS, runSeed } from "./testing/swarm.ts";
 
 const only = process.env["RAFT_SEED"];
-const seeds = Number(process.env["RAFT_SEEDS"] ?? 2000);
+const seeds = Number(process.env["RAFT_SEEDS"] ?? sized(1000, 2000));
 const DETERMINISM_SEEDS = 20;
 
 test(`every property holds over ${only === undefined ? `${seeds} seeds` : `seed ${only}`}`, (t) => {

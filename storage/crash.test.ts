@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../raft/index.ts";
+import { sized } from "../raft/testing/sized.ts";
 import { donateSnapshot } from "./testing/donor.ts";
 import { ScriptedRun, wholeLife } from "./testing/scripted-run.ts";
 import type { CrashKeeps } from "./testing/simulated-disk.ts";
 import { SimulatedFileSystem } from "./testing/simulated-file-system.ts";
 
 const KEEPS: readonly CrashKeeps[] = ["everything", "nothing", "prefix", "subset", "zeros"];
-const SEEDS_PER_MODE = 2;
+const SEEDS_PER_MODE = sized(1, 2);
 /** The first start has few operations, but each may leave many different states. */
 const FIRST_BOOT_SEEDS = 20;
 const donated = donateSnapshot(40, 3);

@@ -1,5 +1,5 @@
-# Runs in virtual time, with fixed seeds. The tests have the first 80 seeds of the simulator, and the
-# first one of the lab.
+# Runs in virtual time, with fixed seeds. The stage full_size has the first 80 seeds of the
+# simulator, and the tests have the first one of the lab.
 
 stage_simulate() { long simulate --seed 7 --elle "$WORK/history.edn"; }
 

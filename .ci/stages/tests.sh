@@ -31,6 +31,14 @@ stage_tests() {
   run_tests npm test -- --slow
 }
 
+# The tests of which the gate runs fewer seeds or rounds.
+stage_full_size() {
+  local files
+  mapfile -t files < <(git grep -l '/sized.ts"' -- '*.test.ts')
+  need_libraries
+  FULL_SIZE=1 run_tests node test/run.mjs "${files[@]}"
+}
+
 # run_tests COMMAND...: keeps the runner's closing lines for the summary.
 run_tests() {
   local code=0 totals

@@ -5,11 +5,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../raft/testing/sized.ts";
 import { POINT_EVERY_ENTRIES } from "../../server/replica/health/state-guard.ts";
 import type { WriteOutcome } from "../../server/replica/outcome.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = [1, 2, 3].slice(0, sized(1, 3));
 const FENCED = /^fenced/;
 
 function isWhole(node: GuardedNode): boolean {

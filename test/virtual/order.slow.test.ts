@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../raft/testing/sized.ts";
 import { encodePut } from "../../server/kv/index.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 
-const SEEDS = 5;
+const SEEDS = sized(2, 5);
 const WRITES = 600;
 
 /**

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
+import { sized } from "../../raft/testing/sized.ts";
 import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
 import { keyIn } from "../../server/kv/index.ts";
 import { LEVEL_6, LEVEL_8 } from "../../server/kv/testing/levels.ts";
@@ -10,7 +11,7 @@ import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
 import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts";
 
-const { SEEDS = "3" } = process.env;
+const SEEDS = Number(process.env["SEEDS"] ?? sized(1, 3));
 const STEP_MS = 25;
 const STALE_MS_MAX = 2_000;
 const OPTIONS = ["", " NOLOOP", " BCAST", " BCAST NOLOOP PREFIX text PREFIX list"];
@@ -116,7 +117,7 @@ function act(client: CachingClient, random: SeededRandom, step: number): void {
   }
 }
 
-for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
+for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`no cache is stale for two seconds under partitions, with seed ${seed}`, (context) => {
     const cluster = new RedisCluster(seed, seed % 3 === 0 ? LEVEL_6 : LEVEL_8);
     const random = new SeededRandom(seed);

@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../raft/testing/sized.ts";
 import { UnsupportedFeatureLevelError } from "../../server/kv/index.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
 import { calmCluster, nextLeader, runUntil } from "./failover/calm-cluster.ts";
@@ -20,16 +21,18 @@ interface Builds {
 
 const RUNS = [
   { seed: 1, old: 2, next: 3 },
-  { seed: 2, old: 2, next: 3 },
   { seed: 3, old: 3, next: 4 },
-  { seed: 4, old: 3, next: 4 },
   { seed: 5, old: 4, next: 5 },
-  { seed: 6, old: 4, next: 5 },
   { seed: 7, old: 6, next: 7 },
   { seed: 8, old: 7, next: 8 },
   { seed: 9, old: 8, next: 9 },
   { seed: 10, old: 7, next: 9 },
-] as const;
+  { seed: 2, old: 2, next: 3 },
+  { seed: 4, old: 3, next: 4 },
+  { seed: 6, old: 4, next: 5 },
+].slice(0, sized(7, 10));
+/** With fewer clients, all of them may wait for a member that has crashed. */
+const CLIENTS = sized(4, 8);
 const POLITE = { duplicate: 0, badSequence: 0 };
 /** Long enough for the level to rise if a member proposed that. */
 const WHILE_MS = 3_000;
@@ -38,7 +41,7 @@ const WHILE_MS = 3_000;
 function oldCluster(seed: number, { old }: Builds): Cluster {
   const cluster = calmCluster(seed);
   for (const node of cluster.nodes) node.featureLevelMax = old;
-  for (const id of [1, 2, 3, 4, 5, 6, 7, 8])
+  for (let id = 1; id <= CLIENTS; id += 1)
     new BareClient(id, cluster, POLITE, { lists: 0, store: 0.3, collections: 0.3 });
   nextLeader(cluster);
   runUntil(cluster, () => areAllAt(cluster, old));

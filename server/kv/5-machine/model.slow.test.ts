@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CommandEntry, SeededRandom } from "../../../raft/index.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import type { KvRecord } from "../1-store/records/record.ts";
 import { encodeDelete, encodePut, type PlainCondition } from "../2-commands/command/command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
@@ -140,5 +141,5 @@ function run(seed: number): void {
 }
 
 test("replicas agree with the model, and end with identical snapshots", () => {
-  for (let seed = 1; seed <= 40; seed += 1) run(seed);
+  for (let seed = 1; seed <= sized(12, 40); seed += 1) run(seed);
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import { checkHistory, checkPartition } from "./check-history.ts";
 import type { HistoryOperation, Input, Output } from "./history.ts";
 import { type Partition, partitionsOf } from "./partition.ts";
@@ -15,7 +16,7 @@ import {
 import { describeVerdict } from "./report.ts";
 
 const STEPS_MAX = 500_000;
-const SEEDS = 20;
+const SEEDS = sized(8, 20);
 
 const MIXES: Readonly<Record<string, Partial<RandomHistoryOptions>>> = {
   "records with versions": {},

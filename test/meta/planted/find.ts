@@ -127,7 +127,7 @@ function runNode(root: string, args: readonly string[], enough?: RegExp): Promis
   const { NODE_TEST_CONTEXT: _ours, ...env } = process.env;
   const child = spawn(process.execPath, [...FLAGS, ...args], {
     cwd: root,
-    env,
+    env: { ...env, FULL_SIZE: "1" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   running.add(child);

@@ -4,11 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { Journey } from "../runs/grow/journey.ts";
 import { byCommand } from "../runs/grow/long.ts";
 
 test("a cluster grows, moves and shrinks without an error or a lost write", async (t) => {
-  const report = await Journey.run({ clients: 4, seed: 1, places: 6 }, async (journey) => {
+  const options = { clients: 4, calmMsMax: sized(48, 16), seed: 1, places: 6 };
+  const report = await Journey.run(options, async (journey) => {
     await journey.add();
     await journey.add();
     await journey.replace(1, (old, next) => byCommand(journey, old, next));

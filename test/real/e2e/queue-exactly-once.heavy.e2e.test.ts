@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 import { build } from "esbuild";
+import { sized } from "../../../raft/testing/sized.ts";
 import {
   type Cluster,
   clientOf,
@@ -14,7 +15,7 @@ import {
   withCluster,
 } from "../support/cluster-process.ts";
 
-const JOBS = 10_000;
+const JOBS = sized(1_200, 10_000);
 const JOBS_PER_CALL = 500;
 const WORKERS = 3;
 const ROUNDS = [
@@ -55,7 +56,7 @@ async function disturbLeader(cluster: Cluster, signal: "SIGKILL" | "SIGSTOP"): P
   await cluster.settled(ROUND_MS_MAX);
 }
 
-test("10,000 jobs add to a counter exactly 10,000 times", async (context) => {
+test(`${JOBS} jobs add to a counter exactly ${JOBS} times`, async (context) => {
   await withCluster({ nodes: 3 }, async (cluster) => {
     const outfile = join(cluster.node(1).directory, "..", "worker.mjs");
     const stdin = { contents: WORKER, resolveDir: ROOT };

@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 import { LIBRARIES, skipWithout } from "../support/redis/libraries.ts";
 import { snippetsOf } from "../support/snippets.ts";
 
-const JOBS = 300;
+const JOBS = sized(120, 300);
 
 /** It prints how many jobs are done when it is time to kill a node, and at the end. */
 const PROGRAM = `

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { BITFIELD_COMMANDS } from "../../../server/api/resp/commands/bitfields.ts";
 import { BIT_COMMANDS } from "../../../server/api/resp/commands/bits.ts";
 import { COLLECTION_COMMANDS } from "../../../server/api/resp/commands/collections.ts";
@@ -23,7 +24,7 @@ import { DERIVED } from "../support/redis/random-derived.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 
 const hasRedis = spawnSync("redis-server", ["--version"]).status === 0;
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
+const SEEDS = Array.from({ length: sized(3, 8) }, (_, at) => at + 1);
 const COMMANDS = 1_000;
 const COLLECTION_COMMANDS_EACH = 200;
 
@@ -75,7 +76,7 @@ test("at tiny limits, a command does what a redis-server does, or is refused and
 }, async (context) => {
   const redis = await RedisServer.start();
   try {
-    for (let seed = 101; seed <= 112; seed += 1) {
+    for (let seed = 101; seed <= 100 + sized(4, 12); seed += 1) {
       const { commands, refused, difference } = await compareAtLimits(redis, seed, 500);
       assert.deepEqual(difference, undefined, `seed ${seed}`);
       context.diagnostic(`seed ${seed}: ${refused} of ${commands} commands were refused`);

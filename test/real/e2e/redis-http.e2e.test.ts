@@ -4,12 +4,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 import { inNode } from "../support/redis/libraries.ts";
 
 const { command, skip } = inNode("upstash.mjs", "@upstash/ratelimit");
 const FOLLOWER = 1;
-const KILLS = 4;
+const KILLS = sized(2, 4);
 
 function otherLeader(cluster: Cluster): Promise<number> {
   return until({ what: "another node leads", limitMs: PATIENCE_MS }, async () => {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { QUEUES } from "../runs/queues/queues.ts";
 import { runQueue } from "../runs/queues/run.ts";
 import { threeNodes } from "../runs/queues/servers.ts";
@@ -46,7 +47,7 @@ function canRun(command: string, ...words: readonly string[]): boolean {
 test("no job is lost when nodes are killed", async (context) => {
   for (const [name, { command, skip }] of Object.entries(QUEUES)) {
     // RQ starts a process for each job, and Celery does one task at a time.
-    const jobs = name === "rq" || name === "celery" ? 40 : 300;
+    const jobs = name === "rq" || name === "celery" ? sized(16, 40) : sized(60, 300);
     // Celery loses the task that a worker is taking from the killed node (docs/reliability.md).
     // BullMQ has its own tests with kills.
     const kills = name === "celery" || name === "bullmq" ? 0 : 2;

@@ -10,6 +10,7 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { statusResponseSchema } from "../../../clients/contract.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import {
   ask,
   type Cluster,
@@ -22,7 +23,7 @@ import {
 import { surroundings, type } from "../support/typing.ts";
 
 const WRITERS = 8;
-const ROUNDS = 50;
+const ROUNDS = sized(20, 50);
 const KEYS = "/v1/kv?prefix=k/";
 
 /** Each writer overwrites its keys repeatedly, so that every revision has a different state. */
@@ -113,7 +114,7 @@ test("any moment comes back from a backup and the journal behind it", async () =
     );
     await load(cluster);
     const { revision: last } = await statusOf(cluster);
-    const moments = [mistake - 100, mistake, last - 300];
+    const moments = [mistake - 2 * ROUNDS, mistake, last - 6 * ROUNDS];
     const past = await Promise.all(moments.map((revision) => itemsAt(cluster, revision)));
     second.kill("SIGTERM");
     assert.deepEqual(await once(second, "exit"), [0, null], "what is left becomes a file");

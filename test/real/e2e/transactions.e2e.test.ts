@@ -1,12 +1,14 @@
 /** Tests transactions with a thousand operations on real nodes while their leader is killed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { clientOf, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
 
 const KEYS = 1_000;
-const TRANSACTIONS = 30;
+const STRETCH = sized(3, 8);
+const TRANSACTIONS = 4 * STRETCH - 2;
 /** The leader is killed after this many transactions, and restarted immediately. */
-const KILLS = [8, 16, 24];
+const KILLS = [STRETCH, 2 * STRETCH, 3 * STRETCH];
 
 test("a thousand counters go up together, once each, over the death of their leaders", async () => {
   await withCluster({ nodes: 3, flags: [] }, async (cluster) => {

@@ -4,13 +4,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { Journey } from "../runs/grow/journey.ts";
 import { thereAndBack } from "../support/upgrade/there-and-back.ts";
 
 test("an upgrade, its way back and its end lose nothing and show nobody an error", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-next-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
-  const options = { clients: 4, seed: 1, places: 3, flags: ["--snapshot-every-entries", "400"] };
+  const flags = ["--snapshot-every-entries", `${sized(150, 400)}`];
+  const options = { clients: 4, calmMsMax: sized(100, 16), seed: 1, places: 3, flags };
   const report = await Journey.run(options, (journey) => thereAndBack(journey, directory));
   assert.deepEqual(report.violations, []);
   assert.ok(report.acknowledged > 100, `${report.acknowledged} writes`);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { nameOf, type Pod } from "./pod.ts";
 import { liveRandomLife } from "./random-life.ts";
 import { StatefulSet } from "./stateful-set.ts";
@@ -21,7 +22,7 @@ function reasonOf(set: StatefulSet, nodes: number, names?: string[]): string {
   return job.outcome?.kind === "failed" ? job.outcome.reason : `${job.outcome?.kind}`;
 }
 
-for (const seed of [1, 2]) {
+for (let seed = 1; seed <= sized(1, 2); seed += 1) {
   test(`pods keep one cluster without an empty voter through a random life, seed ${seed}`, () => {
     const set = new StatefulSet(seed);
     liveRandomLife(set);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
 import { encode, type Talker } from "../../../server/api/resp/testing/talker.ts";
 import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
@@ -19,7 +20,7 @@ import {
   talkerWith,
 } from "./postponed-scripts.ts";
 
-const SEEDS = Number(process.env["SCRIPT_SEEDS"] ?? 6);
+const SEEDS = Number(process.env["SCRIPT_SEEDS"] ?? sized(3, 6));
 const SHOW_ALL = `local all = {}
   local reads = { hash = {'hgetall'}, list = {'lrange', 0, -1}, stream = {'xrange', '-', '+'},
     string = {'get'}, set = {'smembers'}, zset = {'zrange', 0, -1, 'withscores'} }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import { encodeCoordination, encodeLease } from "../../../server/kv/index.ts";
 import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
@@ -18,7 +19,7 @@ const SLACK_MS = 200;
 /** Two heartbeat intervals, within which a node finds that it is held. */
 const IN_TIME_MS = 60;
 const READ_ONLY_SCRIPT = ["EVAL", "for i = 1, 3500 do redis.call('GET', 'n') end return 1", "0"];
-const SEEDS = [1, 2];
+const SEEDS = sized(1, 2);
 
 function open(level = LEVEL_7, buildLevel = level, seed = 1): RedisCluster {
   const cluster = new RedisCluster(seed, level, buildLevel);
@@ -89,7 +90,7 @@ for (const [generation, level, buildLevel] of GENERATIONS) {
     assert.ok(lagMs(cluster) - beforeMs < 5);
   });
 
-  for (const seed of SEEDS) {
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
     test(`a renewal that arrives in time saves its lease or lock, ${generation} (seed ${seed})`, () => {
       const cluster = open(level, buildLevel, seed);
       const random = new SeededRandom(seed);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { encodeLease } from "../../../server/kv/index.ts";
 import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
@@ -17,6 +18,7 @@ import {
 import { RedisCluster } from "./redis-cluster.ts";
 
 const WORK_MS = 4_000;
+const TIMES = sized(3, 10);
 
 function open(seed = 1, level = LEVEL_7, buildLevel = level): RedisCluster {
   const cluster = new RedisCluster(seed, level, buildLevel);
@@ -55,14 +57,14 @@ function msUntilReplaced(cluster: GuardedCluster, former: GuardedNode): number {
 }
 
 for (const [generation, level, buildLevel] of GENERATIONS) {
-  test(`ten long scripts and commands through a follower cost no election, ${generation}`, () => {
+  test(`${TIMES} long scripts and commands through a follower cost no election, ${generation}`, () => {
     const cluster = open(1, level, buildLevel);
     const terms = termsOf(cluster);
-    for (let times = 1; times <= 10; times += 1) {
+    for (let times = 1; times <= TIMES; times += 1) {
       assert.equal(cluster.ask(cluster.follower, LONG_SCRIPT), ":1");
       assert.equal(cluster.ask(cluster.follower, PUSH_MANY), `:${times * MANY}`);
     }
-    assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), "$15000");
+    assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), `$${1_500 * TIMES}`);
     cluster.until("all states are equal", () => cluster.areEqual());
     assert.deepEqual(termsOf(cluster), terms);
   });

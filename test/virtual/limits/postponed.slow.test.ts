@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
+import { sized } from "../../../raft/testing/sized.ts";
 import { encode } from "../../../server/api/resp/testing/talker.ts";
 import { Collections } from "../../../server/kv/3-execution/collections/collections.ts";
 import { Draft } from "../../../server/kv/4-views/draft/draft.ts";
@@ -35,7 +36,7 @@ async function outcomesOf(seed: number): Promise<readonly string[]> {
   return [...outcomes, ...historyOf(talker)];
 }
 
-for (const seed of [1, 2, 3, 4]) {
+for (let seed = 1; seed <= sized(2, 4); seed += 1) {
   test(`scripts have the same outcomes without postponing and caching, seed ${seed}`, async ({
     mock,
   }) => {

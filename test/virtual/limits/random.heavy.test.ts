@@ -5,11 +5,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { compareAtLimits, type Reference } from "./compare-at-limits.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
-const SEEDS = 12;
+const SEEDS = sized(4, 12);
 const COMMANDS = 400;
 
 for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../raft/testing/sized.ts";
 import {
   type KvReader,
   type KvResult,
@@ -16,7 +17,7 @@ import type { SimulatedNode } from "../simulation/node/node.ts";
 import type { StoreWish } from "../simulation/workload/store-wishes.ts";
 import { encode } from "../simulation/workload/translation.ts";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = [1, 2, 3].slice(0, sized(1, 3));
 const TTL_MS = 20_000;
 const OUTAGE_MS = 30_000;
 /** It takes this long at most to notice an outage, and to be sure of its end. */

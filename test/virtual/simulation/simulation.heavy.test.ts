@@ -9,8 +9,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as letSignalsIn } from "node:timers/promises";
+import { sized } from "../../../raft/testing/sized.ts";
 import { Cluster } from "./cluster.ts";
-import { FAULT_EFFECTS, FAULT_KINDS } from "./faults/faults.ts";
+import { drawFaults, FAULT_EFFECTS, FAULT_KINDS } from "./faults/faults.ts";
 import { holds } from "./holds.ts";
 import { REGRESSIONS } from "./regressions.ts";
 import { drawShape } from "./shape.ts";
@@ -18,6 +19,8 @@ import { type SimulationRun, simulate } from "./simulation.ts";
 import { Tally } from "./tally.ts";
 
 const SEEDS = Number(process.env["SIMULATION_SEEDS"] ?? 80);
+/** After so many seeds, the test ends as soon as everything wanted has happened. */
+const SEEDS_MIN = Number(process.env["SIMULATION_SEEDS"] ?? sized(16, 80));
 const FROM = Number(process.env["SIMULATION_FROM"] ?? 1);
 /**
  * The duration of the faults in each run. More seeds find more than longer runs. `npm run soak`
@@ -26,7 +29,7 @@ const FROM = Number(process.env["SIMULATION_FROM"] ?? 1);
 const DURATION_MS = 8_000;
 /** With fewer runs than this, some kinds of fault may be missing. */
 const SEEDS_OF_ALL_FAULTS = 80;
-const DETERMINISM_SEEDS = [3, 14, 37, 64, 71];
+const DETERMINISM_SEEDS = [3, 14, 37, 64, 71].slice(0, sized(2, 5));
 /** The requests that must have occurred besides plain reads and writes. */
 const STORE_USES = [
   "transaction answered",
@@ -60,12 +63,25 @@ const ELECTION_MS = 2_500;
 /** The results by seed, for tests that repeat a seed. */
 const runs = new Map<number, SimulationRun>();
 
-test(`every promise holds over ${SEEDS} seeds`, async (t) => {
+/** Wiped disks have the rarest effects, so their seeds are the first of the further ones. */
+function orderedSeeds(): readonly number[] {
+  const seeds = Array.from({ length: SEEDS }, (_, at) => FROM + at);
+  const rank = (seed: number): number => {
+    if (seed < FROM + SEEDS_MIN) return 0;
+    return drawFaults(seed).some((kind) => kind.startsWith("wiped-")) ? 1 : 2;
+  };
+  return seeds.sort((one, other) => rank(one) - rank(other));
+}
+
+test(`every promise holds over at least ${SEEDS_MIN} seeds`, async (t) => {
   const tally = new Tally();
   const startedUs = process.cpuUsage();
   let virtualMs = 0;
   let judged = 0;
-  for (let seed = FROM; seed < FROM + SEEDS; seed += 1) {
+  const wanted = [...FAULT_KINDS, ...FAULT_EFFECTS, ...STORE_USES];
+  const silent = (): readonly string[] => wanted.filter((kind) => tally.of(kind) === 0);
+  for (const [at, seed] of orderedSeeds().entries()) {
+    if (at >= SEEDS_MIN && silent().length === 0) break;
     const run = await holds({ seed, durationMs: DURATION_MS });
     if (DETERMINISM_SEEDS.includes(seed)) runs.set(seed, run);
     tally.add(run.tally);
@@ -81,9 +97,7 @@ test(`every promise holds over ${SEEDS} seeds`, async (t) => {
   t.diagnostic(`${seconds}: ${Math.round(virtualMs / cpuMs)} times real time, ${judged} answers`);
   t.diagnostic(tally.report());
   if (SEEDS < SEEDS_OF_ALL_FAULTS) return;
-  const wanted = [...FAULT_KINDS, ...FAULT_EFFECTS, ...STORE_USES];
-  const silent = wanted.filter((kind) => tally.of(kind) === 0);
-  assert.deepEqual(silent, [], "every kind of fault strikes and does harm, and all is asked for");
+  assert.deepEqual(silent(), [], "every kind of fault strikes and does harm, and all is asked for");
   const answered = tally.of("write answered");
   assert.ok(answered > 10 * tally.of("write unknown"), "most writes are answered");
 });

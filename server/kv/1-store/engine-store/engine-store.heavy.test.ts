@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { sized } from "../../../../raft/testing/sized.ts";
 import { type ByteRange, rangeOf, textOf } from "../bytes/byte-range.ts";
 import { BtreeEngine } from "../engines/testing/btree.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
@@ -11,7 +12,7 @@ import { EngineStore } from "./engine-store.ts";
 
 for (const [name, habits] of Object.entries(FAMILIES)) {
   test(`a store over an engine gives the same answers as the model: ${name}`, () => {
-    for (let seed = 1; seed <= 3; seed += 1) {
+    for (let seed = 1; seed <= sized(1, 3); seed += 1) {
       runModel(STORES.engine, seed, habits, 1_500);
       runModel(STORES["long values"], seed, habits, 1_500);
     }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
+import { sized } from "../../../../raft/testing/sized.ts";
 import { rangeOf } from "../bytes/byte-range.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import type { RecordView } from "../records/record-store.ts";
@@ -10,7 +11,7 @@ import { KeyTree } from "./tree.ts";
 
 for (const [name, habits] of Object.entries(FAMILIES)) {
   test(`the store gives the same answers as the model: ${name}`, () => {
-    for (let seed = 1; seed <= 6; seed += 1) runModel(STORES.memory, seed, habits, 1_500);
+    for (let seed = 1; seed <= sized(2, 6); seed += 1) runModel(STORES.memory, seed, habits, 1_500);
   });
 }
 

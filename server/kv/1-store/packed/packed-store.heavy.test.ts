@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../../raft/testing/sized.ts";
 import { rangeOf } from "../bytes/byte-range.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import { PACKED_FAMILIES, runPackedModel } from "../records/testing/run-model.ts";
@@ -7,7 +8,7 @@ import { PackedStore } from "./packed-store.ts";
 
 for (const [name, habits] of Object.entries(PACKED_FAMILIES)) {
   test(`the packed store gives the same answers as the model: ${name}`, () => {
-    for (let seed = 1; seed <= 3; seed += 1) runPackedModel(seed, habits, 2_300);
+    for (let seed = 1; seed <= sized(1, 3); seed += 1) runPackedModel(seed, habits, 2_300);
   });
 }
 

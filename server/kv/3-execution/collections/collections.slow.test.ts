@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { sized } from "../../../../raft/testing/sized.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
@@ -103,5 +104,5 @@ function plain(_name: string, value: unknown): unknown {
 }
 
 test("collections behave like the model, on replicas with any store", () => {
-  for (let seed = 1; seed <= 12; seed += 1) run(seed, 120);
+  for (let seed = 1; seed <= sized(4, 12); seed += 1) run(seed, 120);
 });

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { sized } from "../../../../raft/testing/sized.ts";
 import { encodePut } from "../../2-commands/command/command.ts";
 import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { bytes, captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
@@ -98,5 +99,5 @@ function run(seed: number): void {
 }
 
 test("each write happens exactly once under repeats, reordering and restarts", () => {
-  for (let seed = 1; seed <= 12; seed += 1) run(seed);
+  for (let seed = 1; seed <= sized(4, 12); seed += 1) run(seed);
 });

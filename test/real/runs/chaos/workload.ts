@@ -60,6 +60,8 @@ export interface WorkloadOptions {
   /** The same for the protocol of etcd. */
   readonly etcd?: readonly string[];
   readonly clients: number;
+  /** The longest pause of one of these clients between two operations. */
+  readonly calmMsMax?: number;
   readonly seed: number;
   /**
    * Whether all clients have long timeouts and know all nodes. Then none of them may get an error.
@@ -124,7 +126,7 @@ export class Workload {
   async #work(index: number): Promise<void> {
     const seed = this.#options.seed * 1000 + index;
     const random = new SeededRandom(seed);
-    const { endpoints, isSteady = false } = this.#options;
+    const { endpoints, isSteady = false, calmMsMax = CALM_MS_MAX } = this.#options;
     const own = endpoints[(index >> 1) % endpoints.length];
     const knowsAll = isSteady || index % 2 === 0 || own === undefined;
     const worker = this.#worker(`c${index + 1}`, seed + 500, {
@@ -134,7 +136,7 @@ export class Workload {
     this.#clients.push(worker.kv);
     while (!this.#isStopping) {
       await this.#act(worker, random);
-      await sleep(random.next() * CALM_MS_MAX);
+      await sleep(random.next() * calmMsMax);
     }
   }
 

@@ -18,6 +18,8 @@ import { RedisProgram } from "./redis-program.ts";
 
 export interface JourneyOptions {
   readonly clients: number;
+  /** The longest pause of a client between two operations. */
+  readonly calmMsMax?: number;
   readonly seed: number;
   /** The number of places to reserve: one for each node that ever exists, and one for each move. */
   readonly places: number;

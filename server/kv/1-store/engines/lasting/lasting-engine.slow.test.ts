@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { InvariantError, SeededRandom } from "../../../../../raft/index.ts";
+import { sized } from "../../../../../raft/testing/sized.ts";
 import { checkEngine } from "../check-engine.ts";
 import type { PassingBytes } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
@@ -77,7 +78,7 @@ test("An engine gives the same answers while its changes are being saved", () =>
     engines.push(engine);
     return engine;
   };
-  checkEngine(open, { seeds: 16, calls: 3_000 });
+  checkEngine(open, { seeds: sized(6, 16), calls: 3_000 });
   assert.ok(engines.every(({ absorbed }) => absorbed > 3));
 });
 
