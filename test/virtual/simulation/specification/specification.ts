@@ -58,6 +58,8 @@ const BOUNDED_FROM_LEVEL = 2;
 const HISTORY_FROM_LEVEL = 3;
 /** From this feature level on, a lease that ends without keys uses no revision. */
 const QUIET_LEASES_FROM_LEVEL = 4;
+/** From this level on, a session remembers only the ids of the jobs that a claim has taken. */
+const CLAIMS_FROM_LEVEL = 9;
 const UNUSED_MS_MAX = 10_000;
 
 type Write = Exclude<
@@ -374,9 +376,11 @@ export class Specification {
       !this.#executed.has(name),
       () => `session and sequence ${name} executed twice`,
     );
-    this.#executed.add(name);
     const result = this.#write(intent, moment);
-    session.answers.set(stamp.sequence, { body, result });
+    const remembered = moment.level >= CLAIMS_FROM_LEVEL ? rememberedOf(intent, result) : result;
+    if (remembered === undefined) return result;
+    this.#executed.add(name);
+    session.answers.set(stamp.sequence, { body, result: remembered });
     return result;
   }
 
@@ -445,6 +449,14 @@ export class Specification {
         return unreachable(intent);
     }
   }
+}
+
+/** A claim that has taken no job is not remembered, and may be executed again. */
+function rememberedOf(intent: Write, result: KvResult): KvResult | undefined {
+  const operation = intent.kind === "operation" ? intent.operation : undefined;
+  if (operation?.kind !== "change-queue" || operation.change.does !== "claim") return result;
+  if (result.kind !== "elements" || result.items.length === 0) return undefined;
+  return { ...result, items: result.items.map((job) => job && { ...job, value: "" }) };
 }
 
 /** Returns the result without its previous records, which are not remembered. */
