@@ -36,6 +36,13 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
   assert.deepEqual(JSON.parse(json), { findings: [FINDING], builds: apart });
 });
 
+test("The advice after an upgrade is printed, but is no reason for a failure", async () => {
+  const { run, cluster } = commandLine();
+  cluster.fault = () => said(1, [{ ...FINDING, code: "legacy-errors" }]);
+  const [code, output] = await run("doctor");
+  assert.deepEqual([code, output.includes(FINDING.advice)], [EXIT.ok, true]);
+});
+
 test("a node that does not answer is a finding, too", async () => {
   const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
   cluster.fault = ({ endpoint }) => (endpoint.endsWith("n1:8001") ? said(1, [FINDING]) : "refused");

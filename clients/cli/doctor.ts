@@ -15,6 +15,8 @@ import { whyUnready } from "./reading.ts";
 import { shownInLines } from "./text.ts";
 
 const TIMEOUT_MS = 2_000;
+/** Every upgraded cluster has this finding, so it must not fail a health check. */
+const MERE_ADVICE = "legacy-errors";
 
 /** The answer of an endpoint; without a report if it did not answer. */
 interface Answer {
@@ -44,7 +46,7 @@ export async function doctor(context: Context): Promise<number> {
   const builds = buildsOf(heard);
   const text = isJson ? `${jsonLine({ findings: found, builds })}\n` : textOf(found, builds);
   await write(io.stdout, text);
-  return found.length === 0 ? EXIT.ok : EXIT.notApplied;
+  return found.every(({ code }) => code === MERE_ADVICE) ? EXIT.ok : EXIT.notApplied;
 }
 
 async function ask(
