@@ -48,10 +48,10 @@ services:
       RAFT_KV_ID: "1"
       RAFT_KV_ADVERTISE: node1:9001/node1:8001
       RAFT_KV_LISTEN: 0.0.0.0:8001
-      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26379
+      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26391
       RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6379
       RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2379
-    ports: ["127.0.0.1:8001:8001", "127.0.0.1:6379:6379", "127.0.0.1:2379:2379", "127.0.0.1:26379:26379"]
+    ports: ["127.0.0.1:8001:8001", "127.0.0.1:6379:6379", "127.0.0.1:2379:2379", "127.0.0.1:26391:26391"]
     volumes: ["node1:/data"]
   node2:
     <<: *node
@@ -60,10 +60,10 @@ services:
       RAFT_KV_ID: "2"
       RAFT_KV_ADVERTISE: node2:9001/node2:8002
       RAFT_KV_LISTEN: 0.0.0.0:8002
-      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26380
+      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26392
       RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6380
       RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2380
-    ports: ["127.0.0.1:8002:8002", "127.0.0.1:6380:6379", "127.0.0.1:2380:2379", "127.0.0.1:26380:26380"]
+    ports: ["127.0.0.1:8002:8002", "127.0.0.1:6380:6379", "127.0.0.1:2380:2379", "127.0.0.1:26392:26392"]
     volumes: ["node2:/data"]
   node3:
     <<: *node
@@ -72,10 +72,10 @@ services:
       RAFT_KV_ID: "3"
       RAFT_KV_ADVERTISE: node3:9001/node3:8003
       RAFT_KV_LISTEN: 0.0.0.0:8003
-      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26381
+      RAFT_KV_SENTINEL_LISTEN: 0.0.0.0:26393
       RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6381
       RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2381
-    ports: ["127.0.0.1:8003:8003", "127.0.0.1:6381:6379", "127.0.0.1:2381:2379", "127.0.0.1:26381:26381"]
+    ports: ["127.0.0.1:8003:8003", "127.0.0.1:6381:6379", "127.0.0.1:2381:2379", "127.0.0.1:26393:26393"]
     volumes: ["node3:/data"]
 
 volumes: { node1: {}, node2: {}, node3: {} }

@@ -8,6 +8,7 @@ import { Channels } from "./channels/channels.ts";
 import { RespServer } from "./resp-server.ts";
 import { RespService } from "./resp-service.ts";
 import { PortNode } from "./testing/ports.ts";
+import { Wires } from "./testing/wires.ts";
 
 const PORT_BUSY = "a free port is needed";
 
@@ -122,34 +123,57 @@ test("a port that drains waits one second for a transaction that is never finish
   await new Promise<void>((resolve) => server.close(1_000, resolve));
 });
 
-/** Returns the counter after a pause, in which one client has sent INCR and left. */
-async function countAfterPause(pauseMs: number, longWorkMs: number): Promise<string> {
+interface Pause {
+  readonly pauseMs: number;
+  readonly longWorkMs?: number;
+  /** Whether the leaving client has had no reply before. */
+  readonly isNew?: boolean;
+  readonly isAlone?: boolean;
+}
+
+/** Returns the counter after a pause, in which one client has sent INCR and closed its side. */
+async function countAfter({ pauseMs, longWorkMs = 0, isNew, isAlone }: Pause): Promise<string> {
   const node = new PortNode(1, true);
   const { clock } = node.gateway;
   node.gateway.raiseLevel(3);
+  if (isAlone !== true) meetOtherSentinel(node);
   const server = await listening(node, false);
+  const leaving = connect({ port: server.port, host: "127.0.0.1" });
+  if (isNew !== true) {
+    leaving.write("PING\r\n");
+    await once(leaving, "data");
+  }
   clock.nowMs += pauseMs;
   Object.assign(node.gateway, { longWorkMs });
-  const leaving = connect({ port: server.port, host: "127.0.0.1" });
   await once(leaving.end("INCR a\r\n").resume(), "close");
-  let answer: Awaited<ReturnType<typeof ask>> | undefined;
-  const asking = ask(server.port, "INCR a\r\nQUIT\r\n").then((given) => {
-    answer = given;
-  });
-  while (answer === undefined) {
-    await Promise.race([asking, new Promise(setImmediate)]);
-    clock.runSoon();
-  }
-  answer.leave();
+  const { told, leave } = await ask(server.port, "INCR a\r\nQUIT\r\n");
+  leave();
   await new Promise<void>((resolve) => server.close(0, resolve));
-  return answer.told;
+  return told;
 }
 
-test("after a hang, only the commands of clients that are still there are executed", async () => {
-  assert.equal(await countAfterPause(3_000, 0), ":1\r\n+OK\r\n");
+function meetOtherSentinel(node: PortNode): void {
+  const wires = new Wires();
+  const other = new PortNode(2, true);
+  wires.join(1, node);
+  wires.join(2, other);
+  wires.connect(1, 2);
+  wires.connect(2, 1);
+  other.gateway.clock.advance(1_000);
+  wires.deliver();
+}
+
+test("After a hang, the commands of a client that has left are not executed", async () => {
+  assert.equal(await countAfter({ pauseMs: 3_000 }), ":1\r\n+OK\r\n");
 });
 
-test("after a short pause or long work, a client that has closed its side is served", async () => {
-  assert.equal(await countAfterPause(2_000, 0), ":2\r\n+OK\r\n");
-  assert.equal(await countAfterPause(10_000, 9_000), ":2\r\n+OK\r\n");
-});
+for (const [situation, pause] of Object.entries<Pause>({
+  "after a short pause": { pauseMs: 2_000 },
+  "after long work": { pauseMs: 10_000, longWorkMs: 9_000 },
+  "after a hang, if the client has had no reply yet": { pauseMs: 3_000, isNew: true },
+  "after a hang, if no other node has a Sentinel port": { pauseMs: 3_000, isAlone: true },
+})) {
+  test(`A client that has closed its side is served ${situation}`, async () => {
+    assert.equal(await countAfter(pause), ":2\r\n+OK\r\n");
+  });
+}

@@ -173,7 +173,8 @@ export class RespServer {
 
 /**
  * After a hang, input waits until the socket was read once more, which shows whether its client has
- * left meanwhile. A client that is still there notices nothing.
+ * left meanwhile. A client that is still there notices nothing. Nor does one that has had no reply
+ * yet: it is no library that has moved, and may close its side to await its replies.
  */
 function readInput(socket: Socket, connection: Connection, options: RespServerOptions): void {
   const { service, clock } = options;
@@ -187,8 +188,9 @@ function readInput(socket: Socket, connection: Connection, options: RespServerOp
     service.traffic.reads += 1;
     service.traffic.inputBytes += chunk.length;
     if (held !== undefined) held.push(chunk);
-    else if (service.sentinel?.waking.hasJustWoken() !== true) connection.receive(chunk);
-    else {
+    else if (service.sentinel?.mayHaveLostClients() !== true || socket.bytesWritten === 0) {
+      connection.receive(chunk);
+    } else {
       held = [chunk];
       clock.soon(() => clock.soon(release));
     }

@@ -11,6 +11,9 @@ export const BAD_NAME = fail(
   "ERR Client names cannot contain spaces, newlines or special characters.",
 );
 
+/** The other subcommands would show keys, or reach the clients of the Redis port. */
+const AT_SENTINEL = /^(?:id|getname|setname|setinfo|info|reply|no-evict|no-touch)$/iu;
+
 function describe(client: ClientInfo, nowMs: number): string {
   const age = Math.floor((nowMs - client.sinceMs) / 1_000);
   const { id, address, localAddress, name, library, libraryVersion, database = 0 } = client;
@@ -137,6 +140,7 @@ function setReplies([mode = "", ...rest]: readonly ByteString[], session: Sessio
 export function client([what = "", ...rest]: readonly ByteString[], session: Session): Action {
   const { client: self, node } = session;
   const nowMs = node.clocks.wallTimeMs;
+  if (self.isAtSentinel === true && !AT_SENTINEL.test(what)) return unknownPart("CLIENT", what);
   switch (what.toUpperCase()) {
     case "ID":
       return now((reply) => reply.integer(self.id));

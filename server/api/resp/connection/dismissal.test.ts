@@ -76,6 +76,16 @@ test("a tracking or subscribed connection stays open after CLUSTERDOWN", async (
   }
 });
 
+test("A connection stays open after CLUSTERDOWN until its WATCH has ended", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  await client.command("WATCH", "k");
+  assert.equal(await inVain(node, client), DOWN);
+  assert.equal(client.isEnded, false);
+  await client.command("UNWATCH");
+  assert.equal(client.isEnded, true);
+});
+
 test("a connection stays open after CLUSTERDOWN until its last command is whole", async () => {
   const node = start(true);
   const client = node.atRedis();

@@ -26,7 +26,8 @@ export class Dismissal {
   isDue({ transaction, subscriptions, tracking }: Session): boolean {
     // A library that repeats the rest of a transaction elsewhere would send it without its MULTI.
     if (this.isDraining) return !transaction.isOpen;
-    if (!this.#wasRefused || transaction.isOpen) return false;
+    // On its next connection, the library's EXEC would succeed although a watched key has changed.
+    if (!this.#wasRefused || transaction.isOpen || transaction.isWatching) return false;
     // Messages still arrive without a leader, and tracking has its own rules for a cut-off node.
     return subscriptions.size === 0 && tracking === undefined;
   }

@@ -70,6 +70,10 @@ export class TransactionState {
     this.#node = node;
   }
 
+  get isWatching(): boolean {
+    return this.#watched.size > 0;
+  }
+
   /** About how much memory the queued commands and the watched keys use. */
   get heldBytes(): number {
     return this.#queuedBytes + this.#watchedBytes;

@@ -281,3 +281,11 @@ test("INFO, ROLE and SENTINEL agree that a leader has no replicas", async () => 
   assert.match(await client.command("ROLE"), /\*0\r\n$/u);
   assert.equal(await client.command("SENTINEL", "REPLICAS", "mymaster"), "*0\r\n");
 });
+
+test("The Sentinel port tracks no keys, and neither lists nor kills Redis clients", async () => {
+  const client = new PortNode(1, true).atSentinel();
+  for (const words of [["TRACKING", "ON", "BCAST"], ["LIST"], ["KILL", "TYPE", "normal"]]) {
+    assert.match(await client.command("CLIENT", ...words), /^-ERR unknown subcommand/u);
+  }
+  assert.equal(await client.command("CLIENT", "SETNAME", "app"), "+OK\r\n");
+});

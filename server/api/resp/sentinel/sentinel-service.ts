@@ -51,7 +51,7 @@ export class SentinelService implements SubscriptionSources {
   readonly channels: Channels;
   readonly notifications = NO_NOTIFICATIONS;
   readonly choice: MasterChoice;
-  readonly waking: Waking;
+  readonly #waking: Waking;
   readonly #options: SentinelServiceOptions;
   /** The addresses that clients may have been told. */
   readonly #named: Record<Named, HostPort>;
@@ -62,14 +62,19 @@ export class SentinelService implements SubscriptionSources {
     this.channels = new Channels(clock);
     this.#named = { master: own.redis, deputy: own.redis };
     this.choice = new MasterChoice({ ...options, changed: () => this.#announce() });
-    this.waking = new Waking(gateway, clock);
+    this.#waking = new Waking(gateway, clock);
     const commands = sentinelPortCommands(own.sentinel.port, (client) => this.#viewOf(client));
     this.table = new CommandTable(() => gateway.reader.featureLevel, commands);
   }
 
+  /** Whether this process has just woken from a hang, in which others may have named a master. */
+  mayHaveLostClients(): boolean {
+    return this.#waking.hasJustWoken() && this.choice.others.length > 0;
+  }
+
   close(): void {
     this.choice.close();
-    this.waking.close();
+    this.#waking.close();
   }
 
   #viewOf(client: ClientInfo): SentinelView {
