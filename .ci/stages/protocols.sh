@@ -31,6 +31,14 @@ stage_openapi() {
 # No registry has RedisShake, which the way back needs.
 stage_moving() { long moving --keys 20000 --one-way; }
 
+# The other stages need neither .NET nor NuGet, and so this one leaves out StackExchange.Redis.
+stage_libraries_failover() {
+  need_libraries
+  from_debian php:php-cli
+  php --ri redis >/dev/null || from_debian phpredis:php-redis
+  long libraries-failover --faults kill,restart --without stackexchange --any-speed
+}
+
 stage_clientv3() {
   has go || skip "there is no Go"
   long clientv3 --kills 5

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the libraries that tests start on a cluster, into this folder: those for Node, and as far
-# as this machine has Python, Go, and Java with Maven, those for them. Tests of the others are skipped.
+# as this machine has Python, Go, Java with Maven, and .NET, those for them. Tests of the others are
+# skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -16,6 +17,10 @@ install_java() {
     -DoutputDirectory="$PWD/dist/jars"
 }
 
+install_dotnet() {
+  dotnet publish dotnet --artifacts-path dist/dotnet-build --output dist/dotnet
+}
+
 # try TOOL LANGUAGE: in the background, since each mostly waits for another registry.
 try() {
   if ! command -v "$1" >/dev/null; then
@@ -29,5 +34,6 @@ mkdir -p dist
 try python3 python &
 try go go &
 try mvn java &
+try dotnet dotnet &
 npm ci --ignore-scripts
 wait

@@ -127,7 +127,7 @@ class WatchedRedis implements Servers {
 }
 
 /** Returns an empty text if the server does not answer. */
-function ask(port: string, words: readonly string[]): Promise<string> {
+export function ask(port: string, words: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     execFile("redis-cli", ["-h", HOST, "-p", port, ...words], (_error, text) => resolve(text));
   });

@@ -66,10 +66,10 @@ export interface TcpProxyOptions {
   /** 0 chooses any free port. */
   readonly listenPort?: number;
   /**
-   * Returns the link of a connection according to its first bytes, or undefined if it needs more of
-   * them.
+   * Returns the link of a connection according to its first bytes and its source address, or
+   * undefined if it needs more bytes.
    */
-  readonly linkOf: (head: Buffer) => Link | undefined;
+  readonly linkOf: (head: Buffer, source: string) => Link | undefined;
 }
 
 export class TcpProxy {
@@ -106,7 +106,7 @@ export class TcpProxy {
     let head = Buffer.alloc(0);
     const listen = (bytes: Buffer): void => {
       head = Buffer.concat([head, bytes]);
-      const link = this.#options.linkOf(head);
+      const link = this.#options.linkOf(head, caller.remoteAddress ?? "");
       if (link === undefined) {
         if (head.length > HEAD_BYTES_MAX) caller.destroy();
         return;

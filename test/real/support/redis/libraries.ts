@@ -7,6 +7,7 @@ import { canRun } from "../programs.ts";
 export const LIBRARIES = join(ROOT, "test/real/libraries");
 const GO = join(LIBRARIES, "dist/go-libraries");
 const JARS = join(LIBRARIES, "dist/jars");
+const DOTNET = join(LIBRARIES, "dist/dotnet/Failover.dll");
 const OWN_PYTHON = join(LIBRARIES, "dist/python/bin/python");
 const PYTHON = existsSync(OWN_PYTHON) ? OWN_PYTHON : "python3";
 const INSTALL = "test/real/libraries/install.sh";
@@ -39,6 +40,18 @@ export function inPython(file: string, ...libraries: readonly string[]): Library
 export function inRuby(file: string, library: string): LibraryProgram {
   const skip = canRun("ruby", "-e", `require "${library}"`) ? false : `needs Ruby and ${library}`;
   return { command: ["ruby", join(LIBRARIES, file)], skip };
+}
+
+export function inPhp(file: string, extension: string): LibraryProgram {
+  const skip = canRun("php", "--ri", extension)
+    ? false
+    : `needs PHP and its extension ${extension}`;
+  return { command: ["php", join(LIBRARIES, file)], skip };
+}
+
+export function inDotnet(): LibraryProgram {
+  const skip = existsSync(DOTNET) ? false : `needs .NET, NuGet and ${INSTALL}`;
+  return { command: ["dotnet", DOTNET], skip };
 }
 
 export function inGo(...words: readonly string[]): LibraryProgram {
