@@ -140,7 +140,10 @@ function setReplies([mode = "", ...rest]: readonly ByteString[], session: Sessio
 export function client([what = "", ...rest]: readonly ByteString[], session: Session): Action {
   const { client: self, node } = session;
   const nowMs = node.clocks.wallTimeMs;
-  if (self.isAtSentinel === true && !AT_SENTINEL.test(what)) return unknownPart("CLIENT", what);
+  if (self.isAtSentinel === true && !AT_SENTINEL.test(what)) {
+    // rueidis turns tracking on for every connection. This port has no keys to track.
+    return what.toUpperCase() === "TRACKING" ? OK : unknownPart("CLIENT", what);
+  }
   switch (what.toUpperCase()) {
     case "ID":
       return now((reply) => reply.integer(self.id));

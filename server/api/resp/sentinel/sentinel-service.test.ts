@@ -283,9 +283,15 @@ test("INFO, ROLE and SENTINEL agree that a leader has no replicas", async () => 
 });
 
 test("The Sentinel port tracks no keys, and neither lists nor kills Redis clients", async () => {
-  const client = new PortNode(1, true).atSentinel();
-  for (const words of [["TRACKING", "ON", "BCAST"], ["LIST"], ["KILL", "TYPE", "normal"]]) {
+  const node = new PortNode(1, true);
+  const client = node.atSentinel();
+  await client.command("HELLO", "3");
+  assert.equal(await client.command("CLIENT", "TRACKING", "ON", "BCAST"), "+OK\r\n");
+  assert.deepEqual(
+    node.service.clients.map(({ session }) => session?.tracking),
+    [undefined],
+  );
+  for (const words of [["LIST"], ["KILL", "TYPE", "normal"]]) {
     assert.match(await client.command("CLIENT", ...words), /^-ERR unknown subcommand/u);
   }
-  assert.equal(await client.command("CLIENT", "SETNAME", "app"), "+OK\r\n");
 });
