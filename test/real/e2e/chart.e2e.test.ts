@@ -63,8 +63,8 @@ for (const shortNames of [false, true]) {
 test("with ipv6, every port listens on both families", { skip }, () => {
   const listening = (values: string) =>
     render(values).stdout.match(/(?<=LISTEN, value: ").*(?=:)/gu);
-  assert.deepEqual(listening(`${OWN_SECRETS},ipv6=true`), new Array(4).fill("[::]"));
-  assert.deepEqual(listening(OWN_SECRETS), new Array(4).fill("0.0.0.0"));
+  assert.deepEqual(listening(`${OWN_SECRETS},ipv6=true`), new Array(5).fill("[::]"));
+  assert.deepEqual(listening(OWN_SECRETS), new Array(5).fill("0.0.0.0"));
 });
 
 test("A node's command does not depend on the pod's memory limit", { skip }, () => {
