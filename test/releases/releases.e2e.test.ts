@@ -8,6 +8,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { type ClusterNode, everybodyReady, withCluster } from "../real/support/cluster-process.ts";
+import { complains } from "../real/support/troubles/causes.ts";
 import { commandProblems } from "./commands.ts";
 import { Programs } from "./programs.ts";
 import { etcdProblems, redisProblems } from "./protocols.ts";
@@ -80,6 +81,17 @@ for (const stored of RELEASES.flatMap(storedFoldersOf)) {
     });
   }
 }
+
+test("After an upgrade from 0.5.0, doctor advises the new Redis errors", async (context) => {
+  const cluster = await storedCluster(context);
+  unpack(cluster, "0.5.0/stored");
+  cluster.start(1);
+  await everybodyReady(cluster);
+  const { client } = cluster.node(1);
+  const upgrade = "$ raft-kv upgrade finish -o json\n<any>\n";
+  assert.deepEqual(await commandProblems(upgrade, { RAFT_KV_ENDPOINTS: client }), []);
+  await complains([client], "legacy-errors");
+});
 
 async function holdsStored(context: TestContext, stored: string, node: ClusterNode): Promise<void> {
   const env = { RAFT_KV_ENDPOINTS: node.client };
