@@ -27,7 +27,7 @@ import { OriginWriter } from "./origins.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
 import type { Trials } from "./trials.ts";
-import { type DerivedWaiter, isFencedOff, type Waiter } from "./waiter.ts";
+import { isFencedOff, type Waiter } from "./waiter.ts";
 
 export interface ProposerDeps {
   readonly node: Pick<RaftNode, "term" | "commitIndex" | "uncommittedBytes" | "propose">;
@@ -70,7 +70,7 @@ export class Proposer<Result> {
   /** The size of this turn's commands in the log, which the storage does not know yet. */
   #bytesOfTurn = 0;
   /** The last entry with replies of calls, which never reach the state. One is open at a time. */
-  #lastReplies = { index: 0, bytes: 0 };
+  #lastReplies = { index: 0, term: 0, bytes: 0 };
   /** Whether a client asked for the milestones of a write in the batch. */
   #isExplained = false;
 
@@ -89,16 +89,19 @@ export class Proposer<Result> {
   }
 
   /** Why the leader must not append the command. */
-  refusalOf(command: Uint8Array, bytesMax = COMMAND_BYTES_MAX): Refusal | undefined {
+  refusalOf(
+    command: Uint8Array,
+    bytesMax = COMMAND_BYTES_MAX,
+    replyBytes = 0,
+  ): Refusal | undefined {
     const { node, storage, checkpoints, quota } = this.#deps;
     if (command.length > bytesMax) return "too-large";
-    if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
+    if (!storage.hasRoom(this.#bytesOfTurn + command.length + replyBytes)) return "disk-full";
     if (checkpoints?.isFull === true) return "unsaved";
-    const { index, bytes } = this.#lastReplies;
-    const uncommittedBytes = Math.max(
-      0,
-      node.uncommittedBytes - (node.commitIndex < index ? bytes : 0),
-    );
+    const { index, term, bytes } = this.#lastReplies;
+    // Another leader may have replaced an entry of an earlier term.
+    const isOpen = term === node.term && node.commitIndex < index;
+    const uncommittedBytes = Math.max(0, node.uncommittedBytes - (isOpen ? bytes : 0));
     return quota?.admits(command, uncommittedBytes + this.#batch.bytes) === false
       ? "over-quota"
       : undefined;
@@ -106,15 +109,9 @@ export class Proposer<Result> {
 
   /** Adds the command to the entry of this turn, or refuses the command. */
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    let refusal = this.refusalOf(command);
-    if (waiter.kind === "derived") refusal ??= this.#refusalOfReplies(command, waiter);
+    const refusal = this.refusalOf(command, COMMAND_BYTES_MAX, replyBytesOf(waiter));
     if (refusal === undefined) this.addChecked(command, waiter);
     else this.#parts.answer(waiter, this.#deps.service.writeRefusal(refusal));
-  }
-
-  #refusalOfReplies(command: Uint8Array, waiter: DerivedWaiter<Result>): Refusal | undefined {
-    const bytes = this.#bytesOfTurn + command.length + replyBytesOf(waiter);
-    return this.#deps.storage.hasRoom(bytes) ? undefined : "disk-full";
   }
 
   /** Adds a command for which `refusalOf` has found no reason. */
@@ -128,8 +125,7 @@ export class Proposer<Result> {
     if (!this.#batch.hasRoomFor(command)) this.propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
-    this.#bytesOfTurn += command.length + RECORD_BYTES;
-    if (waiter.kind === "derived") this.#bytesOfTurn += replyBytesOf(waiter);
+    this.#bytesOfTurn += command.length + RECORD_BYTES + replyBytesOf(waiter);
     if (!featuresAt(machine.featureLevel).hasCommandLists) this.propose();
     askTurn();
   }
@@ -148,7 +144,7 @@ export class Proposer<Result> {
     const { trials, proposals, explained, answer } = this.#parts;
     const { commands, waiters } = this.#batch.take();
     let replyBytes = 0;
-    for (const waiter of waiters) if (waiter.kind === "derived") replyBytes += replyBytesOf(waiter);
+    for (const waiter of waiters) replyBytes += replyBytesOf(waiter);
     const [only] = commands;
     const isOld = !featuresAt(machine.featureLevel).hasCommandLists && only !== undefined;
     const nowMs = clock.now();
@@ -157,7 +153,7 @@ export class Proposer<Result> {
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
       trials.proposed(proposed.id);
-      if (replyBytes > 0) this.#lastReplies = { index, bytes: replyBytes };
+      if (replyBytes > 0) this.#lastReplies = { index, term, bytes: replyBytes };
       proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
       if (this.#isExplained) explained.proposed(index, waiters, nowMs);
       this.#isExplained = false;
@@ -213,6 +209,7 @@ export class Proposer<Result> {
   }
 }
 
-function replyBytesOf<Result>(waiter: DerivedWaiter<Result>): number {
+function replyBytesOf<Result>(waiter: Waiter<Result>): number {
+  if (waiter.kind !== "derived") return 0;
   return waiter.origins.reduce((sum, { reply = "" }) => sum + RECORD_BYTES + reply.length, 0);
 }
