@@ -152,11 +152,7 @@ export type {
 export { shownKey } from "./2-commands/results/shown-keys.ts";
 export type { HandOver } from "./3-execution/coordination/coordinator.ts";
 export type { ListedLock, LockView } from "./3-execution/coordination/views.ts";
-export { rightsOf } from "./3-execution/operations/table.ts";
-export { type Failure, splitFailure } from "./3-execution/queues/failure.ts";
-export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/queues/job-state.ts";
-export type { QueueView } from "./3-execution/queues/queue-view.ts";
-export { SESSION_LIMITS, type SessionLimits } from "./3-execution/sessions/sessions.ts";
+export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/formats/job-state.ts";
 export {
   idBehind,
   idFrom,
@@ -164,8 +160,7 @@ export {
   LAST_ID,
   textOfId,
   ZERO_ID,
-} from "./3-execution/streams/stream-id.ts";
-export { lagOf } from "./3-execution/streams/stream-progress.ts";
+} from "./3-execution/formats/stream-id.ts";
 export {
   CURSOR,
   consumerIn,
@@ -177,8 +172,8 @@ export {
   packFields,
   streamStateAt,
   unpackFields,
-} from "./3-execution/streams/stream-records.ts";
-export { isExact } from "./3-execution/streams/stream-sizes.ts";
+} from "./3-execution/formats/stream-records.ts";
+export { partOfRecord } from "./3-execution/formats/value-part.ts";
 export {
   BUDGET_RECORDS,
   budgetText,
@@ -187,7 +182,17 @@ export {
   largestValueOf,
   namedMaxOf,
   REPLY_EXCESS,
-} from "./3-execution/system/budget.ts";
+} from "./3-execution/limits/budget.ts";
+export { limitMetBy } from "./3-execution/limits/limit-met.ts";
+export { type CommandLimits, FIXED_LIMITS } from "./3-execution/limits/limits.ts";
+export { BLANK_RECORD } from "./3-execution/limits/result-room.ts";
+export { parseInteger } from "./3-execution/numbers/integer.ts";
+export { rightsOf } from "./3-execution/operations/table.ts";
+export { type Failure, splitFailure } from "./3-execution/queues/failure.ts";
+export type { QueueView } from "./3-execution/queues/queue-view.ts";
+export { SESSION_LIMITS, type SessionLimits } from "./3-execution/sessions/sessions.ts";
+export { lagOf } from "./3-execution/streams/stream-progress.ts";
+export { isExact } from "./3-execution/streams/stream-sizes.ts";
 export {
   ALL_QUOTAS,
   isWithin,
@@ -205,31 +210,26 @@ export {
   TOKENS_NEEDED,
 } from "./3-execution/system/system-space.ts";
 export { isWarned, type Used } from "./3-execution/system/usage.ts";
-export { parseInteger } from "./3-execution/transaction/integer.ts";
-export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
-export { type CommandLimits, FIXED_LIMITS } from "./3-execution/transaction/limits.ts";
-export { BLANK_RECORD } from "./3-execution/transaction/result-room.ts";
-export { partOfRecord } from "./3-execution/transaction/value-part.ts";
-export { Draft } from "./4-views/draft/draft.ts";
-export { namedIn } from "./4-views/dry-run/bounds.ts";
-export { mayMeetStreamLimit } from "./4-views/dry-run/stream-trial.ts";
-export { TrialRules } from "./4-views/dry-run/trial.ts";
-export { Level5Draft } from "./4-views/level-5/draft.ts";
+export { Draft } from "./4-read-only/draft/draft.ts";
+export { namedIn } from "./4-read-only/dry-run/bounds.ts";
+export { TrialRules } from "./4-read-only/leader-checks/dry-run-rules.ts";
+export { mayMeetStreamLimit } from "./4-read-only/leader-checks/stream-check.ts";
+export { Level5Draft } from "./4-read-only/level-5/draft.ts";
 export type {
   HeldKeys,
   KeyView,
   Paged,
   PageQuery,
   PendingEntry,
-} from "./4-views/reader/key-view.ts";
-export { hasDroppedValue } from "./4-views/reader/list-page.ts";
+} from "./4-read-only/reader/key-view.ts";
+export { hasDroppedValue } from "./4-read-only/reader/list-page.ts";
 export {
   ITEM_BYTES,
   type PagedElements,
   type ReadResult,
   type Steps,
-} from "./4-views/reader/pages.ts";
-export type { PausableReader } from "./4-views/reader/pausable-reader.ts";
+} from "./4-read-only/reader/pages.ts";
+export type { PausableReader } from "./4-read-only/reader/pausable-reader.ts";
 export type {
   Counted,
   Grouping,
@@ -242,7 +242,7 @@ export type {
   PinnedReader,
   RevisionReader,
   WalkQuery,
-} from "./4-views/reader/reader.ts";
+} from "./4-read-only/reader/reader.ts";
 export { isBeyondLimits } from "./5-machine/budgeted-commands.ts";
 export { EXCESS_PART_MAX } from "./5-machine/eviction/evictor.ts";
 export { type HistoryLimits, historyLimits } from "./5-machine/history-window.ts";

@@ -17,7 +17,7 @@ export const NAMES_BYTES_MAX = 64 * KIB;
 export const COMMAND_BYTES_MAX = ENTRY_VALUE_BYTES_MAX + 20 * KIB;
 /** From feature level 6 on: the size of a command that is staged in several entries. */
 export const LONG_COMMAND_BYTES_MAX = 128 * MIB;
-/** The range of the settings for what one command may do (kv/3-execution/system/budget.ts). */
+/** The range of the settings for what one command may do (kv/3-execution/limits/budget.ts). */
 export const BUDGET_FLOOR = { elementsMax: 10_000, bytesMax: 8 * MIB } as const;
 export const BUDGET_CEILING = { elementsMax: 1_000_000, bytesMax: 64 * MIB } as const;
 /** The size of the values in one reply. */

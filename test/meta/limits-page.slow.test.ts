@@ -14,12 +14,12 @@ import { BODY_BYTES_MAX, COMMANDS_MAX } from "../../server/api/http/redis/comman
 import { PAIRS_MAX } from "../../server/api/resp/commands/lcs.ts";
 import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
 import { LONG_TIME, WALL_MS_MAX } from "../../server/api/resp/scripts/work-limit.ts";
-import { COORDINATION_LIMITS } from "../../server/kv/3-execution/coordination/limits.ts";
+import { DEFAULT_BUDGET, namedMaxOf } from "../../server/kv/3-execution/limits/budget.ts";
+import { COORDINATION_LIMITS } from "../../server/kv/3-execution/limits/coordination-limits.ts";
 import { SESSION_LIMITS } from "../../server/kv/3-execution/sessions/sessions.ts";
 import { ANSWER_BYTES_MAX } from "../../server/kv/3-execution/sessions/whole-answer.ts";
 import { CONSUMERS_MAX, GROUPS_MAX } from "../../server/kv/3-execution/streams/stream-refusals.ts";
-import { DEFAULT_BUDGET, namedMaxOf } from "../../server/kv/3-execution/system/budget.ts";
-import { EFFECTS_BYTES_MAX } from "../../server/kv/4-views/draft/draft.ts";
+import { EFFECTS_BYTES_MAX } from "../../server/kv/4-read-only/draft/draft.ts";
 import { historyLimits } from "../../server/kv/5-machine/history-window.ts";
 import { STATE_BYTES_MAX, STATE_SHARE } from "../../server/node/memory-share.ts";
 import {

@@ -18,7 +18,7 @@ import {
 import { levelComparisons } from "./tidy/levels.ts";
 import { packedLines } from "./tidy/packed.ts";
 import { codeOf, functionsOf, importsOf } from "./tidy/scan.ts";
-import { crowdedFolders, largeCircles, upwardImports } from "./tidy/structure.ts";
+import { crowdedFolders, folderCircles, largeCircles, upwardImports } from "./tidy/structure.ts";
 import { markdownViolations, styleViolations } from "./tidy/style.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -54,7 +54,7 @@ describe("this project", () => {
   });
 
   test("import circles and the folders of server/ stay small", () => {
-    assertNone([...largeCircles(sources), ...crowdedFolders(sources)]);
+    assertNone([...largeCircles(sources), ...folderCircles(sources), ...crowdedFolders(sources)]);
   });
 
   test("no line is packed against the formatter", () => {
@@ -240,6 +240,16 @@ describe("the rules of structure", () => {
     assert.equal(report(largeCircles(ring(12))), "");
     assert.match(report(largeCircles(ring(13))), /an import circle of 13 files/u);
     assert.equal(report(largeCircles(ring(30).slice(1))), "");
+  });
+
+  test("an import circle may have 3 folders, even if no file is in a circle", () => {
+    const folders = (size: number): readonly SourceFile[] =>
+      Array.from({ length: size }, (_, at) => ({
+        path: `server/kv/3-execution/${at}/a.ts`,
+        text: `import type { B } from "../${(at + 1) % size}/b.ts";`,
+      }));
+    assert.equal(report(folderCircles(folders(3))), "");
+    assert.match(report(folderCircles(folders(4))), /more than 3 folders/u);
   });
 
   test("a folder of server/ may have 40 source files besides its tests", () => {

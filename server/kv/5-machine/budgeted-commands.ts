@@ -4,7 +4,7 @@
  *
  * A step first gets a dry run on an overlay, whose meter stops the step at the budget. A step that
  * passes is executed again on the stores, where no limit can stop it half-way. Small steps skip the
- * dry run (4-views/dry-run/bounds.ts).
+ * dry run (4-read-only/dry-run/bounds.ts).
  *
  * An ordinary entry only does a few milliseconds of work. A command that needs more is deferred: it
  * has no effect, and the leader proposes it again (server/replica/requests/long-commands.ts).
@@ -22,20 +22,20 @@ import type {
   StepResult,
 } from "../2-commands/results/result.ts";
 import { plannedWritesOf } from "../3-execution/collections/head-cache.ts";
-import { BYTES_PER_WORK, WORK } from "../3-execution/operations/work.ts";
 import {
   type CommandBudget,
   overBudget,
   REPLY_EXCESS,
   withValueLimit,
-} from "../3-execution/system/budget.ts";
+} from "../3-execution/limits/budget.ts";
+import { limitMetInBlock } from "../3-execution/limits/limit-met.ts";
+import { type CommandLimits, limitsOf } from "../3-execution/limits/limits.ts";
+import { BYTES_PER_WORK, WORK } from "../3-execution/limits/work.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
-import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
-import { type CommandLimits, limitsOf } from "../3-execution/transaction/limits.ts";
-import { boundOf, namedIn } from "../4-views/dry-run/bounds.ts";
-import { rewritesLargeJob, writesLargeValue } from "../4-views/dry-run/large-copies.ts";
-import { Meter, shortWorkOf } from "../4-views/dry-run/meter.ts";
-import { tried } from "../4-views/dry-run/overlay.ts";
+import { boundOf, namedIn } from "../4-read-only/dry-run/bounds.ts";
+import { rewritesLargeJob, writesLargeValue } from "../4-read-only/dry-run/large-copies.ts";
+import { Meter, shortWorkOf } from "../4-read-only/dry-run/meter.ts";
+import { tried } from "../4-read-only/dry-run/overlay.ts";
 
 export const NEEDS_LONG_ENTRY: Deferred = { kind: "deferred", isLong: true };
 export const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };

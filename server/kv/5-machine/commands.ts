@@ -6,10 +6,10 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { type Command, decodeCommand, isTooEarly } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
-import { BYTES_PER_WORK } from "../3-execution/operations/work.ts";
+import { withBlanks, withRoom } from "../3-execution/limits/result-room.ts";
+import { BYTES_PER_WORK } from "../3-execution/limits/work.ts";
 import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
 import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
-import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "./budgeted-commands.ts";
 import { Level5Commands } from "./level-5/commands.ts";
 import type { KvState } from "./present-state.ts";
@@ -35,7 +35,7 @@ export class Commands {
   readonly #budgeted: BudgetedCommands;
   /** Executes the commands of Redis and etcd clients as the feature level means them. */
   #ofLevel: Pick<BudgetedCommands, "nested" | "run">;
-  /** How much of a long command's result is kept (3-execution/transaction/result-room.ts). */
+  /** How much of a long command's result is kept (3-execution/limits/result-room.ts). */
   roomBytes = Number.POSITIVE_INFINITY;
 
   constructor(state: Readonly<KvState>) {
@@ -49,7 +49,7 @@ export class Commands {
     this.#ofLevel = featuresAt(level).hasBudget ? this.#budgeted : new Level5Commands(this.#state);
   }
 
-  /** Ends an entry. Returns its work, as the meter counts it (4-views/dry-run/meter.ts). */
+  /** Ends an entry. Returns its work, as the meter counts it (4-read-only/dry-run/meter.ts). */
   endEntry(): number {
     const { work } = this.#budgeted;
     this.#budgeted.work = 0;

@@ -12,7 +12,7 @@ import {
   encodeTransaction,
 } from "../2-commands/command/wide-command.ts";
 import { HISTORY_MS } from "../3-execution/system/system-space.ts";
-import type { PinnedReader } from "../4-views/reader/reader.ts";
+import type { PinnedReader } from "../4-read-only/reader/reader.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../testing/entries.ts";
 import type { HistoryLimits } from "./history-window.ts";
 import { KvStateMachine } from "./kv-state-machine.ts";

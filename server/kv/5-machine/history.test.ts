@@ -5,7 +5,7 @@ import type { Bytes } from "../1-store/bytes/byte-range.ts";
 import type { Operation } from "../2-commands/command/operation.ts";
 import { encodeSystemWrite, encodeTransaction } from "../2-commands/command/wide-command.ts";
 import { HISTORY_MS } from "../3-execution/system/system-space.ts";
-import type { KvReader, RevisionReader } from "../4-views/reader/reader.ts";
+import type { KvReader, RevisionReader } from "../4-read-only/reader/reader.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../testing/entries.ts";
 import { KvStateMachine } from "./kv-state-machine.ts";
 

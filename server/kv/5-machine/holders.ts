@@ -7,7 +7,7 @@ import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.
 import type { RecordStore } from "../1-store/records/record-store.ts";
 import { type History, historyOf } from "../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../3-execution/collections/collections.ts";
-import type { Hold } from "../4-views/reader/key-view.ts";
+import type { Hold } from "../4-read-only/reader/key-view.ts";
 import type { HistoryWindow } from "./history-window.ts";
 import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
 

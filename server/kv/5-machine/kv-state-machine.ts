@@ -41,15 +41,16 @@ import {
   setAllFilling,
 } from "../3-execution/collections/all-stores.ts";
 import type { HandOver } from "../3-execution/coordination/coordinator.ts";
+import { type CommandLimits, FIXED_LIMITS } from "../3-execution/limits/limits.ts";
 import { KeyedAnswers, noKeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import { SESSION_LIMITS, type SessionLimits, Sessions } from "../3-execution/sessions/sessions.ts";
 import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
-import { emptyRecords, RecordExecutor } from "../3-execution/transaction/executor.ts";
+import { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
-import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/limits.ts";
-import { nextJobDeadline } from "../4-views/reader/job-deadlines.ts";
-import { HeldKeys } from "../4-views/reader/key-view.ts";
-import type { HeldState, KvReader } from "../4-views/reader/reader.ts";
+import { emptyRecords } from "../3-execution/transaction/record-state.ts";
+import { nextJobDeadline } from "../4-read-only/reader/job-deadlines.ts";
+import { HeldKeys } from "../4-read-only/reader/key-view.ts";
+import type { HeldState, KvReader } from "../4-read-only/reader/reader.ts";
 import { Commands } from "./commands.ts";
 import { CacheUse } from "./eviction/cache-use.ts";
 import { Evictor } from "./eviction/evictor.ts";
@@ -69,7 +70,7 @@ export const FEATURE_LEVEL_MAX = 9;
 /** How many old versions a tick removes: half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;
 /**
- * After this much work (3-execution/operations/work.ts), the replica serves its peers before it
+ * After this much work (3-execution/limits/work.ts), the replica serves its peers before it
  * applies more entries.
  */
 const SLICE_WORK = 24_000;

@@ -6,9 +6,9 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { isCall } from "../2-commands/command/call.ts";
 import { isBudgeted } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
-import { budgetIn, DEFAULT_BUDGET } from "../3-execution/system/budget.ts";
-import { hasBlanks } from "../3-execution/transaction/result-room.ts";
-import type { KvReader } from "../4-views/reader/reader.ts";
+import { budgetIn, DEFAULT_BUDGET } from "../3-execution/limits/budget.ts";
+import { hasBlanks } from "../3-execution/limits/result-room.ts";
+import type { KvReader } from "../4-read-only/reader/reader.ts";
 import { lastPartIn, partsOf } from "./staging.ts";
 
 /** Merely decoding more than this could take too long for an ordinary entry. */

@@ -26,21 +26,21 @@ import {
   lockView,
 } from "../3-execution/coordination/views.ts";
 import type { Expiring } from "../3-execution/expiry/deadlines.ts";
+import { type CommandBudget, overBudget, REPLY_EXCESS } from "../3-execution/limits/budget.ts";
+import type { CommandLimits } from "../3-execution/limits/limits.ts";
 import type { KeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import type { Sessions } from "../3-execution/sessions/sessions.ts";
-import { type CommandBudget, overBudget, REPLY_EXCESS } from "../3-execution/system/budget.ts";
 import { SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
 import type { Used } from "../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
-import type { CommandLimits } from "../3-execution/transaction/limits.ts";
-import { Draft } from "../4-views/draft/draft.ts";
-import { LongDraft } from "../4-views/draft/long-draft.ts";
-import { nestedBytes, refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
-import { Meter } from "../4-views/dry-run/meter.ts";
-import { Level5Draft } from "../4-views/level-5/draft.ts";
-import { keyReader } from "../4-views/reader/key-reader.ts";
-import type { HeldKeys } from "../4-views/reader/key-view.ts";
-import { countPage, listPage } from "../4-views/reader/list-page.ts";
+import { Draft } from "../4-read-only/draft/draft.ts";
+import { LongDraft } from "../4-read-only/draft/long-draft.ts";
+import { Meter } from "../4-read-only/dry-run/meter.ts";
+import { nestedBytes, refusalByMemory } from "../4-read-only/leader-checks/memory-check.ts";
+import { Level5Draft } from "../4-read-only/level-5/draft.ts";
+import { keyReader } from "../4-read-only/reader/key-reader.ts";
+import type { HeldKeys } from "../4-read-only/reader/key-view.ts";
+import { countPage, listPage } from "../4-read-only/reader/list-page.ts";
 import type {
   CacheCounts,
   Counted,
@@ -53,8 +53,8 @@ import type {
   PinnedReader,
   RevisionReader,
   WalkQuery,
-} from "../4-views/reader/reader.ts";
-import { pinnedReader, revisionReader } from "../4-views/reader/revision-reader.ts";
+} from "../4-read-only/reader/reader.ts";
+import { pinnedReader, revisionReader } from "../4-read-only/reader/revision-reader.ts";
 import { longNested } from "./budgeted-commands.ts";
 import type { CacheUse } from "./eviction/cache-use.ts";
 

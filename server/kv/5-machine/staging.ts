@@ -13,7 +13,7 @@ import { LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import { type ByteRange, copyOf, copyRange, lengthOf } from "../1-store/bytes/byte-range.ts";
 import { decodePart, encodePart, type Part } from "../2-commands/command/wide-command.ts";
 import type { Collections } from "../3-execution/collections/collections.ts";
-import { STAGED, stagedKey } from "../3-execution/collections/element-key.ts";
+import { STAGED, stagedKey } from "../3-execution/formats/element-key.ts";
 
 const PART_BYTES = 1024 * 1024;
 

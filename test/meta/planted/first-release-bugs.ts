@@ -254,8 +254,8 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/proposer.ts",
-        find: "storage.hasRoom(this.#bytesOfTurn + command.length)",
-        replace: "storage.hasRoom(command.length)",
+        find: "storage.hasRoom(this.#bytesOfTurn + command.length +",
+        replace: "storage.hasRoom(command.length +",
       },
     ],
     finders: [testFile("test/virtual/simulation/full-disks.slow.test.ts")],

@@ -23,7 +23,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "the read of a MULTI fails for its size, and the delete behind it is applied",
     edits: [
       {
-        file: "server/kv/3-execution/transaction/limit-met.ts",
+        file: "server/kv/3-execution/limits/limit-met.ts",
         find: "return result.isMore && !isPage(operation);",
         replace: "return result.isMore && isPage(operation);",
       },
@@ -35,7 +35,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a script goes on behind a write that the log refuses for a quota",
     edits: [
       {
-        file: "server/kv/4-views/draft/draft-store.ts",
+        file: "server/kv/4-read-only/draft/draft-store.ts",
         find: "if (record !== undefined) this.#count?.(record, 1);",
         replace: "",
       },
@@ -47,7 +47,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a script counts on room in a quota that an earlier write takes",
     edits: [
       {
-        file: "server/kv/4-views/draft/draft.ts",
+        file: "server/kv/4-read-only/draft/draft.ts",
         find: "return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;",
         replace: "return this.hasReadRanges;",
       },
@@ -155,7 +155,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a former leader answers a script that only reads ranges",
     edits: [
       {
-        file: "server/kv/4-views/draft/draft.ts",
+        file: "server/kv/4-read-only/draft/draft.ts",
         find: "const hasRead = this.seenCount > 0 || this.hasReadRanges;",
         replace: "const hasRead = this.seenCount > 0;",
       },
@@ -167,7 +167,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a change of a stream goes on behind a group for which there is no room",
     edits: [
       {
-        file: "server/kv/4-views/dry-run/stream-trial.ts",
+        file: "server/kv/4-read-only/leader-checks/stream-check.ts",
         find: "whenMet.filter(createsInStream).length;",
         replace: "0 * whenMet.filter(createsInStream).length;",
       },

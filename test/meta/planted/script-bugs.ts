@@ -7,7 +7,7 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
     title: "a script reads a key without the writes that were postponed",
     edits: [
       {
-        file: "server/kv/4-views/draft/draft.ts",
+        file: "server/kv/4-read-only/draft/draft.ts",
         find: "postponed.execute(key);\n    return this.execute(",
         replace: "postponed.lastOf(key);\n    return this.execute(",
       },
@@ -19,7 +19,7 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
     title: "a long script merges pushes to different ends of a list",
     edits: [
       {
-        file: "server/kv/4-views/draft/merged-step.ts",
+        file: "server/kv/4-read-only/draft/merged-step.ts",
         find: " && next.end === first.end",
         replace: "",
       },
@@ -31,7 +31,7 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
     title: "the postponed writes of a long script do not count against the budget",
     edits: [
       {
-        file: "server/kv/4-views/draft/long-draft.ts",
+        file: "server/kv/4-read-only/draft/long-draft.ts",
         find: "if (!hasRoom) this.postponed.executeAll();",
         replace: "",
       },

@@ -76,7 +76,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a long list shows what was written while it was made",
     edits: [
       {
-        file: "server/kv/4-views/reader/revision-reader.ts",
+        file: "server/kv/4-read-only/reader/revision-reader.ts",
         find: "...readerOf(() => held)",
         replace: "...readerOf(() => records)",
       },

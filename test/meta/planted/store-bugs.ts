@@ -83,7 +83,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a value that grows lives forever",
     edits: [
       {
-        file: "server/kv/3-execution/transaction/value-operations.ts",
+        file: "server/kv/3-execution/values/value-operations.ts",
         find: 'type, expiry: { kind: "keep" } }, revision, cost);',
         replace: 'type, expiry: { kind: "none" } }, revision, cost);',
       },

@@ -23,7 +23,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "entries of the same millisecond replace each other",
     edits: [
       {
-        file: "server/kv/3-execution/streams/stream-id.ts",
+        file: "server/kv/3-execution/formats/stream-id.ts",
         find: "return id > last ? id : idBehind(last);",
         replace: "return id;",
       },

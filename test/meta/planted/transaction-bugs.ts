@@ -19,7 +19,7 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     title: "each condition on a range may look at as many keys as all of them together",
     edits: [
       {
-        file: "server/kv/3-execution/transaction/compare.ts",
+        file: "server/kv/3-execution/values/compare.ts",
         find: "records.isUnchanged(range, revision, left)",
         replace: "records.isUnchanged(range, revision, { ...left })",
       },

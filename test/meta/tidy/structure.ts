@@ -8,6 +8,7 @@ import { isTestSupport, resolve, type SourceFile, type Violation } from "./layou
 import { codeOf, importsOf } from "./scan.ts";
 
 const CIRCLE_FILES_MAX = 12;
+const CIRCLE_FOLDERS_MAX = 3;
 const LOOSE_FILES_MAX = 40;
 
 const KV = "server/kv/";
@@ -49,6 +50,26 @@ export function largeCircles(files: readonly SourceFile[]): readonly Violation[]
       path: circle[0] ?? "",
       line: 0,
       message: `an import circle of ${circle.length} files, more than ${CIRCLE_FILES_MAX}: ${circle.join(" ")}`,
+    }));
+}
+
+/** The folders of the layers above the stores, each with its subfolders. */
+export function folderCircles(files: readonly SourceFile[]): readonly Violation[] {
+  const folderOf = (path: string): readonly string[] =>
+    /^server\/kv\/[2-9]-[^/]+\/[^/]+\//u.exec(path) ?? [];
+  const graph = new Map<string, string[]>();
+  for (const file of files.filter(({ path }) => !isTestSupport(path))) {
+    for (const folder of folderOf(file.path)) {
+      const targets = targetsOf(file).flatMap(({ target }) => folderOf(target));
+      graph.set(folder, [...(graph.get(folder) ?? []), ...targets]);
+    }
+  }
+  return circlesOf(graph)
+    .filter((circle) => circle.length > CIRCLE_FOLDERS_MAX)
+    .map((circle) => ({
+      path: circle[0] ?? "",
+      line: 0,
+      message: `an import circle of more than ${CIRCLE_FOLDERS_MAX} folders: ${circle.join(" ")}`,
     }));
 }
 

@@ -6,10 +6,10 @@ import { SeededRandom } from "../../../raft/index.ts";
 import { sized } from "../../../raft/testing/sized.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
 import { encode, type Talker } from "../../../server/api/resp/testing/talker.ts";
-import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
-import { DraftSteps } from "../../../server/kv/4-views/draft/draft-steps.ts";
-import { LongDraft } from "../../../server/kv/4-views/draft/long-draft.ts";
-import { MergedStep } from "../../../server/kv/4-views/draft/merged-step.ts";
+import { DraftElements } from "../../../server/kv/4-read-only/draft/draft-elements.ts";
+import { DraftSteps } from "../../../server/kv/4-read-only/draft/draft-steps.ts";
+import { LongDraft } from "../../../server/kv/4-read-only/draft/long-draft.ts";
+import { MergedStep } from "../../../server/kv/4-read-only/draft/merged-step.ts";
 import { BUDGET_RECORDS } from "../../../server/kv/index.ts";
 import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {

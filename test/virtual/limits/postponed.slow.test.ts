@@ -6,9 +6,9 @@ import { SeededRandom } from "../../../raft/index.ts";
 import { sized } from "../../../raft/testing/sized.ts";
 import { encode } from "../../../server/api/resp/testing/talker.ts";
 import { Collections } from "../../../server/kv/3-execution/collections/collections.ts";
-import { Draft } from "../../../server/kv/4-views/draft/draft.ts";
-import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
-import { PostponedSteps } from "../../../server/kv/4-views/draft/postponed-steps.ts";
+import { Draft } from "../../../server/kv/4-read-only/draft/draft.ts";
+import { DraftElements } from "../../../server/kv/4-read-only/draft/draft-elements.ts";
+import { PostponedSteps } from "../../../server/kv/4-read-only/draft/postponed-steps.ts";
 import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {
   drawScript,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { COORDINATION_LIMITS } from "../../../kv/3-execution/coordination/limits.ts";
+import { COORDINATION_LIMITS } from "../../../kv/3-execution/limits/coordination-limits.ts";
 import {
   errorCode,
   type Fixture,

@@ -35,7 +35,7 @@ export function writeRun(
   const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
   const first = waiting[firstAt];
   // The leader looks for blocks only in a command that begins with one
-  // (kv/4-views/dry-run/trial.ts).
+  // (kv/4-read-only/leader-checks/dry-run-rules.ts).
   const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
   const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
   const run = end === -1 ? waiting : waiting.slice(0, end);

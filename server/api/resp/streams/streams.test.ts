@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PausableReader } from "../../../kv/4-views/reader/pausable-reader.ts";
+import { PausableReader } from "../../../kv/4-read-only/reader/pausable-reader.ts";
 import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";

@@ -34,7 +34,7 @@ const LEAF_RECORDS_MAX = 256;
  * pages.
  */
 const OVERHEAD_BYTES = 12;
-/** Keys of elements are much shorter (3-execution/collections/element-key.ts). */
+/** Keys of elements are much shorter (3-execution/formats/element-key.ts). */
 const KEY_BYTES_MAX = 4_096;
 
 /** Leaves room for later records, and for one more cell of the largest size. */

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { UnsupportedCommandError } from "../../1-store/errors.ts";
 import { keyIn } from "../../1-store/records/database.ts";
-import { DraftSteps } from "../../4-views/draft/draft-steps.ts";
+import { DraftSteps } from "../../4-read-only/draft/draft-steps.ts";
 import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { inOnePart } from "../../5-machine/staging.ts";
 import { LogWriter } from "../../testing/entries.ts";

@@ -136,7 +136,7 @@ export interface StreamTime {
 }
 
 /**
- * The parts of a stream other than its entries. 3-execution/streams/stream-records.ts defines their
+ * The parts of a stream other than its entries. 3-execution/formats/stream-records.ts defines their
  * form in an answer.
  */
 export type StreamPart<Text> =

@@ -171,7 +171,7 @@ export interface Refused {
   readonly excess?: Excess | undefined;
 }
 
-/** The limit that a command exceeds (3-execution/system/budget.ts). */
+/** The limit that a command exceeds (3-execution/limits/budget.ts). */
 export interface Excess {
   /** Only a leader refuses for `memory`, before the log has the command. */
   readonly limit: "elements" | "bytes" | "examined" | "reply" | "memory";

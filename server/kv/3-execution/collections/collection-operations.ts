@@ -18,21 +18,20 @@ import type {
   TakeOperation,
 } from "../../2-commands/command/collection-operation.ts";
 import type { Element, OperationResult, Refused } from "../../2-commands/results/result.ts";
-import { type Allowance, ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
-import type { Moment } from "../transaction/moment.ts";
-import { keptElement, keptValue } from "../transaction/result-room.ts";
+import { describe } from "../formats/described.ts";
+import { keysOfElement, scoreOf, valueOfElement } from "../formats/element.ts";
+import { isLongName, keyByName, keyByScore } from "../formats/element-key.ts";
+import { type ChangingHead, type Head, newHead, recordsPerElement } from "../formats/head.ts";
+import { type Allowance, ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
+import type { Moment } from "../limits/moment.ts";
+import { keptElement, keptValue } from "../limits/result-room.ts";
 import type { Collections, KeyStores } from "./collections.ts";
-import { describe } from "./described.ts";
-import { keysOfElement, scoreOf, valueOfElement } from "./element.ts";
-import { isLongName, keyByName, keyByScore } from "./element-key.ts";
-import { type ChangingHead, type Head, newHead } from "./head.ts";
 import {
   countPicked,
   effortOf,
   isDropped,
   isOnceEach,
   rankOf,
-  recordsPerElement,
   visitPicked,
   weightOf,
 } from "./picked.ts";

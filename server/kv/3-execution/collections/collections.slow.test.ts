@@ -13,7 +13,7 @@ import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import type { KvResult } from "../../2-commands/results/result.ts";
-import type { HeldState } from "../../4-views/reader/reader.ts";
+import type { HeldState } from "../../4-read-only/reader/reader.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { ModelledCollections } from "./testing/model.ts";

@@ -24,17 +24,16 @@ import type {
   Written,
 } from "../../1-store/records/record-store.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
-import { QueueIndex } from "../queues/queue-index.ts";
 import {
   type CollectionId,
   LEFTOVERS,
   leftoverKey,
   leftoverOf,
   rangeOfLeftover,
-} from "./element-key.ts";
-import { type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
-
+} from "../formats/element-key.ts";
+import { type ChangingHead, type Head, headIn, writeHead } from "../formats/head.ts";
 import { HeadCache, type PlannedWrite } from "./head-cache.ts";
+import { QueueIndex } from "./queue-index.ts";
 
 const HEADS = 0;
 const ELEMENTS = 1;

@@ -3,7 +3,7 @@
  * sequence is part of the meaning of the log, and never changes.
  */
 import type { ElementPick } from "../../2-commands/command/collection-operation.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
+import type { CommandLimits } from "../limits/limits.ts";
 
 type Drawn = Extract<ElementPick<never>, { readonly by: "random" }>;
 

@@ -4,11 +4,11 @@ import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { CollectionKind } from "../../1-store/records/record.ts";
 import { bytesOfRecord, recordBytes } from "../../1-store/records/version.ts";
 import type { ElementOf } from "../../2-commands/command/collection-operation.ts";
+import { valueOfElement } from "../formats/element.ts";
+import { keyByName, keyByScore } from "../formats/element-key.ts";
+import type { Head } from "../formats/head.ts";
+import { FIRST_PLACE } from "../formats/place.ts";
 import type { Collections } from "./collections.ts";
-import { valueOfElement } from "./element.ts";
-import { keyByName, keyByScore } from "./element-key.ts";
-import type { Head } from "./head.ts";
-import { FIRST_PLACE } from "./place.ts";
 
 const NO_ID = { revision: 0, ordinal: 0 };
 

@@ -1,7 +1,7 @@
 /**
  * A write-back cache for heads while the effects of scripts are applied, which may change the same
  * few collections hundreds of times. Nearly every such step changes its keys (for the exceptions,
- * see 4-views/draft/long-draft.ts), so the cache can look ahead.
+ * see 4-read-only/draft/long-draft.ts), so the cache can look ahead.
  *
  * The first write of a head goes to the store, which therefore always has the right keys and
  * revisions. The last write goes there at once, too, since the order of changes decides which
@@ -11,14 +11,14 @@
 import { type ByteRange, isSameKey } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore, Written } from "../../1-store/records/record-store.ts";
 import type { Block } from "../../2-commands/command/operation.ts";
-import { type Head, writeHead } from "./head.ts";
+import { type Head, writeHead } from "../formats/head.ts";
 
 /** Also limits the number of cached heads. */
 const LOOK_AHEAD = 16;
 /** Fewer steps seldom repeat a key often enough. */
 const STEPS_MIN = 32;
 
-/** A key that a step writes. A postponed trim (4-views/draft/unrefusable.ts) may not change it. */
+/** A key that a step writes. A postponed trim (draft/unrefusable.ts) may not change it. */
 export interface PlannedWrite {
   readonly key: ByteRange;
   readonly isCertain: boolean;

@@ -11,8 +11,8 @@ import type { StreamChange } from "../../2-commands/command/stream-operation.ts"
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { ZERO_ID } from "../streams/stream-id.ts";
-import { packFields } from "../streams/stream-records.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { packFields } from "../formats/stream-records.ts";
 
 const ANY = { when: "always", than: "any" } as const;
 const ALL = { by: "rank", first: 0, last: -1, reverse: false } as const;

@@ -23,14 +23,14 @@ import type {
   TrimOperation,
 } from "../../2-commands/command/list-operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
-import type { Allowance } from "../transaction/allowance.ts";
-import type { Moment } from "../transaction/moment.ts";
-import { keptElement } from "../transaction/result-room.ts";
+import { keyByName, nameInKey, rangeOfCollection } from "../formats/element-key.ts";
+import { type ChangingHead, type Head, newHead } from "../formats/head.ts";
+import { FIRST_PLACE, placeBetween, placeBeyond } from "../formats/place.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import type { Moment } from "../limits/moment.ts";
+import { keptElement } from "../limits/result-room.ts";
 import type { Collections, KeyStores } from "./collections.ts";
-import { keyByName, nameInKey, rangeOfCollection } from "./element-key.ts";
-import { type ChangingHead, type Head, newHead } from "./head.ts";
 import { itemAt } from "./picked.ts";
-import { FIRST_PLACE, placeBetween, placeBeyond } from "./place.ts";
 import { visitEqual } from "./searching.ts";
 import { trimmingOf } from "./trimming.ts";
 

@@ -9,8 +9,8 @@ import type { StreamChange, StreamPart } from "../../2-commands/command/stream-o
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { LAST_ID, ZERO_ID } from "../streams/stream-id.ts";
-import { packFields } from "../streams/stream-records.ts";
+import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
+import { packFields } from "../formats/stream-records.ts";
 
 /** Fails for long keys, as an engine on disk would in the middle of a log entry. */
 class StrictEngine extends SkipListEngine {

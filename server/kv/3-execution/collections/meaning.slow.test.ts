@@ -12,8 +12,8 @@ import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter } from "../../testing/entries.ts";
 import { digestOf } from "../../testing/samples.ts";
-import { idAt, idBehind, ZERO_ID } from "../streams/stream-id.ts";
-import { packFields } from "../streams/stream-records.ts";
+import { idAt, idBehind, ZERO_ID } from "../formats/stream-id.ts";
+import { packFields } from "../formats/stream-records.ts";
 
 const LONG = "long".repeat(300);
 const ANY = { when: "always", than: "any" } as const;

@@ -23,11 +23,11 @@ import type {
   VisitChange,
 } from "../../1-store/records/record-store.ts";
 import type { ValuePart } from "../../2-commands/command/operation.ts";
-import { recordWithPart } from "../transaction/value-part.ts";
+import { describe } from "../formats/described.ts";
+import { keyBehind } from "../formats/element-key.ts";
+import { bytesOfCollection, headIn } from "../formats/head.ts";
+import { recordWithPart } from "../formats/value-part.ts";
 import type { KeyStores } from "./collections.ts";
-import { describe } from "./described.ts";
-import { keyBehind } from "./element-key.ts";
-import { bytesOfCollection, headIn } from "./head.ts";
 
 type Scanned = Pick<RecordView, "count" | "find" | "scan">;
 

@@ -11,10 +11,7 @@ import type {
   RankOperation,
 } from "../../2-commands/command/collection-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { BLANK_ELEMENT } from "../transaction/result-room.ts";
-import { drawRanks } from "./draw.ts";
-import { elementByScore, elementOf } from "./element.ts";
+import { elementByScore, elementOf } from "../formats/element.ts";
 import {
   boundOfScore,
   keyBehind,
@@ -22,8 +19,11 @@ import {
   type Order,
   rangeFrom,
   rangeOfCollection,
-} from "./element-key.ts";
-import type { Head } from "./head.ts";
+} from "../formats/element-key.ts";
+import { type Head, recordsPerElement } from "../formats/head.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import { BLANK_ELEMENT } from "../limits/result-room.ts";
+import { drawRanks } from "./draw.ts";
 
 type Drawn = Extract<ElementPick<ByteRange>, { readonly by: "random" }>;
 type Elements = Pick<RecordStore, "count" | "find" | "isUncounted" | "nth" | "scan">;
@@ -109,11 +109,6 @@ export function effortOf(
     default:
       return unreachable(pick);
   }
-}
-
-/** A member of a sorted set has two records, so it counts twice. */
-export function recordsPerElement(kind: ElementsOperation<ByteRange>["of"]): number {
-  return kind === "sorted-set" ? 2 : 1;
 }
 
 /** Returns the cost of removing one picked element. The unit is the write of one record. */

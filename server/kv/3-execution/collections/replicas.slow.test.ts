@@ -12,7 +12,7 @@ import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { encodeRun, encodeTransaction } from "../../2-commands/command/wide-command.ts";
-import type { HeldState } from "../../4-views/reader/reader.ts";
+import type { HeldState } from "../../4-read-only/reader/reader.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { drawOnList } from "./testing/list-draws.ts";

@@ -3,8 +3,8 @@
 import { type ByteRange, isEqual } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type { RemoveItemsOperation } from "../../2-commands/command/list-operation.ts";
-import { nameInKey, rangeOfCollection } from "./element-key.ts";
-import type { Head } from "./head.ts";
+import { nameInKey, rangeOfCollection } from "../formats/element-key.ts";
+import type { Head } from "../formats/head.ts";
 
 /** Returns false to stop. Must not write to the store. */
 type VisitEqual = (place: ByteRange, rank: number) => boolean;

@@ -4,9 +4,9 @@ import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 import type { AddToElementOperation } from "../../2-commands/command/collection-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
-import { addDecimals } from "../transaction/decimal.ts";
-import { integerOf, isInRange } from "../transaction/integer.ts";
-import { partsOf, scoreOf } from "./element.ts";
+import { partsOf, scoreOf } from "../formats/element.ts";
+import { addDecimals } from "../numbers/decimal.ts";
+import { integerOf, isInRange } from "../numbers/integer.ts";
 
 type Sum = Omit<Element, "name">;
 

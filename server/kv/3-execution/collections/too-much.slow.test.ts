@@ -10,7 +10,7 @@ import { encodeRun, encodeTransaction } from "../../2-commands/command/wide-comm
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { LAST_ID, ZERO_ID } from "../streams/stream-id.ts";
+import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
 
 const LEVEL = 5;
 const REMOVE_ALL = { kind: "remove-items", key: "l", value: "x", count: 0 } as const;

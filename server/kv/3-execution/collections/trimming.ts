@@ -6,9 +6,9 @@
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { TrimOperation } from "../../2-commands/command/list-operation.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
+import type { Head } from "../formats/head.ts";
+import type { CommandLimits } from "../limits/limits.ts";
 import type { Collections } from "./collections.ts";
-import type { Head } from "./head.ts";
 import { visitPicked } from "./picked.ts";
 
 export interface Trimming {

@@ -15,10 +15,10 @@ import {
 import { bytesOfRecord } from "../../1-store/records/version.ts";
 import type { CopyOperation } from "../../2-commands/command/operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
-import { rangesOfStream } from "../streams/stream-key.ts";
+import { type CollectionId, keyBehind, rangeOfCollection, withId } from "../formats/element-key.ts";
+import { type Head, headIn } from "../formats/head.ts";
+import { rangesOfStream } from "../formats/stream-key.ts";
 import type { Collections, KeyStores } from "./collections.ts";
-import { type CollectionId, keyBehind, rangeOfCollection, withId } from "./element-key.ts";
-import { type Head, headIn } from "./head.ts";
 
 /** A copy works in batches: a scan must not write, and a collection may not fit into memory. */
 const BATCH_BYTES = 256 * 1024;

@@ -14,7 +14,7 @@ import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
-import type { Moment } from "../transaction/moment.ts";
+import type { Moment } from "../limits/moment.ts";
 
 const HOLDER = "\x02";
 const WAITER = "\x03";

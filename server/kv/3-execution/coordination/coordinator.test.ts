@@ -14,8 +14,8 @@ import {
 import type { KvResult, LockResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { COORDINATION_LIMITS } from "../limits/coordination-limits.ts";
 import type { HandOver } from "./coordinator.ts";
-import { COORDINATION_LIMITS } from "./limits.ts";
 
 const LOCK = "a lock";
 

@@ -15,10 +15,10 @@ import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type { Coordination, LockAcquire } from "../../2-commands/command/coordination.ts";
 import type { LockGuard } from "../../2-commands/command/operation.ts";
 import type { KvResult, Refused } from "../../2-commands/results/result.ts";
-import type { Moment } from "../transaction/moment.ts";
+import { COORDINATION_LIMITS } from "../limits/coordination-limits.ts";
+import type { Moment } from "../limits/moment.ts";
 import type { Book, Entry, Place } from "./book.ts";
 import type { Lessor } from "./lessor.ts";
-import { COORDINATION_LIMITS } from "./limits.ts";
 
 /** A waiting client got a lock. */
 export interface HandOver {

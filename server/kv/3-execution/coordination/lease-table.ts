@@ -14,7 +14,7 @@ import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
-import type { Moment } from "../transaction/moment.ts";
+import type { Moment } from "../limits/moment.ts";
 
 const LEASE = 1;
 const KEY_BYTES = 9;

@@ -8,11 +8,11 @@ import type { Coordination } from "../../2-commands/command/coordination.ts";
 import type { LeaseRequest } from "../../2-commands/command/lease-request.ts";
 import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import type { Deadlines } from "../expiry/deadlines.ts";
-import { budgetIn } from "../system/budget.ts";
+import { budgetIn } from "../limits/budget.ts";
+import { COORDINATION_LIMITS } from "../limits/coordination-limits.ts";
+import type { Moment } from "../limits/moment.ts";
 import type { SystemReader } from "../system/system-space.ts";
-import type { Moment } from "../transaction/moment.ts";
 import { isLeaseId, type LeaseTable } from "./lease-table.ts";
-import { COORDINATION_LIMITS } from "./limits.ts";
 
 /** The requests that use a revision each. */
 type Counted = Extract<

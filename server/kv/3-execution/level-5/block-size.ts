@@ -10,8 +10,8 @@ import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import type { CommandLimits } from "../limits/limits.ts";
 import { rowOf } from "../operations/table.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
 
 export class BlockSize {
   /** The size of the values that the block may return. */

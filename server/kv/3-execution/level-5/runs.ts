@@ -7,8 +7,8 @@
 import type { Operation, Run } from "../../2-commands/command/operation.ts";
 import type { BlockDone, RunDone, StepResult } from "../../2-commands/results/result.ts";
 import type { Collections } from "../collections/collections.ts";
+import type { Allowance } from "../limits/allowance.ts";
 import { rowOf } from "../operations/table.ts";
-import type { Allowance } from "../transaction/allowance.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { BlockSize } from "./block-size.ts";
 

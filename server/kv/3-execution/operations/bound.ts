@@ -1,13 +1,13 @@
 /**
- * Upper bounds for the cost of operations, whatever the store holds (4-views/dry-run/bounds.ts).
+ * Upper bounds for the cost of operations, whatever the store holds (dry-run/bounds.ts).
  * Bounds decide which commands an entry defers, so they are part of the meaning of the log.
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { ElementPick } from "../../2-commands/command/collection-operation.ts";
 import type { OperationOf } from "../../2-commands/command/operation.ts";
+import { WORK } from "../limits/work.ts";
 import type { Bound } from "./row.ts";
-import { WORK } from "./work.ts";
 
 const RECORD_WORK = WORK.find + WORK.change;
 

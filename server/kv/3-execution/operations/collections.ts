@@ -13,22 +13,21 @@ import type { OperationOf } from "../../2-commands/command/operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
-import { keyByName } from "../collections/element-key.ts";
 import { grownByElement } from "../collections/element-sizes.ts";
-import { type ChangingHead, HEAD_BYTES, isOtherThan, newHead } from "../collections/head.ts";
-import {
-  countPicked,
-  effortOf,
-  isDropped,
-  recordsPerElement,
-  visitPicked,
-  weightOf,
-} from "../collections/picked.ts";
+import { countPicked, effortOf, isDropped, visitPicked, weightOf } from "../collections/picked.ts";
 import { sumOf } from "../collections/sum.ts";
+import { keyByName } from "../formats/element-key.ts";
+import {
+  type ChangingHead,
+  HEAD_BYTES,
+  isOtherThan,
+  newHead,
+  recordsPerElement,
+} from "../formats/head.ts";
+import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
 import type { Grown } from "../system/usage.ts";
-import { ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import type { Moment } from "../transaction/moment.ts";
 import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
 import { readsKey, writesAndReadsKey } from "./rights.ts";

@@ -3,8 +3,7 @@
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
-import { recordsPerElement } from "../collections/picked.ts";
+import { bytesOfCollection, headIn, recordsOf } from "../formats/head.ts";
 import type { Grown } from "../system/usage.ts";
 
 export function grownByPut(space: KeyStores, key: ByteRange, valueLength: number): Grown {
@@ -21,10 +20,4 @@ export function grownByRemoval({ records, collections }: KeyStores, key: ByteRan
   if (head === undefined) return { key, bytes: 0, keys: 0 };
   const elements = -recordsOf(headIn(head.valueBytes));
   return { key, bytes: -bytesOfCollection(head), keys: -1, elements };
-}
-
-/** Returns the number of records that a collection has beside its head. */
-export function recordsOf(head: Head | undefined): number {
-  if (head === undefined) return 0;
-  return head.stream?.records ?? head.length * recordsPerElement(head.kind);
 }

@@ -6,14 +6,14 @@ import type { ListOperation, MoveItemOperation } from "../../2-commands/command/
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { bytesOfItem } from "../collections/element-sizes.ts";
-import { type ChangingHead, HEAD_BYTES, isOtherThan } from "../collections/head.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
 import { itemAt } from "../collections/picked.ts";
 import { countEqual } from "../collections/searching.ts";
 import { measuredBy, trimmingOf } from "../collections/trimming.ts";
+import { type ChangingHead, HEAD_BYTES, isOtherThan } from "../formats/head.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
 import type { Grown } from "../system/usage.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import type { Moment } from "../transaction/moment.ts";
 import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
 import { movesKey, writesAndReadsKey } from "./rights.ts";

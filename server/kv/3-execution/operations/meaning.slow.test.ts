@@ -14,11 +14,12 @@ import { commandLimitsWith } from "../../testing/limits.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
-import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import { allLeft } from "../limits/transaction-allowance.ts";
+import { RecordExecutor } from "../transaction/executor.ts";
 import { refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { allLeft } from "../transaction/transaction-allowance.ts";
+import { emptyRecords } from "../transaction/record-state.ts";
 
 const TINY_LIMITS = {
   keysMax: 2,

@@ -11,17 +11,17 @@ import type { Operation, OperationOf } from "../../2-commands/command/operation.
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
-import type { ChangingHead, Head } from "../collections/head.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
-import type { Leases } from "../coordination/limits.ts";
+import type { ChangingHead, Head } from "../formats/head.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import type { Leases } from "../limits/coordination-limits.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
+import type { Left } from "../limits/transaction-allowance.ts";
 import type { StreamOperations } from "../streams/stream-operations.ts";
 import type { Grown, Usage } from "../system/usage.ts";
-import type { Allowance } from "../transaction/allowance.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import type { Moment } from "../transaction/moment.ts";
-import type { Left } from "../transaction/transaction-allowance.ts";
-import type { ValueOperations } from "../transaction/value-operations.ts";
+import type { ValueOperations } from "../values/value-operations.ts";
 import type { Access } from "./rights.ts";
 
 type AnyKind = Operation["kind"];

@@ -12,10 +12,10 @@ import type {
   ValueOperation,
 } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
+import { bytesOfCollection, type Head, headIn, recordsOf } from "../formats/head.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
+import { addDecimals } from "../numbers/decimal.ts";
 import type { Grown } from "../system/usage.ts";
-import { addDecimals } from "../transaction/decimal.ts";
 import {
   appendRefusal,
   bytesUpTo,
@@ -26,9 +26,9 @@ import {
   setBitRefusal,
   setRangeRefusal,
   sumOf,
-} from "../transaction/value-sizes.ts";
+} from "../values/value-sizes.ts";
 import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
-import { grownByPut, grownByRemoval, recordsOf } from "./grown.ts";
+import { grownByPut, grownByRemoval } from "./grown.ts";
 import {
   type Access,
   copiesKey,

@@ -3,7 +3,7 @@
  * job's entry, so whatever moves, copies, exports or deletes a job does the same with its failure.
  */
 import type { ByteString } from "../../1-store/records/record.ts";
-import { packFields, unpackFields } from "../streams/stream-records.ts";
+import { packFields, unpackFields } from "../formats/stream-records.ts";
 
 export interface Failure {
   /** The id that the job got when it was added, as text. */

@@ -1,5 +1,6 @@
 /** Checks and executes the operations on single jobs (2-commands/command/job-operation.ts). */
 import { LIMITS } from "../../../../clients/contract.ts";
+import type { Features } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type {
   AcknowledgeJobOperation,
@@ -8,12 +9,13 @@ import type {
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import type { Head } from "../formats/head.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import type { Moment } from "../limits/moment.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { entryBytes } from "../streams/stream-sizes.ts";
-import type { Grown } from "../system/usage.ts";
-import type { Allowance } from "../transaction/allowance.ts";
-import type { Moment } from "../transaction/moment.ts";
+import type { Grown, Usage } from "../system/usage.ts";
 import { OpenQueue } from "./open-queue.ts";
 import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
 import { queueGroupOf } from "./queue-view.ts";
@@ -21,8 +23,9 @@ import { queueGroupOf } from "./queue-view.ts";
 type Addition = AddJobOperation<ByteRange>;
 type Acknowledgement = AcknowledgeJobOperation<ByteRange>;
 
-interface JobExecution {
-  readonly keys: KeyStores;
+export interface JobExecution {
+  readonly keys: KeyStores & { readonly usage: Usage; readonly features: Features };
+  readonly head: Head | undefined;
   readonly revision: number;
   readonly moment: Moment;
   readonly allowance: Allowance;

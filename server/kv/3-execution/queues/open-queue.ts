@@ -3,12 +3,12 @@
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import { type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { entryKey } from "../formats/stream-key.ts";
+import type { Moment } from "../limits/moment.ts";
 import { type Member, OpenGroup } from "../streams/open-group.ts";
 import { OpenStream } from "../streams/open-stream.ts";
-import { ZERO_ID } from "../streams/stream-id.ts";
-import { entryKey } from "../streams/stream-key.ts";
-import type { Moment } from "../transaction/moment.ts";
-import { type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 import { QueueView, queueGroupOf } from "./queue-view.ts";
 
 export class OpenQueue {

@@ -19,13 +19,13 @@ import type {
 } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element, OperationResult } from "../../2-commands/results/result.ts";
-import type { Execution } from "../operations/row.ts";
+import { textOfId } from "../formats/stream-id.ts";
+import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
-import { textOfId } from "../streams/stream-id.ts";
 import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
-import { ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
 import { CLAIM_EXPIRED, packFailure, splitFailure } from "./failure.ts";
+import type { JobExecution } from "./job-operations.ts";
 import { OpenQueue } from "./open-queue.ts";
 import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
 import { type Candidate, oldestFirst } from "./queue-view.ts";
@@ -36,7 +36,7 @@ type Change<Does> = Extract<QueueChange<ByteRange>, { readonly does: Does }>;
 const FULL_TARGET_DELAY_MS = 10_000;
 
 export function executeInQueue(
-  execution: Execution,
+  execution: JobExecution,
   { key, change }: QueueOperation<ByteRange>,
 ): OperationResult {
   if (execution.head !== undefined || change.does === "add")
@@ -54,14 +54,14 @@ function used({ id, revision }: Receipt, isHeld: boolean): Element {
 }
 
 class QueueExecution {
-  readonly #execution: Execution;
+  readonly #execution: JobExecution;
   readonly #queue: OpenQueue;
   #target: OpenQueue | undefined;
   #movedBytes = 0;
   #freedBytes = 0;
   #isChanged = false;
 
-  constructor(execution: Execution, key: ByteRange) {
+  constructor(execution: JobExecution, key: ByteRange) {
     this.#execution = execution;
     this.#queue = this.#open(key);
   }

@@ -4,16 +4,16 @@ import { type ByteRange, isSameKey, lengthOf, rangeOf } from "../../1-store/byte
 import { type QueueOperation, targetOf } from "../../2-commands/command/queue-operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { isOtherThan } from "../collections/head.ts";
+import { isOtherThan } from "../formats/head.ts";
+import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
+import { LAST_IDS, ZERO_ID } from "../formats/stream-id.ts";
+import { consumerKey } from "../formats/stream-key.ts";
+import { ORDINAL_MAX } from "../formats/stream-records.ts";
+import type { CommandLimits } from "../limits/limits.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
-import { LAST_IDS, ZERO_ID } from "../streams/stream-id.ts";
-import { consumerKey } from "../streams/stream-key.ts";
-import { ORDINAL_MAX } from "../streams/stream-records.ts";
 import { CONSUMERS_MAX, hasAllGroups } from "../streams/stream-refusals.ts";
 import { entryBytes, grownByStream } from "../streams/stream-sizes.ts";
 import type { Grown } from "../system/usage.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 import { queueGroupOf } from "./queue-view.ts";
 
 type Reason = Refused["reason"];

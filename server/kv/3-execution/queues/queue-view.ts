@@ -10,8 +10,9 @@ import {
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
-import { type CollectionId, keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import { millisecondsOf, ZERO_ID } from "../streams/stream-id.ts";
+import { type CollectionId, keyBehind, rangeOfCollection } from "../formats/element-key.ts";
+import { JOB_STATES, type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
+import { millisecondsOf, ZERO_ID } from "../formats/stream-id.ts";
 import {
   consumerKey,
   deliveriesFrom,
@@ -24,7 +25,7 @@ import {
   timedAfter,
   timedUntil,
   timeInKey,
-} from "../streams/stream-key.ts";
+} from "../formats/stream-key.ts";
 import {
   type ConsumerState,
   consumerIn,
@@ -32,9 +33,8 @@ import {
   type GroupState,
   groupIn,
   NEW_GROUP,
-} from "../streams/stream-records.ts";
+} from "../formats/stream-records.ts";
 import { SKIPPED_MAX } from "../streams/stream-sizes.ts";
-import { JOB_STATES, type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 
 type Elements = Pick<RecordStore, "count" | "find" | "nth" | "scan">;
 

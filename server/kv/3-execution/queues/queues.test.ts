@@ -17,7 +17,7 @@ import {
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../../testing/levels.ts";
-import { ZERO_ID } from "../streams/stream-id.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
 import { QueueDraws } from "./testing/queue-draws.ts";
 
 const CLAIM = {

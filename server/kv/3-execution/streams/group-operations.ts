@@ -8,15 +8,21 @@ import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { EntryId, StreamChange } from "../../2-commands/command/stream-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
-import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import type { Allowance } from "../transaction/allowance.ts";
-import { keptValue } from "../transaction/result-room.ts";
+import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import {
+  deliveriesFrom,
+  entryInKey,
+  entryKey,
+  groupKey,
+  ownedBehind,
+} from "../formats/stream-key.ts";
+import { CURSOR, deliveryIn, GONE, groupIn } from "../formats/stream-records.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import { keptValue } from "../limits/result-room.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { type Member, OpenGroup } from "./open-group.ts";
 import type { OpenStream } from "./open-stream.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import { deliveriesFrom, entryInKey, entryKey, groupKey, ownedBehind } from "./stream-key.ts";
-import { CURSOR, deliveryIn, GONE, groupIn } from "./stream-records.ts";
 import { ELEMENTS_PER_DELIVERY, examinedForClaims, SKIPPED_MAX } from "./stream-sizes.ts";
 
 type OnGroup = Extract<StreamChange<ByteRange>, { readonly group: ByteRange }>;

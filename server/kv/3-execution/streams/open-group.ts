@@ -7,10 +7,9 @@ import { type ByteRange, copyOf, textOf, wholeOf } from "../../1-store/bytes/byt
 import type { ByteString } from "../../1-store/records/record.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
-import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import { type JobState, jobStateOf } from "../queues/job-state.ts";
-import type { OpenStream } from "./open-stream.ts";
-import { LAST_ID, ZERO_ID } from "./stream-id.ts";
+import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
+import { type JobState, jobStateOf } from "../formats/job-state.ts";
+import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
 import {
   consumerKey,
   consumerNameKey,
@@ -22,8 +21,7 @@ import {
   ownedKey,
   timedKey,
   workOf,
-} from "./stream-key.ts";
-import { readWith } from "./stream-progress.ts";
+} from "../formats/stream-key.ts";
 import {
   type ConsumerState,
   consumerIn,
@@ -36,7 +34,9 @@ import {
   groupToBytes,
   numberIn,
   numberToBytes,
-} from "./stream-records.ts";
+} from "../formats/stream-records.ts";
+import type { OpenStream } from "./open-stream.ts";
+import { readWith } from "./stream-progress.ts";
 
 const NOTHING = wholeOf(Buffer.alloc(0));
 

@@ -7,12 +7,12 @@ import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import type { CollectionId } from "../collections/element-key.ts";
-import type { Head } from "../collections/head.ts";
-import type { Moment } from "../transaction/moment.ts";
-import { nextId, ZERO_ID } from "./stream-id.ts";
-import { entryKey } from "./stream-key.ts";
-import { atMost, type GroupState, NEW_GROUP, type StreamState } from "./stream-records.ts";
+import type { CollectionId } from "../formats/element-key.ts";
+import type { Head } from "../formats/head.ts";
+import { nextId, ZERO_ID } from "../formats/stream-id.ts";
+import { entryKey } from "../formats/stream-key.ts";
+import { atMost, type GroupState, NEW_GROUP, type StreamState } from "../formats/stream-records.ts";
+import type { Moment } from "../limits/moment.ts";
 
 const NEW: StreamState = {
   last: ZERO_ID,

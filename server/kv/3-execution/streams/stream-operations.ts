@@ -13,16 +13,16 @@ import type {
 } from "../../2-commands/command/stream-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { rangeOfCollection } from "../collections/element-key.ts";
-import type { Head } from "../collections/head.ts";
+import { rangeOfCollection } from "../formats/element-key.ts";
+import type { Head } from "../formats/head.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { entryInKey, entryKey } from "../formats/stream-key.ts";
+import { Allowance } from "../limits/allowance.ts";
+import type { Moment } from "../limits/moment.ts";
 import { releaseDeleted } from "../queues/open-queue.ts";
-import { Allowance } from "../transaction/allowance.ts";
-import type { Moment } from "../transaction/moment.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
 import { OpenStream } from "./open-stream.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import { entryInKey, entryKey } from "./stream-key.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
@@ -74,7 +74,7 @@ export class StreamOperations {
     const allowance = new Allowance();
     allowance.begin(this.#shared.limits);
     // Even with one entry over this limit, the answer stays below the limit for all answers of a
-    // script, which would abort the script (4-views/draft/draft.ts).
+    // script, which would abort the script (4-read-only/draft/draft.ts).
     allowance.answerBytes = allowance.limits.answerBytesMax / 2;
     const { elements, answerBytes } = allowance;
     this.#allowance = allowance;

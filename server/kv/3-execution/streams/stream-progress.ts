@@ -3,8 +3,8 @@
  * in Redis, both are unknown after entries were deleted ahead of the group.
  */
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import type { GroupState, StreamState } from "./stream-records.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import type { GroupState, StreamState } from "../formats/stream-records.ts";
 
 export interface Progressing extends Pick<StreamState, "added" | "deleted" | "last"> {
   /** The number of entries. */

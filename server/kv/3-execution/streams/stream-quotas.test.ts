@@ -12,9 +12,9 @@ import type { StepResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { StateQuota } from "../../5-machine/quota.ts";
 import { LogWriter } from "../../testing/entries.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { packFields } from "../formats/stream-records.ts";
 import { QUOTAS, quotaToValue } from "../system/quota-record.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import { packFields } from "./stream-records.ts";
 
 const QUOTA = 20_000;
 const START = { after: ZERO_ID, read: undefined, makesStream: true } as const;

@@ -10,13 +10,8 @@ import {
   keyBehind,
   nameInKey,
   rangeOfCollection,
-} from "../collections/element-key.ts";
-import type { Head } from "../collections/head.ts";
-import type { Allowance } from "../transaction/allowance.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { keptElement } from "../transaction/result-room.ts";
-import { elementsOf } from "./executed.ts";
-import { nameOfConsumer } from "./open-group.ts";
+} from "../formats/element-key.ts";
+import type { Head } from "../formats/head.ts";
 import {
   consumerInKey,
   consumerKey,
@@ -25,14 +20,19 @@ import {
   entryInKey,
   groupKey,
   ownedKey,
-} from "./stream-key.ts";
+} from "../formats/stream-key.ts";
 import {
   consumerIn,
   deliveryIn,
   groupIn,
   STREAM_STATE_BYTES,
   writeStreamState,
-} from "./stream-records.ts";
+} from "../formats/stream-records.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import { keptElement } from "../limits/result-room.ts";
+import { elementsOf } from "./executed.ts";
+import { nameOfConsumer } from "./open-group.ts";
 import { examinedMax } from "./stream-sizes.ts";
 
 type PartOf<Part> = Extract<StreamPart<ByteRange>, { readonly part: Part }>;

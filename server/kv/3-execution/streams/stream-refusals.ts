@@ -8,12 +8,12 @@ import type {
 } from "../../2-commands/command/stream-operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { type Head, isOtherThan } from "../collections/head.ts";
 import { itemAt } from "../collections/picked.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { LAST_ID, nextId, ZERO_ID } from "./stream-id.ts";
-import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "./stream-key.ts";
-import { type GroupState, groupIn, ORDINAL_MAX } from "./stream-records.ts";
+import { type Head, isOtherThan } from "../formats/head.ts";
+import { LAST_ID, nextId, ZERO_ID } from "../formats/stream-id.ts";
+import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "../formats/stream-key.ts";
+import { type GroupState, groupIn, ORDINAL_MAX } from "../formats/stream-records.ts";
+import type { CommandLimits } from "../limits/limits.ts";
 import { deliveredMax } from "./stream-sizes.ts";
 
 type Reason = Refused["reason"];

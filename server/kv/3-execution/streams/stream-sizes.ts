@@ -10,19 +10,19 @@ import type {
   Trim,
 } from "../../2-commands/command/stream-operation.ts";
 import type { Collections } from "../collections/collections.ts";
-import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import { HEAD_BYTES } from "../collections/head.ts";
-import type { Grown } from "../system/usage.ts";
-import type { CommandLimits } from "../transaction/limits.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import { consumerKey, entryKey, groupKey } from "./stream-key.ts";
+import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
+import { HEAD_BYTES } from "../formats/head.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { consumerKey, entryKey, groupKey } from "../formats/stream-key.ts";
 import {
   consumerIn,
   GROUP_BYTES,
   type GroupState,
   groupIn,
   STREAM_STATE_BYTES,
-} from "./stream-records.ts";
+} from "../formats/stream-records.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Grown } from "../system/usage.ts";
 
 const NO_ID = { revision: 0, ordinal: 0 };
 const NO_LIMIT = 0xffff_ffff;

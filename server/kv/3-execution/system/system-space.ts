@@ -32,7 +32,7 @@ import type {
 import type { SystemWrite } from "../../2-commands/command/system-write.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
-import type { Moment } from "../transaction/moment.ts";
+import type { Moment } from "../limits/moment.ts";
 
 export interface SystemRecord {
   readonly name: ByteString;

@@ -16,7 +16,7 @@ import type { RecordStore, StoredRecord } from "../../1-store/records/record-sto
 import { bytesOfRecord } from "../../1-store/records/version.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection, headIn } from "../collections/head.ts";
+import { bytesOfCollection, headIn } from "../formats/head.ts";
 import { isWithin, type Quota, quotasIn } from "./quota-record.ts";
 import type { SystemReader } from "./system-space.ts";
 

@@ -7,9 +7,8 @@ import { assert, unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { type Features, featuresAt } from "../../../platform/features.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
-import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
+import type { LoadedStore } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
 import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
@@ -28,42 +27,38 @@ import type {
   TransactionDone,
 } from "../../2-commands/results/result.ts";
 import { compactAll } from "../collections/all-stores.ts";
-import { type Collections, type KeyStores, openKeys } from "../collections/collections.ts";
-import { Book } from "../coordination/book.ts";
+import type { Collections, KeyStores } from "../collections/collections.ts";
+import type { Book } from "../coordination/book.ts";
 import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
-import { LeaseTable } from "../coordination/lease-table.ts";
+import type { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
 import type { Deadlines, Expiring } from "../expiry/deadlines.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import { budgetAt, type CommandBudget, withValueLimit } from "../limits/budget.ts";
+import {
+  type CommandLimits,
+  FIXED_LIMITS,
+  type FixedLimits,
+  fixedLimitsOf,
+} from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
+import { allLeft } from "../limits/transaction-allowance.ts";
 import { lostReceiptIn } from "../queues/job-operations.ts";
 import type { Executor } from "../sessions/exactly-once.ts";
 import { recall, remember } from "../sessions/recall.ts";
 import type { WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
-import { budgetAt, type CommandBudget, withValueLimit } from "../system/budget.ts";
 import { evictFrom } from "../system/evict.ts";
 import { ALL_QUOTAS } from "../system/quota-record.ts";
-import { SystemSpace } from "../system/system-space.ts";
+import type { SystemSpace } from "../system/system-space.ts";
 import type { Grown, Usage } from "../system/usage.ts";
-import type { Allowance } from "./allowance.ts";
-import { holds } from "./compare.ts";
+import { holds } from "../values/compare.ts";
 import { refusalOf } from "./feasible.ts";
 import { grownBy, grownTogether } from "./growth.ts";
-import { type CommandLimits, FIXED_LIMITS, type FixedLimits, fixedLimitsOf } from "./limits.ts";
-import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
-import { allLeft } from "./transaction-allowance.ts";
+import type { RecordState } from "./record-state.ts";
 import { versionsIn, versionsInNested } from "./written-versions.ts";
-
-/** The records and the data derived from them. */
-export interface RecordState {
-  readonly records: LoadedStore;
-  readonly collections: Collections;
-  readonly deadlines: Deadlines;
-  readonly leases: LeaseTable;
-  readonly book: Book;
-  readonly system: SystemSpace;
-}
 
 /**
  * Each write leaves one old version but removes several, so that the versions that a snapshot held
@@ -487,12 +482,4 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.records.trim(versions);
     if (this.#hasCollections) this.collections.heads.trim(versions);
   }
-}
-
-/** Returns a state without records. `sum` covers them together with other items. */
-export function emptyRecords(sum: HashSum, open: OpenStore): RecordState {
-  const system = new SystemSpace(sum);
-  const leases = new LeaseTable(sum);
-  const book = new Book(sum);
-  return { ...openKeys(open, sum), leases, book, system };
 }

@@ -13,10 +13,10 @@ import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import type { Leases } from "../coordination/limits.ts";
+import type { Leases } from "../limits/coordination-limits.ts";
+import type { Left } from "../limits/transaction-allowance.ts";
 import { type Reason, wouldWrite } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
-import type { Left } from "./transaction-allowance.ts";
 
 /** Returns undefined if the transaction can be executed. */
 export function refusalOf(

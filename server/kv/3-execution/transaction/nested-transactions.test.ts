@@ -16,7 +16,7 @@ import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import { readResult, writeResult } from "../../2-commands/results/result-codec.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { FIXED_LIMITS } from "./limits.ts";
+import { FIXED_LIMITS } from "../limits/limits.ts";
 
 type Operations = readonly NestedOperation<Bytes>[];
 

@@ -40,13 +40,13 @@ import type { NestedDone, NestedResult } from "../../2-commands/results/nested-r
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
-import type { Leases } from "../coordination/limits.ts";
+import type { Leases } from "../limits/coordination-limits.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
+import { BLANK_ITEM, BLANK_RECORD, keeps, keptItem, withRoom } from "../limits/result-room.ts";
 import { grownByPut, grownByRemoval } from "../operations/grown.ts";
 import type { Usage } from "../system/usage.ts";
-import { isOrdered } from "./compare.ts";
-import type { CommandLimits } from "./limits.ts";
-import type { Moment } from "./moment.ts";
-import { BLANK_ITEM, BLANK_RECORD, keeps, keptItem, withRoom } from "./result-room.ts";
+import { isOrdered } from "../values/compare.ts";
 
 type Plain = Exclude<NestedOperation, { readonly kind: "transaction" }>;
 type Reason = Refused["reason"];

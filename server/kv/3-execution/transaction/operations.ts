@@ -8,14 +8,14 @@ import type { OperationResult } from "../../2-commands/results/result.ts";
 import { CollectionOperations } from "../collections/collection-operations.ts";
 import { ListOperations } from "../collections/list-operations.ts";
 import { measuredBy } from "../collections/trimming.ts";
-import type { Leases } from "../coordination/limits.ts";
+import { Allowance } from "../limits/allowance.ts";
+import type { Leases } from "../limits/coordination-limits.ts";
+import type { CommandLimits } from "../limits/limits.ts";
+import type { Moment } from "../limits/moment.ts";
 import type { Execution } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { StreamOperations } from "../streams/stream-operations.ts";
-import { Allowance } from "./allowance.ts";
-import type { CommandLimits } from "./limits.ts";
-import type { Moment } from "./moment.ts";
-import { ValueOperations } from "./value-operations.ts";
+import { ValueOperations } from "../values/value-operations.ts";
 
 export class Operations {
   readonly #keys: Execution["keys"];

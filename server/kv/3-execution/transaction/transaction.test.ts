@@ -6,7 +6,7 @@ import { encodeOperation, encodeTransaction } from "../../2-commands/command/wid
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { FIXED_LIMITS } from "./limits.ts";
+import { FIXED_LIMITS } from "../limits/limits.ts";
 
 function start() {
   const machine = new KvStateMachine();

@@ -5,7 +5,7 @@
 import { type ByteRange, passingRangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { beginsWith, type LiveQuota } from "../../3-execution/system/usage.ts";
-import type { CacheCounts } from "../../4-views/reader/reader.ts";
+import type { CacheCounts } from "../../4-read-only/reader/reader.ts";
 
 export const HASH_BYTES = 4;
 /** Further reads before the next tick are not reported. */

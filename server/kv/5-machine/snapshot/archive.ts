@@ -15,7 +15,7 @@ import {
   UnsupportedFormatError,
 } from "../../../../storage/index.ts";
 import { parseJson } from "../../../platform/json.ts";
-import type { HeldState } from "../../4-views/reader/reader.ts";
+import type { HeldState } from "../../4-read-only/reader/reader.ts";
 
 export const ARCHIVE_TYPE = "application/vnd.raft-kv.backup";
 const FORMAT_VERSION = 1;

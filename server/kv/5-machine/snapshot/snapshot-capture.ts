@@ -3,7 +3,7 @@
  * up when writes leave too many old versions, because only a snapshot shortens the log. Instead it
  * reports `isBehind`, and the replica throttles writes (server/replica/snapshots/write-pace.ts).
  */
-import type { HeldState } from "../../4-views/reader/reader.ts";
+import type { HeldState } from "../../4-read-only/reader/reader.ts";
 
 /** Half a minute by default. Ticks do not count while the node is in long work. */
 const STUCK_TICKS = 3_000;

@@ -28,7 +28,7 @@ import type { HeldRecords } from "../../3-execution/collections/all-stores.ts";
 import { Session, type SessionState } from "../../3-execution/sessions/session.ts";
 import { writeSessionItem } from "../../3-execution/sessions/session-item.ts";
 import type { PinnedSessions } from "../../3-execution/sessions/sessions.ts";
-import type { HeldState } from "../../4-views/reader/reader.ts";
+import type { HeldState } from "../../4-read-only/reader/reader.ts";
 import { hashChange, writeChange } from "./history-item.ts";
 import { ItemWriter } from "./item-writer.ts";
 import {

@@ -1,6 +1,6 @@
 /** Random operations of the feature levels 3 and 5, with every field in every form. */
-import { idAt } from "../../../3-execution/streams/stream-id.ts";
-import { packFields } from "../../../3-execution/streams/stream-records.ts";
+import { idAt } from "../../../3-execution/formats/stream-id.ts";
+import { packFields } from "../../../3-execution/formats/stream-records.ts";
 import type { Samples } from "../../../testing/samples.ts";
 import type { Amount, ElementPick } from "../collection-operation.ts";
 import type { Condition, Expiry, Operation, Range } from "../operation.ts";

@@ -7,8 +7,8 @@ import type {
   StreamPart,
   Trim,
 } from "../../../2-commands/command/stream-operation.ts";
-import { idAt, idBehind, LAST_ID, ZERO_ID } from "../../streams/stream-id.ts";
-import { packFields } from "../../streams/stream-records.ts";
+import { idAt, idBehind, LAST_ID, ZERO_ID } from "../../formats/stream-id.ts";
+import { packFields } from "../../formats/stream-records.ts";
 
 const KEYS = ["s", "t", "a"];
 const GROUPS = ["g", "h"];

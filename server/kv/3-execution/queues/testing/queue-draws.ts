@@ -7,9 +7,9 @@ import type { QueueChange, Receipt } from "../../../2-commands/command/queue-ope
 import type { StreamChange } from "../../../2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../2-commands/results/result.ts";
 import { LEVEL_7, LEVEL_8 } from "../../../testing/levels.ts";
-import { LAST_ID, millisecondsOf, ZERO_ID } from "../../streams/stream-id.ts";
-import { packFields } from "../../streams/stream-records.ts";
-import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../job-state.ts";
+import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../../formats/job-state.ts";
+import { LAST_ID, millisecondsOf, ZERO_ID } from "../../formats/stream-id.ts";
+import { packFields } from "../../formats/stream-records.ts";
 
 const KEYS = ["some queue", "some queue:dead"] as const;
 const TIMES_MS = [1, 50, 400, 3_000];

@@ -1,0 +1,188 @@
+/**
+ * The keys of a stream's records other than its entries, shown from after the collection's id. An
+ * entry is stored like the field of a hash, with its id as the name.
+ *
+ *     3 | name                          a group
+ *     4 | group 4 | 1 | name            a consumer
+ *     4 | group 4 | 2 | consumer 4      the name of a consumer
+ *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
+ *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
+ *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
+ */
+import { LIMITS } from "../../../../clients/contract.ts";
+import { type ByteRange, lengthOf, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
+import { writeBytes } from "../../1-store/bytes/bytes.ts";
+import type { KeyRange, RecordView } from "../../1-store/records/record-store.ts";
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import { setUint32, setUint48 } from "../numbers/big-endian.ts";
+import {
+  type CollectionId,
+  keyBehind,
+  keyByBytes,
+  keyByName,
+  keyOfWork,
+  rangeBehind,
+  rangeOfCollection,
+} from "./element-key.ts";
+import { JOB_STATES, type JobState } from "./job-state.ts";
+import { idIn, LAST_ID, ZERO_ID } from "./stream-id.ts";
+import { atMost, groupIn } from "./stream-records.ts";
+
+const ID_BYTES = 16;
+const TIME_BYTES = 6;
+const ORDINAL_BYTES = 4;
+const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5 } as const;
+type Part = keyof typeof PARTS;
+
+/** An engine takes keys of up to 1,200 bytes. */
+export const STREAM_NAME_BYTES_MAX = LIMITS.groupBytesMax;
+
+export function entryKey(id: CollectionId, entry: EntryId): ByteRange {
+  return keyByName(id, pooledRangeOf(entry));
+}
+
+/**
+ * Cuts a name to one byte more than the maximum. No stored name is that long, so a lookup finds
+ * nothing, and no engine gets a key that is too long.
+ */
+function shortened({ bytes, from, to }: ByteRange): Uint8Array {
+  return bytes.subarray(from, Math.min(to, from + STREAM_NAME_BYTES_MAX + 1));
+}
+
+export function groupKey(id: CollectionId, name: ByteRange): ByteRange {
+  return keyByBytes(id, "group", shortened(name));
+}
+
+/** The key prefix of a group's consumers and pending entries. */
+export function workOf(id: CollectionId, group: number): ByteRange {
+  return keyOfWork(id, group, 0);
+}
+
+/** The caller fills the `gapBytes` before the ending. */
+function partKey(
+  id: CollectionId,
+  group: number,
+  part: Part,
+  ending: EntryId | Uint8Array,
+  gapBytes = 0,
+): ByteRange {
+  const key = keyOfWork(id, group, 1 + gapBytes + ending.length);
+  const at = key.to - ending.length;
+  key.bytes[at - gapBytes - 1] = PARTS[part];
+  writeBytes(key.bytes, ending, at);
+  return key;
+}
+
+export function consumerKey(id: CollectionId, group: number, name: ByteRange): ByteRange {
+  return partKey(id, group, "consumer", shortened(name));
+}
+
+export function consumerNameKey(id: CollectionId, group: number, consumer: number): ByteRange {
+  return partKey(id, group, "name", ordinal(consumer));
+}
+
+export function deliveryKey(id: CollectionId, group: number, entry: EntryId): ByteRange {
+  return partKey(id, group, "delivery", entry);
+}
+
+export function ownedKey(
+  id: CollectionId,
+  group: number,
+  consumer: number,
+  entry: EntryId,
+): ByteRange {
+  const key = partKey(id, group, "owned", entry, ORDINAL_BYTES);
+  setUint32(key.bytes, key.to - ID_BYTES - ORDINAL_BYTES, consumer);
+  return key;
+}
+
+export function timedKey(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+  entry: EntryId,
+): ByteRange {
+  const key = partKey(id, group, "timed", entry, 1 + TIME_BYTES);
+  const at = key.to - ID_BYTES - TIME_BYTES;
+  key.bytes[at - 1] = JOB_STATES.indexOf(state);
+  setUint48(key.bytes, at, atMost(time));
+  return key;
+}
+
+/** The pending entries in one state, up to and including this time. */
+export function timedUntil(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+): KeyRange {
+  const end = keyBehind(timedKey(id, group, state, time, LAST_ID));
+  return { start: timedKey(id, group, state, 0, ZERO_ID), end };
+}
+
+/** The pending entries in one state whose time is later than this. */
+export function timedAfter(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+): KeyRange {
+  const { end } = timedUntil(id, group, state, Number.POSITIVE_INFINITY);
+  return { start: timedKey(id, group, state, time + 1, ZERO_ID), end };
+}
+
+export function timeInKey({ bytes, to }: ByteRange): number {
+  return bytes.readUIntBE(to - ID_BYTES - TIME_BYTES, TIME_BYTES);
+}
+
+/** The pending entries of a group, from the id `first` on. */
+export function deliveriesFrom(id: CollectionId, group: number, first: EntryId): KeyRange {
+  const all = rangeBehind(partKey(id, group, "delivery", ""));
+  return { ...all, start: deliveryKey(id, group, first) };
+}
+
+/** The pending entries of one consumer, after the id `after`. */
+export function ownedBehind(
+  id: CollectionId,
+  group: number,
+  consumer: number,
+  after: EntryId,
+): KeyRange {
+  const all = rangeBehind(partKey(id, group, "owned", ordinal(consumer)));
+  return { ...all, start: keyBehind(ownedKey(id, group, consumer, after)) };
+}
+
+export function consumersOf(id: CollectionId, group: number): KeyRange {
+  return rangeBehind(partKey(id, group, "consumer", ""));
+}
+
+/** Returns the name in the key of a consumer. */
+export function consumerInKey({ bytes, from, to }: ByteRange): ByteRange {
+  const before = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
+  return { bytes, from: from + before, to };
+}
+
+/** Returns the id at the end of a key. */
+export function entryInKey({ bytes, to }: ByteRange): EntryId {
+  return idIn(bytes, to - ID_BYTES);
+}
+
+/** Returns the ranges of a stream's records, without the leftovers of deleted groups. */
+export function rangesOfStream(
+  elements: Pick<RecordView, "scan">,
+  id: CollectionId,
+): readonly KeyRange[] {
+  const groups = rangeOfCollection(id, "group");
+  const ranges = [rangeOfCollection(id, "name"), groups];
+  elements.scan(groups, ({ valueBytes }) => {
+    return ranges.push(rangeBehind(workOf(id, groupIn(valueBytes).number))) > 0;
+  });
+  return ranges;
+}
+
+function ordinal(number: number): Buffer {
+  const bytes = Buffer.allocUnsafe(ORDINAL_BYTES);
+  bytes.writeUInt32BE(number, 0);
+  return bytes;
+}

@@ -1,0 +1,71 @@
+/**
+ * The overlay for the heads of collections. Each change of an element writes the head, and the next
+ * operation reads the head again, so a changed head is kept decoded.
+ */
+
+import { type ByteRange, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
+import { surplusBytesOf } from "../../1-store/records/key-length.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type {
+  LoadedStore,
+  RecordNumbers,
+  StoredRecord,
+  Written,
+} from "../../1-store/records/record-store.ts";
+import { Collections } from "../../3-execution/collections/collections.ts";
+import type { Deadlines } from "../../3-execution/expiry/deadlines.ts";
+import { type Head, headBytes, writeHead } from "../../3-execution/formats/head.ts";
+import { DraftRecord } from "./draft-record.ts";
+import { DraftStore } from "./draft-store.ts";
+
+class DecodedHead extends DraftRecord {
+  readonly head: Head;
+  readonly #key: ByteString;
+
+  constructor(key: ByteString, { kind, id, length, bytes, stream }: Head, numbers: RecordNumbers) {
+    super(numbers);
+    this.#key = key;
+    this.head = { kind, id, length, bytes, stream };
+  }
+
+  get key(): ByteRange {
+    return pooledRangeOf(this.#key);
+  }
+
+  get valueBytes(): ByteRange {
+    return writeHead(this.head);
+  }
+
+  get valueLength(): number {
+    return headBytes(this.head);
+  }
+}
+
+export class DraftHeads extends DraftStore {
+  putHead(key: ByteRange, head: Head, written: Written): StoredRecord {
+    this.meterChange(key);
+    return this.write(key, written, (numbers, text) => new DecodedHead(text, head, numbers));
+  }
+
+  /** A head is written with each change of its elements, so its size does not count. */
+  protected override meterChange(key: ByteRange): void {
+    this.meter.keyChanged(0, surplusBytesOf(key));
+  }
+}
+
+export class DraftCollections extends Collections {
+  readonly #heads: DraftHeads;
+
+  constructor(heads: DraftHeads, elements: LoadedStore, deadlines: Deadlines) {
+    super(heads, elements, deadlines);
+    this.#heads = heads;
+  }
+
+  override put(key: ByteRange, head: Head, written: Written): StoredRecord {
+    return this.#heads.putHead(key, head, written);
+  }
+
+  protected override decode(record: StoredRecord): Head {
+    return record instanceof DecodedHead ? record.head : super.decode(record);
+  }
+}
