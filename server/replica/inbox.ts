@@ -198,10 +198,10 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         if (!isGuest) this.#parts.shortcuts.requests.answered(message, this.#clock.now());
         return;
       case "busy":
-        if (!isGuest) this.#parts.longWork.announcements.announced(message);
+        if (!isGuest) this.#parts.longWork.withOlderPeer().announced(message);
         return;
       case "busy-noted":
-        this.#parts.longWork.announcements.noted(message);
+        this.#parts.longWork.announcements?.noted(message);
         return;
       case "keys-read":
         if (!isGuest) requests.writes.evictions.heard(message);
@@ -282,7 +282,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   peerUp(info: PeerInfo): void {
     const { node, requests, bootstrap, featureLevels, linked, members } = this.#parts;
     linked.add(info.id);
-    this.#parts.longWork.announcements.peerUp(info);
+    this.#parts.longWork.peerUp(info);
     requests.writes.linkBack(info.id);
     requests.room.peerUp(info);
     featureLevels.peerUp(info);

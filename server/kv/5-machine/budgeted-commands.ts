@@ -21,7 +21,6 @@ import type {
   RunDone,
   StepResult,
 } from "../2-commands/results/result.ts";
-import { plannedWritesOf } from "../3-execution/collections/head-cache.ts";
 import {
   type CommandBudget,
   overBudget,
@@ -31,9 +30,10 @@ import {
 import { limitMetInBlock } from "../3-execution/limits/limit-met.ts";
 import { type CommandLimits, limitsOf } from "../3-execution/limits/limits.ts";
 import { BYTES_PER_WORK, WORK } from "../3-execution/limits/work.ts";
+import { rewritesLargeJob } from "../3-execution/queues/large-jobs.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
-import { boundOf, namedIn } from "../4-read-only/dry-run/bounds.ts";
-import { rewritesLargeJob, writesLargeValue } from "../4-read-only/dry-run/large-copies.ts";
+import { plannedWritesOf } from "../3-execution/transaction/planned-writes.ts";
+import { boundOf, namedIn, writesLargeValue } from "../4-read-only/dry-run/bounds.ts";
 import { Meter, shortWorkOf } from "../4-read-only/dry-run/meter.ts";
 import { tried } from "../4-read-only/dry-run/overlay.ts";
 

@@ -10,13 +10,10 @@
 
 import { type ByteRange, isSameKey } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore, Written } from "../../1-store/records/record-store.ts";
-import type { Block } from "../../2-commands/command/operation.ts";
 import { type Head, writeHead } from "../formats/head.ts";
 
 /** Also limits the number of cached heads. */
 const LOOK_AHEAD = 16;
-/** Fewer steps seldom repeat a key often enough. */
-const STEPS_MIN = 32;
 
 /** A key that a step writes. A postponed trim (draft/unrefusable.ts) may not change it. */
 export interface PlannedWrite {
@@ -29,25 +26,6 @@ interface Cached {
   head: Head;
   readonly written: Written;
   isStored: boolean;
-}
-
-/** Returns undefined if the block must be executed without a cache. */
-export function plannedWritesOf({ steps }: Block): readonly PlannedWrite[] | undefined {
-  if (steps.length < STEPS_MIN) return undefined;
-  const planned: PlannedWrite[] = [];
-  for (const step of steps) {
-    // These steps hold one record while they look up the next, so no eviction may write between.
-    if (step.kind === "transaction") return undefined;
-    const { operation } = step;
-    if (operation.kind === "copy" || operation.kind === "rename") return undefined;
-    if (!("key" in operation)) continue;
-    const isTrim = operation.kind === "change-stream" && operation.change.does === "trim";
-    planned.push({ key: operation.key, isCertain: !isTrim });
-    if (operation.kind === "move-item" && !isSameKey(operation.key, operation.to)) {
-      planned.push({ key: operation.to, isCertain: true });
-    }
-  }
-  return planned;
 }
 
 export class HeadCache {

@@ -34,7 +34,7 @@ function hasElementsFor(collections: Collections, left: Allowance, step: Run[num
   if (step.kind === "block") return true;
   const { whenMet, otherwise } = step.transaction;
   const counts = [...whenMet, ...otherwise].map((operation) =>
-    rowOf(operation).elementCost.changed(collections, operation, left.limits),
+    rowOf(operation).cost.changed(collections, operation, left.limits),
   );
   return canChange(
     left,
@@ -49,7 +49,7 @@ function canChange(left: Allowance, elements: number): boolean {
 
 /** Whether an operation needs more than is left, and cannot be done in part. */
 function mustWait(collections: Collections, left: Allowance, operation: Operation): boolean {
-  const cost = rowOf(operation).elementCost;
+  const { cost } = rowOf(operation);
   if (cost.compared(collections, operation, left.limits) > left.compared) return true;
   const isPart = operation.kind === "take" && operation.isWhole !== true;
   if (isPart || operation.kind === "remove-items") return false;

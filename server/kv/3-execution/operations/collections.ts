@@ -31,58 +31,71 @@ import type { Grown } from "../system/usage.ts";
 import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
 import { readsKey, writesAndReadsKey } from "./rights.ts";
-import { type Execution, NO_ELEMENTS, NO_VALUES, noGrowth, none, type Rows, zero } from "./row.ts";
+import {
+  type Execution,
+  NO_COST,
+  noGrowth,
+  noKey,
+  none,
+  one,
+  ownKey,
+  type Rows,
+  zero,
+} from "./row.ts";
 
 export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   elements: {
     rights: readsKey,
+    writtenKeys: noKey,
+    named: one,
     refusal(keys, { key, of, pick }, head, limits) {
       if (isOtherThan(of, keys, key, head)) return "wrong-type";
       return namesIn(pick) > limits.elementsMax ? "too-many-keys" : undefined;
     },
     bound: boundOfPick,
-    valueCost: NO_VALUES,
-    elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, compared: effortOfRead },
     growth: noGrowth,
     execute: ({ elements, head }, operation) => elements.read(operation, head),
   },
   rank: {
     rights: readsKey,
+    writtenKeys: noKey,
+    named: one,
     refusal: (keys, { key, of }, head) =>
       isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
     bound: oneRank,
-    valueCost: NO_VALUES,
-    elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, compared: effortOfRead },
     growth: noGrowth,
     execute: ({ elements, head }, operation) => elements.rank(operation, head),
   },
   describe: {
     rights: readsKey,
+    writtenKeys: noKey,
+    named: one,
     refusal: none,
     bound: oneRecord,
-    valueCost: NO_VALUES,
-    elementCost: NO_ELEMENTS,
+    createdBytes: zero,
+    cost: NO_COST,
     growth: noGrowth,
     execute: ({ elements }, { key }) => elements.describe(key),
   },
   "set-elements": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: ({ elements }) => elements.length,
     refusal(keys, operation, head, limits) {
       const { key, of, replaces, elements } = operation;
       if (isOtherThan(of, keys, key, head) && replaces !== true) return "wrong-type";
       if (!isWritableByName(operation)) return "wrong-type";
       const records = elements.length * recordsPerElement(of);
       if (records > limits.elementsMax) return "too-many-keys";
-      return elements.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
+      return elements.some((each) => isTooLarge(each, limits)) ? "too-large" : undefined;
     },
     bound: ({ elements }) => boundOfElements(elements.length),
-    valueCost: NO_VALUES,
-    elementCost: {
-      changed: (_, { of, elements }) => elements.length * recordsPerElement(of),
-      compared: zero,
-      copiedBytes: zero,
-      takenBytes: zero,
-    },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: (_, { of, elements }) => elements.length * recordsPerElement(of) },
     growth(keys, operation) {
       const { key, replaces, elements } = operation;
       const grown = grownByElements(keys, operation, elements, replaces);
@@ -92,14 +105,16 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
   "add-to-element": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
       if (isOtherThan(of, keys, key, head) || !isWritableByName(operation)) return "wrong-type";
       return lengthOf(name) > limits.elementBytesMax ? "too-large" : undefined;
     },
     bound: oneRecord,
-    valueCost: NO_VALUES,
-    elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: () => 1 },
     growth(keys, operation) {
       const { key, of, name } = operation;
       const { collections } = keys;
@@ -115,6 +130,8 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
   take: {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: ({ pick }) => (pick.by === "name" ? pick.names.length : 1),
     refusal(keys, { key, of, pick }, head, limits) {
       // Streams are only changed by operations of their own.
       if (isOtherThan(of, keys, key, head) || of === "stream") return "wrong-type";
@@ -122,8 +139,8 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
       return records > limits.elementsMax ? "too-many-keys" : undefined;
     },
     bound: boundOfPick,
-    valueCost: NO_VALUES,
-    elementCost: { changed: countTaken, compared: zero, copiedBytes: zero, takenBytes: bytesTaken },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: countTaken, takenBytes: bytesTaken },
     growth: noGrowth,
     execute: changing((elements, ...args) => elements.take(...args)),
   },

@@ -14,17 +14,19 @@ import { refusalOfKey } from "../queues/queue-limits.ts";
 import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
 import { unbounded } from "./bound.ts";
 import { writesAndReadsKey } from "./rights.ts";
-import { NO_ELEMENTS, NO_VALUES, type Rows } from "./row.ts";
+import { NO_COST, one, ownKey, type Rows, zero } from "./row.ts";
 
 export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   "add-job": {
     rights: ({ key }) => [{ right: "add", keys: { key } }],
+    writtenKeys: ownKey,
+    named: one,
     refusal: (keys, { key, value }, _head, limits) =>
       lengthOf(value) > limits.elementBytesMax ? "too-large" : refusalOfKey(keys, key, true),
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: {
-      ...NO_ELEMENTS,
+    createdBytes: zero,
+    cost: {
+      ...NO_COST,
       changed: (_collections, job) => (mayBeDelayed(job) ? ELEMENTS_PER_DELIVERY : 1),
     },
     growth: (keys, job) => [grownByAddition(keys, job)],
@@ -32,10 +34,12 @@ export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   },
   "acknowledge-job": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal: (keys, operation) => (heldJob(keys, operation) ? undefined : "claim-lost"),
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: { ...NO_ELEMENTS, changed: () => ELEMENTS_PER_DELIVERY },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: () => ELEMENTS_PER_DELIVERY },
     growth: (keys, operation) => [grownByAcknowledgement(keys, operation)],
     execute: acknowledgeJob,
   },

@@ -1,5 +1,6 @@
 /** The rows of the operations that only lists have. */
 
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { type ByteRange, isSameKey, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { ListOperation, MoveItemOperation } from "../../2-commands/command/list-operation.ts";
@@ -17,24 +18,32 @@ import type { Grown } from "../system/usage.ts";
 import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
 import { movesKey, writesAndReadsKey } from "./rights.ts";
-import { type Execution, NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
+import {
+  bothKeys,
+  type Execution,
+  NO_COST,
+  noGrowth,
+  one,
+  ownKey,
+  type Rows,
+  zero,
+} from "./row.ts";
+
+type Move = MoveItemOperation<ByteRange>;
 
 export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   push: {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: ({ values }) => values.length,
     refusal(keys, { key, values }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       if (values.length > limits.elementsMax) return "too-many-keys";
-      return values.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
+      return values.some((each) => isTooLarge(each, limits)) ? "too-large" : undefined;
     },
     bound: ({ values }) => boundOfElements(values.length),
-    valueCost: NO_VALUES,
-    elementCost: {
-      changed: (_, { values }) => values.length,
-      compared: zero,
-      copiedBytes: zero,
-      takenBytes: zero,
-    },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: (_, { values }) => values.length },
     growth(keys, { key, values, onlyExisting }) {
       const isLeft = onlyExisting && keys.collections.find(key) === undefined;
       return isLeft ? [] : [grownByItems(keys, key, values.map(lengthOf))];
@@ -43,25 +52,27 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   },
   "move-item": {
     rights: movesKey,
+    writtenKeys: bothKeys,
+    named: one,
     refusal(keys, { key, to }, head) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       if (head === undefined) return undefined;
       return isOtherThan("list", keys, to, keys.collections.headOf(to)) ? "wrong-type" : undefined;
     },
     bound: oneValue,
-    valueCost: NO_VALUES,
-    elementCost: {
+    createdBytes: bytesOfLargeMove,
+    cost: {
+      ...NO_COST,
       changed: () => 2,
-      compared: zero,
-      copiedBytes: zero,
-      takenBytes: (collections, { key, from }) =>
-        itemLength(collections, key, from === "first" ? 0 : -1),
+      takenBytes: movedBytes,
     },
     growth: grownByMove,
     execute: changing((lists, ...args) => lists.move(...args)),
   },
   "set-item": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
       if (head === undefined) return "no-such-key";
@@ -70,8 +81,8 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
       return isTooLarge(operation.value, limits) ? "too-large" : undefined;
     },
     bound: oneRank,
-    valueCost: NO_VALUES,
-    elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: () => 1 },
     growth: ({ collections }, { key, rank, value }) => [
       { key, bytes: lengthOf(value) - itemLength(collections, key, rank), keys: 0 },
     ],
@@ -79,13 +90,15 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   },
   "insert-item": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal(keys, { key, value }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       return isTooLarge(value, limits) ? "too-large" : undefined;
     },
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: { changed: () => 1, compared: allItems, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, changed: () => 1, compared: allItems },
     growth(keys, { key, value }) {
       const isLeft = keys.collections.find(key) === undefined;
       return isLeft ? [] : [grownByItems(keys, key, [lengthOf(value)])];
@@ -94,24 +107,27 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   },
   "remove-items": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal: (keys, { key }, head) =>
       isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: {
+    createdBytes: zero,
+    cost: {
+      ...NO_COST,
       changed(collections, operation) {
         const head = collections.headOf(operation.key);
         return head === undefined ? 0 : countEqual(collections.elements, head, operation);
       },
       compared: allItems,
-      copiedBytes: zero,
-      takenBytes: zero,
     },
     growth: noGrowth,
     execute: changing((lists, ...args) => lists.removeEqual(...args)),
   },
   trim: {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: one,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
       const isPossible =
@@ -119,8 +135,9 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
       return isPossible === undefined ? "too-many-keys" : undefined;
     },
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: {
+    createdBytes: zero,
+    cost: {
+      ...NO_COST,
       changed(collections, operation, limits) {
         const head = collections.headOf(operation.key);
         const trimming =
@@ -137,7 +154,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
         if (head === undefined) return 0;
         return trimmingOf(collections, head, operation, limits)?.writtenBytes ?? 0;
       },
-      takenBytes: zero,
     },
     growth: noGrowth,
     execute: changing((lists, ...args) => lists.trim(...args)),
@@ -176,18 +192,27 @@ function grownByItems(keys: KeyStores, key: ByteRange, lengths: readonly number[
 }
 
 /** The two keys may have different quotas. */
-function grownByMove(
-  keys: KeyStores,
-  { key, from, to }: MoveItemOperation<ByteRange>,
-): readonly Grown[] {
+function grownByMove(keys: KeyStores, move: Move): readonly Grown[] {
+  const { key, to } = move;
   const length = keys.collections.headOf(key)?.length ?? 0;
   if (length === 0 || isSameKey(key, to)) return [];
-  const moved = itemLength(keys.collections, key, from === "first" ? 0 : -1);
+  const moved = movedBytes(keys.collections, move);
   const isLast = length === 1;
   const left = isLast
     ? grownByRemoval(keys, key)
     : { key, bytes: -bytesOfItem(moved), keys: 0, elements: -1 };
   return [left, grownByItems(keys, to, [moved])];
+}
+
+function movedBytes(collections: Collections, { key, from }: Move): number {
+  return itemLength(collections, key, from === "first" ? 0 : -1);
+}
+
+/** Only a large list can have a large item, so other lists are not searched. */
+function bytesOfLargeMove({ collections }: KeyStores, move: Move): number {
+  const head = collections.headOf(move.key);
+  const isLarge = head?.kind === "list" && head.bytes > ENTRY_VALUE_BYTES_MAX;
+  return isLarge ? movedBytes(collections, move) : 0;
 }
 
 function itemLength(collections: Collections, key: ByteRange, rank: number): number {

@@ -13,7 +13,6 @@ import type { CollectionOperations } from "../collections/collection-operations.
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
 import type { ChangingHead, Head } from "../formats/head.ts";
-import type { BlockSize } from "../level-5/block-size.ts";
 import type { Allowance } from "../limits/allowance.ts";
 import type { Leases } from "../limits/coordination-limits.ts";
 import type { CommandLimits } from "../limits/limits.ts";
@@ -29,6 +28,10 @@ export type Reason = Refused["reason"];
 
 export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
+  /** The single keys that the operation may write, the source before the target. */
+  readonly writtenKeys: <Text>(operation: OperationOf<Kind, Text>) => readonly Text[];
+  /** How many elements the operation lists for a change; 1 if it has no such list. */
+  readonly named: <Text>(operation: OperationOf<Kind, Text>) => number;
   /** Why the operation is refused. Called before any change; `head` is the key's collection. */
   readonly refusal: (
     keys: KeyStores,
@@ -38,8 +41,12 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   ) => Reason | undefined;
   /** Within a small bound, the operation needs no dry run (bound.ts). */
   readonly bound: (operation: One) => Bound;
-  readonly valueCost: ValueCost<One>;
-  readonly elementCost: ElementCost<One>;
+  /**
+   * The size of a value or element that the operation builds from stored data or from zeros. Above
+   * 4 MiB it needs a long entry: even a dry run that the meter stops would first build the value.
+   */
+  readonly createdBytes: (keys: KeyStores, operation: One) => number;
+  readonly cost: Cost<One>;
   /** What the operation would add to the state or free, for quotas. Must never be too low. */
   readonly growth: (keys: KeyStores, operation: One) => readonly Grown[];
   /** Only called without a refusal. An operation without a change uses no revision. */
@@ -56,14 +63,6 @@ export interface Bound {
   readonly mayMeetLimit: boolean;
 }
 
-/** An operation's maximum cost in values. Transactions and blocks have different formulas. */
-export interface ValueCost<One> {
-  /** Subtracts the cost from `left`. Returns why the whole transaction must be refused, if so. */
-  readonly inTransaction: (check: TransactionCheck, operation: One) => Reason | undefined;
-  /** Adds the bytes that the operation may answer and write, and records the new value lengths. */
-  readonly inBlock: (size: BlockSize, operation: One) => void;
-}
-
 export interface TransactionCheck {
   readonly records: KeyStores["records"];
   readonly features: Features;
@@ -72,10 +71,10 @@ export interface TransactionCheck {
 }
 
 /**
- * An operation's maximum cost in elements. The cost is computed before the first operation of a
- * transaction or block, so it misses elements that earlier operations of that command add.
+ * An operation's maximum cost, by which a transaction is refused before its first change. The cost
+ * misses elements that earlier operations of that transaction add.
  */
-export interface ElementCost<One> {
+export interface Cost<One> {
   /** The number of elements that the operation writes or removes. */
   readonly changed: Count<One>;
   /** The number of items that the operation compares or measures, or work that takes as long. */
@@ -84,6 +83,8 @@ export interface ElementCost<One> {
   readonly copiedBytes: Count<One>;
   /** The size of the elements that the operation removes and returns. */
   readonly takenBytes: Count<One>;
+  /** Subtracts written values and scanned keys from `left`. Returns why they are too many. */
+  readonly ofValues: (check: TransactionCheck, operation: One) => Reason | undefined;
 }
 
 type Count<One> = (collections: Collections, operation: One, limits: CommandLimits) => number;
@@ -108,14 +109,20 @@ export function wouldWrite(bytes: number, left: Left): Reason | undefined {
 }
 
 export const zero = (): number => 0;
+export const one = (): number => 1;
 export const none = (): undefined => undefined;
 export const noGrowth = (): readonly Grown[] => [];
+export const noKey = (): readonly never[] => [];
+export const ownKey = <Text>({ key }: { readonly key: Text }): readonly Text[] => [key];
+export const bothKeys = <Text>(keys: Readonly<Record<"key" | "to", Text>>): readonly Text[] => [
+  keys.key,
+  keys.to,
+];
 
-export const NO_VALUES: ValueCost<unknown> = { inTransaction: none, inBlock: none };
-
-export const NO_ELEMENTS: ElementCost<unknown> = {
+export const NO_COST: Cost<unknown> = {
   changed: zero,
   compared: zero,
   copiedBytes: zero,
   takenBytes: zero,
+  ofValues: none,
 };

@@ -5,19 +5,20 @@ import { refusalOfRead, refusalOfWrite } from "../streams/stream-refusals.ts";
 import { changedInStream, examinedInStream, grownByStream } from "../streams/stream-sizes.ts";
 import { boundInStream, unbounded } from "./bound.ts";
 import { readsKey, writesAndReadsKey } from "./rights.ts";
-import { NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
+import { NO_COST, noGrowth, noKey, one, ownKey, type Rows, zero } from "./row.ts";
 
 export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
   "change-stream": {
     rights: writesAndReadsKey,
+    writtenKeys: ownKey,
+    named: ({ change }) => ("ids" in change ? change.ids.length : 1),
     refusal: refusalOfWrite,
     bound: boundInStream,
-    valueCost: NO_VALUES,
-    elementCost: {
+    createdBytes: zero,
+    cost: {
+      ...NO_COST,
       changed: changedInStream,
       compared: examinedInStream,
-      copiedBytes: zero,
-      takenBytes: zero,
     },
     growth: ({ collections }, operation) => [grownByStream(collections, operation)],
     execute: ({ streams, head, revision, moment }, operation) =>
@@ -25,10 +26,12 @@ export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
   },
   "read-stream": {
     rights: readsKey,
+    writtenKeys: noKey,
+    named: one,
     refusal: refusalOfRead,
     bound: unbounded,
-    valueCost: NO_VALUES,
-    elementCost: { changed: zero, compared: examinedInStream, copiedBytes: zero, takenBytes: zero },
+    createdBytes: zero,
+    cost: { ...NO_COST, compared: examinedInStream },
     growth: noGrowth,
     execute: ({ streams }, operation) => streams.read(operation),
   },

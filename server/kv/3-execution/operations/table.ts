@@ -29,3 +29,11 @@ export function rowOf({ kind }: Pick<Operation, "kind">): Row<Kind> {
 export function rightsOf<Text>(operation: Operation<Text>): readonly Access<Text>[] {
   return rowOf(operation).rights<Text>(operation);
 }
+
+export function namedBy<Text>(operation: Operation<Text>): number {
+  return rowOf(operation).named<Text>(operation);
+}
+
+export function keysWrittenBy<Text>(operation: Operation<Text>): readonly Text[] {
+  return rowOf(operation).writtenKeys<Text>(operation);
+}

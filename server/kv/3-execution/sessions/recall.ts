@@ -2,10 +2,9 @@
 
 import { unreachable } from "../../../../raft/index.ts";
 import type { Features } from "../../../platform/features.ts";
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { RecordView } from "../../1-store/records/record-store.ts";
 import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
-import type { Operation } from "../../2-commands/command/operation.ts";
+import { keysWrittenBy } from "../operations/table.ts";
 import { fromNumbers, toNumbers, type WriteResult } from "./remembered-result.ts";
 import type { Remembered } from "./session.ts";
 import { decodeWhole, encodeWhole } from "./whole-answer.ts";
@@ -56,7 +55,8 @@ export function recall(
   const operation = command.kind === "operation" ? command.operation : command;
   switch (result.kind) {
     case "condition-failed": {
-      const key = refusingKey(operation);
+      // The record of the target is shown.
+      const key = operation.kind === "transaction" ? undefined : keysWrittenBy(operation).at(-1);
       const current = key === undefined ? undefined : records.find(key);
       const isSame = current !== undefined && current.revision === result.currentRevision;
       return isSame ? { ...result, current: current.copy() } : result;
@@ -79,12 +79,6 @@ export function recall(
     default:
       return unreachable(result);
   }
-}
-
-/** Returns the key whose record is shown if a condition does not hold. */
-function refusingKey(operation: Operation | ExecutableCommand): ByteRange | undefined {
-  if ("to" in operation) return operation.to;
-  return "key" in operation ? operation.key : undefined;
 }
 
 function wantsPrevious(operation: object): boolean {

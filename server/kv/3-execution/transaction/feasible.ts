@@ -35,7 +35,7 @@ export function refusalOf(
     const reason =
       (builds(operation, deleted) ? undefined : row.refusal(keys, operation, head, left.limits)) ??
       wouldChange(keys, operation, left) ??
-      row.valueCost.inTransaction(check, operation);
+      row.cost.ofValues(check, operation);
     if (reason !== undefined) return { kind: "refused", reason, at };
   }
   return undefined;
@@ -53,7 +53,7 @@ function wouldChange(
   operation: Operation,
   left: Left,
 ): Reason | undefined {
-  const cost = rowOf(operation).elementCost;
+  const { cost } = rowOf(operation);
   left.compared -= cost.compared(collections, operation, left.limits);
   if (left.compared < 0) return "too-many-keys";
   left.elements -= cost.changed(collections, operation, left.limits);

@@ -31,9 +31,10 @@ import { type CommandLimits, limitsOf } from "../../3-execution/limits/limits.ts
 import type { Moment } from "../../3-execution/limits/moment.ts";
 import { withRoom } from "../../3-execution/limits/result-room.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
+import { namedBy } from "../../3-execution/operations/table.ts";
 import { Usage } from "../../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
-import { namedBy, namedIn } from "../dry-run/bounds.ts";
+import { namedIn } from "../dry-run/bounds.ts";
 import type { Meter } from "../dry-run/meter.ts";
 import { Overlay } from "../dry-run/overlay.ts";
 import { keyReader } from "../reader/key-reader.ts";

@@ -11,7 +11,7 @@ import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
 import type { BlockDone, StepResult } from "../../2-commands/results/result.ts";
-import { namedBy } from "../dry-run/bounds.ts";
+import { namedBy } from "../../3-execution/operations/table.ts";
 import { Draft, type Effects } from "./draft.ts";
 import { contentBytesOf, MergedStep, STEP_BYTES } from "./merged-step.ts";
 import { keyOf, type Postponed } from "./postponed-steps.ts";

@@ -7,7 +7,7 @@ import { type Bytes, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { ElementOf } from "../../2-commands/command/collection-operation.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
-import { namedBy } from "../dry-run/bounds.ts";
+import { namedBy } from "../../3-execution/operations/table.ts";
 import type { Postponed } from "./postponed-steps.ts";
 import { type Contents, UNREFUSABLE_BYTES_MAX } from "./unrefusable.ts";
 

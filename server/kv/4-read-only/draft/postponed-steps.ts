@@ -7,6 +7,7 @@
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
+import { keysWrittenBy } from "../../3-execution/operations/table.ts";
 import type { Contents } from "./unrefusable.ts";
 
 export interface Postponed {
@@ -51,11 +52,14 @@ export class PostponedSteps {
   /** Executes the postponed steps on which `step` depends. Returns the key of `step`. */
   executeBefore(step: Step<Bytes>): ByteString | undefined {
     const key = keyOf(step);
-    const to = step.kind === "operation" && "to" in step.operation ? step.operation.to : key;
-    if (key === undefined || typeof to !== "string") this.executeAll();
+    if (this.#byKey.size === 0) return key;
+    if (key === undefined || step.kind !== "operation") this.executeAll();
     else {
       this.execute(key);
-      if (to !== key) this.execute(to);
+      for (const written of keysWrittenBy(step.operation)) {
+        if (typeof written !== "string") this.executeAll();
+        else if (written !== key) this.execute(written);
+      }
     }
     return key;
   }

@@ -7,7 +7,7 @@ import type { Block, Operation, Step } from "../../2-commands/command/operation.
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import type { Bound } from "../../3-execution/operations/row.ts";
-import { rowOf } from "../../3-execution/operations/table.ts";
+import { namedBy, rowOf } from "../../3-execution/operations/table.ts";
 import { lengthOfRecord } from "../../3-execution/values/value-sizes.ts";
 
 /** A stored value may have 4 MiB, so a small step may return or copy only a few values. */
@@ -55,19 +55,14 @@ export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
   return part.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
 }
 
-export function namedBy<Text>(operation: Operation<Text>): number {
-  switch (operation.kind) {
-    case "set-elements":
-      return operation.elements.length;
-    case "push":
-      return operation.values.length;
-    case "take":
-      return operation.pick.by === "name" ? operation.pick.names.length : 1;
-    case "change-stream":
-      return "ids" in operation.change ? operation.change.ids.length : 1;
-    default:
-      return 1;
-  }
+/** Whether a short step or block writes a large value all the same. */
+export function writesLargeValue(part: Step | Block, keys: KeyStores): boolean {
+  if (part.kind === "block") return part.steps.some((step) => writesLargeValue(step, keys));
+  if (part.kind === "operation")
+    return rowOf(part.operation).createdBytes(keys, part.operation) > ENTRY_VALUE_BYTES_MAX;
+  return part.transaction.whenMet.some(
+    (operation) => rowOf(operation).createdBytes(keys, operation) > ENTRY_VALUE_BYTES_MAX,
+  );
 }
 
 function addStep(bound: Sum, step: Step): void {

@@ -4,6 +4,7 @@
  * (server/replica/requests/trials.ts).
  */
 
+import { featuresAt } from "../../../platform/features.ts";
 import type { Clocks } from "../../1-store/text/value.ts";
 import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Transaction } from "../../2-commands/command/operation.ts";
@@ -35,6 +36,7 @@ export class TrialRules {
         decoded.kind === "transaction" && mayMeetStreamLimit(decoded.transaction, this.#reader)
       );
     }
+    if (featuresAt(this.#reader.featureLevel).hasBudget) return false;
     return needsBlockTrial(command, this.#reader, areQuotasKnown);
   }
 

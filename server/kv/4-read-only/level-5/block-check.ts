@@ -7,7 +7,6 @@
  * them out of the log.
  */
 
-import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Block, Operation, Run } from "../../2-commands/command/operation.ts";
@@ -26,7 +25,7 @@ export function needsBlockTrial(
   reader: KvReader,
   areQuotasKnown: boolean,
 ): boolean {
-  if (!beginsWithBlock(command) || featuresAt(reader.featureLevel).hasBudget) return false;
+  if (!beginsWithBlock(command)) return false;
   const isPredictable = areQuotasKnown && reader.quotas.length === 0;
   return runIn(decodeCommand(command)).run.some(
     (part) =>
