@@ -209,7 +209,7 @@ test("a restored tail may begin at or before its snapshot", () => {
   assert.deepEqual([none.firstIndex, none.lastIndex, none.lastTerm], [6, 5, 2]);
 });
 
-test("a restored log that contradicts or does not reach the snapshot gives way to it", () => {
+test("a snapshot replaces a restored log that contradicts or does not reach it", () => {
   const short = restore({ entries: commands([1, 1]), snapshot: snapshotAt(5, 2) });
   assert.deepEqual([short.firstIndex, short.lastIndex], [6, 5]);
   const stale = restore({ entries: commands([1, 1, 1, 1]), snapshot: snapshotAt(3, 2) });

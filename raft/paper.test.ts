@@ -369,7 +369,7 @@ describe("thesis 6.2, CheckQuorum", () => {
     assert.ok(lateMs <= (ELECTION_TICKS + 2) * TICK_MS, `after ${lateMs} ms`);
   });
 
-  test("a leader gives way when a flush hangs, through pauses, too", () => {
+  test("a leader steps down when a flush hangs, through pauses, too", () => {
     const bench = new Bench();
     const term = bench.leadAndCommit([2, 3]);
     bench.isDiskManual = true;
@@ -396,7 +396,7 @@ describe("thesis 6.2, CheckQuorum", () => {
     assert.notEqual(bench.node.role, "leader", "it hangs");
   });
 
-  test("a flush that was done during a pause is no reason to give way", () => {
+  test("a flush that was done during a pause is no reason to step down", () => {
     const bench = new Bench();
     bench.leadAndCommit([2, 3]);
     bench.isDiskManual = true;

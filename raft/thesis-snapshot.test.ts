@@ -255,7 +255,7 @@ describe("section 7, snapshots", () => {
     assert.ok(lines(bench.take()).includes("1->2 t3 request-pre-vote last=4/2"));
   });
 
-  test("a restored log that disagrees with its snapshot gives way to it (redisraft 43)", () => {
+  test("a snapshot replaces a restored log that disagrees with it (redisraft 43)", () => {
     const entries = commands([1, 1, 1, 1, 1]);
     const bench = new Bench({ snapshot: snapshotAt(4, 2), entries, hardState: { term: 2 } });
     assert.equal(bench.node.lastIndex, 4);

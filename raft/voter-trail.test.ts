@@ -27,7 +27,7 @@ test("it names the newest entry that changed who votes, and passes over all othe
   assert.equal(trail.lost, undefined);
 });
 
-test("a change that a leader's entries replace gives way to the one before", () => {
+test("if a leader's entries replace a change, the change before it applies again", () => {
   const trail = grown();
   trail.append(command(4, 1));
   trail.append(command(3, 2));

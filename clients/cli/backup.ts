@@ -64,10 +64,13 @@ export async function backup(
     return await repeat(context, everyMs, () => backUp(context, order));
   }
   // Saves the rest of the journal before the process ends.
-  const lasting = { ...context, signal: context.signal ?? context.io.interrupted?.() };
-  const run = (): Promise<number> => backUp(lasting, order);
+  const interruptible = { ...context, signal: context.signal ?? context.io.interrupted?.() };
+  const run = (): Promise<number> => backUp(interruptible, order);
   const journal = { place, everyMs: journalMs, newest: () => newest, backUp: run };
-  const [code] = await Promise.all([repeat(lasting, everyMs, run), keepJournal(lasting, journal)]);
+  const [code] = await Promise.all([
+    repeat(interruptible, everyMs, run),
+    keepJournal(interruptible, journal),
+  ]);
   return code;
 }
 

@@ -96,7 +96,7 @@ export function typedValue(typed: string): string {
   throw new UsageError("the value is not UTF-8; pass it on standard input: put KEY -");
 }
 
-/** A sparse bitmap is text with millions of NULs, so ASCII takes a shortcut. */
+/** A sparse bitmap is text with millions of NULs, so ASCII has a fast path. */
 function escapeText(character: string): string {
   return (
     ASCII_ESCAPES[character.charCodeAt(0)] ?? Array.from(encoder.encode(character), hex).join("")

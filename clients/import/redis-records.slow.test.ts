@@ -49,7 +49,7 @@ test("keys that cannot be stored are all named, and skipped only on request", as
   assert.equal(recordsOf(items).length, 17);
 });
 
-test("a key that is empty, too long, too lasting or in database 16 cannot be stored", async () => {
+test("a key that is empty, too long, too long-lived or in database 16 cannot be stored", async () => {
   const keys = [
     `\0\0\x01v`,
     `\0\x80\0\0\x40\x01${"k".repeat(16_385)}\x01v`,

@@ -20,6 +20,7 @@ import {
 } from "../errors.ts";
 import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
+import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import {
   type Body,
@@ -34,7 +35,6 @@ import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
-import { SessionKeeper } from "./session-keeper.ts";
 import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
@@ -103,7 +103,7 @@ export class ClusterCaller {
   readonly #requester: Requester;
   readonly #leader: EndpointChooser;
   readonly #anyNode: EndpointChooser;
-  readonly #sessions: SessionKeeper;
+  readonly #sessions: CurrentSession;
   readonly #slots = new CallSlots();
   /**
    * Calls that any node can answer have separate slots, so they continue while there is no leader.
@@ -136,7 +136,7 @@ export class ClusterCaller {
     this.#contention = new Contention(clock, random);
     this.#leader = new LeaderFinder(this.endpoints);
     this.#anyNode = this.#nodesInTurn();
-    this.#sessions = new SessionKeeper({
+    this.#sessions = new CurrentSession({
       begin: () => this.#begin({ signal: this.#closing.signal }),
       open: (operation) => this.#openSession(operation),
     });

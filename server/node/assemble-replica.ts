@@ -47,7 +47,7 @@ export function assembleReplica(options: ReplicaParts, kv: KvParts | undefined):
       return options.wallClock();
     },
   };
-  const isOnDisk = options.keeper !== undefined;
+  const isOnDisk = options.checkpointer !== undefined;
   const rules: Rules = kv ? rulesOf(kv, clocks, isOnDisk) : { acceptsCommand: () => true };
   const replica: Replica<KvResult> = new Replica({ ...options, ...rules });
   if (kv !== undefined) kv.store.peers = replica;

@@ -10,12 +10,12 @@ import type { SnapshotMetadata } from "../../raft/index.ts";
 import { FileSystemError, NodeFileSystem, StorageFailedError } from "../../storage/index.ts";
 import { chooseEngine } from "../kv/1-store/engines/choose-engine.ts";
 import {
-  LastingEngines,
-  type LastingOptions,
-} from "../kv/1-store/engines/lasting/lasting-engines.ts";
+  DurableEngines,
+  type DurableOptions,
+} from "../kv/1-store/engines/durable/durable-engines.ts";
 import { EngineStore, type KvStateMachine, type OpenStore, openMemoryStore } from "../kv/index.ts";
 import { UNSAVED_BYTES_MAX } from "../platform/memory.ts";
-import type { StateKeeper } from "../replica/index.ts";
+import type { Checkpointer } from "../replica/index.ts";
 import { ImageFile, type ImagePlace, identifyBuild } from "./image-file.ts";
 import type { NodeContext } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
@@ -30,19 +30,19 @@ type StoreContext = Pick<NodeContext, "log" | "fail"> & {
 export interface ChosenStore {
   readonly openStore: OpenStore;
   /** Undefined for a store that is filled anew at each start. */
-  readonly engines: LastingEngines | undefined;
+  readonly engines: DurableEngines | undefined;
   /** Only the store in memory writes an image, but every start removes one. */
   readonly image: ImageFile;
 }
 
 /** The engines of a process that may end because of what it went on with. */
-class GuardedEngines extends LastingEngines {
+class GuardedEngines extends DurableEngines {
   readonly #onBroken = (error: unknown): void => {
     const isOfLog = error instanceof FileSystemError || error instanceof StorageFailedError;
     if (!isOfLog) this.distrust();
   };
 
-  constructor(options: LastingOptions) {
+  constructor(options: DurableOptions) {
     super(options);
     process.on("uncaughtExceptionMonitor", this.#onBroken);
   }
@@ -93,7 +93,7 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
       fail(error);
     },
   });
-  return { openStore: lastingStore(engines), engines, image };
+  return { openStore: durableStore(engines), engines, image };
 }
 
 /** Lends the chosen store to `use`, and closes its engines afterwards. */
@@ -109,17 +109,17 @@ export async function withStore(
   }
 }
 
-export function lastingStore(engines: LastingEngines, nearBytesMax?: number): OpenStore {
+export function durableStore(engines: DurableEngines, nearBytesMax?: number): OpenStore {
   return (sum, ends) => new EngineStore(engines.open(), sum, ends, nearBytesMax);
 }
 
 type Machine = Pick<KvStateMachine, "beginRestore" | "captureBesideRecords">;
 
-export class KeptState implements StateKeeper {
+export class KeptState implements Checkpointer {
   readonly #machine: Machine;
-  readonly #engines: LastingEngines;
+  readonly #engines: DurableEngines;
 
-  constructor(machine: Machine, engines: LastingEngines) {
+  constructor(machine: Machine, engines: DurableEngines) {
     this.#machine = machine;
     this.#engines = engines;
   }

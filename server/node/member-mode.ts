@@ -9,7 +9,7 @@ import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
 import { MEMORY_BYTES, memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
-import type { ReplicatedMachine, StateImages, StateKeeper } from "../replica/index.ts";
+import type { Checkpointer, ReplicatedMachine, StateImages } from "../replica/index.ts";
 import { assembleReplica, type KvParts, type ReplicaParts } from "./assemble-replica.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
@@ -31,7 +31,7 @@ export const GRACE_MS = 4_000;
 /** The state machine that a node replicates. */
 interface Served {
   readonly machine: ReplicatedMachine<KvResult>;
-  readonly keeper?: StateKeeper | undefined;
+  readonly checkpointer?: Checkpointer | undefined;
   readonly images?: StateImages | undefined;
   /**
    * The store that the protocols read. It is the state machine itself, if that is a key-value
@@ -50,7 +50,7 @@ export const serve: Serve = (context, storage, { openStore, engines, image }, en
   log.info({ bytes: stateBytesMax }, "limit on the state (--state-bytes-max)");
   return serveMachine(context, storage, ends, {
     machine,
-    keeper: engines && new KeptState(machine, engines),
+    checkpointer: engines && new KeptState(machine, engines),
     images: image.of(machine),
     store: machine,
     kv: { store: machine, stateBytesMax, scripts: scriptPartsOf(context) },
@@ -61,7 +61,7 @@ export function serveMachine(
   context: NodeContext,
   storage: DurableStorage,
   { diverged, calledBack }: MemberEnds,
-  { machine, keeper, images, store, kv }: Served,
+  { machine, checkpointer, images, store, kv }: Served,
 ): Mode {
   const { config, clock, random, log, insight, discovery } = context;
   const { identity } = storage;
@@ -83,7 +83,7 @@ export function serveMachine(
     random,
     storage,
     machine,
-    keeper,
+    checkpointer,
     images,
     featureLevelMax: FEATURE_LEVEL_MAX,
     levelRisesAlone: config.autoUpgrade,

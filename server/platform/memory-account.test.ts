@@ -79,7 +79,7 @@ test("Small healthy clients stay if their memory cannot end an overdraft", () =>
   assert.deepEqual(mibOf(clients), [1 / 8, 0]);
 });
 
-test("Lasting uses keep no request waiting, and never count as stalled", () => {
+test("Long-lived uses keep no request waiting, and never count as stalled", () => {
   const { clock, account } = start();
   const calls = slowClient(account, "etcd-calls", 70);
   clock.advance(LIMITS.patienceMs);

@@ -24,8 +24,8 @@ const PASSING_USES = [
   "etcd-buffers",
 ] as const;
 /** These uses may keep their memory, so nothing waits for them: they count against the reserve. */
-const LASTING_USES = ["redis-pipelines", "redis-tracking", "etcd-calls"] as const;
-export const USES = [...PASSING_USES, ...LASTING_USES] as const;
+const LONG_LIVED_USES = ["redis-pipelines", "redis-tracking", "etcd-calls"] as const;
+export const USES = [...PASSING_USES, ...LONG_LIVED_USES] as const;
 export type Use = (typeof USES)[number];
 
 export interface AccountLimits {
@@ -137,7 +137,7 @@ export class MemoryAccount {
   }
 
   get #passingBytes(): number {
-    return LASTING_USES.reduce((left, use) => left - this.#byUse[use], this.#bytes);
+    return LONG_LIVED_USES.reduce((left, use) => left - this.#byUse[use], this.#bytes);
   }
 
   get #ceilingBytes(): number {

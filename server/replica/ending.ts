@@ -124,7 +124,7 @@ export class Ending<Result> {
     requests.abandon(stateGuard.trust === "fenced" ? "fenced" : "stopping");
     changes.abandon();
     members.questions.abandon();
-    const { storage, keeper, clock } = this.#options;
+    const { storage, checkpointer, clock } = this.#options;
     const closeStorage = (): void =>
       storage.close(() => {
         const waiting = this.#waiting ?? [];
@@ -132,7 +132,7 @@ export class Ending<Result> {
         for (const done of waiting) done();
       });
     const prepareStart = (limitMs: number): void => {
-      if (keeper !== undefined) keeper.close(closeStorage);
+      if (checkpointer !== undefined) checkpointer.close(closeStorage);
       else nextStart.stop(this.#loop, limitMs, closeStorage);
     };
     this.#loop.transport.close(() => {

@@ -59,7 +59,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const requestMs = longWork.requestClock.now();
     requests.tick(requestMs);
     this.#parts.lag.tick(nowMs, requestMs);
-    this.#parts.shortcuts.requests.tick(nowMs, appliedIndex);
+    this.#parts.catchUp.requests.tick(nowMs, appliedIndex);
     changes.tick(nowMs);
     members.tick(nowMs);
     bootstrap.tick(nowMs);
@@ -195,7 +195,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         return;
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
-        if (!isGuest) this.#parts.shortcuts.requests.answered(message, this.#clock.now());
+        if (!isGuest) this.#parts.catchUp.requests.answered(message, this.#clock.now());
         return;
       case "busy":
         if (!isGuest) this.#parts.longWork.withOlderPeer().announced(message);
@@ -216,10 +216,10 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 
   /** A question is about the members or about a snapshot. Each part ignores the other kind. */
   #asked(question: LeaderQuestion): void {
-    const { members, shortcuts } = this.#parts;
+    const { members, catchUp } = this.#parts;
     const nowMs = this.#clock.now();
     members.questions.asked(question, nowMs);
-    if (shortcuts.offers.asked(question, nowMs)) this.#loop.sendShortcut(question.from);
+    if (catchUp.offers.asked(question, nowMs)) this.#loop.sendCatchUp(question.from);
   }
 
   /**
@@ -273,7 +273,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   }
 
   snapshotSent(to: number, ok: boolean): void {
-    this.#parts.shortcuts.offers.ended(to, this.#clock.now());
+    this.#parts.catchUp.offers.ended(to, this.#clock.now());
     if (this.#parts.lender.snapshotSent(to)) return;
     this.#parts.node.reportSnapshot(to, ok);
     this.#loop.askTurn();

@@ -9,6 +9,7 @@ export type { CalledBack } from "./members/recall.ts";
 export type { StartDoubt } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export type {
+  Checkpointer,
   ImageOrder,
   MembershipView,
   Quota,
@@ -16,7 +17,6 @@ export type {
   ReplicaOptions,
   ReplicatedMachine,
   StateImages,
-  StateKeeper,
 } from "./options.ts";
 export { Replica } from "./replica.ts";
 export type { AppliedEntries } from "./requests/applied-entries.ts";

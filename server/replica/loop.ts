@@ -264,7 +264,7 @@ export class Loop<Result> {
   /** A small command may have a large result, so a leader applies no faster than it can answer. */
   #applySome(): void {
     this.#isApplyPostponed = false;
-    if (this.#parts.shortcuts.requests.isAwaiting) return;
+    if (this.#parts.catchUp.requests.isAwaiting) return;
     if (this.transport.isBehindWithResults?.() !== true) this.#committed.applySome();
     else if (!this.#isAwaitingRoom) {
       this.#isAwaitingRoom = true;
@@ -287,7 +287,7 @@ export class Loop<Result> {
   }
 
   /** Sends the newest snapshot beside the entries, to a follower that has asked for it. */
-  sendShortcut(to: NodeId): void {
+  sendCatchUp(to: NodeId): void {
     const { node } = this.#parts;
     const { snapshot, identity } = this.#options.storage;
     assert(snapshot !== undefined, "only an existing snapshot is offered");
@@ -299,12 +299,12 @@ export class Loop<Result> {
   }
 
   #sendSnapshot(envelope: Envelope): void {
-    const { node, stateGuard, shortcuts } = this.#parts;
+    const { node, stateGuard, catchUp } = this.#parts;
     // If the state is wrong, a second replica with it could give it a majority.
     const source = stateGuard.trustsState ? this.#options.storage.openSnapshot() : undefined;
     if (source === undefined) {
       node.reportSnapshot(envelope.to, false);
-      shortcuts.offers.ended(envelope.to, this.#now());
+      catchUp.offers.ended(envelope.to, this.#now());
       return;
     }
     // The newest file may be newer than the snapshot that the core named, so its own metadata is
@@ -383,21 +383,21 @@ export class Loop<Result> {
   }
 
   #restoring(): void {
-    const { shortcuts, checkpoints } = this.#parts;
+    const { catchUp, checkpoints } = this.#parts;
     this.#endReplayAt(Number.POSITIVE_INFINITY);
-    shortcuts.requests.installing(this.#now());
+    catchUp.requests.installing(this.#now());
     checkpoints?.replacingState();
   }
 
   #restored({ index, entryChecksum: checksum }: SnapshotMetadata): void {
-    const { requests, changes, stateGuard, shortcuts, lag } = this.#parts;
+    const { requests, changes, stateGuard, catchUp, lag } = this.#parts;
     this.#appliedIndex = index;
     this.#appliedChecksum = checksum;
     lag.applied(index);
     requests.snapshotInstalled(index);
     changes.snapshotInstalled(index);
     stateGuard.restored();
-    shortcuts.requests.installed(this.#now());
+    catchUp.requests.installed(this.#now());
     this.askTurn();
   }
 
@@ -453,7 +453,7 @@ export class Loop<Result> {
     const isSmall = !this.#isBusy && writes < BUSY_COMMANDS;
     this.#smallBatches = isSmall ? this.#smallBatches + 1 : 0;
     this.#parts.lag.applied(last.index);
-    this.#parts.shortcuts.requests.applied(entries);
+    this.#parts.catchUp.requests.applied(entries);
     requests.entriesApplied(entries, last.index);
     changes.applied(entries);
     this.#memberLog.applied(entries, requests.reads.isCaughtUp);

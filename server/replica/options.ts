@@ -63,7 +63,7 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
  * Keeps the state of the machine on the disk, so that a start need not read a snapshot and apply
  * the log after it. This is only an optimization: its data may be deleted at any time.
  */
-export interface StateKeeper {
+export interface Checkpointer {
   /** The state that an earlier process saved, if any. */
   readonly found: SnapshotMetadata | undefined;
   /** The size of the writes since the state was last saved, and the part that is in memory. */
@@ -85,9 +85,9 @@ export interface StateKeeper {
 
 /**
  * Saves the state of a machine as a copy of its memory, which a start loads faster than a snapshot.
- * Like the data of a `StateKeeper`, the image may be deleted at any time.
+ * Like the data of a `Checkpointer`, the image may be deleted at any time.
  */
-export interface StateImages extends Pick<StateKeeper, "found" | "resume" | "discard"> {
+export interface StateImages extends Pick<Checkpointer, "found" | "resume" | "discard"> {
   /** Whether the start has left the file of an earlier process on the disk, used or not. */
   readonly isLeftOver: boolean;
   /**
@@ -201,8 +201,8 @@ export interface ReplicaOptions<Result> {
   readonly random: Random;
   readonly storage: Storage;
   readonly machine: ReplicatedMachine<Result>;
-  readonly keeper?: StateKeeper | undefined;
-  /** For a machine without a keeper. */
+  readonly checkpointer?: Checkpointer | undefined;
+  /** For a machine without a checkpointer. */
   readonly images?: StateImages | undefined;
   /**
    * Returns false for a command that some member does not support at this feature level. In the log

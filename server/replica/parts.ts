@@ -18,9 +18,9 @@ import { raftConfig } from "./raft-config.ts";
 import { Lender } from "./repair/lender.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
+import { CatchUpOffers, CatchUpRequests } from "./snapshots/catch-up.ts";
 import { Checkpoints } from "./snapshots/checkpoints.ts";
 import { NextStart } from "./snapshots/next-start.ts";
-import { ShortcutOffers, ShortcutRequests } from "./snapshots/shortcut.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
 /** How long an outvoted leader looks for a successor. */
@@ -43,7 +43,7 @@ export interface Parts<Result> {
   readonly stateGuard: StateGuard;
   readonly commits: CommitWatch;
   readonly lag: LagWatch;
-  readonly shortcuts: { readonly requests: ShortcutRequests; readonly offers: ShortcutOffers };
+  readonly catchUp: { readonly requests: CatchUpRequests; readonly offers: CatchUpOffers };
   readonly checkpoints: Checkpoints | undefined;
   /** The state with which this process starts. */
   readonly restored: RestoredState;
@@ -67,7 +67,7 @@ export interface Owner {
 
 /** Restores the state machine as the last process left it, then builds everything else. */
 export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner): Parts<Result> {
-  const { storage, machine, keeper, log, snapshots: policy } = options;
+  const { storage, machine, checkpointer, log, snapshots: policy } = options;
   const { askTurn } = owner;
   const restored = restoreState(options);
   // A vote is sent only after this mark is durable: see bootstrap.ts.
@@ -77,7 +77,8 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const node = new RaftNode(raftConfig(options, mayVote), restored, options.random, startedAtMs);
   const linked = new Set<NodeId>();
   const checkpoints =
-    keeper && new Checkpoints({ keeper, node, log, now, everyCommands: policy.everyEntries });
+    checkpointer &&
+    new Checkpoints({ checkpointer, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
   const requests = buildRequests(options, { node, restored, longWork, linked, checkpoints }, owner);
   const isLinked = (id: NodeId): boolean => linked.has(id);
@@ -129,7 +130,7 @@ function buildCatchingUp<Result>(
   {
     storage,
     machine,
-    keeper,
+    checkpointer,
     images,
     log,
     clock,
@@ -138,7 +139,7 @@ function buildCatchingUp<Result>(
   }: ReplicaOptions<Result>,
   { askTurn, tell }: Owner,
   parts: Pick<Parts<Result>, "node" | "requests" | "longWork" | "restored">,
-): Pick<Parts<Result>, "snapshotter" | "nextStart" | "lag" | "shortcuts"> {
+): Pick<Parts<Result>, "snapshotter" | "nextStart" | "lag" | "catchUp"> {
   const { node, longWork, restored } = parts;
   const { electionTimeoutMs, requestTimeoutMs } = timing;
   const snapshotter = new Snapshotter({
@@ -150,17 +151,17 @@ function buildCatchingUp<Result>(
     now: () => clock.now(),
     askTurn,
     electionTimeoutMs,
-    isKept: keeper !== undefined,
+    isKept: checkpointer !== undefined,
   });
   const hasServed = (): boolean => parts.requests.reads.isCaughtUp;
   const appliedIndex = restored.snapshot?.index ?? 0;
   const lag = new LagWatch({ node, longWork, timing, log, hasServed }, appliedIndex);
   const self = storage.identity.nodeId;
   const wantSnapshot = (): void => snapshotter.want();
-  const requests = new ShortcutRequests({ node, self, lag, requestTimeoutMs, tell, askTurn });
-  const offers = new ShortcutOffers({ node, storage, requestTimeoutMs, wantSnapshot, tell });
+  const requests = new CatchUpRequests({ node, self, lag, requestTimeoutMs, tell, askTurn });
+  const offers = new CatchUpOffers({ node, storage, requestTimeoutMs, wantSnapshot, tell });
   const nextStart = new NextStart({ node, storage, snapshotter, images, policy, clock, log });
-  return { snapshotter, nextStart, lag, shortcuts: { requests, offers } };
+  return { snapshotter, nextStart, lag, catchUp: { requests, offers } };
 }
 
 /** Builds the checks for a node whose disk is empty, or was empty at its start. */
@@ -202,17 +203,17 @@ function buildStart<Result>(
 /** Restores the saved state if possible, otherwise the newest snapshot. */
 function restoreState<Result>(options: ReplicaOptions<Result>): RestoredState {
   const { storage, machine, log } = options;
-  const keeper = options.keeper ?? options.images;
+  const checkpointer = options.checkpointer ?? options.images;
   const { restored, aheadOfSnapshot } = storage;
-  const index = keeper?.found?.index;
+  const index = checkpointer?.found?.index;
   machine.setStarting?.(true);
-  if (keeper !== undefined && aheadOfSnapshot !== undefined) {
-    keeper.resume();
+  if (checkpointer !== undefined && aheadOfSnapshot !== undefined) {
+    checkpointer.resume();
     log.info({ index }, "continuing with the saved state");
     return restored;
   }
   if (index !== undefined) log.info({ index }, "the saved state does not fit the log");
-  keeper?.discard();
+  checkpointer?.discard();
   restoreMachine(machine, storage);
   return restored;
 }

@@ -97,7 +97,7 @@ export function revoke(number: number): Decide<TokenRefusal> {
   return (system) => {
     const [record] = system.list(`${TOKENS}${number}/`);
     if (record === undefined) return { refusal: "no-such-token" };
-    const left = lastingAdmins(system).filter((each) => each.number !== number);
+    const left = permanentAdmins(system).filter((each) => each.number !== number);
     if (system.needsTokens && left.length === 0) return { refusal: "last-admin" };
     const { name, revision } = record;
     const compares = [{ name, revision }, ...unchanged(system, left)];
@@ -111,7 +111,7 @@ export function revoke(number: number): Decide<TokenRefusal> {
 /** Sets whether each call needs a token. */
 export function requireTokens(isNeeded: boolean): Decide<TokenRefusal> {
   return (system) => {
-    const admins = lastingAdmins(system);
+    const admins = permanentAdmins(system);
     if (isNeeded && admins.length === 0) return { refusal: "last-admin" };
     return { compares: unchanged(system, admins), changes: [needsTokens(isNeeded)] };
   };
@@ -121,7 +121,7 @@ export function needsTokens(isNeeded: boolean): SystemWrite["changes"][number] {
   return { name: TOKENS_NEEDED, value: isNeeded ? "true" : undefined, ttlMs: 0 };
 }
 
-function lastingAdmins(system: SystemReader): readonly Issued[] {
+function permanentAdmins(system: SystemReader): readonly Issued[] {
   return tokensIn(system).filter(({ admin, expiresAt }) => admin === true && expiresAt === 0);
 }
 

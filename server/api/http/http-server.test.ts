@@ -161,7 +161,7 @@ test("a large body counts until it is answered, also while it waits for a commit
   });
 });
 
-test("a stalled body gives way to another one, and its refusal keeps the connection", async () => {
+test("a stalled body is shed for another one, and its refusal keeps the connection", async () => {
   const clock = new ManualClock();
   const memory = accountOf(clock, 500_000);
   await withFixture({ memory }, async ({ port, gateway }) => {
@@ -247,7 +247,7 @@ test("a client that half-closes still gets its answer", async () => {
   });
 });
 
-test("a connection at rest gives way to one that asks for something", async () => {
+test("an idle connection is shed for one that sends a request", async () => {
   const clock = new StillClock();
   await withFixture({ connectionsMax: 4, clock }, async ({ port }) => {
     const sockets: Socket[] = [];
@@ -274,7 +274,7 @@ test("a connection at rest gives way to one that asks for something", async () =
   });
 });
 
-test("no connection at work gives way; who asks how the node is gets an answer still", async () => {
+test("no busy connection is shed, and a health check is still answered", async () => {
   const clock = new StillClock();
   await withFixture({ connectionsMax: 16, clock }, async (fixture) => {
     const { port, gateway } = fixture;
@@ -298,7 +298,7 @@ test("no connection at work gives way; who asks how the node is gets an answer s
   });
 });
 
-test("who stopped sending a request gives way, and who does not take an answer", async () => {
+test("a client is shed if it stops sending a request, or reading an answer", async () => {
   const clock = new StillClock();
   await withFixture({ connectionsMax: 2, clock }, async ({ port }) => {
     // JSON has six characters for each byte, which is much more than the socket buffers accept.
@@ -446,7 +446,7 @@ test("a client that does not read its answer is let go", async () => {
   deaf.destroy();
 });
 
-test("a client that does not read gives way when there is no room for others", async () => {
+test("a client that does not read is shed when there is no room for others", async () => {
   const memory = accountOf(new SystemClock(), 4_000_000, 20);
   await withFixture({ valueBytesMax: 4_000_000, memory }, async ({ port }) => {
     // JSON has six characters for each byte, which is much more than the socket buffers accept.

@@ -1,7 +1,7 @@
 /** The backup functions of the command line: writing, verifying and removing backups. */
 import { basename, dirname } from "node:path";
 import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
-import { JournalKeeper } from "./journal-keeper.ts";
+import { JournalArchiver } from "./journal-archiver.ts";
 import { checkFounding, type Founding, keepNewest } from "./keep.ts";
 import { LocalPlace } from "./local-place.ts";
 import { backupName } from "./names.ts";
@@ -39,7 +39,7 @@ function placeFor(place: Place, nameOf: (archive: Archive) => string) {
     keepNewest: (count: number, newest: Founding) => keepNewest(place, count, newest),
     journal: async (backup: Founding) => {
       await checkFounding(place, backup);
-      return await JournalKeeper.open(place, backup.cluster, backup.index);
+      return await JournalArchiver.open(place, backup.cluster, backup.index);
     },
   };
 }

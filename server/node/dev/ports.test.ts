@@ -32,7 +32,7 @@ test("a node of dev starts without a Sentinel port that is taken, after a warnin
   assert.notEqual(args, planned);
 });
 
-test("a Sentinel port of dev gives way to a port that the members were given", async () => {
+test("dev opens no Sentinel port on a port that the members were given", async () => {
   const { warnings, args = "" } = await checked("1=127.0.0.1:7271/127.0.0.1:7001");
   assert.match(warnings.join(), /port 7271 has another use/u);
   assert.doesNotMatch(args, /sentinel/u);

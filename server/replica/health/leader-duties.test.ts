@@ -126,7 +126,7 @@ describe("a leader whose disk is full", () => {
     assert.deepEqual(bench.offers, [3]);
   });
 
-  test("gives way again the next time it is full", () => {
+  test("transfers leadership again the next time the disk is full", () => {
     const bench = new Bench();
     bench.tick("leader", false);
     bench.tick("follower", false, 2);

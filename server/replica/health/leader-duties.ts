@@ -54,7 +54,7 @@ export class LeaderDuties<Result> {
   readonly #deps: Deps<Result>;
   #timeIndex: LogIndex = 0;
   /** The term in which it transferred leadership because of a full disk; 0 while there is space. */
-  #gaveWayIn: Term = 0;
+  #transferredIn: Term = 0;
   /** The number of running commands that the state machine requested. */
   #submitting = 0;
   #searched: { readonly index: LogIndex; readonly deadline: ClusterTime } | undefined;
@@ -66,13 +66,13 @@ export class LeaderDuties<Result> {
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
     const { node, storage, checkpoints, isServing } = this.#deps;
     const hasRoom = storage.hasRoom(0) && checkpoints?.isFull !== true;
-    if (hasRoom) this.#gaveWayIn = 0;
+    if (hasRoom) this.#transferredIn = 0;
     if (node.role !== "leader") return;
     if (!hasRoom || !isServing()) node.stopTime(nowMs);
     if (hasRoom) {
       this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
-    } else this.#giveWay(nowMs);
+    } else this.#transferOnce(nowMs);
   }
 
   /** Returns the time until something expires. */
@@ -98,10 +98,10 @@ export class LeaderDuties<Result> {
    * so if all disks are full, repeated transfers would use up the space for elections. The term is
    * checked, because leadership may return within a tick.
    */
-  #giveWay(nowMs: MonotonicMs): void {
+  #transferOnce(nowMs: MonotonicMs): void {
     const { term } = this.#deps.node;
-    if (this.#gaveWayIn === 0) this.#gaveWayIn = term;
-    if (this.#gaveWayIn === term) this.handOver(nowMs);
+    if (this.#transferredIn === 0) this.#transferredIn = term;
+    if (this.#transferredIn === term) this.handOver(nowMs);
   }
 
   /** Asks the most up-to-date reachable voter among these to take over (3.10). */

@@ -3,13 +3,13 @@ import { test } from "node:test";
 import type { SnapshotMetadata } from "../../../raft/index.ts";
 import { FileSystemError } from "../../../storage/index.ts";
 import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
-import type { StateKeeper } from "../options.ts";
+import type { Checkpointer } from "../options.ts";
 import { Checkpoints } from "./checkpoints.ts";
 
 const LOG = { info: () => {}, warn: () => {}, error: () => {} };
 
 /** Records the calls. */
-class Keeper implements StateKeeper {
+class FakeCheckpointer implements Checkpointer {
   readonly told: string[] = [];
   readonly found = undefined;
   readonly steps = 0;
@@ -42,11 +42,11 @@ function metadata(index: number, term: number, checksum: number): SnapshotMetada
 }
 
 test("a state is kept after enough commands, or a while, one at a time", () => {
-  const keeper = new Keeper();
+  const checkpointer = new FakeCheckpointer();
   let nowMs = 0;
   const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
   const checkpoints = new Checkpoints({
-    keeper,
+    checkpointer,
     node,
     log: LOG,
     everyCommands: 100,
@@ -55,70 +55,82 @@ test("a state is kept after enough commands, or a while, one at a time", () => {
   checkpoints.takeIfDue(1, 0);
   checkpoints.applied(99);
   checkpoints.takeIfDue(2, 0);
-  assert.deepEqual(keeper.told, []);
+  assert.deepEqual(checkpointer.told, []);
   checkpoints.applied(1);
   checkpoints.takeIfDue(3, 0);
   checkpoints.applied(500);
   checkpoints.takeIfDue(4, 0);
-  assert.deepEqual(keeper.told, ["keep 3"]);
+  assert.deepEqual(checkpointer.told, ["keep 3"]);
   nowMs = 1_000;
-  keeper.end(undefined);
+  checkpointer.end(undefined);
   // The checkpoint took a second, so there is a pause in which others can use the disk.
   checkpoints.takeIfDue(5, 0);
   nowMs = 4_000;
   checkpoints.takeIfDue(6, 0);
-  assert.deepEqual(keeper.told, ["keep 3", "keep 6"]);
-  keeper.end(new Error("the disk is full"));
+  assert.deepEqual(checkpointer.told, ["keep 3", "keep 6"]);
+  checkpointer.end(new Error("the disk is full"));
   checkpoints.applied(1);
   nowMs = 40_000;
   checkpoints.takeIfDue(7, 0);
-  assert.deepEqual(keeper.told.splice(0), ["keep 3", "keep 6", "keep 7"]);
-  keeper.end(undefined);
+  assert.deepEqual(checkpointer.told.splice(0), ["keep 3", "keep 6", "keep 7"]);
+  checkpointer.end(undefined);
   checkpoints.snapshotBegun();
   checkpoints.takeIfDue(7, 0);
   checkpoints.snapshotBegun();
   checkpoints.takeIfDue(8, 0);
-  assert.deepEqual(keeper.told.splice(0), ["keep 7"]);
-  keeper.end(undefined);
+  assert.deepEqual(checkpointer.told.splice(0), ["keep 7"]);
+  checkpointer.end(undefined);
   checkpoints.takeIfDue(9, 0);
-  assert.deepEqual(keeper.told.splice(0), ["keep 9"]);
-  keeper.unkeptBytes = 100 * 1024 * 1024;
+  assert.deepEqual(checkpointer.told.splice(0), ["keep 9"]);
+  checkpointer.unkeptBytes = 100 * 1024 * 1024;
   checkpoints.applied(1);
   checkpoints.takeIfDue(10, 0);
   // A turn that applies nothing, as in an election, is not held up.
   checkpoints.takeIfDue(10, 0);
-  assert.deepEqual(keeper.told, ["hurry"]);
+  assert.deepEqual(checkpointer.told, ["hurry"]);
 });
 
 test("nobody waits for a checkpoint that will not come", () => {
-  const keeper = new Keeper();
+  const checkpointer = new FakeCheckpointer();
   const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
-  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  const checkpoints = new Checkpoints({
+    checkpointer,
+    node,
+    log: LOG,
+    everyCommands: 1,
+    now: () => 0,
+  });
   // Removing old versions writes to the engine without a command.
-  keeper.unkeptBytes = 100 * 1024 * 1024;
+  checkpointer.unkeptBytes = 100 * 1024 * 1024;
   assert.equal(checkpoints.isBehind, false);
   checkpoints.applied(1);
   assert.equal(checkpoints.isBehind, true);
   checkpoints.takeIfDue(1, 0);
   assert.equal(checkpoints.isBehind, true);
   checkpoints.applied(1);
-  keeper.end(new FileSystemError("write", "state", "ENOSPC"));
+  checkpointer.end(new FileSystemError("write", "state", "ENOSPC"));
   assert.equal(checkpoints.isBehind, false);
 });
 
 test("While checkpoints fail, the unsaved changes are limited, and more strictly in memory", () => {
-  const keeper = new Keeper();
+  const checkpointer = new FakeCheckpointer();
   const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
-  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  const checkpoints = new Checkpoints({
+    checkpointer,
+    node,
+    log: LOG,
+    everyCommands: 1,
+    now: () => 0,
+  });
   const limitsAt = (bytes: number, memoryBytes: number): readonly boolean[] => {
-    keeper.unkeptBytes = bytes;
-    keeper.unkeptMemoryBytes = memoryBytes;
+    checkpointer.unkeptBytes = bytes;
+    checkpointer.unkeptMemoryBytes = memoryBytes;
     return [checkpoints.isFull, checkpoints.isOverfull];
   };
   checkpoints.applied(1);
   checkpoints.takeIfDue(1, 0);
   assert.deepEqual(limitsAt(2 ** 40, 2 ** 40), [false, false]);
-  keeper.end(new Error("EIO"));
+  checkpointer.end(new Error("EIO"));
   assert.deepEqual(limitsAt(2 ** 30, UNSAVED_BYTES_MAX), [false, false]);
   assert.deepEqual(limitsAt(2 ** 30 + 1, 0), [true, false]);
   assert.deepEqual(limitsAt(2 ** 31, 0), [true, true]);
@@ -126,17 +138,23 @@ test("While checkpoints fail, the unsaved changes are limited, and more strictly
 });
 
 test("A checkpoint that a received snapshot cancels is no failure", () => {
-  const keeper = new Keeper();
+  const checkpointer = new FakeCheckpointer();
   const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
-  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  const checkpoints = new Checkpoints({
+    checkpointer,
+    node,
+    log: LOG,
+    everyCommands: 1,
+    now: () => 0,
+  });
   checkpoints.applied(1);
   checkpoints.takeIfDue(1, 0);
   checkpoints.replacingState();
-  keeper.unkeptBytes = 2 ** 31;
-  keeper.end(new Error("the state was replaced"));
+  checkpointer.unkeptBytes = 2 ** 31;
+  checkpointer.end(new Error("the state was replaced"));
   assert.deepEqual([checkpoints.isFailing, checkpoints.isFull], [false, false]);
   checkpoints.takeIfDue(9, 0);
-  keeper.end(new Error("EIO"));
+  checkpointer.end(new Error("EIO"));
   assert.deepEqual([checkpoints.isFailing, checkpoints.isFull], [true, true]);
 });
 
@@ -145,20 +163,20 @@ test("a failed checkpoint is tried again a second later, and less often on a ful
     [new Error("the disk hung"), [0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000, 7_000]],
     [new FileSystemError("write", "state", "ENOSPC"), [0, 1_000, 3_000, 7_000]],
   ] as const) {
-    const keeper = new Keeper();
-    keeper.unkeptBytes = 10 * 1024 * 1024;
+    const checkpointer = new FakeCheckpointer();
+    checkpointer.unkeptBytes = 10 * 1024 * 1024;
     let nowMs = 0;
     const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
-    const parts = { keeper, node, log: LOG, everyCommands: 100 };
+    const parts = { checkpointer, node, log: LOG, everyCommands: 100 };
     const checkpoints = new Checkpoints({ ...parts, now: () => nowMs });
     for (; nowMs < 8_000; nowMs += 10) {
       checkpoints.applied(1);
       checkpoints.takeIfDue(nowMs, 0);
-      keeper.end(error);
-      keeper.end = () => {};
+      checkpointer.end(error);
+      checkpointer.end = () => {};
     }
     assert.deepEqual(
-      keeper.told,
+      checkpointer.told,
       expected.map((ms) => `keep ${ms}`),
     );
   }

@@ -8,7 +8,7 @@
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
-import type { ReplicaLog, StateKeeper } from "../options.ts";
+import type { Checkpointer, ReplicaLog } from "../options.ts";
 import { RetryPause } from "./retry-pause.ts";
 
 /** Data after the last checkpoint is in memory. */
@@ -27,7 +27,7 @@ const PAUSE_AFTER_FAILURE_MS = 1_000;
 const PAUSE_PER_KEEPING = 4;
 
 interface Deps {
-  readonly keeper: StateKeeper;
+  readonly checkpointer: Checkpointer;
   readonly node: Pick<RaftNode, "snapshotMetadata">;
   readonly log: ReplicaLog;
   readonly now: () => MonotonicMs;
@@ -56,7 +56,7 @@ export class Checkpoints {
 
   /** Whether too much data waits in memory for a checkpoint that is running or due. */
   get isBehind(): boolean {
-    return this.#deps.keeper.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
+    return this.#deps.checkpointer.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
   }
 
   /** Whether the last checkpoint has failed. */
@@ -80,12 +80,12 @@ export class Checkpoints {
   }
 
   get #usedShare(): number {
-    const { unkeptBytes, unkeptMemoryBytes } = this.#deps.keeper;
+    const { unkeptBytes, unkeptMemoryBytes } = this.#deps.checkpointer;
     return Math.max(unkeptBytes / FAILING_BYTES_MAX, unkeptMemoryBytes / FAILING_MEMORY_BYTES_MAX);
   }
 
   get steps(): number {
-    return this.#deps.keeper.steps;
+    return this.#deps.checkpointer.steps;
   }
 
   applied(commandCount: number): void {
@@ -108,9 +108,9 @@ export class Checkpoints {
 
   /** Called after each turn, unless another state is being installed. */
   takeIfDue(index: LogIndex, checksum: number): void {
-    const { keeper, node, log, now } = this.#deps;
+    const { checkpointer, node, log, now } = this.#deps;
     // A hurried step holds the event loop. That slows writers, but must not slow an election.
-    if (this.#hasApplied && keeper.unkeptBytes > HURRY_BYTES) keeper.hurry();
+    if (this.#hasApplied && checkpointer.unkeptBytes > HURRY_BYTES) checkpointer.hurry();
     this.#hasApplied = false;
     if (!this.#isDue()) return;
     this.#isKeeping = true;
@@ -118,7 +118,7 @@ export class Checkpoints {
     this.#isWanted = false;
     this.#commands = 0;
     this.#lastBeganMs = now();
-    keeper.keep({ ...node.snapshotMetadata(index), entryChecksum: checksum }, (error) => {
+    checkpointer.keep({ ...node.snapshotMetadata(index), entryChecksum: checksum }, (error) => {
       this.#isKeeping = false;
       this.#lastTookMs = now() - this.#lastBeganMs;
       if (this.#isCancelled && error !== undefined) {
@@ -137,8 +137,8 @@ export class Checkpoints {
   #isDue(): boolean {
     if (this.#isKeeping || this.#deps.now() < this.#notBeforeMs) return false;
     if (this.#isWanted || this.#commands === 0) return this.#isWanted;
-    const { keeper, now, everyCommands } = this.#deps;
-    if (keeper.unkeptBytes >= BYTES_MAX) return true;
+    const { checkpointer, now, everyCommands } = this.#deps;
+    if (checkpointer.unkeptBytes >= BYTES_MAX) return true;
     const elapsedMs = now() - this.#lastBeganMs;
     if (elapsedMs < PAUSE_PER_KEEPING * this.#lastTookMs) return false;
     return this.#commands >= everyCommands || elapsedMs >= PAUSE_MS_MAX;

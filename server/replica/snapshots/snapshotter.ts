@@ -147,7 +147,7 @@ export class Snapshotter<Result> {
     return commands;
   }
 
-  /** A lagging follower needs a newer snapshot (shortcut.ts). It asks again if necessary. */
+  /** A lagging follower needs a newer snapshot (catch-up.ts). It asks again if necessary. */
   want(): void {
     this.#isWanted = !this.isTaking;
   }

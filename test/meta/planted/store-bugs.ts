@@ -1,8 +1,8 @@
 /** Bugs in transactions, history, expiry, leases, locks and watches. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const BLOCKS = testFile("server/kv/1-store/engines/lasting/block-file.slow.test.ts");
-const LASTING = testFile("server/kv/1-store/engines/lasting/lasting-engines.slow.test.ts");
+const BLOCKS = testFile("server/kv/1-store/engines/durable/block-file.slow.test.ts");
+const DURABLE = testFile("server/kv/1-store/engines/durable/durable-engines.slow.test.ts");
 
 export const STORE_BUGS: readonly PlantedBug[] = [
   {
@@ -120,24 +120,24 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "an engine that was left half written is gone on with as it is",
     edits: [
       {
-        file: "server/kv/1-store/engines/lasting/lasting-engines.ts",
+        file: "server/kv/1-store/engines/durable/durable-engines.ts",
         find: "file.absorbSync(changes.values())",
         replace: "file.absorbSync(changes.slice(0, -1).values())",
       },
     ],
-    finders: [LASTING, simulation()],
+    finders: [DURABLE, simulation()],
   },
   {
     number: 116,
     title: "the list beside an engine lacks what did not reach the engine before",
     edits: [
       {
-        file: "server/kv/1-store/engines/lasting/lasting-engine.ts",
+        file: "server/kv/1-store/engines/durable/durable-engine.ts",
         find: "return closed;",
         replace: "return closed.slice(0, 1);",
       },
     ],
-    finders: [LASTING],
+    finders: [DURABLE],
   },
   {
     number: 123,
@@ -203,7 +203,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a damaged block of an engine's file is answered from",
     edits: [
       {
-        file: "server/kv/1-store/engines/lasting/block.ts",
+        file: "server/kv/1-store/engines/durable/block.ts",
         find: "if (bytes.length < PLACES || bytes.readUInt32LE(0) !== checksumOf(start, bytes)) return",
         replace: "if (bytes.length < PLACES) return",
       },
@@ -215,7 +215,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "where a block of an engine's file is missing, there were no keys",
     edits: [
       {
-        file: "server/kv/1-store/engines/lasting/block-file.ts",
+        file: "server/kv/1-store/engines/durable/block-file.ts",
         find: 'if (!block.isBeforeEnd(key)) this.#rot("a block is missing");',
         replace: "",
       },
@@ -227,11 +227,11 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "an engine's file counts as whole before it was read",
     edits: [
       {
-        file: "server/kv/1-store/engines/lasting/lasting-engines.ts",
+        file: "server/kv/1-store/engines/durable/durable-engines.ts",
         find: "if (file.isProvenWithin(blocksAtStart)) this.#endTrial();",
         replace: "this.#endTrial();",
       },
     ],
-    finders: [LASTING],
+    finders: [DURABLE],
   },
 ];

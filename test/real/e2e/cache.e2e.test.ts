@@ -32,7 +32,7 @@ async function evictOverHttp(cluster: Cluster): Promise<void> {
   const kv = clientOf(cluster);
   assert.equal(await type(cluster, "quota", "c/", "--max-keys", "1", "--evict", "volatile"), "");
   await kv.put("c/ending", "v", { ttl: "1h" });
-  const { revision } = await kv.put("c/lasting", "v");
+  const { revision } = await kv.put("c/forever", "v");
   for await (const event of kv.watch({ prefix: "c/", from: revision })) {
     if (event.kind !== "change") continue;
     assert.deepEqual(event.changes, [{ type: "delete", key: "c/ending", cause: "evicted" }]);
@@ -40,7 +40,7 @@ async function evictOverHttp(cluster: Cluster): Promise<void> {
     break;
   }
   await assert.rejects(kv.put("c/more", "v"), { code: "QUOTA_EXCEEDED" });
-  for (const key of ["c/lasting", "c/ending", "other"]) await ask(cluster, 2, `/v1/kv/${key}`);
+  for (const key of ["c/forever", "c/ending", "other"]) await ask(cluster, 2, `/v1/kv/${key}`);
   const { body } = await ask(cluster, 2, "/metrics");
   for (const name of ["cache_hits", "cache_misses", "evicted_keys"]) {
     assert.match(body, new RegExp(`^raft_kv_${name}_total(\\{.*\\})? 1$`, "mu"));

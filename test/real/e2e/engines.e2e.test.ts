@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { chooseEngine } from "../../../server/kv/1-store/engines/choose-engine.ts";
-import { BlockFile } from "../../../server/kv/1-store/engines/lasting/block-file.ts";
-import { readKept } from "../../../server/kv/1-store/engines/lasting/kept-file.ts";
-import type { Change } from "../../../server/kv/1-store/engines/lasting/layer.ts";
+import { BlockFile } from "../../../server/kv/1-store/engines/durable/block-file.ts";
+import { readKept } from "../../../server/kv/1-store/engines/durable/kept-file.ts";
+import type { Change } from "../../../server/kv/1-store/engines/durable/layer.ts";
 import { NodeFileSystem } from "../../../storage/index.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
 import {
@@ -153,7 +153,7 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   });
   if (disk === undefined) return context.skip("this machine does not permit mounting a tmpfs");
   const choice = chooseEngine("disk", disk.path);
-  assert.ok(choice.kind === "lasting");
+  assert.ok(choice.kind === "durable");
   disk.fill();
   // The second attempt finds the empty lock file of the first one.
   for (const _ of [1, 2]) assert.throws(() => choice.files.open(1), /ENOSPC/u);

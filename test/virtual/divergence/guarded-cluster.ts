@@ -15,7 +15,7 @@ import {
 } from "../../../server/kv/index.ts";
 import { assembleReplica, type ReplicaParts } from "../../../server/node/assemble-replica.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
-import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
+import type { CallRunner, Checkpointer } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import type { Replica } from "../../../server/replica/replica.ts";
 import {
@@ -200,7 +200,7 @@ export class GuardedNode {
       random: this.#random,
       storage,
       machine: this.machine,
-      keeper: this.#cluster.keeperFor(this),
+      checkpointer: this.#cluster.checkpointerFor(this),
       onProgress: clock.onProgress,
       cpuMs: () => clock.now() * this.#cluster.cpuShare,
       featureLevelMax: this.#cluster.featureLevel,
@@ -335,8 +335,8 @@ export class GuardedCluster {
     return { snapshotEntries: 40, segmentBytes: 64 * 1024 };
   }
 
-  /** Without a keeper, a node takes no checkpoints. */
-  keeperFor(_node: GuardedNode): StateKeeper | undefined {
+  /** Without a checkpointer, a node takes no checkpoints. */
+  checkpointerFor(_node: GuardedNode): Checkpointer | undefined {
     return undefined;
   }
 

@@ -1,13 +1,13 @@
 /** Nodes whose engine cannot save its checkpoints, on three replicas in virtual time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StateKeeper } from "../../../server/replica/index.ts";
+import type { Checkpointer } from "../../../server/replica/index.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
 
 /** Ten writes reach the limit on unsaved changes. */
 const WRITE_BYTES = 103 * 1024 * 1024;
 
-class FailingKeeper implements StateKeeper {
+class FailingCheckpointer implements Checkpointer {
   readonly found = undefined;
   readonly steps = 0;
   readonly unkeptMemoryBytes = 0;
@@ -41,13 +41,13 @@ class FailingKeeper implements StateKeeper {
   }
 }
 
-const keepers = new WeakMap<GuardedNode, FailingKeeper>();
+const checkpointers = new WeakMap<GuardedNode, FailingCheckpointer>();
 
 class DiskCluster extends GuardedCluster {
-  override keeperFor(node: GuardedNode): FailingKeeper {
-    const keeper = keepers.get(node) ?? new FailingKeeper(node);
-    keepers.set(node, keeper);
-    return keeper;
+  override checkpointerFor(node: GuardedNode): FailingCheckpointer {
+    const checkpointer = checkpointers.get(node) ?? new FailingCheckpointer(node);
+    checkpointers.set(node, checkpointer);
+    return checkpointer;
   }
 
   override get logSizes(): GuardedCluster["logSizes"] {
@@ -62,7 +62,7 @@ class DiskCluster extends GuardedCluster {
 
   setFailing(nodes: readonly GuardedNode[], fails: boolean): void {
     this.run(100);
-    for (const node of nodes) this.keeperFor(node).fails = fails;
+    for (const node of nodes) this.checkpointerFor(node).fails = fails;
   }
 
   recover(): void {
@@ -79,7 +79,7 @@ test("A single node refuses writes with the cause until a checkpoint succeeds", 
   const { leader } = cluster;
   cluster.setFailing([leader], true);
   assert.deepEqual(cluster.outcomesOf(30), ["applied", "unsaved"]);
-  assert.equal(cluster.keeperFor(leader).unkeptWrites, 10);
+  assert.equal(cluster.checkpointerFor(leader).unkeptWrites, 10);
   assert.deepEqual([leader.replica.isReady, leader.replica.checkpointTrouble], [false, "full"]);
   assert.equal(leader.read("linearizable")?.kind, "granted");
   cluster.recover();
@@ -91,7 +91,7 @@ test("A follower whose checkpoints fail stops taking writes, and the others go o
   cluster.setFailing([follower], true);
   assert.deepEqual(cluster.outcomesOf(60), ["applied"]);
   cluster.run(2_000);
-  assert.ok(cluster.keeperFor(follower).unkeptWrites < 20);
+  assert.ok(cluster.checkpointerFor(follower).unkeptWrites < 20);
   assert.equal(follower.replica.isReady, false);
   cluster.recover();
 });

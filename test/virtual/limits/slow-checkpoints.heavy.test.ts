@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLease } from "../../../server/kv/index.ts";
 import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
-import type { StateKeeper } from "../../../server/replica/index.ts";
+import type { Checkpointer } from "../../../server/replica/index.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, PUSH_MANY, resultOf } from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";
@@ -13,7 +13,7 @@ const ENTRY_BYTES = 100 * 1024 * 1024;
 const WORK_MS = 2_000;
 const COMMANDS = 4;
 
-class SlowKeeper implements StateKeeper {
+class SlowCheckpointer implements Checkpointer {
   readonly found = undefined;
   unkeptBytes = 0;
   readonly unkeptMemoryBytes = 0;
@@ -53,13 +53,13 @@ class SlowKeeper implements StateKeeper {
   }
 }
 
-const keepers = new WeakMap<GuardedNode, SlowKeeper>();
+const checkpointers = new WeakMap<GuardedNode, SlowCheckpointer>();
 
 class DiskCluster extends RedisCluster {
-  override keeperFor(node: GuardedNode): SlowKeeper {
-    const keeper = keepers.get(node) ?? new SlowKeeper(node);
-    keepers.set(node, keeper);
-    return keeper;
+  override checkpointerFor(node: GuardedNode): SlowCheckpointer {
+    const checkpointer = checkpointers.get(node) ?? new SlowCheckpointer(node);
+    checkpointers.set(node, checkpointer);
+    return checkpointer;
   }
 }
 
@@ -72,7 +72,7 @@ for (const [disks, leaderMs, followerMs] of [
     const cluster = new DiskCluster(1, LEVEL_7);
     const { leader, follower, nodes } = cluster;
     for (const node of nodes) {
-      cluster.keeperFor(node).msPerEntry = node === leader ? leaderMs : followerMs;
+      cluster.checkpointerFor(node).msPerEntry = node === leader ? leaderMs : followerMs;
     }
     const replies = Array.from({ length: COMMANDS }, () => cluster.send(follower, [PUSH_MANY]));
     cluster.run(COMMANDS * 9_000);
@@ -81,7 +81,7 @@ for (const [disks, leaderMs, followerMs] of [
       replies.map((_, at) => [`:${(at + 1) * MANY}`]),
     );
     assert.ok(cluster.areEqual());
-    for (const node of nodes) assert.equal(cluster.keeperFor(node).peakBytes, ENTRY_BYTES);
+    for (const node of nodes) assert.equal(cluster.checkpointerFor(node).peakBytes, ENTRY_BYTES);
   });
 }
 
@@ -99,23 +99,25 @@ function lagAfter(cluster: DiskCluster, late: GuardedNode, commands: number): nu
 test("a follower with a slower disk keeps up with a steady load of long commands", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { follower } = cluster;
-  cluster.keeperFor(follower).msPerEntry = 12_000;
+  cluster.checkpointerFor(follower).msPerEntry = 12_000;
   assert.equal(lagAfter(cluster, follower, 10), 0);
 });
 
 test("a follower that has fallen behind catches up under a steady load of long commands", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { follower, nodes } = cluster;
-  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 14_000 : 1;
+  for (const node of nodes)
+    cluster.checkpointerFor(node).msPerEntry = node === follower ? 14_000 : 1;
   assert.ok(lagAfter(cluster, follower, 6) >= 4);
-  for (const node of nodes) cluster.keeperFor(node).msPerEntry = 6_000;
+  for (const node of nodes) cluster.checkpointerFor(node).msPerEntry = 6_000;
   assert.equal(lagAfter(cluster, follower, 10), 0);
 });
 
 test("a follower's disk slows long commands to half of the leader's pace at most", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { follower, nodes, scheduler } = cluster;
-  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 1e9 : 1_000;
+  for (const node of nodes)
+    cluster.checkpointerFor(node).msPerEntry = node === follower ? 1e9 : 1_000;
   const fromMs = scheduler.nowMs;
   lagAfter(cluster, follower, 10);
   assert.ok(scheduler.nowMs - fromMs < 10 * 2 * (WORK_MS + 1_000));
@@ -132,7 +134,7 @@ test("small writes go on while a long command waits for a checkpoint", () => {
 
 test("a checkpoint that never ends delays a long command only up to the bound", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
-  for (const node of cluster.nodes) cluster.keeperFor(node).msPerEntry = 1e9;
+  for (const node of cluster.nodes) cluster.checkpointerFor(node).msPerEntry = 1e9;
   cluster.ask(cluster.follower, PUSH_MANY);
   const reply = cluster.send(cluster.follower, [PUSH_MANY]);
   // With the disk engine, the bound is a minute.
@@ -144,8 +146,8 @@ test("a checkpoint that never ends delays a long command only up to the bound", 
 
 test("a checkpoint on a hanging disk is not waited for up to the bound", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
-  Object.assign(cluster.keeperFor(cluster.leader), { msPerEntry: 1e9, hangs: true });
-  for (const node of cluster.followers) cluster.keeperFor(node).msPerEntry = 1;
+  Object.assign(cluster.checkpointerFor(cluster.leader), { msPerEntry: 1e9, hangs: true });
+  for (const node of cluster.followers) cluster.checkpointerFor(node).msPerEntry = 1;
   cluster.ask(cluster.follower, PUSH_MANY);
   const reply = cluster.send(cluster.follower, [PUSH_MANY]);
   cluster.run(4_000 + WORK_MS);
@@ -155,7 +157,7 @@ test("a checkpoint on a hanging disk is not waited for up to the bound", () => {
 test("followers elect a leader before they begin a long entry that has waited", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { leader, follower, followers } = cluster;
-  cluster.keeperFor(leader).msPerEntry = 1;
+  cluster.checkpointerFor(leader).msPerEntry = 1;
   cluster.ask(follower, PUSH_MANY);
   cluster.send(follower, [PUSH_MANY]);
   // The followers' checkpoints end after the leader's last message, and before their timeouts.
@@ -168,7 +170,7 @@ test("followers elect a leader before they begin a long entry that has waited", 
 test("followers with several long entries left elect a leader after the current one", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { leader, followers, nodes } = cluster;
-  cluster.keeperFor(leader).msPerEntry = 1;
+  cluster.checkpointerFor(leader).msPerEntry = 1;
   cluster.ask(leader, PUSH_MANY);
   cluster.run(100);
   const working = new Set<GuardedNode>();
@@ -204,7 +206,8 @@ test("a follower stays announced to members of 0.3.0 until its checkpoint has en
 test("a follower's checkpoint does not delay the end of a lease", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { leader, follower, nodes } = cluster;
-  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 12_000 : 1;
+  for (const node of nodes)
+    cluster.checkpointerFor(node).msPerEntry = node === follower ? 12_000 : 1;
   resultOf(cluster, leader, encodeLease({ kind: "grant", lease: 7, ttlMs: 3_000 }));
   cluster.send(leader, [PUSH_MANY]);
   cluster.run(2_900);
@@ -216,7 +219,7 @@ test("a follower's checkpoint does not delay the end of a lease", () => {
 test("a queue of long commands through the slowest follower has no unknown outcome", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const { follower } = cluster;
-  cluster.keeperFor(follower).msPerEntry = 12_000;
+  cluster.checkpointerFor(follower).msPerEntry = 12_000;
   const replies = Array.from({ length: 30 }, () => cluster.send(follower, [PUSH_MANY]));
   for (const reply of replies) {
     cluster.until("the next command is answered", () => reply.length > 0);
@@ -229,7 +232,8 @@ test("a queue of long commands through the slowest follower has no unknown outco
 test("without a leader, another follower's checkpoint does not delay a refusal", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   const [slow, fast = assert.fail()] = cluster.followers;
-  for (const node of cluster.nodes) cluster.keeperFor(node).msPerEntry = node === slow ? 1e9 : 1;
+  for (const node of cluster.nodes)
+    cluster.checkpointerFor(node).msPerEntry = node === slow ? 1e9 : 1;
   cluster.ask(fast, PUSH_MANY);
   cluster.run(WORK_MS);
   cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });

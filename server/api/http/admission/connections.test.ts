@@ -31,7 +31,7 @@ test("an address beyond this machine has only so many connections, and gets more
   assert(first.destroyed && !connections.isSpare(third));
 });
 
-test("where one address has too many, no other one gives way", () => {
+test("if one address has too many connections, no other address loses one", () => {
   const clock = new ManualClock();
   const connections = new Connections({ connectionsMax: 10, connectionsPerAddressMax: 1 }, clock);
   const other = busy(connections, "10.0.0.2");
@@ -55,7 +55,7 @@ test("this machine is counted with all, not by its address", () => {
   }
 });
 
-test("a moment after its last answer a connection does not give way yet", () => {
+test("a connection is not shed just after its last answer", () => {
   const clock = new ManualClock();
   const connections = new Connections({ connectionsMax: 1, connectionsPerAddressMax: 1 }, clock);
   const first = busy(connections, "10.0.0.1");

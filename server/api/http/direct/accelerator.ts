@@ -26,7 +26,7 @@ export class Accelerator {
   routeOf(method: string, target: string): AddedRoute | undefined {
     return this.#paths
       .routesOf(target)
-      .find((route) => route.method === method && route.shortCut !== undefined);
+      .find((route) => route.method === method && route.direct !== undefined);
   }
 
   answer(route: AddedRoute, request: RequestView): Answering {
@@ -42,10 +42,10 @@ export class Accelerator {
   }
 
   #serve(route: AddedRoute, deps: Deps, request: RequestView): Answering {
-    const { validator, shortCut, audit } = route;
-    assert(shortCut !== undefined, "the route is accelerated");
+    const { validator, direct, audit } = route;
+    assert(direct !== undefined, "the route is accelerated");
     const answering = andThen(validator.check(deps, request), (call) =>
-      isAnswer(call) ? call : shortCut(call),
+      isAnswer(call) ? call : direct(call),
     );
     if (audit === undefined) return answering;
     return andThen(answering, (answer) => {

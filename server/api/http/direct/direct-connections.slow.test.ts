@@ -130,7 +130,7 @@ for (const [fastPath, calls] of [
 }
 
 test("the parser of the fast path reads a request for each accelerated route", () => {
-  const accelerated = ROUTES.filter(({ shortCut }) => shortCut !== undefined);
+  const accelerated = ROUTES.filter(({ direct }) => direct !== undefined);
   assert.ok(accelerated.some(({ id }) => id === "addJob"));
   for (const { method, path } of accelerated) {
     const text = `${method} ${path.replace(/:\w+/u, "1")} HTTP/1.1\r\nHost: localhost\r\n\r\n`;

@@ -142,7 +142,7 @@ test("a page is bounded in the bytes that are sent", async () => {
   assert.equal(pages, 3);
 });
 
-test("there are so many long lists at a time; who does not read gives way to others", async () => {
+test("long lists are limited in number, and a client that does not read is shed", async () => {
   for (let key = 0; key < 1_000; key += 1) await put(`k/${key}`, "x".repeat(200));
   const slow = await get("?limit=1000");
   const quick = await get("?limit=1000");
@@ -161,7 +161,7 @@ test("there are so many long lists at a time; who does not read gives way to oth
   assert.equal(next.status, 200, "the place of one that was read is free");
   clock.nowMs += 1_001;
   assert.equal((await get("?limit=1000")).status, 200);
-  await assert.rejects(play(reader.read()), "what gave way does not look whole");
+  await assert.rejects(play(reader.read()), "a shed answer does not look whole");
 });
 
 test("values on their way are bounded in bytes, and HEAD and aborts hold nothing", async () => {

@@ -13,7 +13,7 @@ export interface AddedRoute extends Route {
   readonly group: Group;
   readonly validator: Validator;
   /** The function with which the accelerator may answer. */
-  readonly shortCut: ((call: RouteCall) => Answering) | undefined;
+  readonly direct: ((call: RouteCall) => Answering) | undefined;
 }
 
 type RouteHandler<Valid> = (c: Context<Env<RouteCall<Valid>>>) => Awaitable<Response>;
@@ -49,10 +49,10 @@ export class Resource {
     app.route("/", this.#app);
   }
 
-  #add(route: Route, handler: RouteHandler<Input>, shortCut: AddedRoute["shortCut"]): void {
+  #add(route: Route, handler: RouteHandler<Input>, direct: AddedRoute["direct"]): void {
     const { method, path, right, audit, middleware } = route;
     const validator = new Validator(route);
-    this.routes.push({ ...route, group: this.#group, validator, shortCut });
+    this.routes.push({ ...route, group: this.#group, validator, direct });
     if (right === "public") this.#app.on(method, path, anonymous);
     else if (route.protocol === "redis") this.#app.on(method, path, textErrors, authenticate);
     else this.#app.on(method, path, authenticate, rateLimit);

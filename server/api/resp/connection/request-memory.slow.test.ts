@@ -70,7 +70,7 @@ test("While the account is full, a large RESTORE is not unpacked", async () => {
   assert.match(await talker.command("RESTORE", "k", "0", payload, "REPLACE"), NO_MEMORY);
 });
 
-test("A stalled command and an idle MULTI give way to another port, and do nothing", async () => {
+test("A stalled command and an idle MULTI are shed for another port, and do nothing", async () => {
   const command = await client();
   const transaction = command.beside();
   await command.say(SET.slice(0, -10));

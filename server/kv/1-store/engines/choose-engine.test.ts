@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { checkEngine } from "./check-engine.ts";
 import { chooseEngine, EngineError } from "./choose-engine.ts";
-import { BlockFile } from "./lasting/block-file.ts";
-import { LastingEngine } from "./lasting/lasting-engine.ts";
+import { BlockFile } from "./durable/block-file.ts";
+import { DurableEngine } from "./durable/durable-engine.ts";
 
 test("each built-in choice of --engine gives a working engine", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-engine-"));
@@ -16,12 +16,12 @@ test("each built-in choice of --engine gives a working engine", (t) => {
   assert.ok(skipList.kind === "engine");
   checkEngine(skipList.open, { seeds: 1 });
   const disk = chooseEngine("disk", directory);
-  assert.ok(disk.kind === "lasting");
+  assert.ok(disk.kind === "durable");
   let number = 0;
   const open = () => {
     number += 1;
     const file = new BlockFile(disk.files.open(number), () => {});
-    return new LastingEngine(file, number % 2 === 0, () => {});
+    return new DurableEngine(file, number % 2 === 0, () => {});
   };
   checkEngine(open, { seeds: 2 });
 });

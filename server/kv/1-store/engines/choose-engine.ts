@@ -2,8 +2,8 @@
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { cwd } from "node:process";
+import type { EngineFiles } from "./durable/durable-engines.ts";
 import type { OpenEngine } from "./engine.ts";
-import type { EngineFiles } from "./lasting/lasting-engines.ts";
 import { type Lmdb, LmdbFiles } from "./lmdb.ts";
 import { SkipListEngine } from "./skip-list.ts";
 
@@ -17,8 +17,8 @@ export type EngineChoice =
   /** The default store, which needs no engine. */
   | { readonly kind: "memory" }
   | { readonly kind: "engine"; readonly open: OpenEngine }
-  /** An engine whose data survives the process: see lasting/. */
-  | { readonly kind: "lasting"; readonly files: EngineFiles };
+  /** An engine whose data survives the process: see durable/. */
+  | { readonly kind: "durable"; readonly files: EngineFiles };
 
 /**
  * `choice` is `memory`, `skip-list`, `disk` or the path of a module. Engines on a disk may use
@@ -31,7 +31,7 @@ export function chooseEngine(choice: string, directory: string): EngineChoice {
     case "skip-list":
       return { kind: "engine", open: () => new SkipListEngine() };
     case "disk":
-      return { kind: "lasting", files: new LmdbFiles(requireLmdb(), directory) };
+      return { kind: "durable", files: new LmdbFiles(requireLmdb(), directory) };
     default:
       return { kind: "engine", open: ownEngine(resolve(choice)) };
   }

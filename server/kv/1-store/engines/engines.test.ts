@@ -13,7 +13,7 @@ test("the skip list passes checkEngine", () => {
 });
 
 test("checkEngine finds an engine that does not copy values, ignores deletes or scans too far", () => {
-  class Keeper extends BtreeEngine {
+  class Retaining extends BtreeEngine {
     readonly #kept = new Map<string, Uint8Array>();
     override put(key: Uint8Array, value: Uint8Array): void {
       super.put(key, value);
@@ -34,7 +34,7 @@ test("checkEngine finds an engine that does not copy values, ignores deletes or 
       super.scan({ ...range, end: Buffer.concat([range.end, Buffer.of(0)]) }, visit);
     }
   }
-  for (const Broken of [Keeper, Forgetful, Inclusive]) {
+  for (const Broken of [Retaining, Forgetful, Inclusive]) {
     assert.throws(() => checkEngine(() => new Broken()), /with seed 1: /u, Broken.name);
   }
 });

@@ -12,9 +12,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { chooseEngine } from "./choose-engine.ts";
-import { BlockFile } from "./lasting/block-file.ts";
-import type { EngineFiles } from "./lasting/lasting-engines.ts";
-import { bytesOf, type Change } from "./lasting/layer.ts";
+import { BlockFile } from "./durable/block-file.ts";
+import type { EngineFiles } from "./durable/durable-engines.ts";
+import { bytesOf, type Change } from "./durable/layer.ts";
 
 const CHANGES: readonly Change[] = Array.from({ length: 5_000 }, (_, n) => [
   `key ${String(n).padStart(5, "0")}`,
@@ -23,7 +23,7 @@ const CHANGES: readonly Change[] = Array.from({ length: 5_000 }, (_, n) => [
 
 function filesIn(directory: string): EngineFiles {
   const choice = chooseEngine("disk", directory);
-  assert.ok(choice.kind === "lasting");
+  assert.ok(choice.kind === "durable");
   return choice.files;
 }
 

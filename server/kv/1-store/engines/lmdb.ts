@@ -4,7 +4,7 @@
  *
  * - Background writes become durable transaction by transaction, on a thread of LMDB.
  * - LMDB reads through a memory mapping, and crashes the process if the file has a hole. It does
- *   not verify data (lasting/block-file.ts does).
+ *   not verify data (durable/block-file.ts does).
  */
 import {
   appendFileSync,
@@ -21,8 +21,8 @@ import {
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
 import { SystemClock } from "../../../platform/clock.ts";
-import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "./lasting/disk-map.ts";
-import type { EngineFiles } from "./lasting/lasting-engines.ts";
+import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "./durable/disk-map.ts";
+import type { EngineFiles } from "./durable/durable-engines.ts";
 
 /** The part of the package that is used. */
 export interface Lmdb {

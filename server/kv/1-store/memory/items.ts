@@ -2,8 +2,8 @@
  * Finds items by slot or position, and links the versions of a key.
  *
  * - The slot of a key leads to its newest version, and each version to the previous one, as long
- *   as the previous one can be read; `next` leads in the other direction. Milestones are shortcuts
- *   to older versions.
+ *   as the previous one can be read; `next` leads in the other direction. Milestones are skip
+ *   pointers to older versions.
  */
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";

@@ -5,7 +5,7 @@
  * - slot: a number for each key, which leads to its newest item;
  * - settled: an item without a readable older version, which the cleaner (cleaner.ts) may move;
  * - dead: an item that cannot be reached any more;
- * - milestone: a shortcut to older versions (milestones.ts).
+ * - milestone: a skip pointer to older versions (milestones.ts).
  *
  * There is no object for a key or a value, so the garbage collector has no work with them.
  *

@@ -1,5 +1,5 @@
 /**
- * Shortcuts to old versions of keys that are written frequently. Without them, a read of an old
+ * Skip pointers to old versions of keys that are written often. Without them, a read of an old
  * value would pass all newer versions, which can be hundreds of thousands.
  *
  * - Each sixteenth version of a key is a milestone, as long as the previous one can be read.

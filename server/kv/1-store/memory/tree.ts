@@ -313,7 +313,7 @@ export class KeyTree {
     node.check();
     assert(node.count > 0 || node === this.#root, "only the root may be empty");
     if (node.children === undefined) return { keys: node.count, depth: 1 };
-    assert(node.count > 1 || node !== this.#root, "a root with one child gives way to it");
+    assert(node.count > 1 || node !== this.#root, "the only child of a root replaces it");
     const below = node.children.map((child, index) => {
       assert(child.least === node.slotAt(index), "an entry is the least key of its child");
       return this.#check(child);

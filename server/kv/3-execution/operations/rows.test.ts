@@ -7,6 +7,7 @@ import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { idAt } from "../formats/stream-id.ts";
 import { keysWrittenBy, namedBy, rightsOf } from "./table.ts";
 
+const LIMITS = { pageBytes: 1024, cursorPageBytes: 1024, heldBytesMax: 1024 };
 const key = "key";
 const to = "target";
 const value = "v";
@@ -17,7 +18,7 @@ const hash = { key, of: "hash" } as const;
 const names = { shows: "all", pick: { by: "name", names: ["a", "b", "c"] } } as const;
 const always = { when: "always", than: "any" } as const;
 const element = { name: "a", value, score: 0 };
-const id = idAt(1, 1);
+const id = idAt(1);
 
 /** Where an operation has a list, the list has three items. */
 const EXAMPLES: { readonly [Kind in Operation["kind"]]: Omit<OperationOf<Kind, string>, "kind"> } =
@@ -48,10 +49,10 @@ const EXAMPLES: { readonly [Kind in Operation["kind"]]: Omit<OperationOf<Kind, s
     "remove-items": { key, count: 1, value },
     trim: { key, first: 0, last: 0 },
     "change-stream": { key, change: { does: "delete", ids: [id, id, id] } },
-    "read-stream": { key, part: { of: "state" } },
+    "read-stream": { key, part: { part: "state" } },
     "change-queue": { key, change: { does: "move", to, limit: 1 } },
     "add-job": { key, value, delayMs: 0, atMs: 0 },
-    "acknowledge-job": { key, receipt: { id, deliveries: 1 } },
+    "acknowledge-job": { key, receipt: { id, revision: 1 } },
   };
 
 const OPERATIONS = Object.entries(EXAMPLES).map(
@@ -90,8 +91,8 @@ test("Every read of one key can be answered outside the log", () => {
   const { reader } = new KvStateMachine({});
   for (const operation of OPERATIONS) {
     if (!("key" in operation) || keysWrittenBy(operation).length > 0) continue;
-    const paused = reader.withCollections.pausable();
-    const steps = paused.read([inRanges(operation)], { bytes: 1024 });
+    const paused = reader.withCollections.pausable(LIMITS);
+    const steps = paused.evaluate([inRanges(operation)]);
     let step = steps.next();
     while (step.done !== true) step = steps.next();
     assert.ok(Array.isArray(step.value), operation.kind);

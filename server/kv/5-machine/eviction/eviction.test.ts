@@ -114,7 +114,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
   test(`${name}: whatever a leader names, only unprotected keys of the quota are evicted`, () => {
     const cache = new Cache(openStore);
     const elsewhere = keyIn(1, "c/value");
-    for (const key of ["b", "c/value", "c/kept/a", "c/volatile/lasting", "d", elsewhere]) {
+    for (const key of ["b", "c/value", "c/kept/a", "c/volatile/forever", "d", elsewhere]) {
       cache.put(key);
     }
     cache.put("c/volatile/ending", HOUR);
@@ -135,7 +135,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
     cache.quota("c/", { keysMax: 1, evict: "allkeys" });
     const before = cache.machine.revision;
     cache.name(all);
-    const kept = ["c/kept/a", "c/kept/set", "c/leased", "c/stream", "c/volatile/lasting"];
+    const kept = ["c/kept/a", "c/kept/set", "c/leased", "c/stream", "c/volatile/forever"];
     assert.deepEqual(cache.keys(), ["b", ...kept, "d"]);
     assert.equal(cache.keys(1).length, 1);
     assert.equal(cache.machine.revision, before + 1);
@@ -273,11 +273,11 @@ test("a write is refused only if no eviction could make room for it", () => {
     cache.put(key, expiry, "v".repeat(length));
   for (const key of ["a", "b", "c"]) assert.equal(putOf(key, 1_500, HOUR), "done");
   assert.equal(putOf("a", 1_900, HOUR), "over-quota", "the key would be larger than the quota");
-  assert.equal(putOf("lasting", 1_000), "done");
+  assert.equal(putOf("forever", 1_000), "done");
   assert.equal(putOf("d", 1_000, HOUR), "over-quota", "too much is protected");
   assert.equal(putOf("d", 400, HOUR), "done");
   cache.evict();
-  assert.ok(cache.keys().includes("lasting"));
+  assert.ok(cache.keys().includes("forever"));
   assert.ok((cache.machine.reader.quotas[0]?.bytes ?? Infinity) <= 2_000);
 });
 

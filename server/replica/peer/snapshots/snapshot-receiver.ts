@@ -92,7 +92,7 @@ export class SnapshotReceiver {
   async #begin(piece: SnapshotPiece): Promise<string> {
     const present = this.#intake;
     if (present !== undefined) {
-      if (!present.givesWayTo(piece)) return "BUSY";
+      if (!present.mayBeReplacedBy(piece)) return "BUSY";
       this.#drop(present);
     }
     const intake = new Intake(piece, this.#store.receiveSnapshot());
@@ -167,7 +167,7 @@ class Intake {
    * Whether the new snapshot may replace this one: it is from the same sender or from a newer
    * leader, or this one has stalled.
    */
-  givesWayTo({ envelope }: SnapshotPiece): boolean {
+  mayBeReplacedBy({ envelope }: SnapshotPiece): boolean {
     const { from, term } = this.envelope;
     return envelope.from === from || envelope.term > term || this.idleTicks > QUIET_TICKS;
   }

@@ -56,7 +56,7 @@ import type { Port } from "../environment/simulated-network.ts";
 import { SimulatedTransport } from "../environment/simulated-transport.ts";
 import { STEP_MS_MAX } from "../environment/work.ts";
 import { DiskFaults } from "../faults/disk-faults.ts";
-import { type LastingStore, lastingStoreOf } from "./lasting-store.ts";
+import { type DurableStore, durableStoreOf } from "./durable-store.ts";
 import { longRulesOf } from "./long-parts.ts";
 import { imagesOf } from "./memory-images.ts";
 import {
@@ -234,16 +234,16 @@ export class SimulatedNode {
 
   #open(clock: SimulatedClock): void {
     if (this.settings.founding !== undefined) this.#recall = findRecall(this.#place(clock));
-    const lasting = this.#lastingStore(clock);
+    const durable = this.#durableStore(clock);
     const place = this.#storageOptions(clock);
-    const hasImages = lasting === undefined && this.settings.hasImages === true;
+    const hasImages = durable === undefined && this.settings.hasImages === true;
     const image = hasImages ? new ImageFile(place, "simulated", this.#log) : undefined;
-    const findKept = image ? () => image.take() : lasting?.findKept;
+    const findKept = image ? () => image.take() : durable?.findKept;
     const options = { ...place, findKept };
     const opened = this.faults.takeIgnoresSavedState()
       ? this.#openWhole(options)
       : openOrSurvey(options, this.#initialConfiguration);
-    if (opened.kind === "whole") this.#process = this.#serve(clock, opened.storage, lasting, image);
+    if (opened.kind === "whole") this.#process = this.#serve(clock, opened.storage, durable, image);
     else {
       image?.removeSync();
       this.#beginRepair(clock, options, opened.survey);
@@ -324,19 +324,19 @@ export class SimulatedNode {
   }
 
   /** Returns undefined for nodes that use the store in memory. */
-  #lastingStore(clock: SimulatedClock): LastingStore | undefined {
+  #durableStore(clock: SimulatedClock): DurableStore | undefined {
     if (!this.settings.mixesEngines || this.id % 2 !== 0) return undefined;
     const fileSystem = this.drive.mount(clock);
     const { tally } = this.#around;
     const mint = (): number => this.#mint();
     const { id: nodeId } = this;
-    return lastingStoreOf({ disk: this.faults.engines, fileSystem, clock, nodeId, tally, mint });
+    return durableStoreOf({ disk: this.faults.engines, fileSystem, clock, nodeId, tally, mint });
   }
 
   #serve(
     clock: SimulatedClock,
     storage: Storage,
-    lasting: LastingStore | undefined,
+    durable: DurableStore | undefined,
     image: ImageFile | undefined,
   ): Process {
     this.#enter(storage.identity.clusterId);
@@ -345,7 +345,7 @@ export class SimulatedNode {
     this.durable.recovered(storage);
     this.#watch.configurations.recovered(storage.restored);
     this.faults.served(storage.isRecovering);
-    const openStore = lasting?.openStore ?? openMemoryStore;
+    const openStore = durable?.openStore ?? openMemoryStore;
     const machine = new WatchedMachine(
       this.id,
       new KvStateMachine({
@@ -377,7 +377,7 @@ export class SimulatedNode {
       random: this.#random,
       storage: watched,
       machine,
-      keeper: lasting?.keeperOf(machine),
+      checkpointer: durable?.checkpointerOf(machine),
       images: imagesOf(image, machine, this.#around.tally),
       onProgress: clock.onProgress,
       featureLevelMax: this.featureLevelMax,

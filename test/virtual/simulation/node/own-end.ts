@@ -2,7 +2,7 @@
  * The errors with which a simulated process may end by itself, because something happened to its
  * disk. Every other error is a fault of the program.
  */
-import { RottenFileError } from "../../../../server/kv/1-store/engines/lasting/block-file.ts";
+import { RottenFileError } from "../../../../server/kv/1-store/engines/durable/block-file.ts";
 import {
   CorruptionError,
   FileSystemError,

@@ -1,8 +1,8 @@
 /** An engine in memory, based on the B+tree of sorted-btree. */
 import sortedBtree from "sorted-btree";
 import { assert } from "../../../../../raft/index.ts";
+import { bytesOf, compare, textOf } from "../durable/layer.ts";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
-import { bytesOf, compare, textOf } from "../lasting/layer.ts";
 
 /** Keys are strings with one character per byte, so `<` compares the bytes. */
 export class BtreeEngine implements Engine {

@@ -3,8 +3,8 @@
  * failure loses unflushed data, and bits can flip.
  */
 
-import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "../lasting/disk-map.ts";
-import type { EngineFiles } from "../lasting/lasting-engines.ts";
+import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "../durable/disk-map.ts";
+import type { EngineFiles } from "../durable/durable-engines.ts";
 import { BtreeEngine } from "./btree.ts";
 
 interface Held {

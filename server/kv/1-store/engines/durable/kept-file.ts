@@ -1,5 +1,5 @@
 /**
- * The list beside an engine's file (see lasting-engine.ts), in the chunks of a state file:
+ * The list beside an engine's file (see durable-engine.ts), in the chunks of a state file:
  *
  *     kind 1 | ...
  *     1: the mark of the engine that it belongs to, which is also in that engine

@@ -16,7 +16,7 @@ import {
 import type { Place } from "./place.ts";
 import { readBackup } from "./source.ts";
 
-export class JournalKeeper {
+export class JournalArchiver {
   readonly #place: Place;
   readonly #cluster: string;
   /** The position of the last entry in a file. */
@@ -34,14 +34,14 @@ export class JournalKeeper {
   }
 
   /** Continues after the last entry in the place, or after a newer backup. */
-  static async open(place: Place, cluster: string, backupIndex: number): Promise<JournalKeeper> {
+  static async open(place: Place, cluster: string, backupIndex: number): Promise<JournalArchiver> {
     const newest = piecesOf(cluster, await place.list()).at(-1);
     let kept = positionAt(backupIndex);
     if (newest !== undefined) {
       const found = await lastOf(place.addressOf(newest.name));
       if (found !== undefined) kept = found;
     }
-    return new JournalKeeper(place, cluster, kept);
+    return new JournalArchiver(place, cluster, kept);
   }
 
   /** The next entries to request are those after this one. */

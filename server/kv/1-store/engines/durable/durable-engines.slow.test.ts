@@ -6,8 +6,8 @@ import type { CrashKeeps } from "../../../../../storage/testing/simulated-disk.t
 import { SimulatedFileSystem } from "../../../../../storage/testing/simulated-file-system.ts";
 import type { Engine } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
+import { DurableEngines } from "./durable-engines.ts";
 import { readChanges, saveKept } from "./kept-file.ts";
-import { LastingEngines } from "./lasting-engines.ts";
 import { bytesOf, type Change, textOf } from "./layer.ts";
 
 const WRITER = { clusterId: "test", nodeId: 1, incarnation: 1 };
@@ -30,10 +30,10 @@ class Machine {
     this.#random = random;
   }
 
-  start(): LastingEngines {
+  start(): DurableEngines {
     const due: (() => void)[] = [];
     this.#due = due;
-    return new LastingEngines({
+    return new DurableEngines({
       fileSystem: this.#fileSystem,
       directory: "/engine",
       writer: WRITER,
@@ -176,10 +176,10 @@ class Starts {
   #count = 0;
 
   /** `isRead` decides whether the whole file is read before it is used. */
-  next({ isRead = true, runs = true } = {}): LastingEngines {
+  next({ isRead = true, runs = true } = {}): DurableEngines {
     this.#count += 1;
     const mark = `mark ${this.#count}`;
-    return new LastingEngines({
+    return new DurableEngines({
       fileSystem: this.fileSystem,
       directory: "/engine",
       writer: WRITER,

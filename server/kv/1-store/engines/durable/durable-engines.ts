@@ -1,5 +1,5 @@
 /**
- * The lasting engines of a data directory: the one in use, the one that an earlier process saved,
+ * The durable engines of a data directory: the one in use, the one that an earlier process saved,
  * and their numbers.
  *
  *     state-N    the saved state of engine N (kept-file.ts)
@@ -24,8 +24,8 @@ import {
 } from "../../../../../storage/index.ts";
 import { BlockFile } from "./block-file.ts";
 import type { DiskMap } from "./disk-map.ts";
+import { DurableEngine, type Spilling } from "./durable-engine.ts";
 import { type Kept, readChanges, readKept, saveKept } from "./kept-file.ts";
-import { LastingEngine, type Spilling } from "./lasting-engine.ts";
 import { bytesOf, changesOf, textOf } from "./layer.ts";
 import { SpilledLayer } from "./spilled-layer.ts";
 
@@ -38,7 +38,7 @@ export interface EngineFiles {
   remove(number: number): void;
 }
 
-export interface LastingOptions {
+export interface DurableOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly writer: Identity;
@@ -58,7 +58,7 @@ interface Current {
   readonly number: number;
   readonly mark: string;
   readonly file: BlockFile;
-  readonly engine: LastingEngine;
+  readonly engine: DurableEngine;
   isFlushed: boolean;
 }
 
@@ -75,8 +75,8 @@ const KEPT_NAME = /^(state|trial)-(\d+)$/u;
 /** About twenty milliseconds. */
 const BLOCKS_AT_START = 4_000;
 
-export class LastingEngines {
-  readonly #options: LastingOptions;
+export class DurableEngines {
+  readonly #options: DurableOptions;
   #kept: Found | undefined;
   #newest = 0;
   #current: Current | undefined;
@@ -92,7 +92,7 @@ export class LastingEngines {
   #steps = 0;
   #onRest: () => void = () => {};
 
-  constructor(options: LastingOptions) {
+  constructor(options: DurableOptions) {
     this.#options = options;
     const { fileSystem, directory, files } = options;
     fileSystem.makeDirectorySync(directory);
@@ -137,7 +137,7 @@ export class LastingEngines {
   }
 
   /** Creates an empty engine. */
-  open(): LastingEngine {
+  open(): DurableEngine {
     this.#newest += 1;
     const number = this.#newest;
     const mark = this.#options.mintMark();
@@ -147,7 +147,7 @@ export class LastingEngines {
   }
 
   /** Returns the saved engine. */
-  resume(): { engine: LastingEngine; state: readonly Uint8Array[] } {
+  resume(): { engine: DurableEngine; state: readonly Uint8Array[] } {
     const kept = this.#kept;
     if (kept === undefined) throw new Error("an engine was found");
     this.#kept = undefined;
@@ -316,9 +316,9 @@ export class LastingEngines {
     });
   }
 
-  #use(number: number, mark: string, file: BlockFile, isKept: boolean): LastingEngine {
+  #use(number: number, mark: string, file: BlockFile, isKept: boolean): DurableEngine {
     const spilling = { ...this.#options.spilling, open: () => this.#spilledLayerOf(number) };
-    const engine = new LastingEngine(file, isKept, () => this.#remove(number), spilling);
+    const engine = new DurableEngine(file, isKept, () => this.#remove(number), spilling);
     this.#current = { number, mark, file, engine, isFlushed: isKept };
     return engine;
   }

@@ -1,5 +1,5 @@
 /**
- * The map of bytes on disk below a lasting engine. Its data may be damaged, so the caller verifies
+ * The map of bytes on disk below a durable engine. Its data may be damaged, so the caller verifies
  * it. Types only.
  */
 

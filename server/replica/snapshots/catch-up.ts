@@ -49,7 +49,7 @@ interface Backlog {
 }
 
 /** The follower's side. */
-export class ShortcutRequests {
+export class CatchUpRequests {
   readonly #deps: RequestDeps;
   #backlog: Backlog | undefined;
   #notBeforeMs: MonotonicMs = 0;
@@ -128,7 +128,7 @@ interface OfferDeps {
 }
 
 /** The leader's side. */
-export class ShortcutOffers {
+export class CatchUpOffers {
   readonly #deps: OfferDeps;
   readonly #sendingSinceMs = new Map<NodeId, MonotonicMs>();
   readonly #notBeforeMs = new Map<NodeId, MonotonicMs>();

@@ -42,7 +42,7 @@ export interface Spilling {
   readonly onFailed: (error: unknown) => void;
 }
 
-export class LastingEngine implements Engine {
+export class DurableEngine implements Engine {
   readonly #file: BlockFile;
   readonly #remove: () => void;
   /** Sorted from the newest, which receives writes. */

@@ -1,5 +1,5 @@
 /**
- * The file of a lasting engine: an ordered map of bytes that detects any damage of the file.
+ * The file of a durable engine: an ordered map of bytes that detects any damage of the file.
  * Entries are in blocks (block.ts), whose ranges follow each other from the lowest key to the
  * highest. Each block is checked on every read, and so is each separate value: an entry that exists
  * is what was written, and a missing one was never there.

@@ -26,7 +26,7 @@ interface Opening {
   readonly session: Promise<Session>;
 }
 
-export class SessionKeeper {
+export class CurrentSession {
   readonly #calls: SessionCalls;
   #session: Session | undefined = undefined;
   #opening: Opening | undefined = undefined;

@@ -1,13 +1,13 @@
 /** The persistent engine of a simulated node, composed as in server/node/kept-state.ts. */
 import assert from "node:assert/strict";
 import type { SnapshotMetadata } from "../../../../raft/index.ts";
-import { LastingEngines } from "../../../../server/kv/1-store/engines/lasting/lasting-engines.ts";
+import { DurableEngines } from "../../../../server/kv/1-store/engines/durable/durable-engines.ts";
 import {
   type TwinDisk,
   TwinFiles,
 } from "../../../../server/kv/1-store/engines/testing/twin-files.ts";
 import type { OpenStore } from "../../../../server/kv/index.ts";
-import { KeptState, lastingStore } from "../../../../server/node/kept-state.ts";
+import { durableStore, KeptState } from "../../../../server/node/kept-state.ts";
 import type { FileSystem } from "../../../../storage/index.ts";
 import type { WatchedMachine } from "../checks/watched.ts";
 import type { SimulatedClock } from "../environment/simulated-clock.ts";
@@ -21,13 +21,13 @@ const BLOCKS_AT_START = 1;
 /** This is small, so that a few commands spill a layer. */
 const LAYER_BYTES_MAX = 16_000;
 
-export interface LastingStore {
+export interface DurableStore {
   readonly openStore: OpenStore;
   readonly findKept: () => SnapshotMetadata | undefined;
-  readonly keeperOf: (machine: WatchedMachine) => KeptState;
+  readonly checkpointerOf: (machine: WatchedMachine) => KeptState;
 }
 
-export interface LastingParts {
+export interface DurableParts {
   readonly disk: TwinDisk;
   readonly fileSystem: FileSystem;
   readonly clock: SimulatedClock;
@@ -36,9 +36,9 @@ export interface LastingParts {
   readonly mint: () => number;
 }
 
-export function lastingStoreOf(parts: LastingParts): LastingStore {
+export function durableStoreOf(parts: DurableParts): DurableStore {
   const { disk, fileSystem, clock, nodeId, tally, mint } = parts;
-  const engines = new LastingEngines({
+  const engines = new DurableEngines({
     fileSystem,
     directory: DIRECTORY,
     writer: { clusterId: "simulated", nodeId, incarnation: 0 },
@@ -55,18 +55,18 @@ export function lastingStoreOf(parts: LastingParts): LastingStore {
       });
     },
   });
-  const openStore = lastingStore(engines, NEAR_BYTES_MAX);
+  const openStore = durableStore(engines, NEAR_BYTES_MAX);
   return {
     openStore,
     findKept: () => engines.found?.metadata,
-    keeperOf: (machine) => new WatchedKeeper(machine, engines, tally),
+    checkpointerOf: (machine) => new WatchedCheckpointer(machine, engines, tally),
   };
 }
 
-class WatchedKeeper extends KeptState {
+class WatchedCheckpointer extends KeptState {
   readonly #tally: Tally;
 
-  constructor(machine: WatchedMachine, engines: LastingEngines, tally: Tally) {
+  constructor(machine: WatchedMachine, engines: DurableEngines, tally: Tally) {
     super(machine, engines);
     this.#tally = tally;
   }

@@ -6,7 +6,7 @@ import { checkEngine } from "../check-engine.ts";
 import type { PassingBytes } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
 import { BlockFile } from "./block-file.ts";
-import { LastingEngine, type Spilling } from "./lasting-engine.ts";
+import { DurableEngine, type Spilling } from "./durable-engine.ts";
 import { bytesOf, DELETED, Layer, textOf } from "./layer.ts";
 import { SpilledLayer } from "./spilled-layer.ts";
 
@@ -23,7 +23,7 @@ function spillingTo(files: TwinFiles, layerBytesMax: number): Spilling {
 }
 
 /** An engine that closes and writes layers while it is used, in steps of random length. */
-class BusyEngine extends LastingEngine {
+class BusyEngine extends DurableEngine {
   readonly #random: SeededRandom;
   readonly #due: (() => void)[];
   #isAbsorbing = false;
@@ -85,7 +85,7 @@ test("An engine gives the same answers while its changes are being saved", () =>
 test("Keys that were added and deleted since the last save cost a scan nothing", () => {
   const due: (() => void)[] = [];
   const files = new TwinFiles(new TwinDisk(), (run) => due.push(run));
-  const engine = new LastingEngine(new BlockFile(files.open(1), assert.ifError), true, () => {});
+  const engine = new DurableEngine(new BlockFile(files.open(1), assert.ifError), true, () => {});
   const job = (n: number): Buffer => bytesOf(`job ${10_000 + n}`);
   for (let n = 0; n < 3_000; n += 1) {
     if (n === 1_000) engine.beginKeeping();
@@ -108,7 +108,7 @@ test("Keys that were added and deleted since the last save cost a scan nothing",
 
 const item = (n: number): Buffer => bytesOf(`item ${10_000 + n}`);
 
-function firstItem(engine: LastingEngine, reverse: boolean, from = 0, to = 9_999) {
+function firstItem(engine: DurableEngine, reverse: boolean, from = 0, to = 9_999) {
   let first: number | undefined;
   engine.scan({ start: item(from), end: item(to), reverse }, (key) => {
     first = Number(Buffer.from(key).toString().slice(5)) - 10_000;
@@ -122,7 +122,7 @@ for (const place of ["the file", "an older layer"]) {
     test(`pops from the ${reverse ? "end" : "start"} of ${place} take linear time`, () => {
       const count = 1_000;
       const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
-      const engine = new LastingEngine(file, true, () => {});
+      const engine = new DurableEngine(file, true, () => {});
       const items = Array.from({ length: count }, (_, n) => item(n));
       if (place === "the file") file.load(items.map((one) => [`${one}`, one] as const).values());
       else for (const one of items) engine.put(one, one);
@@ -141,7 +141,7 @@ for (const place of ["the file", "an older layer"]) {
 
 test("a scan that ends early does not pass over the deleted keys behind its end", () => {
   const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
-  const engine = new LastingEngine(file, true, () => {});
+  const engine = new DurableEngine(file, true, () => {});
   file.load([[`${item(0)}`, item(0)] as const].values());
   for (let n = 1; n < 1_000; n += 1) engine.put(item(n), item(n));
   engine.beginKeeping();
@@ -164,7 +164,7 @@ for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on
       const isPut = random.below(2) === 0;
       const to = from + (random.below(2) === 0 ? 1 : random.below(200));
       // Few writes go through the busy engine, whose saves would remove the deleted keys.
-      const { put, delete: remove } = round % 20 === 0 ? engine : LastingEngine.prototype;
+      const { put, delete: remove } = round % 20 === 0 ? engine : DurableEngine.prototype;
       for (let n = from; n < to; n += 1) {
         if (isPut) put.call(engine, item(n), item(n));
         else remove.call(engine, item(n));
@@ -183,7 +183,7 @@ for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on
 
 const KEYS = Array.from({ length: 100 }, (_, n) => `key ${100 + n}`);
 
-function keysIn(engine: LastingEngine, reverse = false): readonly string[] {
+function keysIn(engine: DurableEngine, reverse = false): readonly string[] {
   const keys: string[] = [];
   const range = { start: bytesOf("key"), end: bytesOf("kez"), reverse };
   engine.scan(range, (key) => keys.push(textOf(key)) > 0);
@@ -195,7 +195,7 @@ test("spilled deletions hide their own keys and no others", () => {
     const files = new TwinFiles(new TwinDisk(), (run) => run());
     const file = new BlockFile(files.open(1), assert.ifError);
     file.load(KEYS.map((key) => [key, bytesOf("")] as const).values());
-    const engine = new LastingEngine(file, true, () => {}, spillingTo(files, 1));
+    const engine = new DurableEngine(file, true, () => {}, spillingTo(files, 1));
     const left = reverse ? KEYS.slice(0, 50) : KEYS.slice(50);
     for (const key of KEYS) if (!left.includes(key)) engine.delete(bytesOf(key));
     // The second scan uses the gap that the first one has found.
@@ -206,7 +206,7 @@ test("spilled deletions hide their own keys and no others", () => {
 test("a temporary file is removed after its checkpoint, or with its engine", () => {
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);
-  const engine = new LastingEngine(file, true, () => {}, spillingTo(files, 1_000));
+  const engine = new DurableEngine(file, true, () => {}, spillingTo(files, 1_000));
   for (const key of KEYS) engine.put(bytesOf(key), bytesOf(""));
   const closed = engine.beginKeeping();
   engine.put(bytesOf("later"), Buffer.alloc(1_000));
@@ -221,7 +221,7 @@ test("changes stay in memory while the disk is too full to spill them", (context
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);
   const onFailed = context.mock.fn();
-  const engine = new LastingEngine(file, true, () => {}, { ...spillingTo(files, 1_000), onFailed });
+  const engine = new DurableEngine(file, true, () => {}, { ...spillingTo(files, 1_000), onFailed });
   const full = context.mock.method(BlockFile.prototype, "load", () => {
     throw new Error("ENOSPC");
   });
@@ -236,7 +236,7 @@ test("changes stay in memory while the disk is too full to spill them", (context
 test("a broken invariant while spilling is not taken for a full disk", (context) => {
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);
-  const engine = new LastingEngine(file, true, () => {}, {
+  const engine = new DurableEngine(file, true, () => {}, {
     ...spillingTo(files, 1),
     onFailed() {},
   });
@@ -249,7 +249,7 @@ test("a broken invariant while spilling is not taken for a full disk", (context)
 test("A scan does not pass over spilled keys that were added and deleted", (context) => {
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);
-  const engine = new LastingEngine(file, true, () => {}, spillingTo(files, 1));
+  const engine = new DurableEngine(file, true, () => {}, spillingTo(files, 1));
   for (const key of KEYS) engine.put(bytesOf(key), bytesOf(""));
   for (const key of KEYS.slice(0, -1)) engine.delete(bytesOf(key));
   const looks = context.mock.method(SpilledLayer.prototype, "nextValue");
