@@ -129,14 +129,18 @@ interface Pause {
   /** Whether the leaving client has had no reply before. */
   readonly isNew?: boolean;
   readonly isAlone?: boolean;
+  /** Whether no client has asked a Sentinel. */
+  readonly isUnused?: boolean;
 }
 
 /** Returns the counter after a pause, in which one client has sent INCR and closed its side. */
-async function countAfter({ pauseMs, longWorkMs = 0, isNew, isAlone }: Pause): Promise<string> {
+async function countAfter(pause: Pause): Promise<string> {
+  const { pauseMs, longWorkMs = 0, isNew, isAlone, isUnused } = pause;
   const node = new PortNode(1, true);
   const { clock } = node.gateway;
   node.gateway.raiseLevel(3);
-  if (isAlone !== true) meetOtherSentinel(node);
+  if (isAlone === true) await node.atSentinel().command("SENTINEL", "masters");
+  else await meetOtherSentinel(node, isUnused !== true);
   const server = await listening(node, false);
   const leaving = connect({ port: server.port, host: "127.0.0.1" });
   if (isNew !== true) {
@@ -152,13 +156,14 @@ async function countAfter({ pauseMs, longWorkMs = 0, isNew, isAlone }: Pause): P
   return told;
 }
 
-function meetOtherSentinel(node: PortNode): void {
+async function meetOtherSentinel(node: PortNode, isAsked: boolean): Promise<void> {
   const wires = new Wires();
   const other = new PortNode(2, true);
   wires.join(1, node);
   wires.join(2, other);
   wires.connect(1, 2);
   wires.connect(2, 1);
+  if (isAsked) await other.atSentinel().command("SENTINEL", "masters");
   other.gateway.clock.advance(1_000);
   wires.deliver();
 }
@@ -172,6 +177,7 @@ for (const [situation, pause] of Object.entries<Pause>({
   "after long work": { pauseMs: 10_000, longWorkMs: 9_000 },
   "after a hang, if the client has had no reply yet": { pauseMs: 3_000, isNew: true },
   "after a hang, if no other node has a Sentinel port": { pauseMs: 3_000, isAlone: true },
+  "after a hang, if no client has asked a Sentinel": { pauseMs: 3_000, isUnused: true },
 })) {
   test(`A client that has closed its side is served ${situation}`, async () => {
     assert.equal(await countAfter(pause), ":2\r\n+OK\r\n");

@@ -31,8 +31,9 @@ const PINNED: readonly (readonly [Talk, hex: string])[] = [
       epoch: 4,
       master: 3,
       isMasterDown: true,
+      isUsed: true,
     },
-    "07010000006101000000020400000000000000030000000000000001",
+    "0701000000610100000002040000000000000003000000000000000101",
   ],
 ];
 

@@ -48,6 +48,8 @@ export interface Beacon {
   readonly epoch: number;
   readonly master: number;
   readonly isMasterDown: boolean;
+  /** Whether some client is known to have asked a Sentinel port of the cluster. */
+  readonly isUsed: boolean;
 }
 
 export interface Count {
@@ -102,6 +104,7 @@ const TALK: TalkFormat<Talk> = union("kind", {
       epoch: UINT,
       master: UINT,
       isMasterDown: FLAG,
+      isUsed: FLAG,
     },
   ],
 });

@@ -48,6 +48,8 @@ interface Heard {
 }
 
 export class MasterChoice {
+  /** See `Beacon`. */
+  isUsed = false;
   readonly #parts: MasterChoiceParts;
   readonly #heard = new Map<number, Heard>();
   readonly #ticker: Timer;
@@ -154,6 +156,7 @@ export class MasterChoice {
     const unreadyMs = this.#heard.get(id)?.silentMs ?? 0;
     const silentMs = { ready: 0, unready: unreadyMs, stopping: DOWN_AFTER_MS }[state];
     this.#heard.set(id, { beacon, silentMs });
+    this.isUsed ||= beacon.isUsed;
     const known = this.#choice;
     if ((epoch - known.epoch || master - known.master) > 0) this.#choice = { epoch, master };
     this.#decide();
@@ -187,6 +190,7 @@ export class MasterChoice {
       ...this.#choice,
       state,
       isMasterDown: this.#wasMasterDown,
+      isUsed: this.isUsed,
     });
   }
 }

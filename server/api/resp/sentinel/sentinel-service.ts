@@ -69,7 +69,8 @@ export class SentinelService implements SubscriptionSources {
 
   /** Whether this process has just woken from a hang, in which others may have named a master. */
   mayHaveLostClients(): boolean {
-    return this.#waking.hasJustWoken() && this.choice.others.length > 0;
+    const { choice } = this;
+    return this.#waking.hasJustWoken() && choice.isUsed && choice.others.length > 0;
   }
 
   close(): void {
@@ -79,6 +80,7 @@ export class SentinelService implements SubscriptionSources {
 
   #viewOf(client: ClientInfo): SentinelView {
     const { choice } = this;
+    choice.isUsed = true;
     const { clusterId } = this.#options.gateway.status();
     const shown = ({ id, isDown }: SentinelNode, { host, port }: HostPort) => ({
       // A node that knows no address of its own is on the host that the client has reached.
