@@ -18,7 +18,7 @@ import { type Sending, sendingOfPart } from "../parts/sending.ts";
 const { argumentsMax, keysMax, bytesMax } = GUARANTEED_REQUEST;
 const SCRIPT_LOOKUP_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The log stops before a step that may compare too much, but only if another step is before it. */
+/** `apply` checks the limit on comparisons only from the second step on. */
 const NO_STEP = {
   kind: "transaction",
   transaction: { compares: [], whenMet: [], otherwise: [] },

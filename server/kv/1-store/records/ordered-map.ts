@@ -1,5 +1,5 @@
 /**
- * A map sorted by byte string, based on sorted-btree. No other file uses that library.
+ * A map sorted by byte string, based on sorted-btree.
  *
  * - Keys are latin1 strings with one character per byte, so `<` is byte order.
  * - `clone` is O(1): the two trees share their nodes until one of them writes (copy on write), so a

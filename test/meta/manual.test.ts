@@ -1,0 +1,27 @@
+/** The users' pages are a short manual of today's product. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ROOT } from "./planted/source-tree.ts";
+
+/** The size of the manual of release 0.5.0. */
+const WORDS_MAX = 45_124;
+const ABOUT_UPGRADES =
+  /\b0\.[1-9]\.0\b|(?:un)?finished upgrade|upgrade[^.|]* is (?:un)?finished/u;
+
+const PAGES = ["README.md", ...readdirSync(join(ROOT, "docs")).map((name) => `docs/${name}`)]
+  .filter((path) => path.endsWith(".md"))
+  .map((path) => ({ path, text: readFileSync(join(ROOT, path), "utf8") }));
+
+test("The manual does not grow", () => {
+  const words = PAGES.flatMap(({ text }) => text.match(/\S+/gu) ?? []).length;
+  assert.ok(words <= WORDS_MAX, `${words} words: cut some, or move a reason to docs/design/`);
+});
+
+test("Only the page on upgrading speaks of old releases and of unfinished upgrades", () => {
+  const found = PAGES.filter(({ path }) => path !== "docs/upgrading.md").flatMap(
+    ({ path, text }) => ABOUT_UPGRADES.exec(text)?.map((words) => `${path}: ${words}`) ?? [],
+  );
+  assert.deepEqual(found, []);
+});
