@@ -39,6 +39,7 @@ export type {
 } from "./1-store/records/record.ts";
 export { haveSameValue } from "./1-store/records/record-codec.ts";
 export type {
+  ChangeScope,
   OpenStore,
   RecordChange,
   StoredRecord,

@@ -7,6 +7,7 @@ import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.
 import type { RecordStore } from "../1-store/records/record-store.ts";
 import { type History, historyOf } from "../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../3-execution/collections/collections.ts";
+import { visitAllChanges } from "../3-execution/collections/merged-keys.ts";
 import type { Hold } from "../4-read-only/reader/key-view.ts";
 import type { HistoryWindow } from "./history-window.ts";
 import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
@@ -29,7 +30,26 @@ export class Holders {
     this.#longBytes = Math.max(this.#longBytes, historyBytes);
   }
 
-  holdChanges(records: RecordStore, after: number): HeldChanges {
+  holdChanges(stores: KeyStores, after: number, withCollections = false): HeldChanges {
+    const records = this.#hold(stores.records, after);
+    if (!withCollections) return records;
+    const { heads: store } = stores.collections;
+    const heads = this.#hold(store, Math.max(after, store.compactedRevision));
+    const count = (): number => (stores.records.databaseCount ?? 0) + (store.databaseCount ?? 0);
+    const heldCount = count();
+    return {
+      get isReadable() {
+        return records.isReadable && heads.isReadable && count() === heldCount;
+      },
+      changesAfter: (...asked) => visitAllChanges({ records, heads }, ...asked),
+      release: () => {
+        records.release();
+        heads.release();
+      },
+    };
+  }
+
+  #hold(records: RecordStore, after: number): HeldChanges {
     const held: ChangeHolder = new ChangeHolder(records, after, () => this.#changes.delete(held));
     this.#changes.add(held);
     return held;

@@ -133,7 +133,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.reader = new PresentState(this.#state, {
       capture: () => this.#captureForReader(),
       holdKeys: () => new HeldKeys(this.#executor, this.#holders.captures),
-      holdChanges: (after) => this.#holders.holdChanges(this.#executor.records, after),
+      holdChanges: (...asked) => this.#holders.holdChanges(this.#executor, ...asked),
       fullness: () =>
         this.#window.fullness(
           historyOf(this.#executor),

@@ -5,7 +5,6 @@
 
 import type { Int64 } from "../../../storage/index.ts";
 import { keyRangeOf, passingRangeOf } from "../1-store/bytes/byte-range.ts";
-import type { HeldChanges } from "../1-store/records/held-changes.ts";
 import type { ByteString, KvRecord } from "../1-store/records/record.ts";
 import type { ChangeScope, VisitChange } from "../1-store/records/record-store.ts";
 import { isKnownUnchanged } from "../1-store/records/unchanged.ts";
@@ -75,14 +74,14 @@ export interface KvState {
 interface Holding {
   readonly capture: () => HeldState;
   readonly holdKeys: () => HeldKeys;
-  readonly holdChanges: (after: number) => HeldChanges;
+  readonly holdChanges: KvReader["holdChanges"];
   readonly fullness: () => number;
 }
 
 export class PresentState implements KvReader {
   readonly capture: () => HeldState;
   readonly holdKeys: () => HeldKeys;
-  readonly holdChanges: (after: number) => HeldChanges;
+  readonly holdChanges: KvReader["holdChanges"];
   readonly withCollections = keyReader(() => this.#state.executor);
   readonly #state: Readonly<KvState>;
   readonly #fullness: () => number;

@@ -80,6 +80,10 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return size;
   }
 
+  get databaseCount(): number {
+    return 1 + this.#others.length;
+  }
+
   get recordBytes(): number {
     return this.#others.reduce((sum, store) => sum + store.recordBytes, this.zero.recordBytes);
   }

@@ -108,6 +108,8 @@ export interface ChangeScope {
   readonly database?: number | undefined;
   /** Resumes within the first revision, after that revision's change of this key. */
   readonly behind?: ByteRange | undefined;
+  /** For keys of every type: that change was one of a collection. Those precede the values. */
+  readonly isBehindCollection?: boolean | undefined;
 }
 
 /** A view that later writes do not change. It is valid until it is released. */
@@ -167,6 +169,8 @@ export interface RecordStore extends RecordView {
   readonly savedBytes?: number;
   /** The memory in use, including history and unused space. */
   readonly memoryBytes: number;
+  /** The number of databases that have a store. A held view lacks those that get one later. */
+  readonly databaseCount?: number;
   /** The oldest revision whose records can be read. */
   readonly compactedRevision: number;
   /** Set from feature level 8 on, for the store of values: large values are kept in pieces. */

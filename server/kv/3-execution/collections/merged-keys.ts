@@ -8,11 +8,13 @@ import {
   type ByteRange,
   compareRanges,
   copyOf,
+  rangeIn,
   textOf,
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import type { KvRecord } from "../../1-store/records/record.ts";
 import type {
+  ChangeScope,
   KeyRange,
   PassOver,
   RecordChange,
@@ -27,8 +29,8 @@ import { describe } from "../formats/described.ts";
 import { keyBehind } from "../formats/element-key.ts";
 import { bytesOfCollection, headIn } from "../formats/head.ts";
 import { recordWithPart } from "../formats/value-part.ts";
-import type { KeyStores } from "./collections.ts";
 
+type Changes = Pick<RecordStore, "changesAfter">;
 type Scanned = Pick<RecordView, "count" | "find" | "scan">;
 
 const PAGE_HEADS = 64;
@@ -85,14 +87,18 @@ export class MergedKeys implements Scanned {
   }
 }
 
-/** Visits the changes after `revision`, which must not be below the compacted one, in order. */
+/** Visits the changes after `revision`, which both sources must have, in order. */
 export function visitAllChanges(
-  { records, collections }: KeyStores,
+  { records, heads }: Readonly<Record<"heads" | "records", Changes>>,
   revision: number,
   visit: VisitChange,
-  database: number,
+  { database, behind: key, isBehindCollection = false }: ChangeScope = {},
 ): void {
-  const changes = headChanges(collections.heads, revision, database);
+  const behind = key && rangeIn(0, key);
+  const isBehindValue = behind !== undefined && !isBehindCollection;
+  const changes = isBehindValue
+    ? headChanges(heads, revision + 1, { database })
+    : headChanges(heads, revision, { database, behind });
   let change = changes.next();
   let goesOn = true;
   const visitValue: VisitChange = (one) => {
@@ -103,7 +109,10 @@ export function visitAllChanges(
     goesOn &&= visit(one);
     return goesOn;
   };
-  records.changesAfter(revision, visitValue, { database });
+  records.changesAfter(revision, visitValue, {
+    database,
+    behind: isBehindValue ? behind : undefined,
+  });
   while (goesOn && !change.done) {
     goesOn = visit(change.value);
     change = changes.next();
@@ -123,24 +132,23 @@ function* headsIn(heads: Scanned, range: KeyRange): Generator<StoredRecord, unde
   } while (page.length === PAGE_HEADS);
 }
 
-/** Reads in pages, and never splits a revision between two of them. */
 function* headChanges(
-  heads: RecordStore,
-  after: number,
-  database: number,
+  heads: Changes,
+  revision: number,
+  { database, behind: first }: ChangeScope,
 ): Generator<RecordChange, undefined> {
-  let last = Math.max(after, heads.compactedRevision);
-  let page: RecordChange[] = [];
-  const visit: VisitChange = (change) => {
-    if (page.length >= PAGE_HEADS && change.revision > (page.at(-1)?.revision ?? 0)) return false;
-    return page.push(shownChange(change)) > 0;
-  };
-  do {
-    page = [];
-    heads.changesAfter(last, visit, { database });
+  let after = revision;
+  let behind = first;
+  for (;;) {
+    const page: RecordChange[] = [];
+    const visit: VisitChange = (change) => page.push(shownChange(change)) < PAGE_HEADS;
+    heads.changesAfter(after, visit, { database, behind });
     yield* page;
-    last = page.at(-1)?.revision ?? last;
-  } while (page.length >= PAGE_HEADS);
+    const last = page[PAGE_HEADS - 1];
+    if (last === undefined) return;
+    after = last.revision - 1;
+    behind = rangeIn(0, last.key);
+  }
 }
 
 function shownChange(change: RecordChange): RecordChange {

@@ -55,8 +55,13 @@ export function keyReader(present: () => Present): KeyReader {
       return count;
     },
     pin: () => pinned(present()),
-    changesAfter: (revision, visit, { database = 0 } = {}) =>
-      visitAllChanges(present(), revision, visit, database),
+    changesAfter: (revision, visit, scope) => {
+      const { records, collections } = present();
+      const { heads } = collections;
+      const ofHeads: typeof heads.changesAfter = (after, ...rest) =>
+        heads.changesAfter(Math.max(after, heads.compactedRevision), ...rest);
+      visitAllChanges({ records, heads: { changesAfter: ofHeads } }, revision, visit, scope);
+    },
     pausable: (limits) => new PausableReader(present, limits),
     view: () => new KeyView(viewsOf(present())),
     queue: (key, now) => {

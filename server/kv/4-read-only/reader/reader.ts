@@ -233,7 +233,7 @@ export interface KvReader extends RevisionReader {
    */
   changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
   /** Pins the changes after a revision that is not compacted, for a reader that needs them soon. */
-  holdChanges(after: number): HeldChanges;
+  holdChanges(after: number, withCollections?: boolean): HeldChanges;
   /** Visits the kept versions of a key up to `revision`, newest first. */
   versionsOf(key: ByteString, revision: number, visit: VisitChange): void;
   /** Whether this node knows that nothing in [start, end) changed after `revision`. */

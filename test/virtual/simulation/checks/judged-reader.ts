@@ -194,8 +194,8 @@ export class JudgedReader implements KvReader {
     this.#reader.changesAfter(...asked);
   }
 
-  holdChanges(after: number): HeldChanges {
-    return this.#reader.holdChanges(after);
+  holdChanges(...asked: Parameters<KvReader["holdChanges"]>): HeldChanges {
+    return this.#reader.holdChanges(...asked);
   }
 
   versionsOf(key: string, revision: number, visit: VisitChange): void {
