@@ -184,7 +184,7 @@ function createDoor(options: AppOptions, memory: MemoryAccount): Door {
     answers: new LargeAnswers(clock, work, memory, options.largeAnswers),
     hub: new WatchHub({ gateway, clock, memory, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),
     waits: new LockWaits(gateway, clock),
-    queueWaits: new QueueWaits(gateway, clock),
+    queueWaits: new QueueWaits({ gateway, work: (step) => work.add(step) }, clock),
     longCalls: new LongCalls(keyring, clock),
     tickets: new Tickets(gateway, clock),
     allowances: keyring.allowances,

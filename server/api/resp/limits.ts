@@ -38,10 +38,7 @@ export const RESP_LIMITS = {
   trackedBytesMax: scaled(64 * MIB),
   /** The memory for the prefixes of all clients with BCAST. */
   trackedPrefixBytesMax: 4 * MIB,
-  /**
-   * The keys of a larger read are invalidated at once. After more changes in one turn, each tracked
-   * key is checked instead of each change.
-   */
+  /** The keys of a larger read are invalidated at once. More changes are read in several turns. */
   trackedAtOnceMax: 20_000,
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */
   channelBytesMax: 4 * MIB,

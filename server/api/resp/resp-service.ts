@@ -97,12 +97,12 @@ export class RespService {
     const keyring = options.keyring ?? new Keyring(gateway);
     const longCalls = new LongCalls(keyring, clock);
     const onLost = (): void => void this.#accounts.outage.noticed();
-    this.#waiting = new Waiting({ gateway, clock, others: options.channels.others, onLost });
-    const waiting = this.#waiting;
     const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
     const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
     const slices = new SlicedWork(clock);
     const work = (step: Step): void => slices.add(step);
+    const waiting = new Waiting({ gateway, work, clock, others: options.channels.others, onLost });
+    this.#waiting = waiting;
     this.#accounts = new Accounts({
       gateway,
       clock,

@@ -1,5 +1,6 @@
 /** The entry point of server/api/watch. Subscribers join the hub to receive changes. */
 export { Bookmark } from "./bookmark.ts";
+export { ChangeFeed, type ChangeListener, type FeedParts } from "./change-feed.ts";
 export { EVENT_FORMAT, EventStream, NOT_RESUMABLE } from "./event-stream.ts";
 export { type Place, readOn } from "./history.ts";
 export { WatchHub } from "./hub.ts";

@@ -4,8 +4,8 @@
  * job, so nodes need not agree on an order.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import { type ByteRange, type ByteString, databaseOf, textOf } from "../../../kv/index.ts";
-import type { NodeGateway } from "../../gateway.ts";
+import { type ByteString, databaseOf } from "../../../kv/index.ts";
+import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 
 /**
  * Tries to get jobs, and resolves with whether the worker is answered. `isDue`: time has passed,
@@ -34,32 +34,28 @@ interface Line {
   reason: "changed" | "due" | undefined;
 }
 
-const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 /** How much later than its visibility timeout a job may reach a waiting worker. */
 const LOOK_MS = 250;
 
 export class QueueWaits {
-  readonly #gateway: NodeGateway;
   readonly #clock: Pick<Clock, "after">;
   readonly #lines = new Map<ByteString, Line>();
-  /** Those in which a worker has ever waited. */
-  readonly #databases = new Set<number>();
-  /** Changes up to this revision have woken their workers. */
-  #revision = 0;
+  readonly #feed: ChangeFeed<ByteString>;
 
-  constructor(gateway: NodeGateway, clock: Pick<Clock, "after">) {
-    this.#gateway = gateway;
+  constructor(parts: FeedParts, clock: Pick<Clock, "after">) {
     this.#clock = clock;
-    gateway.onAdvance(() => {
-      if (this.#lines.size > 0)
-        gateway.read(HERE, ({ kind }) => kind === "granted" && this.#advance());
+    this.#feed = new ChangeFeed(parts, {
+      isIdle: () => this.#lines.size === 0,
+      pick: (key) => (this.#lines.has(key) ? key : undefined),
+      changed: (keys) => this.#wakeAll(keys),
+      gap: () => this.#wakeAll(this.#lines.keys()),
     });
   }
 
   /** Returns a function that ends the wait sooner. */
   add(key: ByteString, waitMs: number, waiter: Waiter): () => void {
     const { attempt, giveUp } = waiter;
-    if (this.#lines.size === 0) this.#revision = this.#gateway.reader.revision;
+    this.#feed.follow([databaseOf(key)]);
     const line = this.#lines.get(key) ?? this.#open(key);
     const end = (): void => {
       worker.isOver = true;
@@ -90,7 +86,6 @@ export class QueueWaits {
       });
     const line: Line = { workers: new Set(), timer: tick(), trying: undefined, reason: undefined };
     this.#lines.set(key, line);
-    this.#databases.add(databaseOf(key));
     return line;
   }
 
@@ -103,18 +98,8 @@ export class QueueWaits {
     return true;
   }
 
-  /** If a snapshot has replaced the changes, the timers of the lines find the jobs. */
-  #advance(): void {
-    const { revision, compactedRevision, withCollections } = this.#gateway.reader;
-    const changed = new Set<ByteString>();
-    const visit = ({ key }: { readonly key: ByteRange }) => changed.add(textOf(key)).size > 0;
-    for (const database of this.#databases) {
-      withCollections.changesAfter(Math.max(this.#revision, compactedRevision), visit, {
-        database,
-      });
-    }
-    this.#revision = revision;
-    for (const key of changed) {
+  #wakeAll(keys: Iterable<ByteString>): void {
+    for (const key of new Set(keys)) {
       const line = this.#lines.get(key);
       if (line !== undefined) this.#wake(key, line, "changed");
     }

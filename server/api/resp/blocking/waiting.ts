@@ -9,14 +9,9 @@
  */
 import { randomUUID } from "node:crypto";
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import {
-  type ByteString,
-  type CollectionKind,
-  databaseOf,
-  textOf,
-  type VisitChange,
-} from "../../../kv/index.ts";
+import { type ByteString, type CollectionKind, databaseOf } from "../../../kv/index.ts";
 import type { NodeGateway } from "../../gateway.ts";
+import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
 import { isWaited, type Wait } from "../channels/waits.ts";
 import { refusalText } from "../execution/refusals.ts";
@@ -44,7 +39,7 @@ interface Place {
   isTrying: boolean;
 }
 
-export interface WaitingParts {
+export interface WaitingParts extends FeedParts {
   /** Called when a check finds that the node has lost the cluster. */
   readonly onLost?: () => void;
   readonly gateway: Pick<NodeGateway, "clocks" | "onAdvance" | "read" | "reader" | "status">;
@@ -74,12 +69,9 @@ export class Waiting {
   readonly #origin: string;
   readonly #places = new Map<ByteString, Set<Place>>();
   readonly #all = new Set<Place>();
-  /** The databases in which a client has waited. */
-  readonly #databases = new Set<number>();
+  readonly #feed: ChangeFeed<ByteString>;
   /** Keys whose elements are left to other nodes for a moment. */
   readonly #left = new Map<ByteString, Timer>();
-  /** Changes up to this revision have woken their waiters. */
-  #revision = 0;
   #isHooked = false;
   readonly #onLost: WaitingParts["onLost"];
   #check: Timer | undefined;
@@ -90,12 +82,19 @@ export class Waiting {
   #begun: Place[] = [];
   #ended: number[] = [];
 
-  constructor({ gateway, clock, others, onLost, origin = randomUUID() }: WaitingParts) {
+  constructor({ gateway, work, clock, others, onLost, origin = randomUUID() }: WaitingParts) {
     this.#gateway = gateway;
     this.#clock = clock;
     this.#others = others;
     this.#origin = origin;
     this.#onLost = onLost;
+    const listener: ChangeListener<ByteString> = {
+      isIdle: () => this.#all.size === 0,
+      pick: (key) => (this.#places.has(key) ? key : undefined),
+      changed: (keys) => this.#serveAll([...new Set(keys)]),
+      gap: () => this.#serveAll([...this.#places.keys()]),
+    };
+    this.#feed = new ChangeFeed({ gateway, work }, listener);
   }
 
   /** The number of commands that wait. */
@@ -150,14 +149,13 @@ export class Waiting {
 
   /** Must be called in the turn in which the keys had nothing for it. Returns how to leave. */
   join(waiter: Waiter): () => void {
-    if (this.#all.size === 0) this.#revision = this.#gateway.reader.revision;
+    this.#feed.follow(waiter.keys.map(databaseOf));
     this.#lastSince = Math.max(this.#lastSince, this.#gateway.clocks.clusterTime);
     const place: Place = { waiter, id: this.#newNumber(), since: this.#lastSince, isTrying: false };
     this.#all.add(place);
     for (const key of waiter.keys) {
       const places = this.#places.get(key) ?? new Set<Place>();
       places.add(place);
-      this.#databases.add(databaseOf(key));
       this.#places.set(key, places);
     }
     this.#begun.push(place);
@@ -188,7 +186,6 @@ export class Waiting {
   #hook(): void {
     if (this.#isHooked) return;
     this.#isHooked = true;
-    this.#gateway.onAdvance(() => this.#advance());
     this.#others.waits.onEnd = (keys) => this.#serveAll(keys);
     this.#others.ownWaits = () => [...this.#all].flatMap(waitOf);
   }
@@ -204,34 +201,6 @@ export class Waiting {
       // Elements that are left to others must not be forgotten.
       for (const { waiter } of begun) this.#serveAll(waiter.keys);
     });
-  }
-
-  #advance(): void {
-    if (this.#all.size === 0) return;
-    this.#gateway.read(HERE, (outcome) => {
-      if (outcome.kind === "granted") for (const key of this.#changedKeys()) this.#serve(key);
-    });
-  }
-
-  /** Returns the keys with waiters that were written or deleted since the last call. */
-  #changedKeys(): ReadonlySet<ByteString> {
-    const { reader } = this.#gateway;
-    const changed = new Set<ByteString>();
-    const from = this.#revision;
-    this.#revision = reader.revision;
-    // After a restored snapshot, nothing says what has changed.
-    if (from < reader.compactedRevision || from > reader.revision) {
-      return new Set(this.#places.keys());
-    }
-    const visit: VisitChange = (change) => {
-      const key = textOf(change.key);
-      if (this.#places.has(key)) changed.add(key);
-      return true;
-    };
-    for (const database of this.#databases) {
-      reader.withCollections.changesAfter(from, visit, { database });
-    }
-    return changed;
   }
 
   #serveAll(keys: readonly ByteString[]): void {

@@ -6,13 +6,7 @@
  * /v1/watch` is for clients that must not miss any.
  */
 
-import type {
-  ByteString,
-  KvRecord,
-  RecordChange,
-  StoredRecord,
-  VisitChange,
-} from "../../../kv/index.ts";
+import type { ByteString, KvRecord, RecordChange, StoredRecord } from "../../../kv/index.ts";
 import {
   DATABASE_COUNT,
   DATABASES,
@@ -20,11 +14,9 @@ import {
   haveSameValue,
   keyIn,
   nameOf,
-  textOf,
-  weightOfKey,
 } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
-import type { NodeGateway } from "../../gateway.ts";
+import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import { literalPrefix, matchesKey } from "../keys/glob.ts";
 import type { NameKind } from "./names.ts";
 import { Push, type Subscriber } from "./push.ts";
@@ -57,7 +49,6 @@ const CLASSES: Readonly<Record<string, string>> = {
 };
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
-const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 
 export interface EventSubscriber extends Subscriber {
   /** A pattern may match the channels of any database, so these events are checked one by one. */
@@ -73,6 +64,7 @@ interface Event {
 /** The events of one key in one revision. */
 interface KeyEvents extends Omit<Event, "name"> {
   readonly names: string[];
+  readonly isDeletion: boolean;
 }
 
 /** Whether the channel, or one that matches the pattern, has keyspace events. */
@@ -96,26 +88,31 @@ export function prefixOfEvents(name: ByteString): ByteString {
 }
 
 export class Notifications {
-  readonly #gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">;
-  readonly #work: (step: () => boolean) => void;
+  readonly #gateway: FeedParts["gateway"];
+  readonly #feed: ChangeFeed<KeyEvents>;
   /** Each subscriber gets the events after the revision that it is mapped to. */
   readonly #channels = new Map<ByteString, Map<EventSubscriber, number>>();
   readonly #patterns = new Map<ByteString, Map<EventSubscriber, number>>();
-  /** Changes up to this revision were reported. */
-  #revision = 0;
-  #isWorking = false;
-  #isHooked = false;
   /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
   #letters: string | undefined;
   /** The letters that each token has chosen. */
   readonly #choices = new Map<string | undefined, string>();
 
-  constructor(
-    gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">,
-    work: (step: () => boolean) => void,
-  ) {
+  constructor(gateway: FeedParts["gateway"], work: FeedParts["work"]) {
     this.#gateway = gateway;
-    this.#work = work;
+    const listener: ChangeListener<KeyEvents> = {
+      isIdle: () => this.#channels.size + this.#patterns.size === 0,
+      pick: (key, change) => {
+        const { revision, kind } = change;
+        return { key, revision, names: eventsOf(change), isDeletion: kind === "delete" };
+      },
+      changed: (changes) => this.#report(changes),
+      // Like other messages, events may be lost.
+      gap: () => {},
+      changesMax: SLICE_CHANGES,
+      needsWholeRevisions: true,
+    };
+    this.#feed = new ChangeFeed({ gateway, work }, listener);
   }
 
   /** Until it is set, it says what subscriptions get that name events. */
@@ -136,14 +133,11 @@ export class Notifications {
   /** Tells of what comes behind the present revision. */
   subscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
     const { revision } = this.#gateway.reader;
-    if (this.#channels.size + this.#patterns.size === 0) this.#revision = revision;
+    this.#feed.follow(DATABASES);
     const names = isPatterned ? this.#patterns : this.#channels;
     const listeners = names.get(name) ?? new Map<EventSubscriber, number>();
     if (!listeners.has(listener)) listeners.set(listener, revision);
     names.set(name, listeners);
-    if (this.#isHooked) return;
-    this.#isHooked = true;
-    this.#gateway.onAdvance(() => this.#wake());
   }
 
   unsubscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
@@ -153,58 +147,21 @@ export class Notifications {
     if (listeners?.size === 0) names.delete(name);
   }
 
-  #wake(): void {
-    if (this.#isWorking || this.#channels.size + this.#patterns.size === 0) return;
-    this.#isWorking = true;
-    this.#work(() => {
-      this.#isWorking = this.#step();
-      return !this.#isWorking;
-    });
-  }
-
-  /** Returns true if there are more changes. A node that may not show its state reports nothing. */
-  #step(): boolean {
-    let isMore = false;
-    this.#gateway.read(HERE, (outcome) => {
-      if (outcome.kind === "granted") isMore = this.#tellSome();
-    });
-    return isMore;
-  }
-
-  /** Reports whole revisions, until there were enough changes. */
-  #tellSome(): boolean {
-    const { reader } = this.#gateway;
-    if (!featuresAt(reader.featureLevel).hasHistory) return false;
-    const from = Math.max(this.#revision, reader.compactedRevision);
-    const changes: KeyEvents[] = [];
+  #report(changes: readonly KeyEvents[]): void {
+    if (!featuresAt(this.#gateway.reader.featureLevel).hasHistory) return;
+    const merged: KeyEvents[] = [];
     const lastOfKey = new Map<ByteString, KeyEvents>();
-    let last = reader.revision;
-    for (const database of DATABASES) {
-      let left = SLICE_CHANGES;
-      let revision = from;
-      const visit: VisitChange = (change) => {
-        if (left <= 0 && change.revision !== revision) last = revision;
-        if (change.revision > last) return false;
-        left -= weightOfKey(change.key);
-        revision = change.revision;
-        const key = textOf(change.key);
-        const events = { key, revision, names: eventsOf(change) };
-        const earlier = lastOfKey.get(key);
-        // A collection that replaces a value is visited before the deletion of that value.
-        if (earlier?.revision === revision && change.kind === "delete") {
-          earlier.names.unshift(...events.names);
-        } else changes.push(events);
-        lastOfKey.set(key, events);
-        return true;
-      };
-      reader.withCollections.changesAfter(from, visit, { database });
+    for (const events of changes) {
+      const earlier = lastOfKey.get(events.key);
+      // A collection that replaces a value comes before the deletion of that value.
+      if (earlier?.revision === events.revision && events.isDeletion) {
+        earlier.names.unshift(...events.names);
+      } else merged.push(events);
+      lastOfKey.set(events.key, events);
     }
-    changes.sort((a, b) => a.revision - b.revision);
-    for (const { key, revision, names } of changes) {
-      if (revision <= last) for (const name of names) this.#tell({ key, name, revision });
+    for (const { key, revision, names } of merged) {
+      for (const name of names) this.#tell({ key, name, revision });
     }
-    this.#revision = last;
-    return last < reader.revision;
   }
 
   #tell(event: Event): void {

@@ -180,7 +180,7 @@ function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimi
     longCalls: new LongCalls(keyring, clock),
     memory: gateway.memory,
     valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
-    waiting: new Waiting({ gateway, clock, others }),
+    waiting: new Waiting({ gateway, work, clock, others }),
   });
 }
 

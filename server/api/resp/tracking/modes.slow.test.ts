@@ -78,10 +78,8 @@ async function connectWith(token: string): Promise<void> {
 for (const [cause, happen] of [
   ["is fenced", () => refuseReads().then(() => write("SET a 1"))],
   ["is cut off", () => refuseReads().then(() => client.clock.advance(1_500))],
-  ["has too many changes at once", () => write("MSET a 1 b 1 c 1")],
 ] as const) {
   test(`a node that ${cause} closes a BCAST connection and its target`, async () => {
-    await connect({ trackedAtOnceMax: 2 });
     await send("CLIENT TRACKING ON BCAST REDIRECT 8");
     await happen();
     assert.deepEqual([client.isEnded, target.isEnded, writer.isEnded], [true, true, false]);

@@ -8,21 +8,10 @@
  * prefixes are unknown, so in any doubt that client is disconnected.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
-import {
-  type ByteString,
-  DATABASES,
-  databaseOf,
-  type KvReader,
-  keyIn,
-  nameOf,
-  rangeOf,
-  textOf,
-  type VisitChange,
-} from "../../../kv/index.ts";
+import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
-import type { Step } from "../../../platform/sliced-work.ts";
 import type { NodeGateway } from "../../gateway.ts";
-import { rangeOfOne } from "../commands/derived.ts";
+import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { Prefixes } from "./prefixes.ts";
 
@@ -40,25 +29,13 @@ interface TrackedKey {
   readonly caches: Set<ClientCache>;
 }
 
-/** The state up to which changes were examined. A node that repairs itself gets a new reader. */
-interface Position {
-  readonly reader: KvReader;
-  readonly revision: number;
-  readonly keyCount: number;
-}
-
-interface TableParts {
+interface TableParts extends FeedParts {
   readonly gateway: Pick<NodeGateway, "longWorkMs" | "onAdvance" | "read" | "reader">;
   readonly clock: Pick<Clock, "after" | "now">;
-  readonly work: (step: Step) => void;
   readonly limits: RespLimits;
   readonly memory: MemoryAccount;
 }
 
-/** The revision after which a key may have changed, or `unknown` if history cannot tell. */
-type Since = number | "unknown";
-
-const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 /** How often the node confirms by a linearizable read that it has all changes. */
 const CONFIRM_MS = 250;
@@ -68,7 +45,7 @@ const UNCONFIRMED_MS_MAX = 1_500;
 const ENTRY_BYTES = 320;
 /** A full table evicts many keys at once, so that clients get few messages. */
 const KEPT_SHARE = 0.99;
-/** The number of keys that are checked in one step. */
+/** The number of keys that are invalidated in one step. */
 const SLICE_KEYS = 500;
 
 export class TrackingTable {
@@ -77,17 +54,22 @@ export class TrackingTable {
   /** The oldest first. */
   readonly #keys = new Map<ByteString, TrackedKey>();
   readonly #byCache = new Map<ClientCache, Set<TrackedKey>>();
-  /** The databases in which a key was ever tracked. */
-  readonly #databases = new Set<number>();
-  /** The keys that wait to be checked one by one. */
-  readonly #unchecked = new Map<TrackedKey, Since>();
+  readonly #feed: ChangeFeed<ByteString>;
+  /** The keys that wait to be invalidated. */
+  readonly #doubtful = new Set<TrackedKey>();
   #bytes = 0;
-  #position: Position | undefined;
   #confirmedMs: MonotonicMs = 0;
   #timer: Timer | undefined;
 
   constructor(parts: TableParts) {
     this.#parts = parts;
+    this.#feed = new ChangeFeed(parts, {
+      isIdle: () => this.#isEmpty,
+      pick: (key) => (this.prefixes.size > 0 || this.#keys.has(key) ? key : undefined),
+      changed: (keys) => this.#report(keys),
+      gap: () => this.#invalidateAll(),
+      changesMax: parts.limits.trackedAtOnceMax,
+    });
   }
 
   /** The numbers of keys, of pairs of a key and a client, and of prefixes. */
@@ -111,17 +93,15 @@ export class TrackingTable {
   }
 
   addPrefixes(cache: ClientCache, prefixes: readonly ByteString[]): void {
-    this.#catchUp();
-    if (this.#isEmpty) this.#start();
+    this.#follow(DATABASES);
     const { bytes } = this.prefixes;
     for (const prefix of prefixes) this.prefixes.add(cache, prefix);
     this.#parts.memory.count("redis-tracking", this.prefixes.bytes - bytes);
   }
 
   /** Tracks the changes after the present state, so the keys must not have been read earlier. */
-  add(cache: ClientCache, keys: Iterable<ByteString>): void {
-    this.#catchUp();
-    if (this.#isEmpty) this.#start();
+  add(cache: ClientCache, keys: readonly ByteString[]): void {
+    this.#follow(keys.map(databaseOf));
     const own = this.#byCache.get(cache) ?? new Set<TrackedKey>();
     this.#byCache.set(cache, own);
     let bytes = 0;
@@ -167,7 +147,6 @@ export class TrackingTable {
     const name = Buffer.from(nameOf(key), "latin1").toString("latin1");
     const tracked: TrackedKey = { key: keyIn(databaseOf(key), name), caches: new Set() };
     this.#keys.set(tracked.key, tracked);
-    this.#databases.add(databaseOf(key));
     return tracked;
   }
 
@@ -178,12 +157,12 @@ export class TrackingTable {
     }
   }
 
-  #start(): void {
-    const { gateway, clock } = this.#parts;
-    if (this.#position === undefined) gateway.onAdvance(() => this.#catchUp());
-    this.#position = positionOf(gateway.reader);
+  #follow(databases: readonly number[]): void {
+    this.#feed.catchUp();
+    this.#feed.follow(databases);
+    if (!this.#isEmpty) return;
     this.#confirmedMs = this.#nowMs();
-    this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
+    this.#timer = this.#parts.clock.after(CONFIRM_MS, () => this.#confirm());
   }
 
   /** Long work delays the confirmations of a healthy node, so its time does not count. */
@@ -197,46 +176,12 @@ export class TrackingTable {
     const { gateway, clock } = this.#parts;
     const askedMs = this.#nowMs();
     this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
-    if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) this.#checkEachKey("unknown");
+    if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) this.#invalidateAll();
     gateway.read(READ, ({ kind }) => {
       if (kind !== "granted") return;
       this.#confirmedMs = Math.max(this.#confirmedMs, askedMs);
-      this.#catchUp();
+      this.#feed.catchUp();
     });
-  }
-
-  #catchUp(): void {
-    const from = this.#position;
-    if (this.#isEmpty || from === undefined) return;
-    const { gateway } = this.#parts;
-    if (gateway.reader === from.reader && gateway.reader.revision === from.revision) return;
-    gateway.read(HERE, ({ kind }) => {
-      this.#position = positionOf(gateway.reader);
-      const isKnown = kind === "granted" && hasHistory(from, this.#position);
-      const changed = isKnown ? this.#changed(from, this.#position) : undefined;
-      if (changed === undefined) this.#checkEachKey(isKnown ? from.revision : "unknown");
-      else this.#report(changed);
-    });
-  }
-
-  /** Returns undefined if there are too many changes for one turn. */
-  #changed(from: Position, { reader, keyCount }: Position): ByteString[] | undefined {
-    let left = this.#parts.limits.trackedAtOnceMax;
-    // The changed collections of a revision are all copied before the first one is visited.
-    const isLargeFlush = from.keyCount - keyCount > left;
-    if (isLargeFlush) return undefined;
-    const changed: ByteString[] = [];
-    const hasPrefixes = this.prefixes.size > 0;
-    const visit: VisitChange = (change) => {
-      const key = textOf(change.key);
-      if (hasPrefixes || this.#keys.has(key)) changed.push(key);
-      left -= 1;
-      return left >= 0;
-    };
-    for (const database of hasPrefixes ? DATABASES : this.#databases) {
-      reader.withCollections.changesAfter(from.revision, visit, { database });
-    }
-    return left >= 0 ? changed : undefined;
   }
 
   /** `changed` has a key once for each of its changes. */
@@ -281,49 +226,22 @@ export class TrackingTable {
     for (const [cache, message] of messages) cache.invalidate(message);
   }
 
-  /** The changes cannot be listed. The cost depends only on the number of tracked keys. */
-  #checkEachKey(since: Since): void {
+  /** Any key may have changed. */
+  #invalidateAll(): void {
     for (const cache of this.prefixes.listeners) cache.abandon();
-    const isWorking = this.#unchecked.size > 0;
-    for (const tracked of this.#keys.values()) {
-      if (since === "unknown" || !this.#unchecked.has(tracked)) this.#unchecked.set(tracked, since);
+    const isWorking = this.#doubtful.size > 0;
+    for (const tracked of this.#keys.values()) this.#doubtful.add(tracked);
+    if (!isWorking && !this.#invalidateSome()) this.#parts.work(() => this.#invalidateSome());
+  }
+
+  /** Returns true when no key is left. */
+  #invalidateSome(): boolean {
+    const some: TrackedKey[] = [];
+    for (const tracked of this.#doubtful) {
+      this.#doubtful.delete(tracked);
+      if (some.push(tracked) === SLICE_KEYS) break;
     }
-    if (!isWorking && !this.#checkSome()) this.#parts.work(() => this.#checkSome());
+    this.#invalidate(some);
+    return this.#doubtful.size === 0;
   }
-
-  /** Returns true when no key is left to check. */
-  #checkSome(): boolean {
-    const { gateway } = this.#parts;
-    gateway.read(HERE, ({ kind }) => {
-      const changed: TrackedKey[] = [];
-      let left = SLICE_KEYS;
-      for (const [tracked, since] of this.#unchecked) {
-        this.#unchecked.delete(tracked);
-        const isKnown = kind === "granted" && since !== "unknown";
-        if (!isKnown || !isUnchanged(gateway.reader, tracked.key, since)) changed.push(tracked);
-        left -= 1;
-        if (left === 0) break;
-      }
-      this.#invalidate(changed);
-    });
-    return this.#unchecked.size === 0;
-  }
-}
-
-function hasHistory(from: Position, { reader, revision }: Position): boolean {
-  const isKept = from.revision >= reader.compactedRevision && from.revision <= revision;
-  return reader === from.reader && isKept;
-}
-
-/** A condition looks only at the key. `KvReader.isUnchanged` would first read many changes. */
-function isUnchanged(reader: KvReader, key: ByteString, revision: number): boolean {
-  const { start, end } = rangeOfOne(key);
-  const range = { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
-  const compares = [{ kind: "unchanged-since", ...range, revision } as const];
-  const result = reader.evaluate({ compares, whenMet: [], otherwise: [] });
-  return result.kind === "transaction" && result.succeeded;
-}
-
-function positionOf(reader: KvReader): Position {
-  return { reader, revision: reader.revision, keyCount: reader.withCollections.keyCount };
 }

@@ -123,7 +123,7 @@ for (const [change, keys] of [
   ["MULTI;MSET x 1 y 1 z 1;HSET hash f 2;EXEC", ["hash"]],
   ["DEL a b c hash", ["hash"]],
   ["SELECT 3;MSET x 1 y 1 text 2 other 1", ["other"]],
-  ["FLUSHDB", ["text", "hash"]],
+  ["FLUSHDB", ["hash", "text"]],
 ] as const) {
   test(`many changes by ${change} invalidate only the changed keys`, async () => {
     await connect({ trackedAtOnceMax: 2 });

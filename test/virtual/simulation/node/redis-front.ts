@@ -84,7 +84,7 @@ export function partsOf(
       memory: new MemoryAccount(clock),
       valueBytesMax: () => VALUE_BYTES_MAX,
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
-      waiting: new Waiting({ gateway, clock, others: channels.others, origin }),
+      waiting: new Waiting({ gateway, work, clock, others: channels.others, origin }),
     }),
     node: {
       clocks: gateway.clocks,
