@@ -1,15 +1,16 @@
 /**
  * Tells a listener which keys have changed, of every type and in the order of their revisions. It
- * reads the history after each turn, so writes do no work for it, and an idle listener costs nothing.
+ * reads the history after each turn, so writes do no work for it. An idle listener costs nothing.
  *
  * Invariant: from `follow` until the listener is idle, it gets every change in those databases, or
- * `gap` in its place.
+ * `gap` in its place. Unread changes are pinned, so a compaction alone causes no gap.
  */
 import {
   type ByteString,
   type ChangeScope,
   copyOf,
   DATABASES,
+  type HeldChanges,
   type KvReader,
   type RecordChange,
   textOf,
@@ -18,6 +19,7 @@ import {
 } from "../../kv/index.ts";
 import type { Step } from "../../platform/sliced-work.ts";
 import type { NodeGateway } from "../gateway.ts";
+import { wholeAfter } from "./bookmark.ts";
 
 export interface FeedParts {
   readonly gateway: Pick<NodeGateway, "onAdvance" | "read" | "reader">;
@@ -51,6 +53,7 @@ export class ChangeFeed<Item> {
   #reader: KvReader | undefined;
   /** Where the last portion has ended within the next revision. */
   #within: ChangeScope | undefined;
+  #held: { readonly after: number; readonly changes: HeldChanges } | undefined;
   #isWorking = false;
 
   constructor(parts: FeedParts, listener: ChangeListener<Item>) {
@@ -65,6 +68,7 @@ export class ChangeFeed<Item> {
     if (this.#listener.isIdle()) {
       this.#databases.clear();
       this.#moveTo(gateway.reader.revision);
+      this.#hold();
     }
     for (const database of databases) this.#databases.add(database);
   }
@@ -98,21 +102,26 @@ export class ChangeFeed<Item> {
         isDone = kind !== "granted" || this.revision === reader.revision;
       });
     }
+    if (this.#listener.isIdle()) this.#release();
+    else this.#hold();
     return isDone;
   }
 
   #read(reader: KvReader): void {
     const isForeign = reader !== this.#reader || this.revision > reader.revision;
-    if (isForeign || this.revision < reader.compactedRevision) {
+    const isCompacted = this.revision < reader.compactedRevision;
+    const held = this.#held?.changes.isReadable === true ? this.#held.changes : undefined;
+    if (isForeign || (isCompacted && held === undefined)) {
       this.#moveTo(isForeign ? reader.revision : reader.compactedRevision);
       this.#listener.gap();
     }
-    const items = this.#portion(reader.withCollections, reader.revision);
+    const source = this.revision < reader.compactedRevision ? held : undefined;
+    const items = this.#portion(source ?? reader.withCollections, reader.revision);
     if (items.length > 0) this.#listener.changed(items);
   }
 
   /** Reads whole revisions of all databases, or a part of one large revision. */
-  #portion(source: Pick<KvReader, "changesAfter">, newest: number): readonly Item[] {
+  #portion(source: Pick<HeldChanges, "changesAfter">, newest: number): readonly Item[] {
     const { changesMax = CHANGES_MAX, needsWholeRevisions = false } = this.#listener;
     const { revision: from } = this;
     const resumed = this.#within;
@@ -145,8 +154,26 @@ export class ChangeFeed<Item> {
   }
 
   #moveTo(revision: number): void {
-    this.#reader = this.#parts.gateway.reader;
+    const { reader } = this.#parts.gateway;
+    if (reader !== this.#reader) this.#release();
+    this.#reader = reader;
     this.revision = revision;
     this.#within = undefined;
+  }
+
+  /** An older pin serves as well, until it keeps versions that could be removed. */
+  #hold(): void {
+    const reader = this.#reader;
+    const { revision } = this;
+    if (reader === undefined || revision < reader.compactedRevision) return;
+    if (this.#held?.changes.isReadable === true && this.#held.after >= wholeAfter(reader)) return;
+    this.#release();
+    if (reader !== this.#parts.gateway.reader || revision > reader.revision) return;
+    this.#held = { after: revision, changes: reader.holdChanges(revision, true) };
+  }
+
+  #release(): void {
+    this.#held?.changes.release();
+    this.#held = undefined;
   }
 }

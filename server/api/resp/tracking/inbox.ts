@@ -5,6 +5,9 @@ import type { Subscriptions } from "../channels/subscriptions.ts";
 import type { Account } from "../connection/accounts.ts";
 import { Reply } from "../wire/reply.ts";
 
+/** The keys that one message names. */
+export type Invalidation = readonly ByteString[] | "all";
+
 interface InboxParts {
   readonly account: Account;
   /** That of the connection, which knows the protocol version. */
@@ -28,21 +31,21 @@ export class Inbox {
   }
 
   /** In RESP2, only a subscriber can tell a message from a reply. Any other client gets nothing. */
-  invalidate(keys: readonly ByteString[] | "all", isRedirected: boolean): void {
+  invalidate(invalidations: readonly Invalidation[], isRedirected: boolean): void {
     const { reply, subscriptions, send } = this.#parts;
-    const message = new Reply();
-    message.protocol = reply.protocol;
-    if (reply.protocol === 3) {
-      message.push(2);
-      message.bulk("invalidate");
-    } else if (isRedirected && subscriptions.size > 0) {
-      message.push(3);
-      message.bulk("message");
-      message.bulk(INVALIDATIONS);
-    } else return;
-    if (keys === "all") message.none();
-    else message.bulks(keys.map(nameOf));
-    send(message.take());
+    if (reply.protocol !== 3 && !(isRedirected && subscriptions.size > 0)) return;
+    const head = reply.protocol === 3 ? ["invalidate"] : ["message", INVALIDATIONS];
+    const messages = new Reply();
+    messages.protocol = reply.protocol;
+    let text = "";
+    for (const keys of invalidations) {
+      messages.push(head.length + 1);
+      for (const word of head) messages.bulk(word);
+      if (keys === "all") messages.none();
+      else messages.bulks(keys.map(nameOf));
+      text += messages.take();
+    }
+    send(text);
   }
 
   tellBrokenRedirect(id: number): void {

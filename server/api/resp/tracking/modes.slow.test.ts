@@ -86,6 +86,16 @@ for (const [cause, happen] of [
   });
 }
 
+test("many changes do not close a BCAST connection, and those below its prefix are named", async () => {
+  await connect({ trackedAtOnceMax: 2 });
+  await write("MSET user:1 1 user:2 1 user:3 1 x 1;HSET user:4 f 1;SELECT 2;MSET a 1 b 1 c 1");
+  await send("CLIENT TRACKING ON BCAST PREFIX user:");
+  assert.equal(await write("FLUSHDB"), "");
+  const named = (await write("SELECT 0;FLUSHDB")).match(/user:\d|x/gu);
+  assert.deepEqual(named, ["user:4", "user:1", "user:2", "user:3"]);
+  assert.equal(client.isEnded, false);
+});
+
 async function refuseReads(): Promise<void> {
   client.gateway.readOutcome = { kind: "refused", reason: "fenced", leader: undefined };
   await send("");

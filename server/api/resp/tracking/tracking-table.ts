@@ -5,7 +5,7 @@
  * Invariant: a key leaves the table of a tracking client only with an invalidation. An unnecessary
  * invalidation is harmless, so in any doubt a key is invalidated. Keys are always named, because
  * some clients, such as Lettuce, ignore an invalidation of everything. The keys of a client with
- * prefixes are unknown, so in any doubt that client is disconnected.
+ * prefixes are unknown, so that client is disconnected if the node cannot name every change.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
@@ -43,7 +43,7 @@ const CONFIRM_MS = 250;
 const UNCONFIRMED_MS_MAX = 1_500;
 /** The memory for one key of one client, besides the name. */
 const ENTRY_BYTES = 320;
-/** A full table evicts many keys at once, so that clients get few messages. */
+/** A full table evicts many keys at once, so that the node writes to its clients less often. */
 const KEPT_SHARE = 0.99;
 /** The number of keys that are invalidated in one step. */
 const SLICE_KEYS = 500;

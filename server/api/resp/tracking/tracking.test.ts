@@ -18,8 +18,9 @@ async function connect(limits: Partial<RespLimits> = {}): Promise<void> {
   await send("HELLO 3;CLIENT TRACKING ON");
 }
 
+/** Without BCAST, each key has a message of its own. */
 function invalidation(...keys: readonly string[]): string {
-  return PUSH + encode(keys);
+  return keys.map((key) => PUSH + encode([key])).join("");
 }
 
 function send(lines: string, talker = client): Promise<string> {
@@ -135,13 +136,11 @@ for (const [change, keys] of [
   });
 }
 
-test("many changes are found among more tracked keys than one step checks", async () => {
-  await connect({ trackedAtOnceMax: 2 });
+test("a gap invalidates more tracked keys than one step takes", async () => {
   const keys = Array.from({ length: 1_200 }, (_, at) => `k${at}`);
-  // The limit also holds for the keys of one run.
-  for (const key of keys) await client.command("EXISTS", key);
-  assert.equal(await write("MSET k0 1 x 1 k1199 1"), invalidation("k0") + invalidation("k1199"));
-  assert.equal(await write("SET k700 1"), invalidation("k700"));
+  await client.command("EXISTS", ...keys);
+  client.gateway.readOutcome = { kind: "refused", reason: "fenced", leader: undefined };
+  assert.equal(await write("SET other 1"), invalidation(...keys));
 });
 
 test("a node that may not show its state names every tracked key", async () => {

@@ -11,7 +11,7 @@ import { featuresAt } from "../../../platform/features.ts";
 import type { Action } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
 import type { NodeLimits } from "../connection/request-size.ts";
-import type { Inbox } from "./inbox.ts";
+import type { Inbox, Invalidation } from "./inbox.ts";
 import { type Describe, type KeyAccess, keyAccessOf } from "./key-access.ts";
 import { OwnChanges } from "./own-changes.ts";
 import type { ClientCache, TrackingTable } from "./tracking-table.ts";
@@ -135,7 +135,8 @@ export class Tracking implements ClientCache {
       this.#own.forget(key);
       if (this.#reading?.has(key) === true) this.#outdated.push(key);
     }
-    this.#send(keys);
+    // Without BCAST, Redis names one key in each message, and Redisson drops only the first key.
+    this.#send(this.#options.mode === "bcast" ? [keys] : keys.map((key) => [key]));
   }
 
   /** The cache may belong to the target of the redirect, so both connections are closed. */
@@ -156,18 +157,18 @@ export class Tracking implements ClientCache {
    * keys stay tracked after a flush, which may fail, and whose message some clients ignore.
    */
   #invalidateOwn(writes: KeyAccess["writes"]): void {
-    if (writes === "all") this.#send(writes);
+    if (writes === "all") this.#send([writes]);
     else if (!this.#options.skipsOwn) {
       this.invalidate(writes.filter((key) => this.#parts.table.remove(this, key)));
     }
   }
 
   /** Either connection may have changed its token, so a redirect is checked each time. */
-  #send(keys: readonly ByteString[] | "all"): void {
+  #send(messages: readonly Invalidation[]): void {
     const { inbox } = this.#parts;
     const { redirect } = this.#options;
-    if (redirect === undefined) inbox.invalidate(keys, false);
-    else if (redirect.inbox.accepts(inbox)) redirect.inbox.invalidate(keys, true);
+    if (redirect === undefined) inbox.invalidate(messages, false);
+    else if (redirect.inbox.accepts(inbox)) redirect.inbox.invalidate(messages, true);
     else {
       this.isRedirectBroken = true;
       inbox.tellBrokenRedirect(redirect.id);
