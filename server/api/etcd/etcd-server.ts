@@ -339,6 +339,7 @@ export class EtcdServer {
 
   /** Sends clients to other nodes. Calls in progress are completed. */
   dismiss(): void {
+    this.#hub.tellLastProgress();
     this.#visitors.dismiss();
     for (const connection of this.#sockets.values()) connection?.stop();
   }

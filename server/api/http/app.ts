@@ -125,6 +125,8 @@ export interface App {
   /** Undefined if the fast path is off. */
   readonly accelerator: Accelerator | undefined;
   readonly memory: MemoryAccount;
+  /** Tells all watchers the revision from which they can resume at another node. */
+  tellProgress(): void;
 }
 
 export interface AppOptions {
@@ -158,17 +160,25 @@ export interface AppOptions {
 const WATCH_BUDGET_MS = 2;
 
 export function createApp(options: AppOptions): App {
-  const { logger, clock, fastPath } = options;
+  const { gateway, logger, clock, fastPath } = options;
   const memory = options.memory ?? options.redis?.memory ?? new MemoryAccount(clock);
-  const services = { door: createDoor(options, memory), audit: new Audit(logger, clock), logger };
+  const hub = new WatchHub({
+    gateway,
+    clock,
+    memory,
+    work: new SlicedWork(clock, WATCH_BUDGET_MS),
+  });
+  const door = createDoor(options, memory, hub);
+  const services = { door, audit: new Audit(logger, clock), logger };
   return {
     fetch: (request, view) => api.fetch(request, { services, request: view }),
     accelerator: fastPath === "off" ? undefined : new Accelerator(PATHS, services),
     memory,
+    tellProgress: () => hub.tellProgress(),
   };
 }
 
-function createDoor(options: AppOptions, memory: MemoryAccount): Door {
+function createDoor(options: AppOptions, memory: MemoryAccount, hub: WatchHub): Door {
   const { gateway, clock, insight, version, trustedProxies = new BlockList() } = options;
   const { keyring = new Keyring(gateway), answersKeptMs: keptMs = LIMITS.answersKeptMsDefault } =
     options;
@@ -182,7 +192,7 @@ function createDoor(options: AppOptions, memory: MemoryAccount): Door {
     redis: options.redis,
     isReady: () => gateway.isReady(),
     answers: new LargeAnswers(clock, work, memory, options.largeAnswers),
-    hub: new WatchHub({ gateway, clock, memory, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),
+    hub,
     waits: new LockWaits(gateway, clock),
     queueWaits: new QueueWaits({ gateway, work: (step) => work.add(step) }, clock),
     longCalls: new LongCalls(keyring, clock),
@@ -190,7 +200,7 @@ function createDoor(options: AppOptions, memory: MemoryAccount): Door {
     allowances: keyring.allowances,
     pages: new StaticPages(options.readPage ?? (() => undefined)),
   };
-  insight?.setWatches(() => shared.hub.size);
+  insight?.setWatches(() => hub.size);
   const answersKeptMs = settingOr(gateway, "answersKeptMs", keptMs);
   const byAddress = (request: RequestView) =>
     sourceOf(request, trustedProxies, () => gateway.status().clusterId);

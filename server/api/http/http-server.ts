@@ -205,6 +205,7 @@ export class HttpServer {
   drain(deadlineMs: number, done: () => void, clock?: Pick<Clock, "after">): void {
     this.#isDraining = true;
     this.#portSockets.close(deadlineMs, done, clock);
+    this.#options.app.tellProgress();
     this.#streams.end();
     for (const stop of this.#waiting) stop();
     for (const socket of this.#connections.all()) this.#retire(socket);

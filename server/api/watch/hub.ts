@@ -108,6 +108,18 @@ export class WatchHub {
     this.#place.release();
   }
 
+  /** For watches that are about to end: the revision that they last heard may be compacted. */
+  tellProgress(watchers: Iterable<Watcher> = this.#watchers): void {
+    for (const watcher of watchers) watcher.tellProgress(this.#present);
+  }
+
+  /** Ends a watch with the newest revision to resume from. */
+  finish(watcher: Watcher): void {
+    if (this.#watchers.has(watcher)) this.tellProgress([watcher]);
+    // A long poll has left if it got changes.
+    if (this.#watchers.has(watcher)) this.#end(watcher);
+  }
+
   // ---- The start of a watch ---------------------------------------------------------------------
 
   #start(): void {
@@ -188,6 +200,7 @@ export class WatchHub {
     let hasMore = false;
     gateway.read(HERE, (outcome) => {
       if (outcome.kind === "granted") hasMore = this.#advance() || this.#serve();
+      else if (outcome.reason === "stopping") for (const one of this.#watchers) this.finish(one);
       else if (isOver(outcome)) this.#endAll();
       else hasMore = this.#keepAlive();
     });

@@ -131,6 +131,13 @@ export class Watcher {
     return served;
   }
 
+  /** Tells a watcher that has caught up the newest revision to resume from. Reads no state. */
+  tellProgress({ head, hasLeader, nowMs }: Present): void {
+    if (!this.#isSynced || this.#isBlocked || this.isCatchingUp) return;
+    this.#tellTail(head, nowMs);
+    if (!this.#isBlocked) this.#told(this.subscriber.progress(this.#revision, hasLeader), nowMs);
+  }
+
   #tellNext(reader: KvReader, head: number, nowMs: number): Served {
     if (this.#reading?.kind === "snapshot") {
       return this.#tellRecords(reader, this.#reading.snapshot, nowMs);
@@ -144,13 +151,17 @@ export class Watcher {
     const isForeign = this.#revision > reader.revision + (this.#isEarly ? 1 : 0);
     if (isTooOld || isForeign) return this.#tellLoss(reader, nowMs);
     if (!isInTail) return this.#tellHistory(reader, nowMs);
+    this.#tellTail(head, nowMs);
+    if (!this.#isBlocked) this.#sync(nowMs);
+    return "done";
+  }
+
+  #tellTail(head: number, nowMs: number): void {
     const messages = this.feed.after(this.#revision);
     this.#revision = Math.max(this.#revision, head);
     if (messages !== undefined) {
       this.#told(this.subscriber.changes(messages, this.#revision), nowMs);
     }
-    if (!this.#isBlocked) this.#sync(nowMs);
-    return "done";
   }
 
   #sync(nowMs: number): void {

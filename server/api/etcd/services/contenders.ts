@@ -75,8 +75,8 @@ export function awaitChange(
   };
   const send = (message: Buffer): boolean => {
     const told = PROTOBUF.decode(WATCH_RESPONSE, message.subarray(MESSAGE_HEAD_BYTES));
-    if (!told.created) end(undefined);
-    else if (told.canceled) end(new Status(CODES.resourceExhausted, told.cancel_reason));
+    if (told.created && told.canceled) end(new Status(CODES.resourceExhausted, told.cancel_reason));
+    else if (told.canceled || told.events.length > 0) end(undefined);
     return true;
   };
   const outlet = { address: caller.address, send, end };

@@ -294,13 +294,29 @@ export class EtcdWatchHub {
   }
 
   #tellQuiet(): void {
-    const { revision } = this.#place;
     for (const watch of this.#watches) {
       if (!watch.wishes.progress) continue;
-      const isLevel = !watch.stream.behind.has(watch) && watch.next <= revision + 1;
-      if (watch.isQuiet && isLevel) watch.stream.tell(watch, [], revision);
+      if (watch.isQuiet) this.#tellPlace(watch);
       watch.isQuiet = true;
     }
+  }
+
+  /**
+   * The node stops, so each watch will resume elsewhere after the revision that it has last heard.
+   * A program may not expect an empty message, so only a watch that is near compaction gets one.
+   */
+  tellLastProgress(): void {
+    const middle = (this.#parts.gateway.reader.compactedRevision + this.#place.revision) / 2;
+    for (const watch of this.#watches) {
+      const wanted = watch.wishes.progress ? this.#place.revision : middle;
+      if (watch.toldRevision < wanted) this.#tellPlace(watch);
+    }
+  }
+
+  #tellPlace(watch: Watch): void {
+    const { revision } = this.#place;
+    const isLevel = !watch.stream.behind.has(watch) && watch.next <= revision + 1;
+    if (isLevel) watch.stream.tell(watch, [], revision);
   }
 }
 

@@ -168,6 +168,7 @@ export class WatchStream implements Inlet {
   /** Without events, the message only says how far the watch is. */
   tell(watch: Watch, events: readonly Event[], revision: number): void {
     watch.isQuiet = false;
+    watch.toldRevision = events.at(-1)?.kv?.mod_revision ?? revision;
     const response = { header: this.#parts.identity.header(revision), watch_id: watch.id, events };
     if (watch.wishes.fragment && events.length > 1) this.#sendParts(response, events);
     else this.#send(response);

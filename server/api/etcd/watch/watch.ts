@@ -29,6 +29,8 @@ export class Watch {
   readonly wishes: Wishes;
   /** The first revision that the client does not know, as far as it is of interest. */
   next: number;
+  /** The revision after which the client would resume this watch. */
+  toldRevision: number;
   /** Whether the client got nothing since this was last set. */
   isQuiet = true;
   /** Events of complete revisions. */
@@ -45,6 +47,7 @@ export class Watch {
     this.stream = stream;
     this.wishes = wishes;
     this.next = next;
+    this.toldRevision = next - 1;
   }
 
   get hasEvents(): boolean {

@@ -260,10 +260,10 @@ function poll(
       if (polled.kind === "events") large = undefined;
       finish(answer);
     });
-    const timer = clock.after(waitMs, () => subscriber.end());
+    const timer = clock.after(waitMs, () => hub.finish(watcher));
     const watcher = hub.join({ interest, types, previous, format: POLL_FORMAT }, start, subscriber);
     const forget = longCalls.add(caller, () => subscriber.end());
-    request.whenGone?.(() => subscriber.end());
+    request.whenGone?.(() => hub.finish(watcher));
   });
 }
 
