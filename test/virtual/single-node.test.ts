@@ -14,7 +14,7 @@ function restingNode(): GuardedCluster {
   return cluster;
 }
 
-test("an idle single node wakes once in an election timeout, but tidies as much", (t) => {
+test("an idle single node wakes once per election timeout, and skips no background work", (t) => {
   const cluster = restingNode();
   const ticks = t.mock.method(Inbox.prototype, "tick");
   const tidyings = t.mock.method(cluster.leader.machine, "tidy");
