@@ -61,7 +61,7 @@ interface Known {
   /** In lower case. */
   readonly name: string;
   readonly command: Command;
-  readonly isOfCollections: boolean;
+  readonly needs: Command["needs"];
   readonly help: Command | undefined;
 }
 
@@ -98,7 +98,8 @@ export class CommandTable {
     for (const [name, command] of Object.entries(this.#commands)) {
       const help = helpOf(name, command);
       const isOfCollections = Object.hasOwn(COLLECTION_COMMANDS, name);
-      const known = { name, command, isOfCollections, help };
+      const needs = command.needs ?? (isOfCollections ? "hasCollections" : undefined);
+      const known = { name, command, needs, help };
       for (const spelled of [name, name.toUpperCase()]) this.#known.set(spelled, known);
     }
   }
@@ -118,9 +119,10 @@ export class CommandTable {
 
   /** Returns the error for a command that needs a higher feature level. */
   earlyText(name: string): string | undefined {
-    const { hasLevel, hasCollections } = featuresAt(this.featureLevel);
-    if (hasCollections || this.#find(name)?.isOfCollections !== true) return undefined;
-    return hasLevel ? UPGRADING : STARTING;
+    const needs = this.#find(name)?.needs;
+    const features = featuresAt(this.featureLevel);
+    if (needs === undefined || features[needs]) return undefined;
+    return features.hasLevel ? UPGRADING : STARTING;
   }
 
   /** Whether the command may have to wait until the cluster has its first feature level. */
@@ -139,7 +141,7 @@ export class CommandTable {
     if (known === undefined) return unknownCommand(words);
     const { name, command, help } = known;
     if (help !== undefined && words[1]?.toUpperCase() === "HELP") return help;
-    const early = known.isOfCollections ? this.earlyText(name) : undefined;
+    const early = known.needs && this.earlyText(name);
     if (early !== undefined) return fail(early);
     if (!hasCount(words, command)) return wrongCount(name);
     if (help !== undefined) {

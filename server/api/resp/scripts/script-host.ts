@@ -10,13 +10,12 @@ import {
   type Draft,
   decodeCall,
   isCall,
+  isSupportedCommand,
   type Keys,
   type KvReader,
   type KvResult,
   Level5Draft,
-  mayHaveLongKeys,
 } from "../../../kv/index.ts";
-import { featuresAt } from "../../../platform/features.ts";
 import { LOGGED_REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
@@ -189,9 +188,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     // Without an entry, the scripts would count as not run if this node fails, and publish again.
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
     const effects = draft.effects(hasMessages, isAlone && !isLong);
-    const isEarly = effects !== undefined && mayHaveLongKeys(effects.command);
     assert(
-      !isEarly || featuresAt(this.#table.featureLevel).hasLongKeys,
+      effects === undefined || isSupportedCommand(effects.command, this.#table.featureLevel),
       "every member can read the effects",
     );
     const kinds = effects?.kinds ?? [];

@@ -49,7 +49,10 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly cost: Cost<One>;
   /** What the operation would add to the state or free, for quotas. Must never be too low. */
   readonly growth: (keys: KeyStores, operation: One) => readonly Grown[];
-  /** Only called without a refusal. An operation without a change uses no revision. */
+  /**
+   * Only called without a refusal. Subtracts what it uses from the allowance. An operation without
+   * a change uses no revision.
+   */
   readonly execute: (execution: Execution, operation: One) => OperationResult;
 }
 
@@ -79,7 +82,7 @@ export interface Cost<One> {
   readonly changed: Count<One>;
   /** The number of items that the operation compares or measures, or work that takes as long. */
   readonly compared: Count<One>;
-  /** The size of the existing elements that the operation writes again. */
+  /** The size of the existing elements that the operation writes again, also elsewhere. */
   readonly copiedBytes: Count<One>;
   /** The size of the elements that the operation removes and returns. */
   readonly takenBytes: Count<One>;
