@@ -38,7 +38,7 @@ function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[])
     case "load": {
       const [text] = rest;
       if (text === undefined || rest.length !== 1) return wrong;
-      return { ...call("script", name, texts.add(text)), sent: [text] };
+      return { ...call("script", name, texts.load(text)), sent: [text] };
     }
     case "exists":
       return rest.length === 0 ? wrong : call("script", name, ...rest);

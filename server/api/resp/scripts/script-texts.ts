@@ -2,33 +2,65 @@
 import { createHash } from "node:crypto";
 import type { ByteString } from "../../../kv/index.ts";
 
-/** Beyond these limits, the scripts that were not used for the longest time are forgotten. */
-const SCRIPTS_MAX = 5_000;
-const BYTES_MAX = 16 * 1024 * 1024;
+/** Beyond these limits, the scripts of a kind that were not used for longest are forgotten. */
+export const KEPT_SCRIPTS = { loadedMax: 50_000, evaluatedMax: 5_000, bytesMax: 16 * 1024 * 1024 };
 /** Texts whose hash need not be computed again. */
 const HASHED_MAX = 500;
 
-export class ScriptTexts {
-  readonly #texts = new Map<string, ByteString>();
-  readonly #hashes = new Map<ByteString, string>();
+/** Scripts in the order of their last use. */
+class RecentScripts {
+  readonly texts = new Map<string, ByteString>();
+  readonly #countMax: number;
   #bytes = 0;
-  /** The last one in `#texts`. Calls of one script come in a row. */
+
+  constructor(countMax: number) {
+    this.#countMax = countMax;
+  }
+
+  /** Makes this script the newest one, which stays whatever its size. */
+  use(sha: string, text: ByteString): void {
+    this.delete(sha);
+    this.texts.set(sha, text);
+    this.#bytes += text.length;
+    const { bytesMax } = KEPT_SCRIPTS;
+    while (this.texts.size > this.#countMax || (this.#bytes > bytesMax && this.texts.size > 1)) {
+      const [oldest = sha] = this.texts.keys();
+      this.delete(oldest);
+    }
+  }
+
+  delete(sha: string): void {
+    this.#bytes -= this.texts.get(sha)?.length ?? 0;
+    this.texts.delete(sha);
+  }
+}
+
+export class ScriptTexts {
+  #evaluated = new RecentScripts(KEPT_SCRIPTS.evaluatedMax);
+  /** A program relies on what it has loaded, so the scripts of EVAL must not push these out. */
+  #loaded = new RecentScripts(KEPT_SCRIPTS.loadedMax);
+  readonly #hashes = new Map<ByteString, string>();
+  /** The script that was used last. Calls of one script come in a row. */
   #newest: { readonly sha: string; readonly text: ByteString } | undefined;
 
-  /** Returns its hash. */
+  /** For EVAL. Returns the hash of the text. */
   add(text: ByteString): string {
     const sha = this.#hashOf(text);
-    if (this.#texts.has(sha)) return sha;
-    this.#texts.set(sha, text);
-    this.#newest = { sha, text };
-    this.#bytes += text.length;
-    for (const [oldest, { length }] of this.#texts) {
-      if (this.#texts.size <= SCRIPTS_MAX && this.#bytes <= BYTES_MAX) break;
-      if (oldest === sha) break;
-      this.#texts.delete(oldest);
-      this.#bytes -= length;
-    }
+    if (!this.has(sha)) this.#use(this.#evaluated, sha, text);
     return sha;
+  }
+
+  /** For SCRIPT LOAD. Returns the hash of the text. */
+  load(text: ByteString): string {
+    const sha = this.#hashOf(text);
+    this.#evaluated.delete(sha);
+    this.#use(this.#loaded, sha, text);
+    return sha;
+  }
+
+  #use(scripts: RecentScripts, sha: string, text: ByteString): void {
+    scripts.use(sha, text);
+    this.#newest = { sha, text };
   }
 
   #hashOf(text: ByteString): string {
@@ -41,28 +73,28 @@ export class ScriptTexts {
   }
 
   has(sha: string): boolean {
-    return sha === this.#newest?.sha || this.#texts.has(sha.toLowerCase());
+    if (sha === this.#newest?.sha) return true;
+    const lower = sha.toLowerCase();
+    return this.#loaded.texts.has(lower) || this.#evaluated.texts.has(lower);
   }
 
   find(sha: string): ByteString | undefined {
     if (sha === this.#newest?.sha) return this.#newest.text;
     const lower = sha.toLowerCase();
-    const text = this.#texts.get(lower);
-    if (text === undefined) return undefined;
-    this.#texts.delete(lower);
-    this.#texts.set(lower, text);
-    this.#newest = { sha: lower, text };
+    const scripts = this.#loaded.texts.has(lower) ? this.#loaded : this.#evaluated;
+    const text = scripts.texts.get(lower);
+    if (text !== undefined) this.#use(scripts, lower, text);
     return text;
   }
 
   get size(): number {
-    return this.#texts.size;
+    return this.#loaded.texts.size + this.#evaluated.texts.size;
   }
 
   clear(): void {
-    this.#texts.clear();
+    this.#evaluated = new RecentScripts(KEPT_SCRIPTS.evaluatedMax);
+    this.#loaded = new RecentScripts(KEPT_SCRIPTS.loadedMax);
     this.#newest = undefined;
     this.#hashes.clear();
-    this.#bytes = 0;
   }
 }

@@ -187,11 +187,13 @@ export class UnitRun {
       for (const sha of shas) reply.flag(scripts.has(sha));
     } else {
       const [sha = ""] = shas;
-      const heading = shebangOf(scripts.find(sha) ?? "");
+      const text = scripts.find(sha);
+      const heading = shebangOf(text ?? "");
       const problem =
         typeof heading === "string"
           ? heading
           : interpreter.check({ sha, text: heading.program }, () => limit.isFarOver);
+      if (problem === undefined && text !== undefined) scripts.load(text);
       if (problem === undefined) reply.bulk(sha);
       else reply.error(problem);
     }
