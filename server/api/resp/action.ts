@@ -206,12 +206,25 @@ export type Elements = PagedElements;
  */
 export const UNSEEN = -1;
 
+/** The keys that a connection has watched for an EXEC (connection/watched-keys.ts). */
+export interface Watched {
+  /** After these revisions, the keys must not have changed. Read when the command is executed. */
+  readonly revisions: ReadonlyMap<ByteString, number>;
+  /** Moves the revisions forward, as far as the keys are known to be unchanged. */
+  renew(): void;
+  /** The revisions did not hold. The reply is written now, or by `settle`. */
+  abort(reply: Reply): void;
+  /** Must be called after the EXEC. An EXEC that is not answered has to be executed again. */
+  settle(reply: Reply, done: (isAnswered: boolean) => void): void;
+}
+
 export interface Exec {
   readonly kind: "exec";
   readonly actions: readonly Queueable[];
   readonly commands: CallTransaction["commands"];
-  /** The watched keys with their revisions. Read when the command is executed. */
-  readonly watched: ReadonlyMap<ByteString, number>;
+  readonly watched: Watched;
+  /** Set if keys are watched, since the EXEC may then be executed again. */
+  readonly isLast: boolean;
 }
 
 export interface LeaderCall {
@@ -233,7 +246,7 @@ export interface CallTransaction {
   readonly kind: "call-transaction";
   /** The database in which the transaction begins. */
   readonly database: number;
-  /** Set if the transaction selects another database, so later commands wait for `onExecuted`. */
+  /** As in `Exec`. Also set if later commands wait for `onExecuted`, which selects a database. */
   readonly isLast?: boolean;
   readonly onExecuted?: () => void;
   readonly onChanged?: NonNullable<LeaderCall["onChanged"]>;
@@ -242,7 +255,7 @@ export interface CallTransaction {
   readonly commands: readonly (readonly ByteString[])[];
   /** By position: the commands about this node or connection, which the leader cannot answer. */
   readonly local: ReadonlyMap<number, Now>;
-  readonly watched: ReadonlyMap<ByteString, number>;
+  readonly watched: Watched;
 }
 
 /** Actions that a transaction can contain. */

@@ -20,8 +20,8 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/connection/transaction.ts",
-        find: "watched.set(key, reader.revision);",
-        replace: "watched.set(key, reader.revision + 1);",
+        find: "watchedKeys.see(seen, reader.revision);",
+        replace: "watchedKeys.see(seen, reader.revision + 1);",
       },
     ],
     finders: [simulation()],
@@ -36,9 +36,9 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
       {
-        file: "server/api/resp/connection/transaction.ts",
-        find: "if (watched.get(key) === UNSEEN)",
-        replace: "if (!watched.has(key))",
+        file: "server/api/resp/connection/watched-keys.ts",
+        find: "revisions.get(key) === UNSEEN)",
+        replace: "!revisions.has(key))",
       },
     ],
     finders: [

@@ -140,7 +140,8 @@ export class TakeCall {
         return after();
       }
       const { result } = outcome;
-      if (result.kind === "refused") {
+      // The condition on the earlier keys was overtaken by a compaction, so nothing was taken.
+      if (result.kind === "refused" && result.reason !== "compacted") {
         this.#pending.fail(failureText(result));
         return after();
       }

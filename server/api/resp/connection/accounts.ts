@@ -34,6 +34,7 @@ import type { WrittenKeys } from "../scripts/call-leader.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import { TrackingTable } from "../tracking/tracking-table.ts";
 import type { RequestMemory } from "./request-memory.ts";
+import { WatchTable } from "./watched-keys.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
 export const NO_KEYS_TEXT =
@@ -79,6 +80,7 @@ export class Accounts {
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
   readonly tracked: TrackingTable;
+  readonly watched: WatchTable;
   readonly outage: Outage;
   readonly #gateways = new WeakMap<Principal, Gateway>();
   readonly #everybodys: Gateway;
@@ -87,6 +89,7 @@ export class Accounts {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
     this.tracked = new TrackingTable(parts);
+    this.watched = new WatchTable(parts);
     this.outage = new Outage(gateway, clock);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }

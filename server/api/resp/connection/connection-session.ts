@@ -45,7 +45,7 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
       session.setTracking(undefined);
       inbox.quit();
     },
-    transaction: new TransactionState(node),
+    transaction: new TransactionState(node, accounts.watched),
     subscriptions,
     inbox,
     database: new ChosenDatabase(client, (number) => account.sees(number)),

@@ -201,6 +201,7 @@ export class Connection {
     this.#isOver = true;
     this.#pieces?.return?.();
     this.#pieces = undefined;
+    this.#session.transaction.close();
     this.#session.subscriptions.close();
     this.#session.setTracking(undefined);
     this.#output.clear();

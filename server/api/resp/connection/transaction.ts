@@ -29,6 +29,7 @@ import {
   TOO_LARGE_FOR_NODE,
   unpackedMemoryOf,
 } from "./request-size.ts";
+import { WatchedKeys, type WatchTable } from "./watched-keys.ts";
 
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
@@ -62,16 +63,22 @@ export class TransactionState {
   #arguments = 0;
   /** The number of keys and elements that the log would have to decode. */
   #named = 0;
-  #watched = new Map<ByteString, number>();
+  readonly #table: WatchTable | undefined;
+  #watched: WatchedKeys;
+  /** The keys of the last WATCH that was executed, whose EXEC may never be. */
+  #followed: WatchedKeys | undefined;
+  #isClosed = false;
   /** Watched keys were dropped, so no later WATCH may make EXEC succeed. */
   #isWatchLost = false;
 
-  constructor(node: NodeLimits) {
+  constructor(node: NodeLimits, table?: WatchTable) {
     this.#node = node;
+    this.#table = table;
+    this.#watched = new WatchedKeys(table);
   }
 
   get isWatching(): boolean {
-    return this.#watched.size > 0;
+    return this.#watched.revisions.size > 0;
   }
 
   /** About how much memory the queued commands and the watched keys use. */
@@ -82,9 +89,9 @@ export class TransactionState {
   /** Frees `heldBytes`. The next EXEC does nothing. */
   drop(): void {
     const { isOpen } = this;
-    const [watchedKey] = this.#watched.keys();
+    const [watchedKey] = this.#watched.revisions.keys();
     this.reset();
-    if (watchedKey !== undefined) this.#watched.set(watchedKey, UNSEEN);
+    if (watchedKey !== undefined) this.#watched.revisions.set(watchedKey, UNSEEN);
     this.#isWatchLost = watchedKey !== undefined;
     if (!isOpen) return;
     this.#queued = [];
@@ -95,7 +102,17 @@ export class TransactionState {
     return this.#queued !== undefined;
   }
 
+  close(): void {
+    this.#isClosed = true;
+    this.#followed?.release();
+  }
+
   reset(): void {
+    this.#watched.release();
+    this.#clear();
+  }
+
+  #clear(): void {
     this.#queued = undefined;
     this.selected = undefined;
     this.#commands = [];
@@ -110,7 +127,7 @@ export class TransactionState {
     this.#keys = 0;
     this.#arguments = 0;
     this.#named = 0;
-    this.#watched = new Map();
+    this.#watched = new WatchedKeys(this.#table);
     this.#isWatchLost = false;
   }
 
@@ -195,7 +212,9 @@ export class TransactionState {
     const local = this.#local;
     const { number: database } = chosen;
     const { selected = database } = this;
-    this.reset();
+    const isLast = this.isWatching;
+    if (abortion !== undefined) watched.release();
+    this.#clear();
     if (abortion !== undefined) return abortion;
     const call = {
       kind: "call-transaction",
@@ -205,6 +224,7 @@ export class TransactionState {
       commands,
       local,
       watched,
+      isLast,
     } as const;
     if (selected !== database) {
       return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
@@ -213,13 +233,14 @@ export class TransactionState {
     // need a step of the log that reads all keys.
     const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
     return actions.length === commands.length && !(has("look") && has("write"))
-      ? { kind: "exec", actions, commands, watched }
+      ? { kind: "exec", actions, commands, watched, isLast }
       : call;
   }
 
   watch(keys: readonly ByteString[]): Action {
     if (this.isOpen) return fail("ERR WATCH inside MULTI is not allowed");
-    const watched = this.#watched;
+    const watchedKeys = this.#watched;
+    const watched = watchedKeys.revisions;
     const rules = rulesAt(this.#node.featureLevel);
     const refusal = rules.refusalOfWatch(watched.size + keys.length, this.#node);
     if (refusal !== undefined) return refusal;
@@ -234,9 +255,10 @@ export class TransactionState {
     return {
       kind: "look",
       look: (reader, reply) => {
-        for (const key of seen) {
-          if (watched.get(key) === UNSEEN) watched.set(key, reader.revision);
-        }
+        if (this.#followed !== watchedKeys) this.#followed?.release();
+        this.#followed = watchedKeys;
+        if (this.#isClosed) watchedKeys.release();
+        watchedKeys.see(seen, reader.revision);
         reply.ok();
       },
     };

@@ -31,7 +31,7 @@ import { finish } from "./steps.ts";
 type Reading = Extract<Action, { kind: "read" }>;
 
 export function blockOf({ actions, watched }: Exec, featureLevel: number): Block<Bytes> {
-  const compares = [...watched].map(
+  const compares = [...watched.revisions].map(
     ([key, revision]): Compare<Bytes> =>
       revision === UNSEEN
         ? { kind: "version", key, operator: "<", operand: 0 }
@@ -73,7 +73,7 @@ function isSplit({ collections }: Reading): boolean {
 }
 
 export function answerBlock(
-  { actions }: Exec,
+  { actions, watched }: Exec,
   result: RunDone["results"][number],
   reply: Reply,
   clocks: Gateway["clocks"],
@@ -85,7 +85,7 @@ export function answerBlock(
     return;
   }
   if (result.kind !== "block" || !result.succeeded) {
-    reply.noList();
+    watched.abort(reply);
     return;
   }
   reply.list(actions.length);

@@ -117,6 +117,21 @@ export class Runs {
 
   /** `begin` is called as late as possible before the run reads or writes anything. */
   start(run: readonly Short[], reply: Reply, done: Done, begin?: () => void): void {
+    const last = run.at(-1);
+    const watched = last !== undefined && "watched" in last ? last.watched : undefined;
+    if (watched === undefined || watched.revisions.size === 0) {
+      this.#start(run, reply, done, begin);
+      return;
+    }
+    watched.renew();
+    const settle: Done = (answered) => {
+      if (answered < run.length) done(answered);
+      else watched.settle(reply, (isAnswered) => done(isAnswered ? answered : answered - 1));
+    };
+    this.#start(run, reply, settle, begin);
+  }
+
+  #start(run: readonly Short[], reply: Reply, done: Done, begin?: () => void): void {
     if (run.some(isCalling)) {
       begin?.();
       callLeader(this.#parts, run, reply, done);
@@ -338,8 +353,8 @@ export class Runs {
   *#readTogether(reader: PausableReader, { actions, watched }: Exec, reply: Reply): Steps {
     // A key may be examined after the state was held. Then the transaction counts as executed at
     // the time of its change, which is true of one that reads nothing.
-    for (const [key, revision] of watched) {
-      if (!isUnchanged(this.#store.reader, key, revision)) return reply.noList();
+    for (const [key, revision] of watched.revisions) {
+      if (!isUnchanged(this.#store.reader, key, revision)) return watched.abort(reply);
       yield 0;
     }
     reply.list(actions.length);

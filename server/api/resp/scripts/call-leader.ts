@@ -25,6 +25,8 @@ import type { ScriptTexts } from "./script-texts.ts";
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
 const EXECUTED = /^\*\d/u;
+/** The reply to EXEC if a watched key has changed, in RESP2 and RESP3. */
+const ABORTED = /^(?:\*-1|_)\r/u;
 
 /**
  * The scripts that a leader had when it fell silent. They stay suspects if the next leader needs
@@ -90,7 +92,7 @@ function unitOf(action: LeaderCall | CallTransaction): Unit {
   const { database } = action;
   return action.kind === "call"
     ? { database, commands: [action.words], watched: undefined }
-    : { database, commands: action.commands, watched: action.watched };
+    : { database, commands: action.commands, watched: action.watched.revisions };
 }
 
 /** The scripts that the units name, as far as this node knows them. */
@@ -175,8 +177,9 @@ function answerAll(
       if (answer === undefined) return answered;
       const { keys, text } = partsOfAnswer(withoutChanges(action, answer));
       written?.set(action, keys);
-      if (action.kind === "call-transaction" && EXECUTED.test(text))
-        answerExecuted(action, text, reply, limits);
+      if (action.kind !== "call-transaction") reply.whole(text);
+      else if (EXECUTED.test(text)) answerExecuted(action, text, reply, limits);
+      else if (ABORTED.test(text)) action.watched.abort(reply);
       else reply.whole(text);
       at += 1;
     }
