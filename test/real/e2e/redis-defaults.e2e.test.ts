@@ -11,11 +11,19 @@ import {
   STEADY_LEADER,
   withCluster,
 } from "../support/cluster-process.ts";
-import { inGo, inPython } from "../support/redis/libraries.ts";
+import { inGo, inJava, inPython } from "../support/redis/libraries.ts";
+
+/** Java compiles its program first. */
+const LIMIT_MS = 4 * PATIENCE_MS;
 
 const PROGRAMS = [
   { name: "rueidis", prints: "cached red\ncached blue\n", ...inGo("cache") },
   { name: "redis-py", prints: "python 1 1 1\n".repeat(3), ...inPython("defaults.py", "redis") },
+  {
+    name: "Redisson and Lettuce",
+    prints: "Redisson: 0 stale\nLettuce: 0 stale\n",
+    ...inJava("Caches.java"),
+  },
 ];
 
 async function useNodeRedis(cluster: Cluster, id: number): Promise<void> {
@@ -61,7 +69,7 @@ test("clients work with their defaults and their caches", async (context) => {
     for (const { name, prints, command, skip } of PROGRAMS) {
       await context.test(name, { skip }, async () => {
         const [file = "", ...words] = [...command, ...ports];
-        const { stdout } = await promisify(execFile)(file, words, { timeout: PATIENCE_MS });
+        const { stdout } = await promisify(execFile)(file, words, { timeout: LIMIT_MS });
         assert.equal(stdout, prints);
       });
     }
