@@ -89,6 +89,32 @@ export function closeIfSilent(socket: Socket, clock: Pick<Clock, "soon">): void 
   });
 }
 
+/**
+ * node:http stops reading a socket while pipelined requests pile up, and then cannot notice the end
+ * of the connection. Calls `run` in that case, until the returned function is called.
+ */
+export function whenUnread(
+  socket: Socket,
+  clock: Pick<Clock, "soon">,
+  run: () => void,
+): () => void {
+  let isWanted = true;
+  const stop = (): void => {
+    isWanted = false;
+    socket.off("pause", look);
+  };
+  // A socket also pauses for a moment within a large request.
+  const look = (): void =>
+    clock.soon(() => {
+      if (!isWanted || !socket.isPaused()) return;
+      stop();
+      run();
+    });
+  socket.on("pause", look);
+  if (socket.isPaused()) look();
+  return stop;
+}
+
 /** `done` only gets the first result, and `failed` the later errors of the server. */
 export function listenAt(
   server: Server,

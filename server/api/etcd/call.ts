@@ -25,7 +25,7 @@ export interface CallParts {
   readonly sender: Sender;
   readonly sites: SiteCheck;
   readonly leadership: LeaderWatch;
-  readonly clock: Pick<Clock, "after">;
+  readonly clock: Pick<Clock, "after" | "soon">;
   /** Called once, when the call causes no more work. */
   readonly released: () => void;
 }

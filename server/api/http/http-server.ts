@@ -226,9 +226,10 @@ export class HttpServer {
   }
 
   #createListener(): Listener {
-    const { app, logger } = this.#options;
+    const { app, clock, logger } = this.#options;
     return portListener({
       app,
+      clock,
       logger,
       gate: this.#gate,
       origins: this.#origins,

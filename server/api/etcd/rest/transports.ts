@@ -1,5 +1,7 @@
 /** Carries JSON and pages over either version of HTTP. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { whenUnread } from "../../../platform/port-sockets.ts";
 import { RequestHead } from "../call.ts";
 import type { Held } from "../held-memory.ts";
 import { REASONS } from "../http2/errors.ts";
@@ -12,6 +14,10 @@ import { JsonRequest, type RestParts } from "./json-request.ts";
 
 /** The kernel takes this much without waiting for the client. */
 const SENT_AT_ONCE_BYTES = 8 * 1024;
+/** These calls wait, and then take something for their client. */
+const CONTENDING = /^\/v3(?:beta)?\/(?:lock\/lock|election\/campaign)\b/u;
+/** The pipelined requests of each socket. node:http does not tell them of the socket's end. */
+const pipelined = new WeakMap<Socket, Set<() => void>>();
 
 export function serveHttp1(
   parts: RestParts,
@@ -35,10 +41,33 @@ export function serveHttp1(
   });
   response.on("drain", () => input.drained());
   response.on("close", () => input.cancelled());
+  const { socket } = request;
+  if (response.socket === null) whileQueued(socket, response, () => input.cancelled());
+  if (CONTENDING.test(head.path)) {
+    const look = (): void => {
+      const cutOff = (): void => void (response.writableEnded || socket.destroy());
+      response.on("close", whenUnread(socket, parts.clock, cutOff));
+    };
+    if (response.socket === null) response.once("socket", look);
+    else look();
+  }
   // A watch or a lock may be silent for as long as it likes, unless its client does not read.
   response.on("timeout", () => {
     if (!request.complete || response.writableLength > 0) response.destroy();
   });
+}
+
+/** Calls `cancel` if the socket is closed before the response has its turn. */
+function whileQueued(socket: Socket, response: ServerResponse, cancel: () => void): void {
+  const queued = pipelined.get(socket) ?? new Set();
+  if (!pipelined.has(socket)) {
+    pipelined.set(socket, queued);
+    socket.once("close", () => {
+      for (const one of queued) one();
+    });
+  }
+  queued.add(cancel);
+  response.once("socket", () => queued.delete(cancel));
 }
 
 function answerOnResponse(response: ServerResponse, held: Held): HttpAnswer {

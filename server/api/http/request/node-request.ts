@@ -2,7 +2,9 @@
  * A request of node:http for the handlers. Nothing is copied, so it costs only one small object.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Clock } from "../../../../raft/index.ts";
 import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
+import { whenUnread } from "../../../platform/port-sockets.ts";
 import type { Streams } from "../admission/streams.ts";
 import { openStream } from "../response/open-stream.ts";
 import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
@@ -12,6 +14,7 @@ import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts"
 
 /** Data that all requests of a server share. */
 export interface Shared {
+  readonly clock: Pick<Clock, "soon">;
   readonly memory: MemoryAccount;
   readonly streams: Streams;
   /** Functions to call when the server is about to stop. */
@@ -69,16 +72,20 @@ export class NodeRequest implements RequestView {
 
   whenGone(run: (who: "client" | "server") => void, onHalfClosed?: () => void): void {
     const { socket } = this.#incoming;
-    const { waiting } = this.#shared;
+    const { waiting, clock } = this.#shared;
     const outgoing = this.#outgoing;
     const stop = (): void => {
       if (waiting.delete(stop)) run("server");
     };
     const end = (): void => {
       socket.off("end", halfClosed);
+      stopLooking();
       if (waiting.delete(stop) && !outgoing.writableFinished) run("client");
     };
     const halfClosed = onHalfClosed ?? end;
+    // A body that no handler reads would hide the end of the connection, too.
+    this.#incoming.resume();
+    const stopLooking = whenUnread(socket, clock, halfClosed);
     waiting.add(stop);
     if (this.record !== undefined) this.record.startedMs = undefined;
     // No data is transferred while the client waits, so the timeout must not apply.

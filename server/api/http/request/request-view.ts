@@ -26,8 +26,9 @@ export interface RequestView {
 
   /**
    * For an answer that may take long: calls `run` if the client has disconnected or may have, or if
-   * this server is about to stop. Undefined without a connection. A client that has closed its
-   * sending side may have disconnected; `onHalfClosed` is called for that case, if it is given.
+   * this server is about to stop. Undefined without a connection. A client may have disconnected
+   * if it has closed its sending side, or has sent more than is read; `onHalfClosed` is called for
+   * these cases, if it is given. The body must have been read.
    */
   whenGone?(run: (who: "client" | "server") => void, onHalfClosed?: () => void): void;
 

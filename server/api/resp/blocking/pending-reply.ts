@@ -9,6 +9,9 @@ import type { Waiter, Waiting } from "./waiting.ts";
 
 export type WriteReply = (reply: Reply) => Rest;
 
+/** Is called when a command begins to wait, with a function that ends its time. */
+export type OnWait = (endWait: () => void) => void;
+
 export interface PendingParts {
   readonly clock: Pick<Clock, "after">;
   readonly waiting: Waiting;
@@ -24,6 +27,7 @@ export class PendingReply {
   readonly #parts: PendingParts;
   readonly #patience: Patience;
   readonly #done: (answer: WriteReply) => void;
+  #onWait: OnWait | undefined;
   #timer: Timer | undefined;
   /** Leaves the places at all keys. */
   #leave: (() => void) | undefined;
@@ -51,7 +55,8 @@ export class PendingReply {
     return this.#leave !== undefined;
   }
 
-  start(): void {
+  start(onWait: OnWait): void {
+    this.#onWait = onWait;
     const { waitMs } = this.#patience;
     if (waitMs === undefined || !Number.isFinite(waitMs)) return;
     this.#timer = this.#parts.clock.after(waitMs, () => this.#timeIsUp());
@@ -67,7 +72,10 @@ export class PendingReply {
     this.#isTrying = false;
     const { waitMs, answerNone } = this.#patience;
     if (waitMs === undefined || this.#isLate) this.answer(answerNone);
-    else this.#leave ??= this.#parts.waiting.join(waiter);
+    else if (this.#leave === undefined && !this.#isOver) {
+      this.#leave = this.#parts.waiting.join(waiter);
+      this.#onWait?.(() => this.#timeIsUp());
+    }
   }
 
   answer(answer: WriteReply): void {

@@ -21,7 +21,7 @@ import {
   WRONG_TYPE,
 } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
-import { type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
+import { type OnWait, type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
 import { submitTake } from "./remembered-take.ts";
 import type { Waiter } from "./waiting.ts";
 
@@ -64,8 +64,8 @@ export class TakeCall {
     };
   }
 
-  start(): void {
-    this.#pending.start();
+  start(onWait: OnWait): void {
+    this.#pending.start(onWait);
     this.#try(() => {});
   }
 

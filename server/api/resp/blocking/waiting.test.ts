@@ -6,7 +6,7 @@ import { encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
 import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { Talker } from "../testing/talker.ts";
+import { encode, Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 
 function clients(count: number): readonly Talker[] {
@@ -67,6 +67,21 @@ test("a client that has gone takes nothing", async () => {
   gone.connection.closed();
   await pushing.command("RPUSH", "jobs", "1");
   assert.equal(waiting.sent, popped("jobs", "1"));
+});
+
+test("a blocked connection is read on, and its wait ends when its input has no room", async () => {
+  const [waiting, pushing] = clients(2);
+  assert(waiting && pushing);
+  const echo = encode(["ECHO", "v".repeat(RESP_LIMITS.waitingBytesMax)]);
+  assert.equal(await waiting.say(`BLPOP jobs 0\r\n${echo}`), "");
+  assert.equal(waiting.isPaused, false);
+  const { memory } = waiting;
+  assert.ok(memory.bytesOf("redis-pipelines") >= echo.length);
+  memory.count("redis-pipelines", memory.limits.reserveBytes / 2);
+  assert.match(await waiting.say("BLPOP jobs 0.5\r\n"), /^\*-1\r\n\$\d+\r\nv+\r\n$/u);
+  waiting.clock.advance(500);
+  await pushing.command("RPUSH", "jobs", "1");
+  assert.equal(await pushing.command("LLEN", "jobs"), ":1\r\n");
 });
 
 test("a client that is disconnected takes nothing while its connection ends", async () => {

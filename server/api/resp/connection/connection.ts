@@ -14,12 +14,13 @@ import { type AllUnread, Unread } from "../channels/unread.ts";
 import { nextRun } from "../execution/next-run.ts";
 import { isBlocking, isShort, isSlow, type Short, type Slow } from "../execution/runs.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
+import { memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
 import { Reply } from "../wire/reply.ts";
 import { Account } from "./accounts.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
 import { Dismissal } from "./dismissal.ts";
+import { Input } from "./input.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { FirstLevelWait } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
@@ -53,20 +54,15 @@ export interface ConnectionParts extends SessionParts {
   readonly allUnread: AllUnread;
 }
 
-/** Small commands are spared counting their input each time. */
-const UNCOUNTED_BYTES_MAX = 1024;
-
 export class Connection {
   readonly #parts: ConnectionParts;
-  readonly #parser: CommandParser;
+  readonly #input: Input;
   readonly #reply = new Reply();
   readonly #session: Session;
   readonly #account: Account;
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
   readonly #memory: RequestMemory;
-  /** The input since the connection last held none. Infinite while it holds some. */
-  #uncountedBytes = 0;
   /** The command that waits for the first feature level, or until long work is announced. */
   #early: Understood | undefined;
   #isAnnounced = false;
@@ -89,7 +85,6 @@ export class Connection {
   /** Ends a command that waits for elements. */
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
   readonly #dismissal: Dismissal;
-  #isPaused = false;
   #isOver = false;
   #isStopping = false;
   /** The client has closed its sending side, so it may have gone. */
@@ -100,13 +95,13 @@ export class Connection {
     this.#parts = parts;
     const { client, port } = parts;
     this.#dismissal = new Dismissal(parts.shouldMove);
-    this.#parser = new CommandParser(() => this.#parserLimits());
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     const { clock, memory } = parts.accounts.parts;
     this.#memory = new RequestMemory(memory, {
       refuse: () => this.#refuseArriving(),
       cutOff: () => this.#output.cutOff(),
     });
+    this.#input = new Input(port, this.#memory, () => this.#parserLimits());
     const holding = this.#memory.open("redis-replies");
     const retry = (): void => this.#useRoom();
     const output = new Output({ port, clock, holding, retry, limits: parts.node.limits });
@@ -128,10 +123,7 @@ export class Connection {
 
   /** The client learns of it when the rest of its command, or its EXEC, has arrived. */
   #refuseArriving(): void {
-    const { unfinishedBytes, pendingBytes } = this.#parser;
-    // A small command stays, since it may be a MULTI on which the following commands rely.
-    const ownBytes = unfinishedBytes - (this.#mayStart() ? 0 : pendingBytes);
-    if (ownBytes > UNCOUNTED_BYTES_MAX) this.#parser.drop();
+    this.#input.dropUnfinished(!this.#mayStart());
     this.#session.transaction.drop();
     this.#parts.accounts.parts.work(() => {
       this.#advance();
@@ -145,8 +137,7 @@ export class Connection {
 
   receive(chunk: Buffer): void {
     if (this.#isOver) return;
-    this.#parser.push(chunk);
-    this.#uncountedBytes += chunk.length;
+    this.#input.push(chunk);
     this.#advance();
   }
 
@@ -228,14 +219,10 @@ export class Connection {
     this.#unread.markDue();
   }
 
-  #hasMuchInput(): boolean {
-    return this.#parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
-  }
-
   #mayStart(): boolean {
     if (this.#isBusy || this.#isOver) return false;
     if (!this.#output.isFull) return true;
-    return (this.#hasMuchInput() || !this.#memory.mayWait) && this.#output.askForRoom();
+    return (this.#input.isMuch || !this.#memory.mayWait) && this.#output.askForRoom();
   }
 
   #advance(): void {
@@ -281,30 +268,18 @@ export class Connection {
 
   #isFinished(): boolean {
     if (this.#early !== undefined) return false;
-    return this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#parser.isEmpty);
+    return (
+      this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#input.parser.isEmpty)
+    );
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
-    if (this.#uncountedBytes > UNCOUNTED_BYTES_MAX) this.#countInput(isWaiting);
+    this.#input.count(this.#session.transaction.heldBytes, isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
-    const isMuch =
-      isWaiting && (this.#hasMuchInput() || this.#dismissal.isDraining) && !this.#isOver;
-    if (isMuch === this.#isPaused) return;
-    this.#isPaused = isMuch;
-    if (isMuch) this.#parts.port.pause();
-    else this.#parts.port.resume();
-  }
-
-  /** While the connection waits, its input belongs to later commands. */
-  #countInput(isWaiting: boolean): void {
-    const { pendingBytes, unfinishedBytes } = this.#parser;
-    const { heldBytes } = this.#session.transaction;
-    const bytes = heldBytes + Math.max(unfinishedBytes, pendingBytes);
-    this.#uncountedBytes = bytes === 0 ? 0 : Number.POSITIVE_INFINITY;
-    const inputBytes = isWaiting || unfinishedBytes === 0 ? pendingBytes : 0;
-    this.#memory.arrived(bytes - inputBytes, inputBytes);
+    const hasEnough = this.#input.isMuch || this.#dismissal.isDraining;
+    this.#input.pace(isWaiting && hasEnough && !this.#isOver);
   }
 
   #start(run: readonly Short[]): void {
@@ -341,12 +316,17 @@ export class Connection {
   #startSlow(action: Slow): void {
     this.#account.inTime(() => {
       let isOver = false;
-      const leave = this.#account.runs.slow(action, this.#reply, (answered) => {
+      const done = (answered: number): void => {
         isOver = true;
         this.#leaveQueue = undefined;
+        this.#input.endWait = undefined;
         this.#memory.setBlocked(false);
         this.#sendReplies();
         this.#done(answered);
+      };
+      const leave = this.#account.runs.slow(action, this.#reply, done, (endWait) => {
+        this.#input.endWait = endWait;
+        this.#advance();
       });
       if (isOver) return;
       this.#leaveQueue = leave;
@@ -383,7 +363,7 @@ export class Connection {
 
   #understandNext(): Waiting | undefined {
     for (;;) {
-      const parsed = this.#early ?? this.#parser.next();
+      const parsed = this.#early ?? this.#input.parser.next();
       switch (parsed.kind) {
         case "more":
           return undefined;

@@ -5,6 +5,8 @@ import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts
 const SMALL_BYTES = 256 * 1024;
 /** A command that executes is also encoded for the log. */
 const EXECUTING_COPIES = 2;
+/** The part of the reserve that the input behind waiting commands may fill. */
+const BLOCKED_SHARE = 1 / 2;
 
 export interface Shedding {
   /** Drops the unfinished command, the open transaction and the watched keys. */
@@ -36,6 +38,12 @@ export class RequestMemory {
   /** Whether the connection holds so little that it may wait for memory. */
   get mayWait(): boolean {
     return this.#executing.bytes + this.#arriving.bytes <= SMALL_BYTES;
+  }
+
+  /** Whether more may be read behind a command that waits for elements. */
+  get hasRoomForInput(): boolean {
+    const { account } = this;
+    return account.bytesOf("redis-pipelines") < BLOCKED_SHARE * account.limits.reserveBytes;
   }
 
   /** Returns an empty holding that counts as this client's. */

@@ -22,6 +22,7 @@ import {
   type Take,
   weightOf,
 } from "../action.ts";
+import type { OnWait } from "../blocking/pending-reply.ts";
 import { TakeCall, type TakeParts } from "../blocking/takes.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { callLeader, isCalling, type WrittenKeys } from "../scripts/call-leader.ts";
@@ -167,7 +168,7 @@ export class Runs {
    * Returns how to end a command that waits, without a reply. If the client is still there, this
    * returns false for a command that is about to have its reply.
    */
-  slow(action: Slow, reply: Reply, done: Done): (isThere: boolean) => boolean {
+  slow(action: Slow, reply: Reply, done: Done, onWait: OnWait): (isThere: boolean) => boolean {
     const reader = this.#store.reader.withCollections.pausable(this.#parts.limits);
     const end = (answer: (to: Reply) => Rest): void => {
       const steps = answer(reply);
@@ -192,7 +193,7 @@ export class Runs {
       action.kind === "follow"
         ? new FollowCall(this.#parts, reader, action, end)
         : new TakeCall(this.#parts, action, end);
-    call.start();
+    call.start(onWait);
     return (isThere) => call.cancel(isThere);
   }
 

@@ -4,7 +4,7 @@
  */
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
 import type { Follow } from "../action.ts";
-import { PendingReply, type WriteReply } from "../blocking/pending-reply.ts";
+import { type OnWait, PendingReply, type WriteReply } from "../blocking/pending-reply.ts";
 import type { TakeParts } from "../blocking/takes.ts";
 import type { Waiter } from "../blocking/waiting.ts";
 import { evaluate } from "../execution/found.ts";
@@ -45,8 +45,8 @@ export class FollowCall {
     };
   }
 
-  start(): void {
-    this.#pending.start();
+  start(onWait: OnWait): void {
+    this.#pending.start(onWait);
     this.#try(() => {});
   }
 
