@@ -109,7 +109,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
 };
 
 const PAGE = readFileSync(join(ROOT, "docs", "limits.md"), "utf8");
-const [BY_MEMORY = ""] = /^## Limits that depend on memory$.*?(?=^## )/msu.exec(PAGE) ?? [];
+const [BY_MEMORY = ""] = /^## Limits that depend on memory$.*?(?=^## |(?!.))/msu.exec(PAGE) ?? [];
 
 /** Returns the rows of all tables, without markup, in bytes and milliseconds. */
 function rowsOf(text: string): readonly Row[] {
