@@ -27,7 +27,8 @@ export function watchOutcomes(replica: Replica<KvResult>, parts: Parts): void {
     const sentMs = clock.now();
     const causeOf = (reason: string): string | undefined => {
       if (!featuresAt(featureLevel).hasOrigins) return "an older level";
-      if (replica.isStopping || replica.trust === "fenced") return "the node's end";
+      const hasWrongState = replica.trust === "outvoted" || replica.trust === "fenced";
+      if (replica.isStopping || hasWrongState) return "the node's end";
       if (machine.restoringIndex > appliedIndex) return "a snapshot";
       const isLate = reason === "timeout" && clock.now() >= sentMs + timing.requestTimeoutMs;
       const index = around.ledger.indexOf(command);
