@@ -275,6 +275,7 @@ export class Connection {
 
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
+    if (this.#input.isLittle && !this.#dismissal.isDraining) return;
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
     this.#input.count(this.#session.transaction.heldBytes, isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.

@@ -34,6 +34,11 @@ export class Input {
     return this.parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
   }
 
+  /** Whether there is nothing to count or to pace, as with most small commands. */
+  get isLittle(): boolean {
+    return this.#uncountedBytes <= UNCOUNTED_BYTES_MAX && !this.#isPaused;
+  }
+
   push(chunk: Buffer): void {
     this.parser.push(chunk);
     this.#uncountedBytes += chunk.length;
