@@ -70,4 +70,29 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
   },
+  {
+    number: 210,
+    title:
+      "a blocked connection with much input is not read, so a client that has gone takes a job",
+    edits: [
+      {
+        file: "server/api/resp/connection/connection.ts",
+        find: "this.#input.endWait = endWait;",
+        replace: "void endWait;",
+      },
+    ],
+    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
+  },
+  {
+    number: 211,
+    title: "the revision of a watched key moves over a change of that key",
+    edits: [
+      {
+        file: "server/api/resp/connection/watched-keys.ts",
+        find: "for (const { key, revision } of changes) this.#changed(key, revision);",
+        replace: "for (const { key } of changes) this.#changed(key, 0);",
+      },
+    ],
+    finders: [testFile("server/api/resp/connection/watched-keys.test.ts")],
+  },
 ];
