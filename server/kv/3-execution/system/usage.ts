@@ -48,6 +48,7 @@ export interface Grown {
 export type RecordRole = "value" | "head";
 
 interface Rule {
+  readonly prefix: ByteString;
   readonly start: ByteRange;
   readonly evict: EvictionPolicy | undefined;
 }
@@ -83,17 +84,15 @@ export class Usage {
     return this.#counted.map(({ start: _start, rules: _rules, ...used }) => used);
   }
 
-  /** Reads the quotas again. Only those whose keys or protected keys may differ are counted. */
+  /** Reads the quotas again. Only the keys of a new quota, or of a changed policy, are counted. */
   restart(system: SystemReader, records: Records, heads: Records): void {
     const quotas = quotasIn(system);
     const before = this.#counted;
     this.#counted = quotas.map((quota) => {
       const counted = uncounted(quota, quotas);
       const known = before.find(({ prefix }) => prefix === quota.prefix);
-      if (known === undefined || rulesText(known) !== rulesText(counted)) {
-        return countedIn(counted, records, heads);
-      }
-      return { ...known, ...quota };
+      if (known === undefined) return countedIn(counted, records, heads);
+      return recounted(known, { ...known, ...quota, rules: counted.rules }, records, heads);
     });
     this.evicting = this.#counted.filter(({ evict }) => evict !== undefined);
   }
@@ -120,22 +119,20 @@ export class Usage {
   }
 
   refusesGrowth(stores: KeyStores, grown: readonly Grown[]): boolean {
-    const isRefused = this.#counted.some((quota) =>
-      isBeyond(quota, leastOf(quota, stores, grown), grown),
-    );
-    this.hasAllowedGrowth ||=
-      !isRefused && this.#counted.some((quota) => isBeyond(quota, USED_UP, grown));
-    return isRefused;
+    for (const quota of this.#counted) {
+      if (isBeyond(quota, leastOf(quota, stores, grown), grown)) return true;
+    }
+    this.hasAllowedGrowth ||= this.#counted.some((quota) => isBeyond(quota, USED_UP, grown));
+    return false;
   }
 
   /** Whether some quota is exceeded, and may evict this record. */
   mayEvict(key: ByteRange, record: StoredRecord, role: RecordRole): boolean {
-    return this.evicting.some(
-      (quota) =>
-        isExceeded(quota, quota) &&
-        beginsWith(key, quota.start) &&
-        !isProtected(quota, key, record, role),
-    );
+    for (const quota of this.evicting) {
+      const isDue = isExceeded(quota, quota) && beginsWith(key, quota.start);
+      if (isDue && !isProtected(quota, key, record, role)) return true;
+    }
+    return false;
   }
 }
 
@@ -225,22 +222,49 @@ function isBeyond(
 
 function uncounted(quota: Quota, all: readonly Quota[]): Counted {
   const within = quota.evict === undefined ? NONE : all.filter((other) => isWithin(other, quota));
-  const rules = within.map(({ prefix, evict }) => ({ start: rangeOf(prefix), evict }));
+  const rules = within.map(({ prefix, evict }) => ({ prefix, start: rangeOf(prefix), evict }));
   const start = rangeOf(quota.prefix);
   return { ...quota, start, rules, bytes: 0, keys: 0, protectedBytes: 0, protectedKeys: 0 };
 }
 
-function rulesText({ rules }: LiveQuota): string {
-  return JSON.stringify(rules.map(({ start, evict }) => [textOf(start), evict]));
+function scanAll(store: Records, prefix: ByteString, visit: (record: StoredRecord) => void): void {
+  store.scan(keyRangeOf(prefix, prefixEnd(prefix)), (record) => {
+    visit(record);
+    return true;
+  });
+}
+
+/** Corrects the protected part of `quota`, which has the usage of `old`, where a policy differs. */
+function recounted(old: LiveQuota, quota: Counted, records: Records, heads: Records): Counted {
+  const protects = (one: LiveQuota, record: StoredRecord, role: RecordRole): number =>
+    Number(one.evict !== undefined && isProtected(one, record.key, record, role));
+  const correct = (record: StoredRecord, role: RecordRole): void => {
+    const change = protects(quota, record, role) - protects(old, record, role);
+    if (change === 0) return;
+    quota.protectedBytes += change * bytesIn(record, role);
+    quota.protectedKeys += change;
+  };
+  const lacking = (rules: readonly Rule[], others: readonly Rule[]): readonly Rule[] =>
+    rules.filter((rule) => !others.some((one) => isSameRule(one, rule)));
+  const changed = [...lacking(old.rules, quota.rules), ...lacking(quota.rules, old.rules)];
+  let scanned: ByteString | undefined;
+  // In this order, a prefix is directly followed by the longer ones that begin with it.
+  for (const prefix of changed.map((rule) => rule.prefix).sort((a, b) => (a < b ? -1 : 1))) {
+    if (scanned !== undefined && prefix.startsWith(scanned)) continue;
+    scanned = prefix;
+    scanAll(records, prefix, (record) => correct(record, "value"));
+    scanAll(heads, prefix, (record) => correct(record, "head"));
+  }
+  return quota;
+}
+
+function isSameRule(one: Rule, other: Rule): boolean {
+  return one.prefix === other.prefix && one.evict === other.evict;
 }
 
 function countedIn(quota: Counted, records: Records, heads: Records): Counted {
-  const range = keyRangeOf(quota.prefix, prefixEnd(quota.prefix));
   const addAll = (store: Records, role: RecordRole): void =>
-    store.scan(range, (record) => {
-      add(quota, record.key, record, role, 1);
-      return true;
-    });
+    scanAll(store, quota.prefix, (record) => add(quota, record.key, record, role, 1));
   const mayHaveAll = quota.evict === undefined && nameOf(quota.prefix) === "";
   if (mayHaveAll && records.count({ start: quota.start, end: undefined }) === records.size) {
     quota.bytes = records.recordBytes;
