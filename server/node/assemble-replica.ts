@@ -5,6 +5,7 @@
  */
 import { ScriptHost, type ScriptHostParts } from "../api/resp/scripts/script-host.ts";
 import {
+  type ByteString,
   type Clocks,
   isSupportedCommand,
   type KvReader,
@@ -24,7 +25,7 @@ export interface KvParts {
   /** The replica's state machine, without the wrapper that a test may have put around it. */
   readonly store: KvStateMachine;
   readonly stateBytesMax: number;
-  readonly scripts: Omit<ScriptHostParts, "reader" | "evictor" | "clocks">;
+  readonly scripts: Omit<ScriptHostParts, "reader" | "mustWait" | "clocks">;
   /** Lets a test watch the calls, or add virtual time to them. */
   readonly wrapCalls?: (newHost: () => ScriptHost) => CallRunner<KvResult>;
   /** Lets a test treat small commands as large ones. */
@@ -57,10 +58,15 @@ export function assembleReplica(options: ReplicaParts, kv: KvParts | undefined):
 function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules> {
   const { store, stateBytesMax, scripts, wrapCalls, newLongRules } = kv;
   const { reader, evictor } = store;
-  const newHost = (): ScriptHost => new ScriptHost({ ...scripts, reader, evictor, clocks });
+  const quota = new StateQuota(store, stateBytesMax);
+  const mustWait = (prefixes: readonly ByteString[], sharedBytes: number): boolean => {
+    const isCrowded = sharedBytes > 0 ? !quota.hasRoomFor(sharedBytes) : quota.isCrowded;
+    return evictor.isBehindIn(prefixes, isCrowded);
+  };
+  const newHost = (): ScriptHost => new ScriptHost({ ...scripts, reader, mustWait, clocks });
   return {
     acceptsCommand: isSupportedCommand,
-    quota: new StateQuota(store, stateBytesMax),
+    quota,
     trials: new TrialRules(reader, clocks),
     longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),
     eviction: evictor,

@@ -155,6 +155,13 @@ export interface SnapshotPolicy {
 export interface Quota {
   /** `bytesUnderWay` is the size of the entries that are appended but not committed. */
   admits(command: Uint8Array, bytesUnderWay: number): boolean;
+  /**
+   * Asked before `admits` while a quota evicts. A command that lacks room only for the moment must
+   * wait until the log is applied, or for evictions.
+   */
+  waitOf?(command: Uint8Array, bytesUnderWay: number): "log" | "evictions" | undefined;
+  /** Whether the state is at its limit, and evictions will make room. */
+  readonly isCrowded?: boolean;
   /** Only for the status of the node. */
   readonly isFull?: boolean;
 }

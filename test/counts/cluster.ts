@@ -1,6 +1,8 @@
 /** Production nodes in virtual time, with many clients that each send one request in a round. */
+import type { QuotaLimits } from "../../clients/contract.ts";
 import { createApp } from "../../server/api/http/index.ts";
 import { encode } from "../../server/api/resp/testing/talker.ts";
+import { encodeSystemWrite, quotaToName, quotaToValue } from "../../server/kv/index.ts";
 import { GuardedCluster, type GuardedNode } from "../virtual/divergence/guarded-cluster.ts";
 import { gatewayOf } from "../virtual/limits/redis-cluster.ts";
 import { connectWith, partsOf } from "../virtual/simulation/node/redis-front.ts";
@@ -44,6 +46,16 @@ export class CountedCluster extends GuardedCluster {
     this.until("all commands are answered", () => this.#replies.length === commands.length);
     const wrong = this.#replies.find((reply) => !reply.startsWith(expected));
     if (wrong !== undefined) throw new Error(`${commands[0]?.[0]} was answered with ${wrong}`);
+  }
+
+  /** Limits all keys. */
+  setQuota(limits: QuotaLimits): void {
+    const changes = [{ name: quotaToName(""), value: quotaToValue(limits), ttlMs: 0 }];
+    const { clock, replica, machine } = this.leader;
+    const command = encodeSystemWrite({ compares: [], changes });
+    this.until("the level is raised", () => machine.featureLevel === this.featureLevel);
+    clock.deliver(() => replica.submit(command, true, () => {}));
+    this.until("the quota is set", () => machine.reader.quotas.length > 0);
   }
 
   /** Begins behind the parser of HTTP, which needs a socket. */

@@ -79,6 +79,18 @@ const JOB: Workload = {
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   set: { ...PLAIN, round: set },
   "forwarded-set": { ...PLAIN, isForwarded: true, round: set },
+  "evicting-set": {
+    ...PLAIN,
+    prepare(cluster) {
+      cluster.setQuota({ keysMax: KEYS, evict: "allkeys" });
+      fill(cluster);
+    },
+    round: (cluster, round) =>
+      cluster.redis(
+        each(round, (n) => ["SET", `${keyOf(n)}:${n}`, VALUE]),
+        "+OK",
+      ),
+  },
   put: { ...PLAIN, round: (cluster, round) => cluster.put(each(round, keyOf), Buffer.from(VALUE)) },
   get: {
     ...PLAIN,

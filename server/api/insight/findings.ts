@@ -128,7 +128,7 @@ const RULES: readonly Rule[] = [
       cache.bytesMax + others > NEAR * stateBytesMax && {
         level: "warning",
         code: "cache-room",
-        text: `The quotas that evict may grow to ${cache.bytesMax} bytes, and other keys use ${others}. That leaves too little of the ${stateBytesMax} bytes that node ${id} allows; at that limit, all writes are refused and nothing is evicted.`,
+        text: `The quotas that evict may grow to ${cache.bytesMax} bytes, and other keys use ${others}. That leaves too little of the ${stateBytesMax} bytes that node ${id} allows; that limit refuses writes, and evicts nothing.`,
         advice: "Lower --max-bytes with `raft-kv quota`, or raise --state-bytes-max.",
       }
     );

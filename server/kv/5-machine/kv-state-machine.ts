@@ -155,7 +155,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** The size of the records, as counted against `--state-bytes-max`. No entry depends on it. */
   get stateBytes(): number {
-    return this.recordBytes - this.#executor.collections.elements.size * this.#savedBytes();
+    const { size } = this.#state.executor.collections.elements;
+    return size === 0 ? this.recordBytes : this.recordBytes - size * this.#savedBytes();
   }
 
   get isUnpacked(): boolean {

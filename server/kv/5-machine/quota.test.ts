@@ -7,9 +7,15 @@ import { SkipListEngine } from "../1-store/engines/skip-list.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { encodeDelete, encodePut } from "../2-commands/command/command.ts";
 import type { Operation } from "../2-commands/command/operation.ts";
-import { encodeOperation, encodeTransaction } from "../2-commands/command/wide-command.ts";
+import {
+  encodeEviction,
+  encodeOperation,
+  encodeSystemWrite,
+  encodeTransaction,
+} from "../2-commands/command/wide-command.ts";
+import { quotaToName, quotaToValue } from "../3-execution/system/quota-record.ts";
 import { LogWriter } from "../testing/entries.ts";
-import { LEVEL_6, LEVEL_7 } from "../testing/levels.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../testing/levels.ts";
 import { KvStateMachine } from "./kv-state-machine.ts";
 import { StateQuota } from "./quota.ts";
 
@@ -100,7 +106,8 @@ test("a transaction is admitted by the net growth of its larger branch", () => {
 });
 
 test("the state is full from a refusal until there is room for that command", () => {
-  const machine = { stateBytes: 9_500, growthOf: () => 600, notesWork: () => false };
+  const { evictor } = new KvStateMachine();
+  const machine = { stateBytes: 9_500, growthOf: () => 600, notesWork: () => false, evictor };
   const quota = new StateQuota(machine, 10_000);
   assert.equal(quota.isFull, false);
   assert.equal(quota.admits(new Uint8Array(600), 0), false);
@@ -136,6 +143,31 @@ test("elements count as packed from level 7 on, unless an engine stores them", (
     [plain, packed, plain],
     [plain, plain, plain],
   ]);
+});
+
+test("the elements of an evicted hash make writes into the cache wait, and refuse no other", () => {
+  const log = new LogWriter(new KvStateMachine());
+  const { machine } = log;
+  const put = (key: string, bytes: number) =>
+    encodePut({ key, value: Buffer.alloc(bytes), type: "binary" });
+  log.raiseLevel(LEVEL_8);
+  const value = quotaToValue({ keysMax: 1, evict: "allkeys" });
+  log.apply(
+    encodeSystemWrite({ compares: [], changes: [{ name: quotaToName("c/"), value, ttlMs: 0 }] }),
+  );
+  log.apply(encodeOperation(fill("c/hash", "hash"), {}));
+  log.apply(put("c/value", 0));
+  const quota = new StateQuota(machine, machine.stateBytes);
+  log.apply(encodeEviction([{ key: "c/hash", revision: machine.revision - 1 }]));
+  const fates = () =>
+    [put("c/next", 500), put("session", 500), put("session", 5_000)].map(
+      (command) => quota.waitOf(command, 0) ?? quota.admits(command, 0),
+    );
+  assert.deepEqual(fates(), ["evictions", true, false]);
+  assert.equal(quota.waitOf(put("session", 500), 4_000), "log");
+  assert.equal(machine.evictor.next(), undefined);
+  log.apply(machine.evictor.next(true)?.command ?? assert.fail("an entry removes the elements"));
+  assert.deepEqual([fates(), machine.evictor.reclaimableBytes], [[true, true, false], 0]);
 });
 
 test("growthOf predicts exactly how a command changes the size of the packed state", () => {

@@ -53,6 +53,7 @@ export function stage(collections: Collections, part: Part): Uint8Array | undefi
   if (part.offset === 0) dropStaged(collections);
   if (!isLastPart(part)) {
     collections.putElement(stagedKey(part.offset), part.bytes, false);
+    collections.stagedBytes += lengthOf(part.bytes);
     return undefined;
   }
   // No leader stages a longer command, and a damaged length must not exhaust the memory.
@@ -74,4 +75,5 @@ export function dropStaged(collections: Collections): void {
   const keys: ByteRange[] = [];
   collections.elements.scan(STAGED, ({ key }) => keys.push(copyOf(key)) > 0);
   for (const key of keys) collections.removeElement(key);
+  collections.stagedBytes = 0;
 }

@@ -1,7 +1,7 @@
 /** Reads for measuring a cache, and the exact LRU with which its hit ratio is compared. */
 import type { SeededRandom } from "../../../raft/index.ts";
 
-/** Returns keys whose popularity follows Zipf's law. A key's name does not show its rank. */
+/** Returns keys whose popularity follows Zipf's law. */
 export function zipfTrace(random: SeededRandom, keys: number, reads: number): readonly string[] {
   const sums = new Float64Array(keys);
   let total = 0;
@@ -18,8 +18,24 @@ export function zipfTrace(random: SeededRandom, keys: number, reads: number): re
       if ((sums[middle] ?? 0) < wanted) from = middle + 1;
       else to = middle;
     }
-    return `page:${(Math.imul(from + 1, 0x9e37_79b1) >>> 0).toString(16)}`;
+    return keyOfRank(from);
   });
+}
+
+/** Returns keys from a window of half of `entries`, which moves by one key in five reads. */
+export function slidingTrace(
+  random: SeededRandom,
+  entries: number,
+  reads: number,
+): readonly string[] {
+  return Array.from({ length: reads }, (_, at) =>
+    keyOfRank(Math.floor(at / 5) + random.below(entries / 2)),
+  );
+}
+
+/** A key's name does not show its rank. */
+export function keyOfRank(rank: number): string {
+  return `page:${(Math.imul(rank + 1, 0x9e37_79b1) >>> 0).toString(16)}`;
 }
 
 const EXPONENT = 0.9;

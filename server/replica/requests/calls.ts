@@ -8,7 +8,8 @@
  *   writes wait until everything in the log is applied, so that nothing can change any more.
  * - A call that needs more than a few milliseconds has done nothing, and joins the long commands
  *   (long-commands.ts). In its turn it runs alone, as long work.
- * - Commands that need a trial (trials.ts) wait in the same queue, so that neither kind starves.
+ * - Other commands that need the state after everything in the log wait in the same queue, so that
+ *   no kind starves: those for trials.ts, and those that may lack room beside a cache.
  */
 
 import { assert, type MonotonicMs } from "../../../raft/index.ts";
@@ -72,11 +73,15 @@ export interface CallRunner<Result> {
   executionOf(reply: string, result: Result): Execution<Result>;
 }
 
+/** Why a command that is no call needs the state after everything in the log. */
+export type Need = "trial" | "room";
+
 export interface Waiting<Result> {
   readonly command: Uint8Array;
   readonly waiter: Waiter<Result>;
   readonly patientUntilMs: MonotonicMs;
-  readonly needsTrial?: boolean;
+  /** Undefined for a call. */
+  readonly needs?: Need | undefined;
   readonly isLong?: boolean;
 }
 
@@ -143,20 +148,20 @@ export class Calls<Result> {
   }
 
   /**
-   * Runs the waiting calls, unless they have to wait, or a command that needs a trial is first.
+   * Runs the waiting calls, unless they have to wait, or another command is first.
    * Those that do not fit run in a later turn, also if these had no effects, so that heartbeats are
    * sent in between. `isAlone`: all writes that the leader has accepted are applied.
    */
-  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | undefined {
+  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | Need | undefined {
     const [next] = this.#waiting;
     if (this.#running !== undefined || next === undefined) return undefined;
-    const load = next.needsTrial === true ? undefined : this.#deps.runner?.load;
+    const load = next.needs === undefined ? this.#deps.runner?.load : undefined;
     if (load !== undefined && !this.#deps.longWork.attempt(load)) return undefined;
-    this.#needsAlone ||= next.needsTrial === true || next.isLong === true || !areQuotasKnown;
+    this.#needsAlone ||= next.needs !== undefined || next.isLong === true || !areQuotasKnown;
     if (this.#needsAlone && !isAlone) return undefined;
-    if (next.needsTrial === true) return "trial";
+    if (next.needs !== undefined) return next.needs;
     if (next.isLong !== true) {
-      const short = this.#waiting.filter((one) => one.needsTrial !== true && one.isLong !== true);
+      const short = this.#waiting.filter((one) => one.needs === undefined && one.isLong !== true);
       return this.#run(short.slice(0, TOGETHER_MAX), isAlone, false);
     }
     let effects: Effects<Result> | undefined;
@@ -202,10 +207,10 @@ export class Calls<Result> {
     return undefined;
   }
 
-  /** Offers each command that needs a trial, in their order. Those that `tries` declines stay. */
-  takeTrials(tries: (write: Waiting<Result>) => boolean): void {
+  /** Offers each command with this need, in their order. Those that `tries` declines stay. */
+  offer(need: Need, tries: (write: Waiting<Result>) => boolean): void {
     this.#needsAlone = false;
-    this.#waiting = this.#waiting.filter((write) => write.needsTrial !== true || !tries(write));
+    this.#waiting = this.#waiting.filter((write) => write.needs !== need || !tries(write));
     if (this.#waiting.length > 0) this.#deps.askTurn();
   }
 

@@ -9,8 +9,11 @@ export interface EvictionRules {
   readonly isBehind: boolean;
   /** Whether the command adds to a quota that is behind. */
   mustWait(command: Uint8Array): boolean;
-  /** Searches for a short time. `ended` must follow once the command is applied or has failed. */
-  next(): { readonly command: Uint8Array | undefined; ended(): void } | undefined;
+  /**
+   * Searches for a short time. `isAwaited`: writes wait for room. `ended` must follow once the
+   * command is applied or has failed.
+   */
+  next(isAwaited: boolean): { readonly command: Uint8Array | undefined; ended(): void } | undefined;
   /** Returns the hashes of the keys that were read at this node since the last call. */
   takeReads(): Uint8Array | undefined;
   /** Counts what `takeReads` has returned on any node. */

@@ -3,6 +3,7 @@
  * (docs/design/eviction.md). The other nodes tell the leader which keys were read.
  */
 import type { MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import type { Quota } from "../options.ts";
 import type { KeysRead } from "../peer/index.ts";
 import type { Waiting } from "./calls.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
@@ -12,6 +13,7 @@ export interface EvictionsDeps {
   readonly node: Pick<RaftNode, "role" | "leaderId">;
   readonly self: { readonly id: number };
   readonly eviction?: EvictionRules | undefined;
+  readonly quota: Quota | undefined;
   readonly tell?: ((message: KeysRead) => void) | undefined;
   readonly askTurn: () => void;
 }
@@ -26,7 +28,7 @@ export class Evictions<Result> {
   #underWay = 0;
   /** Whether victims get an entry of their own. Otherwise they join the next write. */
   #isPressing = false;
-  /** Whether there was a search since the last tick. If so, writes are likely to bring the next. */
+  /** Whether there was a search since the last tick. If so, the next write probably starts one. */
   #hasSearched = false;
   /** Set until the next tick after an eviction was refused, as it would be again at once. */
   #isPaused = false;
@@ -48,14 +50,18 @@ export class Evictions<Result> {
 
   /** Called in a turn of the leader. Returns the writes that need not wait any longer. */
   advance(rules: EvictionRules): readonly Waiting<Result>[] {
-    const isWanted = this.#isPressing || this.#proposer.batch.size > 0 || rules.isBehind;
+    const { quota } = this.#deps;
+    const [first] = this.#held;
+    const hasWrites = first !== undefined || this.#proposer.batch.size > 0;
+    const isWanted = this.#isPressing || hasWrites || rules.isBehind;
     if (isWanted && !this.#isPaused && this.#underWay < UNDER_WAY_MAX) this.#propose(rules);
-    return this.#held.length === 0 || rules.isBehind ? [] : this.#held.splice(0);
+    if (first === undefined || rules.isBehind || quota?.isCrowded === true) return [];
+    return quota?.waitOf?.(first.command, 0) === "evictions" ? [] : this.#held.splice(0);
   }
 
   #propose(rules: EvictionRules): void {
     const { askTurn } = this.#deps;
-    const eviction = rules.next();
+    const eviction = rules.next(this.#held.length > 0);
     this.#hasSearched = eviction !== undefined;
     this.#isPressing = rules.isDue;
     if (this.#isPressing) askTurn();
@@ -68,7 +74,7 @@ export class Evictions<Result> {
         eviction.ended();
         this.#underWay -= 1;
         this.#isPaused ||= kind !== "applied";
-        if (this.#isPressing || rules.isBehind) askTurn();
+        if (this.#isPressing || this.#held.length > 0 || rules.isBehind) askTurn();
       },
     });
   }

@@ -2,9 +2,10 @@
  * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
  * once. The others wait in one of four places:
  *
- * - with the calls (calls.ts), if the leader must run or try the command first;
+ * - with the calls (calls.ts), if the leader must run or check the command on the newest state;
  * - with the long commands (long-commands.ts), which take turns;
- * - for evictions (evictions.ts), if the command adds to a quota that is far beyond its limit;
+ * - for evictions (evictions.ts), if the command adds to a quota that is far beyond its limit,
+ *   or if the store has no room for the command before them;
  * - behind the calls, while a call needs a state that no write changes.
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
@@ -75,7 +76,8 @@ export class LeaderQueue<Result> {
       answer,
       askTurn,
       holds: (write) => {
-        const mustWait = deps.eviction?.mustWait(write.command) === true;
+        // Small writes would always be under way, and only one long command is.
+        const mustWait = this.#waitOf(write.command, 0) === "evictions";
         if (mustWait) this.#hold(write);
         return mustWait;
       },
@@ -90,22 +92,14 @@ export class LeaderQueue<Result> {
   }
 
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const {
-      node,
-      requestClock: clock,
-      requestTimeoutMs,
-      service,
-      longRules,
-      eviction,
-    } = this.#deps;
+    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
     const { trials, proposer } = this.#parts;
     const isCall = this.#calls.isCall(command);
     if (longRules?.isLarge(command) === true) this.addLong(command, waiter);
-    else if (!isCall && eviction?.isOn === true && eviction.mustWait(command)) {
-      this.#hold({ command, waiter });
-    } else if (isCall || trials.isNeeded(command, node.term)) {
+    else if (!isCall && this.#deps.eviction?.isOn === true && this.#holds(command, waiter)) return;
+    else if (isCall || trials.isNeeded(command, node.term)) {
       const patientUntilMs = clock.now() + requestTimeoutMs;
-      this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
+      this.#calls.add({ command, waiter, patientUntilMs, needs: isCall ? undefined : "trial" });
     } else if (this.#calls.needsAlone) {
       const patientUntilMs = clock.now() + service.patienceMs;
       this.#behindCalls.push({ command, waiter, patientUntilMs });
@@ -138,12 +132,26 @@ export class LeaderQueue<Result> {
     for (const { command, waiter } of this.evictions.advance(rules)) this.add(command, waiter);
   }
 
-  #hold({ command, waiter }: Unproposed<Result>): void {
+  #waitOf(command: Uint8Array, bytesUnderWay: number): "log" | "evictions" | undefined {
+    const { eviction, quota } = this.#deps;
+    if (eviction?.isOn !== true) return undefined;
+    return eviction.mustWait(command) ? "evictions" : quota?.waitOf?.(command, bytesUnderWay);
+  }
+
+  /** Takes the command, and returns true, if it must wait because of a cache. */
+  #holds(command: Uint8Array, waiter: Waiter<Result>): boolean {
+    const wait = this.#waitOf(command, this.#parts.proposer.bytesUnderWay);
+    if (wait !== undefined) this.#hold({ command, waiter }, wait);
+    return wait !== undefined;
+  }
+
+  #hold({ command, waiter }: Unproposed<Result>, wait: "log" | "evictions" = "evictions"): void {
     const { requestClock, requestTimeoutMs } = this.#deps;
     const patientUntilMs =
       this.#heldUntilMs.get(waiter) ?? requestClock.now() + PATIENCE_PART * requestTimeoutMs;
     this.#heldUntilMs.set(waiter, patientUntilMs);
-    this.evictions.hold({ command, waiter, patientUntilMs });
+    if (wait === "log") this.#calls.add({ command, waiter, patientUntilMs, needs: "room" });
+    else this.evictions.hold({ command, waiter, patientUntilMs });
   }
 
   /** Whether a call has waited for the state at this index. */
@@ -204,9 +212,17 @@ export class LeaderQueue<Result> {
     if (isAlone) trials.allApplied(node.term);
     const next = this.#calls.run(isAlone, trials.areQuotasKnown(node.term));
     if (next === "trial") this.#runTrials();
+    else if (next === "room") this.#addAgain();
     else if (next?.isLong === true) this.long.proposeEffects(next.command, next.waiter);
     else if (next !== undefined) proposer.add(next.command, next.waiter);
     if (!this.#calls.needsAlone) this.#goOn();
+  }
+
+  /** Nothing is under way, so the first of the commands that lacked room is decided now. */
+  #addAgain(): void {
+    const writes: Waiting<Result>[] = [];
+    this.#calls.offer("room", (write) => writes.push(write) > 0);
+    for (const { command, waiter } of writes) this.add(command, waiter);
   }
 
   /** The commands that pass share one entry, so that nothing can come between them. */
@@ -214,8 +230,11 @@ export class LeaderQueue<Result> {
     const { trials, proposer, answer } = this.#parts;
     const trial = trials.begin();
     const refused: (readonly [Waiter<Result>, Refusal])[] = [];
-    this.#calls.takeTrials(({ command, waiter }) => {
+    this.#calls.offer("trial", ({ command, waiter }) => {
       if (trial?.isFull === true || !proposer.hasRoomFor(command)) return false;
+      const wait = this.#waitOf(command, proposer.bytesUnderWay);
+      if (wait === "evictions") this.#hold({ command, waiter });
+      if (wait !== undefined) return wait === "evictions";
       const refusal = proposer.refusalOf(command) ?? trial?.refusalOf(command);
       if (refusal === undefined) proposer.addChecked(command, waiter);
       else refused.push([waiter, refusal]);
@@ -231,7 +250,7 @@ export class LeaderQueue<Result> {
     const { trials, proposer } = this.#parts;
     for (const { command, waiter } of this.#behindCalls.splice(0)) {
       if (trials.isNeeded(command, node.term)) this.add(command, waiter);
-      else proposer.add(command, waiter);
+      else if (!this.#holds(command, waiter)) proposer.add(command, waiter);
     }
   }
 }

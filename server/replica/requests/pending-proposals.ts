@@ -14,6 +14,7 @@ import type { Waiter } from "./waiter.ts";
 interface Pending<Result> {
   readonly term: Term;
   readonly deadlineMs: number;
+  readonly bytes: number;
   /** The callers by the position of the command in the entry. */
   readonly waiters: readonly Waiter<Result>[];
 }
@@ -22,6 +23,7 @@ export class PendingProposals<Result> {
   readonly #byIndex = new SlidingWindow<Pending<Result>>();
   /** No waiting proposal has a lower term. */
   #lowestTerm: Term = 0;
+  #bytes = 0;
   readonly #settle: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
 
   constructor(settle: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void) {
@@ -33,17 +35,29 @@ export class PendingProposals<Result> {
     return this.#byIndex.size;
   }
 
+  /** The size of those entries. */
+  get unappliedBytes(): number {
+    return this.#bytes;
+  }
+
   /** Whether this node has proposed entries in an earlier term whose outcome is not known yet. */
   awaitsFate(term: Term): boolean {
     return this.#byIndex.size > 0 && this.#lowestTerm < term;
   }
 
-  add(index: LogIndex, term: Term, waiters: readonly Waiter<Result>[], deadlineMs: number): void {
+  add(
+    index: LogIndex,
+    term: Term,
+    waiters: readonly Waiter<Result>[],
+    deadlineMs: number,
+    bytes = 0,
+  ): void {
     // An earlier entry of this node at this index was removed, but another replica may still have
     // it.
     this.#end(index, LEADERSHIP_LOST);
     if (this.#byIndex.size === 0) this.#lowestTerm = term;
-    this.#byIndex.add(index, { term, waiters, deadlineMs });
+    this.#byIndex.add(index, { term, waiters, deadlineMs, bytes });
+    this.#bytes += bytes;
   }
 
   /** Called when the command at this position of the entry was applied. */
@@ -62,7 +76,10 @@ export class PendingProposals<Result> {
     }
     const waiter = pending.waiters[ordinal];
     assert(waiter !== undefined, "an entry carries the commands that were proposed with it");
-    if (ordinal === pending.waiters.length - 1) this.#byIndex.take(index);
+    if (ordinal === pending.waiters.length - 1) {
+      this.#byIndex.take(index);
+      this.#bytes -= pending.bytes;
+    }
     return waiter;
   }
 
@@ -111,6 +128,7 @@ export class PendingProposals<Result> {
   #end(index: LogIndex, outcome: WriteOutcome<Result>): void {
     const pending = this.#byIndex.take(index);
     if (pending === undefined) return;
+    this.#bytes -= pending.bytes;
     for (const waiter of pending.waiters) this.#settle(waiter, outcome);
   }
 }

@@ -48,7 +48,7 @@ export interface ProposerDeps {
 
 interface Parts<Result> {
   readonly trials: Pick<Trials, "accepted" | "proposed">;
-  readonly proposals: Pick<PendingProposals<Result>, "add">;
+  readonly proposals: Pick<PendingProposals<Result>, "add" | "unappliedBytes">;
   readonly explained: Pick<ExplainedWrites, "proposed">;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
 }
@@ -107,6 +107,12 @@ export class Proposer<Result> {
       : undefined;
   }
 
+  /** The size of the accepted commands that the state lacks. A commit may precede the own fsync. */
+  get bytesUnderWay(): number {
+    const { unappliedBytes } = this.#parts.proposals;
+    return Math.max(this.#deps.node.uncommittedBytes, unappliedBytes) + this.#batch.bytes;
+  }
+
   /** Adds the command to the entry of this turn, or refuses the command. */
   add(command: Uint8Array, waiter: Waiter<Result>): void {
     const refusal = this.refusalOf(command, COMMAND_BYTES_MAX, replyBytesOf(waiter));
@@ -154,7 +160,7 @@ export class Proposer<Result> {
       const { index, term } = proposed.id;
       trials.proposed(proposed.id);
       if (replyBytes > 0) this.#lastReplies = { index, term, bytes: replyBytes };
-      proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
+      proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs, data.length);
       if (this.#isExplained) explained.proposed(index, waiters, nowMs);
       this.#isExplained = false;
       return;

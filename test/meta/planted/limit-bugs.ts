@@ -180,8 +180,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/node/assemble-replica.ts",
-        find: "quota: new StateQuota(store, stateBytesMax),",
-        replace: "quota: undefined,",
+        find: "    quota,\n    trials:",
+        replace: "    quota: undefined,\n    trials:",
       },
     ],
     finders: [STATE_LIMIT],

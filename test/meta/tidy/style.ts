@@ -64,7 +64,8 @@ const BANS: readonly Ban[] = [
   {
     pattern: /\.(?:sort|toSorted)\(\s*\)/gu,
     message: "the default order compares texts: 10 before 9",
-    appliesTo: () => true,
+    // This file sorts only typed arrays, whose default order is numeric and much faster.
+    appliesTo: (path) => !path.endsWith("eviction/ranking.ts"),
   },
 ];
 

@@ -6,7 +6,13 @@ import { Redis } from "ioredis";
 import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
 import { count, program } from "../../../loadtest/options.ts";
 import { SeededRandom } from "../../../raft/index.ts";
-import { ratioOf, ratioOfLru, zipfTrace } from "../../../server/kv/testing/cache-trace.ts";
+import {
+  CACHE_LOADS,
+  type CacheLoad,
+  leadMinOf,
+  ratioOfQuota,
+} from "../../../server/kv/testing/cache-loads.ts";
+import { ratioOf, ratioOfLru } from "../../../server/kv/testing/cache-trace.ts";
 import { type Cluster, clientOf, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 import { machineLine } from "./this-machine.ts";
@@ -15,6 +21,7 @@ const VALUE = "v".repeat(300);
 /** So many keys are read together, and those that are missing are then written together. */
 const BATCH = 50;
 const READS_PER_KEY = 6;
+const REAL_LOADS = ["static Zipf", "a window that slides"];
 /** An estimate, which the corrections make good. */
 const REDIS_ENTRY_BYTES = 400;
 const CORRECTIONS = 4;
@@ -24,7 +31,9 @@ const RATE_PART_MIN = 1 / 2;
 const FLAGS = ["--election-timeout-ms", "3000"];
 
 export const RUN = program({
-  details: "Fails if the hit ratio is below exact LRU, or a full quota halves the rate of SET.",
+  details:
+    "Fails if a hit ratio is five points below exact LRU, or less than three above it for a " +
+    "static load, or if a full quota halves the rate of SET.",
   options: {
     keys: count("keys that are read, of which a tenth fits", 20_000),
     rounds: count("rounds in which the empty and the full quota take turns", 3),
@@ -32,21 +41,43 @@ export const RUN = program({
   },
   run: async ({ keys, rounds, writes }) => {
     console.log(machineLine());
-    const verdicts: boolean[] = [];
+    const entries = Math.floor(keys / 10);
+    const loads = Object.entries(CACHE_LOADS).map(([name, load]) => {
+      const trace = load.trace(new SeededRandom(1), entries, READS_PER_KEY * keys);
+      return { ...load, name, entries, keys: trace, exact: ratioOfLru(trace, entries) };
+    });
+    const verdicts = loads.map(compareInProcess);
     await withCluster({ nodes: 3, flags: FLAGS }, async (cluster) => {
-      verdicts.push(await compareHits(cluster, keys));
+      for (const [at, load] of loads.filter(({ name }) => REAL_LOADS.includes(name)).entries()) {
+        verdicts.push(await compareHits(cluster, load, 5 + 2 * at));
+      }
       verdicts.push(await compareRates(cluster, rounds, writes));
     });
     return verdicts.every(Boolean) ? 0 : 1;
   },
 });
 
-async function compareHits(cluster: Cluster, keys: number): Promise<boolean> {
-  const trace = zipfTrace(new SeededRandom(1), keys, READS_PER_KEY * keys);
-  const entries = Math.floor(keys / 10);
+interface Drawn extends CacheLoad {
+  readonly name: string;
+  readonly entries: number;
+  readonly keys: readonly string[];
+  /** The hit ratio of an exact LRU. */
+  readonly exact: number;
+}
+
+function compareInProcess(load: Drawn): boolean {
+  const ratio = ratioOfQuota(load.keys, load.entries, load);
+  const [ours, exact] = [ratio, load.exact].map((one) => (100 * one).toFixed(1));
+  console.log(`${load.name.padEnd(34)} ${ours} % hits in one process, exact LRU ${exact} %`);
+  return ratio >= load.exact + leadMinOf(load);
+}
+
+/** Uses the database `firstDb` and the next one. */
+async function compareHits(cluster: Cluster, load: Drawn, firstDb: number): Promise<boolean> {
+  const { keys: trace, entries, exact } = load;
+  console.log(`${load.name}, with real nodes:`);
   const show = (name: string, ratio: number, held: number): void =>
     console.log(`${name.padEnd(34)} ${(100 * ratio).toFixed(1)} % hits with ${held} entries`);
-  const exact = ratioOfLru(trace, entries);
   show("exact LRU", exact, entries);
   for (const policy of ["allkeys-lru", "allkeys-lfu"]) {
     const server = await RedisServer.start();
@@ -61,7 +92,7 @@ async function compareHits(cluster: Cluster, keys: number): Promise<boolean> {
   const kv = clientOf(cluster);
   const ratios: number[] = [];
   for (const [at, nodes] of [cluster.nodes, followers].entries()) {
-    const db = 1 + at;
+    const db = firstDb + at;
     await kv.admin.setQuota("", { keysMax: entries, evict: "allkeys" }, { db });
     const clients = nodes.map(({ redis }) => new Redis(`redis://${redis}/${db}`));
     const ratio = await replay(clients, trace);
@@ -70,7 +101,7 @@ async function compareHits(cluster: Cluster, keys: number): Promise<boolean> {
     for (const client of clients) client.disconnect();
   }
   await kv.close();
-  return ratios.every((ratio) => ratio >= exact);
+  return ratios.every((ratio) => ratio >= exact + leadMinOf(load));
 }
 
 /** Redis limits only its memory, so this corrects that limit until the entries fit. */

@@ -241,7 +241,7 @@ export class GuardedNode {
     };
     const { replica } = assembleReplica(parts, {
       store: this.machine,
-      stateBytesMax: Number.POSITIVE_INFINITY,
+      stateBytesMax: this.#cluster.stateBytesMax,
       scripts: {
         ...scriptPartsOf(clock),
         limits: this.#cluster.respLimits,
@@ -328,6 +328,10 @@ export class GuardedCluster {
     this.nodes = ids.map((id) => new GuardedNode(id, this, random, this.members));
     this.until("a leader is elected", () => this.#leaders().length === 1);
     this.write(3);
+  }
+
+  get stateBytesMax(): number {
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Small, so that short tests have snapshots and several segments. */

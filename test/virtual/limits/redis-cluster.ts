@@ -31,7 +31,11 @@ export interface VirtualConnection {
 export class RedisCluster extends GuardedCluster {
   readonly #ports = new Map(
     this.nodes.map(
-      (node) => [node, partsOf(gatewayOf(node), node.clock, 0, this.respLimits)] as const,
+      (node) =>
+        [
+          node,
+          partsOf(gatewayOf(node), node.clock, 0, this.respLimits, this.valueBytesMax),
+        ] as const,
     ),
   );
 
@@ -55,6 +59,11 @@ export class RedisCluster extends GuardedCluster {
     );
     this.ask(this.leader, ["FLUSHALL"]);
     this.until("all nodes are empty", () => this.areEqual());
+  }
+
+  /** Undefined for the small limit of the simulator. */
+  get valueBytesMax(): number | undefined {
+    return undefined;
   }
 
   get follower(): GuardedNode {

@@ -60,8 +60,11 @@ export interface ScriptHostParts {
   readonly workClock: WorkClock;
   /** Where the messages of scripts go. */
   readonly channels: Channels;
-  /** Without it, no script waits for evictions. */
-  readonly evictor?: { isBehindIn(prefixes: readonly ByteString[]): boolean } | undefined;
+  /**
+   * Whether a script that adds to these quotas must wait for evictions. `sharedBytes` is the size
+   * of the effects if the script shares them with earlier scripts, and otherwise 0.
+   */
+  readonly mustWait?: (prefixes: readonly ByteString[], sharedBytes: number) => boolean;
   /** `RESP_LIMITS` by default. */
   readonly limits?: RespLimits | undefined;
   /** If absent, only the limits of one script apply. */
@@ -238,6 +241,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     for (const unit of call.units) {
       if (answered.length > 0 && this.#isMuch()) break;
       const outbox = new Outbox(this.#parts.channels);
+      const isShared = draft.stepCount > 0;
       let { text, isUndone, keys } =
         caller === undefined
           ? UNAUTHORIZED
@@ -250,7 +254,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       const isTooLarge = isLogged && hasEffects && replyBytes > LOGGED_REPLY_BYTES_MAX;
       const isLater = isTooLarge && answered.length > 0;
       const isKept = problem === undefined && !isUndone && !isLater;
-      const isHeld = isKept && this.#mustWait(draft);
+      const isHeld = isKept && this.#mustWait(draft, isShared);
       if (!isKept || isHeld) {
         draft.undo();
         replies.clear();
@@ -271,9 +275,9 @@ export class ScriptHost implements CallRunner<KvResult> {
     return answered;
   }
 
-  #mustWait(draft: Draft): boolean {
-    const { reader, evictor } = this.#parts;
-    return reader.evicts && evictor?.isBehindIn(draft.grownQuotas) === true;
+  #mustWait(draft: Draft, isShared: boolean): boolean {
+    const { reader, mustWait } = this.#parts;
+    return reader.evicts && mustWait?.(draft.grownQuotas, isShared ? draft.bytes : 0) === true;
   }
 
   /** Later scripts run another time, so that the node can do other work in between. */

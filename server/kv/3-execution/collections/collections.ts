@@ -31,7 +31,7 @@ import {
   leftoverOf,
   rangeOfLeftover,
 } from "../formats/element-key.ts";
-import { type ChangingHead, type Head, headIn, writeHead } from "../formats/head.ts";
+import { type ChangingHead, type Head, headIn, recordsOf, writeHead } from "../formats/head.ts";
 import { HeadCache, type PlannedWrite } from "./head-cache.ts";
 import { QueueIndex } from "./queue-index.ts";
 
@@ -80,6 +80,10 @@ export class Collections {
   readonly heads: LoadedStore;
   readonly elements: LoadedStore;
   readonly deadlines: Deadlines;
+  /** The size of the parts of a long command (5-machine/staging.ts), if this process saw them. */
+  stagedBytes = 0;
+  /** At most the packed size of the leftovers: those from a snapshot are not counted. */
+  #leftoverBytes = 0;
   /** The log index of the current entry. */
   #index = 0;
   /** The number of collections that the newest revision created. */
@@ -116,6 +120,11 @@ export class Collections {
 
   get memoryBytes(): number {
     return this.heads.memoryBytes + this.elements.memoryBytes;
+  }
+
+  /** The size of the records that later entries remove by themselves. No entry depends on it. */
+  get transientBytes(): number {
+    return this.#leftoverBytes + this.stagedBytes;
   }
 
   /** Whether elements without a head remain. */
@@ -251,9 +260,10 @@ export class Collections {
   }
 
   /** Marks the elements of a collection without a head as leftovers, which later entries remove. */
-  leave({ id, bytes }: Head): void {
-    if (bytes === 0) return;
-    this.putElement(leftoverKey(id), NOTHING, false);
+  leave(head: Head): void {
+    if (head.bytes === 0) return;
+    this.putElement(leftoverKey(head.id), NOTHING, false);
+    this.#leftoverBytes += head.bytes - recordsOf(head) * (this.elements.savedBytes ?? 0);
     this.#hasLeftovers = true;
   }
 
@@ -303,12 +313,15 @@ export class Collections {
       const next = this.elements.nth(LEFTOVERS, 0);
       if (next === undefined) {
         this.#hasLeftovers = false;
+        this.#leftoverBytes = 0;
         return;
       }
       const range = rangeOfLeftover(next.key);
       const leftover = leftoverOf(range.start);
       const keys = this.#keysIn(range, left);
-      for (const key of keys) this.removeElement(key);
+      let bytes = -keys.length * (this.elements.savedBytes ?? 0);
+      for (const key of keys) bytes += this.removeElement(key);
+      this.#leftoverBytes = Math.max(0, this.#leftoverBytes - bytes);
       if (keys.length < left) this.removeElement(leftover);
       left -= keys.length + 1;
     }

@@ -78,7 +78,7 @@ export class Draft {
   protected readonly executor: RecordExecutor;
   protected readonly author: number;
   /** The length of the encoded steps. */
-  protected bytes = 0;
+  bytes = 0;
   /** Whether the effects are marked as tried, so that the log skips its own dry run. */
   protected readonly isTried: boolean = true;
   readonly #budget: CommandBudget;

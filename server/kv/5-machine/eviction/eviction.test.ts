@@ -8,7 +8,7 @@ import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/skip-list.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import { keyIn } from "../../1-store/records/database.ts";
-import type { OpenStore } from "../../1-store/records/record-store.ts";
+import type { KeyRange, OpenStore, Visit } from "../../1-store/records/record-store.ts";
 import { isSupportedCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Expiry, Operation } from "../../2-commands/command/operation.ts";
 import {
@@ -21,7 +21,7 @@ import { quotaToName, quotaToValue } from "../../3-execution/system/quota-record
 import { ratioOf, ratioOfLru, zipfTrace } from "../../testing/cache-trace.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
-import { Sketch } from "./sketch.ts";
+import { mixed, UseTable } from "./use-table.ts";
 
 const STORES: Readonly<Record<string, OpenStore>> = {
   memory: openMemoryStore,
@@ -235,6 +235,39 @@ for (const [name, openStore] of Object.entries(STORES)) {
   });
 }
 
+test("a change of a narrower quota counts only the keys of that quota", (context) => {
+  const cache = new Cache();
+  cache.quota("", { keysMax: 1_000, evict: "allkeys" });
+  cache.putMany("page:", 500);
+  cache.putMany("job:", 10);
+  const { records } = cache.machine.stores;
+  const scan = records.scan.bind(records);
+  let visits = 0;
+  context.mock.method(records, "scan", (range: KeyRange, visit: Visit) =>
+    scan(range, (record) => {
+      visits += 1;
+      return visit(record);
+    }),
+  );
+  const steps: (QuotaLimits | undefined)[] = [
+    { keysWarn: 5 },
+    { keysMax: 50, evict: "allkeys" },
+    { keysWarn: 5 },
+    undefined,
+  ];
+  const counted = steps.map((limits) => {
+    visits = 0;
+    cache.quota("job:", limits);
+    return [cache.machine.reader.quotas[0]?.protectedKeys, visits];
+  });
+  assert.deepEqual(counted, [
+    [10, 20],
+    [0, 20],
+    [10, 20],
+    [0, 10],
+  ]);
+});
+
 test("a victim that has changed is skipped, and no more is evicted than the limit needs", () => {
   const cache = new Cache();
   cache.quota("", { keysMax: 2, evict: "allkeys" });
@@ -333,6 +366,19 @@ test("a scan of cold keys, three times the size of the cache, leaves the hot key
   assert.ok(left >= 0.98 * hot.length);
 });
 
+test("a key that is read before each write stays, however small the cache is", () => {
+  for (const keysMax of [3, 4, 5, 8, 13, 30]) {
+    const cache = new Cache();
+    cache.quota("", { keysMax, evict: "allkeys" });
+    cache.put("hot");
+    for (let at = 0; at < 60; at += 1) {
+      assert.ok(cache.use("hot"), `write ${at} into ${keysMax} keys`);
+      cache.put(`${at}`);
+      cache.evict();
+    }
+  }
+});
+
 test("without reads, the newest keys stay, also if their names rise", () => {
   const cache = new Cache();
   cache.quota("", { keysMax: 400, evict: "allkeys" });
@@ -343,11 +389,20 @@ test("without reads, the newest keys stay, also if their names rise", () => {
   }
 });
 
-test("the sketch keeps its estimates when it grows, forgets by halves, and has a maximum size", () => {
-  const sketch = new Sketch();
-  for (let times = 0; times < 20; times += 1) sketch.add(7);
-  for (let times = 20; times < 1_000; times += 1) sketch.add(8);
-  assert.deepEqual([sketch.estimate(7), sketch.estimate(9)], [7, 0]);
-  sketch.fit(100_000_000);
-  assert.deepEqual([sketch.estimate(7), sketch.byteCount], [7, 16 * 1024 * 1024]);
+test("the table of uses keeps its keys when it grows, halves counts, and has a maximum size", () => {
+  const uses = new UseTable();
+  const hot = mixed(7);
+  const usesOf = (hash: number) => [uses.countAt(uses.find(hash)), uses.ageAt(uses.find(hash))];
+  for (let times = 0; times < 20; times += 1) uses.add(hot);
+  for (let times = 20; times < 1_000; times += 1) uses.add(mixed(8));
+  assert.deepEqual(
+    [usesOf(hot), usesOf(mixed(9))],
+    [
+      [15, 980],
+      [0, Infinity],
+    ],
+  );
+  uses.add(hot);
+  uses.fit(100_000_000);
+  assert.deepEqual([usesOf(hot), uses.byteCount], [[8, 0], 48 * 1024 * 1024]);
 });

@@ -8,20 +8,22 @@ import { asBuffer } from "../../1-store/bytes/bytes.ts";
 import { weightOfKey } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
-import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
+import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Victim } from "../../2-commands/command/eviction.ts";
 import { encodeEviction } from "../../2-commands/command/wide-command.ts";
+import { isWithin } from "../../3-execution/system/quota-record.ts";
 import {
   beginsWith,
   bytesIn,
   isExceeded,
   type LiveQuota,
   type RecordRole,
+  type Size,
 } from "../../3-execution/system/usage.ts";
 import { growthOfCommand } from "../../3-execution/transaction/growth.ts";
 import type { KvState } from "../present-state.ts";
 import { HASH_BYTES } from "./cache-use.ts";
-import { Sketch } from "./sketch.ts";
+import { mixed, UseTable } from "./use-table.ts";
 import { type Search, Victims } from "./victims.ts";
 
 /** By this part of its limits a quota may be exceeded before writes wait. */
@@ -91,6 +93,15 @@ class Backlog {
   }
 }
 
+/** Returns the bytes that a quota of this size must evict, if its keys are of equal size. */
+function excessOf(quota: LiveQuota, { bytes, keys }: Size): number {
+  const evictable = quota.bytes - quota.protectedBytes;
+  const bytesPerKey = evictable / Math.max(1, quota.keys - quota.protectedKeys);
+  const byBytes = quota.bytesMax === 0 ? 0 : bytes - quota.bytesMax;
+  const byKeys = quota.keysMax === 0 ? 0 : (keys - quota.keysMax) * bytesPerKey;
+  return Math.min(evictable, Math.max(0, byBytes, byKeys));
+}
+
 /** Collects the victims of one command. */
 class Collector implements Search {
   readonly victims: Victim<ByteString>[] = [];
@@ -118,7 +129,7 @@ export class Evictor {
   readonly #state: Readonly<KvState>;
   #quotas: readonly LiveQuota[] = [];
   #backlogs: Backlog[] = [];
-  #sketch: Sketch | undefined;
+  #uses: UseTable | undefined;
 
   constructor(state: Readonly<KvState>) {
     this.#state = state;
@@ -133,35 +144,72 @@ export class Evictor {
   }
 
   get isBehind(): boolean {
+    // Each call of `isBehind` also notes the lowest usage.
     return this.#current().filter((backlog) => backlog.isBehind()).length > 0;
   }
 
-  /** Whether one of the quotas with these prefixes is behind. */
-  isBehindIn(prefixes: readonly ByteString[]): boolean {
-    return this.#current().some((one) => prefixes.includes(one.quota.prefix) && one.isBehind());
+  /** Whether one of the quotas with these prefixes is behind. In a crowded store, each one is. */
+  isBehindIn(prefixes: readonly ByteString[], isCrowded: boolean): boolean {
+    return this.#current().some(
+      (one) => prefixes.includes(one.quota.prefix) && (isCrowded || one.isBehind()),
+    );
   }
 
   mustWait(command: Uint8Array): boolean {
-    const { records, collections } = this.#state.executor;
-    return this.#current().some((backlog) => {
-      if (!backlog.isBehind()) return false;
-      const counts = (key: ByteRange): boolean => beginsWith(key, backlog.quota.start);
-      const keys = { records, collections, savedBytes: 0, counts };
-      return growthOfCommand(keys, decodeCommand(command)) > 0;
-    });
+    for (const backlog of this.#current()) {
+      if (!backlog.isBehind()) continue;
+      if (this.#growthIn(backlog.quota, decodeCommand(command)) > 0) return true;
+    }
+    return false;
   }
 
-  next(): Eviction | undefined {
+  /** Estimates how much of the state will be removed without a client's help; 0 without a cache. */
+  get reclaimableBytes(): number {
+    const { usage, collections } = this.#state.executor;
+    const { evicting } = usage;
+    if (evicting.length === 0) return 0;
+    let bytes = collections.transientBytes;
+    for (const widest of evicting) {
+      if (evicting.some((other) => other !== widest && isWithin(widest, other))) continue;
+      const within = evicting.filter((other) => isWithin(other, widest));
+      bytes += Math.max(...within.map((quota) => excessOf(quota, quota)));
+    }
+    return bytes;
+  }
+
+  /** Estimates how much more is evicted after a command. Undefined if it adds to no cache. */
+  displacedBy(command: Uint8Array): number | undefined {
+    const decoded = decodeCommand(command);
+    const displaced = this.#state.executor.usage.evicting.flatMap((quota) => {
+      const growth = this.#growthIn(quota, decoded);
+      const after = { bytes: quota.bytes + growth, keys: quota.keys + 1 };
+      return growth > 0 ? [excessOf(quota, after) - excessOf(quota, quota)] : [];
+    });
+    return displaced.length === 0 ? undefined : Math.max(...displaced);
+  }
+
+  #growthIn({ start }: LiveQuota, command: Command): number {
+    const { records, collections } = this.#state.executor;
+    const counts = (key: ByteRange): boolean => beginsWith(key, start);
+    return growthOfCommand({ records, collections, savedBytes: 0, counts }, command);
+  }
+
+  next(isAwaited = false): Eviction | undefined {
+    const { executor } = this.#state;
     const backlogs = this.#current();
     const backlog = backlogs.find(({ isDue }) => isDue);
-    if (backlog === undefined) return undefined;
+    if (backlog === undefined) {
+      // Each entry removes some elements of evicted collections, also one without victims.
+      const isWanted = isAwaited && executor.collections.hasLeftovers;
+      return isWanted ? { command: encodeEviction([]), ended: () => {} } : undefined;
+    }
     // The quotas take turns.
     this.#backlogs = [...backlogs.filter((other) => other !== backlog), backlog];
-    const { executor } = this.#state;
     const collector = new Collector(backlog);
     this.noteReads(this.takeReads());
-    backlog.victims ??= new Victims(backlog.quota, executor.revision);
-    backlog.victims.find(executor, this.#fittedSketch(), collector);
+    const uses = this.#fittedUses();
+    backlog.victims ??= new Victims(backlog.quota, uses, executor.revision);
+    backlog.victims.find(executor, collector);
     const { victims } = collector;
     return {
       command: victims.length === 0 ? undefined : encodeEviction(victims),
@@ -175,25 +223,26 @@ export class Evictor {
 
   noteReads(reads: Uint8Array | undefined): void {
     if (reads === undefined) return;
-    const sketch = this.#fittedSketch();
+    const uses = this.#fittedUses();
     const hashes = asBuffer(reads);
     for (let at = 0; at + HASH_BYTES <= hashes.length; at += HASH_BYTES) {
-      sketch.add(hashes.readInt32LE(at));
+      uses.add(mixed(hashes.readInt32LE(at)));
+      uses.reads += 1;
     }
   }
 
   forget(): void {
-    if (this.#sketch === undefined && this.#quotas.length === 0) return;
-    this.#sketch = undefined;
+    if (this.#uses === undefined && this.#quotas.length === 0) return;
+    this.#uses = undefined;
     this.#quotas = [];
     this.#backlogs = [];
   }
 
-  #fittedSketch(): Sketch {
+  #fittedUses(): UseTable {
     const { evicting } = this.#state.executor.usage;
-    this.#sketch ??= new Sketch();
-    this.#sketch.fit(evicting.reduce((sum, quota) => sum + quota.keys - quota.protectedKeys, 0));
-    return this.#sketch;
+    this.#uses ??= new UseTable();
+    this.#uses.fit(evicting.reduce((sum, quota) => sum + quota.keys - quota.protectedKeys, 0));
+    return this.#uses;
   }
 
   #current(): readonly Backlog[] {

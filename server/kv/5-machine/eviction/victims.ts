@@ -1,24 +1,30 @@
 /**
  * Chooses the victims of one quota. A hand sweeps its values and then its collections, and takes
- * each key that is among the coldest of those that it has passed (docs/design/eviction.md).
+ * each key that is cold (docs/design/eviction.md).
  */
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { isProtected, type LiveQuota, type RecordRole } from "../../3-execution/system/usage.ts";
 import { hashOf } from "./cache-use.ts";
 import { Hand, type Walk } from "./hand.ts";
-import { READS_MAX, type Sketch } from "./sketch.ts";
+import { Ranking } from "./ranking.ts";
+import { mixed, type UseTable } from "./use-table.ts";
 
-/** The part of the keys that a round evicts. A smaller part is more exact, and costs more time. */
-const COLD_PART = 1 / 10;
-/** Between one and two such parts of the keys are young. */
-const YOUNG_PART = 1 / 20;
-/** Added to the score of a young key, which so ranks above all others. */
-const YOUNG_SCORE = READS_MAX + 1;
-/** As how many reads it counts that a key was written again. */
-const REWRITTEN_READS = 2;
-/** Until the hand has passed this many keys, it takes only those that nobody has read. */
-const FIRST_KEYS = 16_384;
+/** The ranking is reviewed after the eviction of this part of the keys. */
+const TAKEN_PART = 1 / 10;
+/** It is also reviewed after so many uses for each key, since all keys have aged by then. */
+const USES_PER_KEY = 4;
+/** And once the hand has passed a round, or so many keys, in vain. */
+const PASSED_MAX = 16_384;
+/** So many keys for each victim are not passed in vain. */
+const PASSED_PER_VICTIM_MAX = 64;
+/** A new leader takes this part of the keys for recently written. */
+const NEW_PART = 1 / 20;
+/** With fewer reads and rewrites while all keys are replaced, the hand takes all but new keys. */
+const REUSES_PER_KEY_MIN = 1 / 50;
+/** A key is new if it was written within so many reviews. */
+const NEW_REVIEWS = 4;
 /** A round that meets a smaller part of the unprotected keys has skipped too much. */
 const MET_PART_MIN = 3 / 4;
 
@@ -27,45 +33,39 @@ export interface Search extends Walk {
   take(record: StoredRecord, role: RecordRole): boolean;
 }
 
-/** The revisions at the beginning of the current period and of the one before it. */
-class Periods {
-  previous: number;
-  #current: number;
-
-  constructor(revision: number) {
-    this.previous = revision;
-    this.#current = revision;
-  }
-
-  begin(revision: number): void {
-    this.previous = this.#current;
-    this.#current = revision;
-  }
+/** The beginning of a round, in the store and in the table of uses. */
+interface Beginning {
+  readonly revision: number;
+  readonly time: number;
 }
 
 export class Victims {
   readonly #quota: LiveQuota;
+  readonly #uses: UseTable;
+  readonly #ranking: Ranking;
   readonly #hands: Readonly<Record<RecordRole, Hand>>;
   #role: RecordRole = "value";
-  /** For each score, how many of the passed keys had it. Earlier keys weigh less. */
-  readonly #passed = new Float64Array(2 * YOUNG_SCORE);
-  #passedTotal: number;
-  readonly #rounds: Periods;
-  /** A generation ends when `YOUNG_PART` of the keys has been evicted. */
-  readonly #generations: Periods;
-  #takenInGeneration = 0;
+  #round: Beginning;
+  #previousRound: Beginning;
+  /** The revisions at the last reviews, the oldest first. */
+  readonly #reviewRevisions: number[];
+  /** The number of reads, and of keys that were written again. Earlier ones weigh less. */
+  #reuses = 0;
+  #readsSeen = 0;
+  #takenSinceReview = 0;
+  #passedInVain = 0;
   #metInRound = 0;
   #keysBeforeRound: number;
 
-  constructor(quota: LiveQuota, revision: number) {
+  constructor(quota: LiveQuota, uses: UseTable, revision: number) {
     this.#quota = quota;
+    this.#uses = uses;
+    this.#ranking = new Ranking(uses);
     this.#hands = { value: new Hand(quota.prefix), head: new Hand(quota.prefix) };
-    const keys = this.#keys;
-    this.#rounds = new Periods(revision - keys);
-    this.#generations = new Periods(revision - YOUNG_PART * keys);
-    this.#keysBeforeRound = keys;
-    this.#passedTotal = COLD_PART * Math.min(keys, FIRST_KEYS);
-    this.#passed[0] = this.#passedTotal;
+    this.#round = { revision, time: uses.now };
+    this.#previousRound = { revision: revision - NEW_PART * this.#keys, time: 0 };
+    this.#reviewRevisions = [this.#previousRound.revision];
+    this.#keysBeforeRound = this.#keys;
   }
 
   /** The number of keys that can be evicted. */
@@ -74,19 +74,25 @@ export class Victims {
   }
 
   /** Offers victims to `search` until it is done, or may examine no more keys. */
-  find({ records, collections }: KeyStores, sketch: Sketch, search: Search): void {
+  find({ records, collections }: KeyStores, search: Search): void {
+    const keys = this.#keys;
     const { revision } = records;
+    const { now, reads } = this.#uses;
+    this.#reuses += reads - this.#readsSeen;
+    this.#readsSeen = reads;
+    if (now - this.#ranking.reviewedAt > USES_PER_KEY * keys) this.#review(revision);
     const visit = (record: StoredRecord): boolean => {
       const { key } = record;
       if (isProtected(this.#quota, key, record, this.#role)) return false;
       this.#metInRound += 1;
-      const score = this.#scoreOf(record, sketch.estimate(hashOf(key)));
-      if (this.#isCold(score)) {
-        // Earlier victims must not count as passed, or they could remain the only cold keys.
-        if (!search.take(record, this.#role)) return true;
-        this.#taken(revision);
+      if (!this.#isCold(record, key, keys)) {
+        this.#passedInVain += 1;
+        if (this.#passedInVain >= Math.min(keys, PASSED_MAX)) this.#review(revision, true);
+      } else if (search.take(record, this.#role)) {
+        this.#passedInVain = Math.max(0, this.#passedInVain - PASSED_PER_VICTIM_MAX);
+        this.#takenSinceReview += 1;
+        if (this.#takenSinceReview >= TAKEN_PART * keys) this.#review(revision);
       }
-      this.#pass(score);
       return true;
     };
     while (search.keysLeft > 0 && !search.isDone) {
@@ -99,31 +105,32 @@ export class Victims {
     }
   }
 
-  #scoreOf({ revision, createRevision }: StoredRecord, reads: number): number {
-    const isRewritten = revision !== createRevision && revision > this.#rounds.previous;
-    const uses = Math.min(READS_MAX, reads + (isRewritten ? REWRITTEN_READS : 0));
-    return revision > this.#generations.previous ? YOUNG_SCORE + uses : uses;
+  #isCold(record: StoredRecord, key: ByteRange, keys: number): boolean {
+    const uses = this.#uses;
+    const { revision } = record;
+    // Where next to nothing is used twice, a ranking would only cost time.
+    const isUnranked =
+      this.#reuses < REUSES_PER_KEY_MIN * keys && revision === record.createRevision;
+    if (isUnranked && revision > (this.#reviewRevisions[0] ?? revision)) return false;
+    const hash = mixed(hashOf(key));
+    let slot = uses.find(hash);
+    if (isUnranked && uses.countAt(slot) <= 1) return true;
+    // A write counts as a use when the hand finds it, unless the key was used about then.
+    const since = this.#previousRound;
+    if (revision > since.revision && uses.ageAt(slot) >= uses.now - since.time) {
+      slot = uses.add(hash);
+      if (revision !== record.createRevision) this.#reuses += 1;
+    }
+    return this.#ranking.offer(hash, slot, keys);
   }
 
-  #isCold(score: number): boolean {
-    let room = COLD_PART * this.#passedTotal;
-    for (let lower = 0; lower < score && room >= 0; lower += 1) room -= this.#passed[lower] ?? 0;
-    return room >= 0;
-  }
-
-  #pass(score: number): void {
-    this.#passed[score] = (this.#passed[score] ?? 0) + 1;
-    this.#passedTotal += 1;
-    if (this.#passedTotal <= 2 * this.#keys) return;
-    this.#passedTotal /= 2;
-    for (const [at, count] of this.#passed.entries()) this.#passed[at] = count / 2;
-  }
-
-  #taken(revision: number): void {
-    this.#takenInGeneration += 1;
-    if (this.#takenInGeneration < YOUNG_PART * this.#keys) return;
-    this.#takenInGeneration = 0;
-    this.#generations.begin(revision);
+  #review(revision: number, lacksVictims = false): void {
+    this.#takenSinceReview = 0;
+    this.#passedInVain = 0;
+    this.#reuses *= 1 - TAKEN_PART;
+    this.#reviewRevisions.push(revision);
+    if (this.#reviewRevisions.length > NEW_REVIEWS) this.#reviewRevisions.shift();
+    this.#ranking.review(lacksVictims);
   }
 
   #endRound(revision: number): void {
@@ -132,6 +139,7 @@ export class Victims {
     }
     this.#metInRound = 0;
     this.#keysBeforeRound = this.#keys;
-    this.#rounds.begin(revision);
+    this.#previousRound = this.#round;
+    this.#round = { revision, time: this.#uses.now };
   }
 }

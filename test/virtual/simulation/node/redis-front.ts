@@ -62,6 +62,7 @@ export function partsOf(
   clock: Clock,
   sinceMs = 0,
   limits: RespLimits = RESP_LIMITS,
+  valueBytesMax = VALUE_BYTES_MAX,
 ): Parts {
   const origin = `${gateway.status().nodeId}-${sinceMs}`;
   const work = (step: () => boolean): void => {
@@ -82,7 +83,7 @@ export function partsOf(
       work,
       limits,
       memory: new MemoryAccount(clock),
-      valueBytesMax: () => VALUE_BYTES_MAX,
+      valueBytesMax: () => valueBytesMax,
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, work, clock, others: channels.others, origin }),
     }),
