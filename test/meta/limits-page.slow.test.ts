@@ -28,7 +28,6 @@ import {
   BUDGET_FLOOR,
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
-  ENTRY_VALUE_BYTES_MAX,
   REPLY_BYTES_MAX,
   WATCHES_MAX,
 } from "../../server/platform/limits.ts";
@@ -50,12 +49,11 @@ const SMALL = historyLimits(0);
 const LARGE = historyLimits(STATE_BYTES_MAX);
 
 const FIXED: Readonly<Record<string, readonly number[]>> = {
-  key: [LIMITS.keyBytesMax, LIMITS.shortKeyBytesMax],
+  key: [LIMITS.keyBytesMax],
   "name of a lock or a channel, prefix of a role": [LIMITS.nameBytesMax],
   "value: a string, element, stream entry, job or message": [
     DEFAULT_BUDGET.bytesMax,
     BUDGET_CEILING.bytesMax,
-    ENTRY_VALUE_BYTES_MAX,
   ],
   "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
   stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],
