@@ -11,11 +11,16 @@ export function wholeAfter({ compactedRevision, droppedRevision }: KvReader): nu
   return Math.max(compactedRevision, droppedRevision);
 }
 
+interface Hold {
+  readonly changes: HeldChanges;
+  /** The state to which the changes belong. */
+  readonly reader: KvReader;
+  bookmarks: number;
+}
+
 export class Bookmark {
   #place: Place;
-  #held: HeldChanges | undefined;
-  /** The state to which the held changes belong. */
-  #reader: KvReader | undefined;
+  #held: Hold | undefined;
 
   constructor(revision = 0) {
     this.#place = { revision };
@@ -29,6 +34,14 @@ export class Bookmark {
   /** Whether the next change is within a revision of which others were read. */
   get isWithinRevision(): boolean {
     return this.#place.behind !== undefined;
+  }
+
+  /** Returns a bookmark that shares the held changes. `revision` must be among those. */
+  forkAt(revision: number): Bookmark {
+    const fork = new Bookmark(revision);
+    fork.#held = this.#held;
+    if (this.#held !== undefined) this.#held.bookmarks += 1;
+    return fork;
   }
 
   /** Leaves out everything up to the present. */
@@ -65,17 +78,20 @@ export class Bookmark {
 
   /** The changes from here on may be compacted. */
   release(): void {
-    this.#held?.release();
+    const held = this.#held;
+    if (held === undefined) return;
     this.#held = undefined;
+    held.bookmarks -= 1;
+    if (held.bookmarks === 0) held.changes.release();
   }
 
   #heldIn(reader: KvReader): HeldChanges | undefined {
-    return this.#reader === reader && this.#held?.isReadable === true ? this.#held : undefined;
+    const held = this.#held;
+    return held?.reader === reader && held.changes.isReadable ? held.changes : undefined;
   }
 
   #hold(reader: KvReader): void {
     this.release();
-    this.#held = reader.holdChanges(this.#place.revision);
-    this.#reader = reader;
+    this.#held = { changes: reader.holdChanges(this.#place.revision), reader, bookmarks: 1 };
   }
 }

@@ -35,6 +35,13 @@ export class ChangeText {
     return this.#change.kind === "put" && this.#change.record.isDropped === true;
   }
 
+  /** The length of the value that was written. */
+  get valueLength(): number {
+    if (this.#change.kind === "delete") return 0;
+    const { from, to } = this.#change.record.valueBytes;
+    return to - from;
+  }
+
   get revision(): number {
     return this.#change.revision;
   }

@@ -4,7 +4,8 @@
  * no id if resuming after it would miss a change.
  */
 import { assert } from "../../../raft/index.ts";
-import type { Format } from "./format.ts";
+import { progressed, stepsFor } from "../../platform/progress.ts";
+import { buffersOf, type Chunk, type Format } from "./format.ts";
 import type { Subscriber } from "./subscriber.ts";
 
 /** The output of the events. */
@@ -37,10 +38,11 @@ const COMMENT = Buffer.from(":\n\n");
 const PIECE_BYTES = 64 * 1024;
 
 export class EventStream implements Subscriber {
-  /** The messages of which the sink has only got `#written` bytes of the buffer `#next`. */
-  held: readonly Buffer[] = [];
-  #next = 0;
-  #written = 0;
+  /** The messages of which the sink has not got `#rest` yet. */
+  held: readonly Chunk[] = [];
+  /** How much the sink has got of all messages that were held. */
+  writtenBytes = 0;
+  #rest: Iterator<Buffer> | undefined;
   readonly #sink: EventSink;
 
   constructor(sink: EventSink) {
@@ -51,25 +53,30 @@ export class EventStream implements Subscriber {
     return this.#sink.unsentBytes;
   }
 
-  changes(messages: readonly Buffer[]): boolean {
+  changes(messages: readonly Chunk[]): boolean {
     assert(this.held.length === 0, "no message begins within another one");
     const [only] = messages;
-    if (messages.length === 1 && only !== undefined && only.length <= PIECE_BYTES) {
+    if (messages.length === 1 && Buffer.isBuffer(only) && only.length <= PIECE_BYTES) {
       return this.#sink.write(only);
     }
     this.held = messages;
+    this.#rest = piecesOf(messages);
     return this.writeRest();
   }
 
   /** Must be called when the sink is drained. Returns whether it can take further events. */
   writeRest(): boolean {
-    for (let piece = this.#takePiece(); piece !== undefined; piece = this.#takePiece()) {
+    for (let next = this.#rest?.next(); next?.done === false; next = this.#rest?.next()) {
+      const piece = next.value;
+      this.writtenBytes += piece.length;
+      progressed(stepsFor(piece.length));
       if (!this.#sink.write(piece)) return false;
     }
+    this.#dropRest();
     return true;
   }
 
-  records(messages: readonly Buffer[]): boolean {
+  records(messages: readonly Chunk[]): boolean {
     return this.changes(messages);
   }
 
@@ -93,29 +100,33 @@ export class EventStream implements Subscriber {
     return this.#send("reset", {}, "");
   }
 
+  /** A client discards an incomplete event, so a value is not encoded for a socket that is full. */
   end(): void {
-    while (!this.writeRest());
+    if (this.held.every((chunk) => Buffer.isBuffer(chunk))) while (!this.writeRest());
+    this.#dropRest();
     this.#sink.end();
   }
 
   abort(): void {
+    this.#dropRest();
     this.#sink.destroy?.();
   }
 
-  #takePiece(): Buffer | undefined {
-    const buffer = this.held[this.#next];
-    if (buffer === undefined) return undefined;
-    const piece = buffer.subarray(this.#written, this.#written + PIECE_BYTES);
-    this.#written += piece.length;
-    if (this.#written < buffer.length) return piece;
-    this.#written = 0;
-    this.#next = (this.#next + 1) % this.held.length;
-    if (this.#next === 0) this.held = [];
-    return piece;
+  #dropRest(): void {
+    this.held = [];
+    this.#rest = undefined;
   }
 
   #send(event: string, data: object, id: number | string): boolean {
     const text = `id: ${id}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`;
     return this.#sink.write(Buffer.from(text));
+  }
+}
+
+function* piecesOf(chunks: readonly Chunk[]): IterableIterator<Buffer> {
+  for (const buffer of buffersOf(chunks)) {
+    for (let at = 0; at < buffer.length; at += PIECE_BYTES) {
+      yield buffer.subarray(at, at + PIECE_BYTES);
+    }
   }
 }

@@ -4,16 +4,30 @@
  *
  * Watchers are served in rounds. Changes during a round wait for the next one, so with more
  * watchers each write to a socket contains more changes.
+ *
+ * A feed skips a revision for which there is no room, or whose large value no watcher could take
+ * now. The tail then has a gap, from which each watcher reads the history at its own pace.
  */
+import { LARGE_VALUE_BYTES } from "../../kv/index.ts";
+import type { Bookmark } from "./bookmark.ts";
 import type { ChangeText } from "./change-text.ts";
-import { joinSmall, lengthOf } from "./format.ts";
+import { type Chunk, joinSmall, lengthOf } from "./format.ts";
 import { Messages } from "./messages.ts";
-import { textFor, type Wanted } from "./wanted.ts";
+import { textFor, type Wanted, wantsType } from "./wanted.ts";
 import type { Watcher } from "./watcher.ts";
 
 interface Message {
   readonly revision: number;
-  readonly bytes: readonly Buffer[];
+  readonly bytes: readonly Chunk[];
+  /** Set if the revision was skipped: the place before it, which holds its changes. */
+  readonly gap?: Bookmark;
+}
+
+/** The messages after a revision, up to the first gap. */
+interface News {
+  readonly after: number;
+  readonly messages: readonly Chunk[] | undefined;
+  readonly gap: Bookmark | undefined;
 }
 
 export class Feed {
@@ -25,11 +39,12 @@ export class Feed {
   #since: number;
   #tail: Message[] = [];
   #roundRevision = 0;
-  readonly #messages: Messages;
+  #messages: Messages;
+  #isSkipping = false;
   /** The last change, since a key may match several parts of a query. */
   #latest: ChangeText | undefined;
   /** The data for the last watcher, because the next one usually needs the same. */
-  #joined: { readonly after: number; readonly bytes: readonly Buffer[] | undefined } | undefined;
+  #joined: News | undefined;
 
   constructor(wanted: Wanted, revision: number) {
     this.wanted = wanted;
@@ -47,23 +62,37 @@ export class Feed {
   }
 
   /** Returns the length of the encoded change. */
-  add(change: ChangeText): number {
+  add(change: ChangeText, hasRoom: boolean): number {
     // Watchers of a feed that began in the middle of a revision read that one from history.
     if (change.revision <= this.#since || change === this.#latest) return 0;
     this.#latest = change;
-    const text = textFor(this.wanted, change);
-    return text === undefined ? 0 : this.#messages.add(change, text);
+    if (this.#isSkipping || !wantsType(this.wanted, change)) return 0;
+    if (hasRoom && (change.valueLength <= LARGE_VALUE_BYTES || this.#hasReadyWatcher)) {
+      return this.#messages.add(change, textFor(this.wanted, change));
+    }
+    this.#isSkipping = true;
+    this.#messages = new Messages(this.wanted.format);
+    return 0;
   }
 
-  /** Returns by how many bytes the tail has grown. */
-  endRevision(revision: number): number {
+  get #hasReadyWatcher(): boolean {
+    for (const watcher of this.watchers) {
+      if (!watcher.isBlocked && !watcher.isCatchingUp) return true;
+    }
+    return false;
+  }
+
+  /** `place` is the hub's. Returns by how many bytes the tail has grown. */
+  endRevision(revision: number, place: Bookmark): number {
     this.#latest = undefined;
     this.#messages.endRevision();
     const bytes = this.#messages.take();
-    if (bytes === undefined) return 0;
-    this.#tail.push({ revision, bytes });
+    if (bytes !== undefined) this.#tail.push({ revision, bytes });
+    else if (!this.#isSkipping) return 0;
+    else this.#tail.push({ revision, bytes: [], gap: place.forkAt(revision - 1) });
+    this.#isSkipping = false;
     this.#joined = undefined;
-    return lengthOf(bytes);
+    return lengthOf(bytes ?? []);
   }
 
   beginRound(): void {
@@ -79,21 +108,23 @@ export class Feed {
     return this.#forget(left === -1 ? this.#tail.length : left);
   }
 
-  /** Returns all messages after `revision`, which must not be below `since`. */
-  after(revision: number): readonly Buffer[] | undefined {
+  /** `revision` must not be below `since`. */
+  after(revision: number): News {
     if (this.#joined?.after !== revision) {
       const first = this.#tail.findIndex((message) => message.revision > revision);
-      const wanted = first === -1 ? [] : this.#tail.slice(first).map(({ bytes }) => bytes);
-      const bytes = wanted.length > 1 ? joinSmall(wanted.flat()) : wanted[0];
-      this.#joined = { after: revision, bytes };
+      const rest = first === -1 ? [] : this.#tail.slice(first);
+      const gapAt = rest.findIndex(({ gap }) => gap !== undefined);
+      const wanted = (gapAt === -1 ? rest : rest.slice(0, gapAt)).map(({ bytes }) => bytes);
+      const messages = wanted.length > 1 ? joinSmall(wanted.flat()) : wanted[0];
+      this.#joined = { after: revision, messages, gap: rest[gapAt]?.gap };
     }
-    return this.#joined?.bytes;
+    return this.#joined;
   }
 
   /** The history was replaced by a later one. Returns by how many bytes the tail has shrunk. */
   restart(revision: number): number {
-    this.#messages.endRevision();
-    this.#messages.take();
+    this.#messages = new Messages(this.wanted.format);
+    this.#isSkipping = false;
     const byteCount = this.#forget(this.#tail.length);
     this.#since = revision;
     return byteCount;
@@ -101,7 +132,8 @@ export class Feed {
 
   #forget(count: number): number {
     let byteCount = 0;
-    for (const { revision, bytes } of this.#tail.splice(0, count)) {
+    for (const { revision, bytes, gap } of this.#tail.splice(0, count)) {
+      gap?.release();
       this.#since = revision;
       byteCount += lengthOf(bytes);
     }

@@ -1,6 +1,6 @@
 /**
- * Encodes messages in the format of a protocol. A large value is a buffer of its own, which the
- * messages of all queries share. So messages are a list of buffers, with text at both ends.
+ * Encodes messages in the format of a protocol. A large value is a chunk of its own, which the
+ * messages of all queries share. So messages are a list of chunks, with text at both ends.
  */
 import {
   type KvRecord,
@@ -19,18 +19,36 @@ export interface Format {
   rewrite(json: string): string;
 }
 
-/** JSON text, in which large values are already encoded. */
-export type Json = readonly (string | Buffer)[];
+/** A long revision is sent in parts of this length. A longer value is a part by itself. */
+export const PART_LENGTH_MAX = 1024 * 1024;
+
+/** A value that is encoded while it is sent, because escapes can make it six times as long. */
+interface UnencodedValue {
+  /** The memory that the value takes. */
+  readonly length: number;
+  pieces(): Iterable<Buffer>;
+}
+
+export type Chunk = Buffer | UnencodedValue;
+
+/** JSON text, in which large values are chunks. */
+export type Json = readonly (string | Chunk)[];
+
+export function* buffersOf(chunks: readonly Chunk[]): IterableIterator<Buffer> {
+  for (const chunk of chunks) yield* Buffer.isBuffer(chunk) ? [chunk] : chunk.pieces();
+}
 
 export function lengthOf(json: Json): number {
   return json.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Returns the fields `value` and `valueType`. */
-export function valueFields(format: Format, { type, value }: KvRecord): string | Buffer {
+export function valueFields(format: Format, { type, value }: KvRecord): string | Chunk {
   const shown = { type, value: type === "json" ? format.rewrite(value) : value };
   if (value.length <= LARGE_VALUE_BYTES) return valueToJsonFields(shown, "valueType");
-  return Buffer.concat([...valueToJsonPieces("", shown, "", "valueType")]);
+  const pieces = (): Iterable<Buffer> => valueToJsonPieces("", shown, "", "valueType");
+  const { length } = shown.value;
+  return length > PART_LENGTH_MAX ? { length, pieces } : Buffer.concat([...pieces()]);
 }
 
 /** `fields` are the fields of the message before its changes. */
@@ -39,8 +57,8 @@ export function encodeMessage(
   revision: number | undefined,
   fields: string,
   changes: readonly Json[],
-): Buffer[] {
-  const buffers: Buffer[] = [];
+): Chunk[] {
+  const chunks: Chunk[] = [];
   let text = `${format.before(revision)}{${fields},"changes":[`;
   for (const [at, change] of changes.entries()) {
     if (at > 0) text += ",";
@@ -49,25 +67,27 @@ export function encodeMessage(
         text += piece;
         continue;
       }
-      buffers.push(Buffer.from(text), piece);
+      chunks.push(Buffer.from(text), piece);
       text = "";
     }
   }
-  buffers.push(Buffer.from(`${text}]}${format.after}`));
-  return buffers;
+  chunks.push(Buffer.from(`${text}]}${format.after}`));
+  return chunks;
 }
 
 /** Joins neighbours that are small, so that a socket gets fewer writes. */
-export function joinSmall(buffers: readonly Buffer[]): readonly Buffer[] {
-  if (buffers.length <= 1) return buffers;
-  const joined: Buffer[] = [];
-  let from = 0;
-  for (const [at, buffer] of buffers.entries()) {
-    if (buffer.length <= LARGE_VALUE_BYTES) continue;
-    if (from < at) joined.push(Buffer.concat(buffers.slice(from, at)));
-    joined.push(buffer);
-    from = at + 1;
+export function joinSmall(chunks: readonly Chunk[]): readonly Chunk[] {
+  if (chunks.length <= 1) return chunks;
+  const joined: Chunk[] = [];
+  const small: Buffer[] = [];
+  for (const chunk of chunks) {
+    if (Buffer.isBuffer(chunk) && chunk.length <= LARGE_VALUE_BYTES) {
+      small.push(chunk);
+      continue;
+    }
+    if (small.length > 0) joined.push(Buffer.concat(small.splice(0)));
+    joined.push(chunk);
   }
-  if (from < buffers.length) joined.push(Buffer.concat(buffers.slice(from)));
+  if (small.length > 0) joined.push(Buffer.concat(small));
   return joined;
 }

@@ -14,6 +14,8 @@ export interface Place {
 export interface HistoryVisitor {
   /** Returns the length of the encoded change. It must be read at once. */
   change(change: RecordChange): number;
+  /** Whether the portion ends before this change, with which the next portion then begins. */
+  readonly endsBefore?: ((change: RecordChange) => boolean) | undefined;
   /** All changes of a revision have been visited. */
   endRevision(revision: number): void;
 }
@@ -32,21 +34,23 @@ export function readOn(
   visitor: HistoryVisitor,
 ): Place {
   let current = from.behind === undefined ? undefined : from.revision + 1;
-  let last: ByteRange | undefined;
+  let last = from.behind;
+  let isFull = false;
   let next: Place | undefined;
   let changesLeft = CHANGES_PER_PORTION;
   let lengthLeft = LENGTH_PER_PORTION;
   const visit = (change: RecordChange): boolean => {
     const isWithin = change.revision === current;
     if (!isWithin && current !== undefined) visitor.endRevision(current);
-    if (last !== undefined) {
+    if (isFull || visitor.endsBefore?.(change) === true) {
       next = { revision: change.revision - 1, behind: isWithin ? last : undefined };
       return false;
     }
     current = change.revision;
     changesLeft -= 1;
     lengthLeft -= visitor.change(change);
-    if (changesLeft <= 0 || lengthLeft <= 0) last = copyOf(change.key);
+    isFull = changesLeft <= 0 || lengthLeft <= 0;
+    if (isFull || visitor.endsBefore !== undefined) last = copyOf(change.key);
     return true;
   };
   reader.changesAfter(from.revision, visit, { behind: from.behind });

@@ -7,12 +7,14 @@
  * - The size of encoded messages that were not delivered is limited: beyond it, the hub continues
  *   to read later. Delivered but unsent data counts in the account of memory, which may shed a
  *   slow watcher. Nothing is lost, since the history contains all changes.
- * - A watcher that catches up builds its own messages, so it pauses while the account has no room.
+ * - A revision that exceeds that limit by itself is left to the watchers (feed.ts).
+ * - A watcher that catches up builds its own messages, so it pauses before the next one while the
+ *   account has no room.
  * - It only reads the state when the node may show it.
  */
 
 import type { Clock, Timer } from "../../../raft/index.ts";
-import type { KvReader } from "../../kv/index.ts";
+import { type KvReader, LARGE_VALUE_BYTES } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
@@ -61,6 +63,8 @@ export class WatchHub {
   readonly #place = new Bookmark();
   /** Feeds with changes of the revision at which the last portion ended. */
   readonly #open = new Set<Feed>();
+  /** The size of what those feeds have collected. */
+  #openBytes = 0;
   #tailBytes = 0;
   #isWorking = false;
   #beats: Timer | undefined;
@@ -100,7 +104,8 @@ export class WatchHub {
     feed.watchers.delete(watcher);
     this.#due.delete(watcher);
     this.#paused.delete(watcher);
-    this.#unblock(watcher);
+    this.#backlog.delete(watcher);
+    this.#resumePaused();
     this.#leaveRound(watcher);
     if (feed.watchers.size === 0) this.#close(feed);
     if (this.#watchers.size > 0) return;
@@ -120,12 +125,17 @@ export class WatchHub {
     if (this.#watchers.has(watcher)) this.#end(watcher);
   }
 
+  /** The client of a blocked watcher has read so much of its messages. */
+  progressed(watcher: Watcher, bytes: number): void {
+    this.#backlog.progressed(watcher, bytes);
+  }
+
   // ---- The start of a watch ---------------------------------------------------------------------
 
   #start(): void {
     const { gateway, clock } = this.#parts;
     this.#place.moveToEnd(gateway.reader);
-    this.#open.clear();
+    this.#closeRevision();
     this.#beats = clock.every(LOOK_MS, () => this.#beat());
   }
 
@@ -177,9 +187,9 @@ export class WatchHub {
 
   /** The watcher can take more data. */
   #drained(watcher: Watcher): void {
-    this.#unblock(watcher);
     if (!this.#watchers.has(watcher)) return;
     this.#due.add(watcher);
+    this.#count(watcher);
     this.#wake();
   }
 
@@ -225,27 +235,38 @@ export class WatchHub {
         const change = new ChangeText(changed);
         let length = 0;
         this.#index.match(change.key, (feed) => {
-          length += feed.add(change);
+          length += feed.add(change, this.#hasRoomFor(change));
           this.#open.add(feed);
         });
+        this.#openBytes += length;
         return length;
       },
       endRevision: (revision) => {
         for (const feed of this.#open) {
-          this.#tailBytes += feed.endRevision(revision);
+          this.#tailBytes += feed.endRevision(revision, this.#place);
           touched.add(feed);
         }
-        this.#open.clear();
+        this.#closeRevision();
       },
     });
     for (const feed of touched) if (feed.waiting === 0) this.#beginRound(feed);
     return true;
   }
 
+  #hasRoomFor({ valueLength }: ChangeText): boolean {
+    if (this.#openBytes > this.#tailBytesMax) return false;
+    return valueLength <= LARGE_VALUE_BYTES || this.#hasSpareRoom;
+  }
+
+  #closeRevision(): void {
+    this.#open.clear();
+    this.#openBytes = 0;
+  }
+
   /** The history does not continue from the hub's place, so each watcher must check its own. */
   #restart(reader: KvReader): void {
     this.#place.moveToEnd(reader);
-    this.#open.clear();
+    this.#closeRevision();
     for (const feed of this.#feeds.values()) this.#tailBytes -= feed.restart(reader.revision);
     for (const watcher of this.#watchers) if (!watcher.isBlocked) this.#due.add(watcher);
   }
@@ -283,15 +304,15 @@ export class WatchHub {
       if (left === 0) return true;
       left -= 1;
       this.#due.delete(watcher);
-      const isPaused = watcher.isCatchingUp && !this.#hasRoomToCatchUp;
+      const isPaused = watcher.isCatchingUp && watcher.collectedBytes === 0 && !this.#hasSpareRoom;
       if (isPaused) this.#paused.add(watcher);
       const served = watcher.serve(isPaused ? { ...present, reader: undefined } : present);
       this.#leaveRound(watcher);
       if (served === "ended") this.#end(watcher);
       // A long poll ends with its first answer.
-      else if (!this.#watchers.has(watcher)) continue;
-      else if (watcher.isBlocked) this.#block(watcher);
-      else if (served === "more") this.#due.add(watcher);
+      if (!this.#watchers.has(watcher)) continue;
+      if (served === "more" && !watcher.isBlocked) this.#due.add(watcher);
+      this.#count(watcher);
     }
     // Until now there was no room for new changes.
     return this.#isBehind;
@@ -309,7 +330,7 @@ export class WatchHub {
       if (left === 0) return true;
       left -= 1;
       watcher.serve(present);
-      if (watcher.isBlocked) this.#block(watcher);
+      if (watcher.isBlocked) this.#count(watcher);
     }
     return false;
   }
@@ -336,22 +357,19 @@ export class WatchHub {
 
   // ---- Slow watchers ----------------------------------------------------------------------------
 
-  get #hasRoomToCatchUp(): boolean {
+  get #hasSpareRoom(): boolean {
     return this.#parts.memory.hasSpareRoom("http-watches");
   }
 
-  #block(watcher: Watcher): void {
-    this.#paused.delete(watcher);
-    this.#backlog.add(watcher);
-  }
-
-  #unblock(watcher: Watcher): void {
-    this.#backlog.delete(watcher);
-    this.#resumePaused();
+  /** Tells the account what the watcher holds now. The account may shed the watcher at once. */
+  #count(watcher: Watcher): void {
+    if (watcher.isBlocked) this.#paused.delete(watcher);
+    if (watcher.isBlocked || watcher.collectedBytes > 0) this.#backlog.add(watcher);
+    else if (this.#backlog.delete(watcher)) this.#resumePaused();
   }
 
   #resumePaused(): void {
-    if (this.#paused.size === 0 || !this.#hasRoomToCatchUp) return;
+    if (this.#paused.size === 0 || !this.#hasSpareRoom) return;
     for (const paused of this.#paused) this.#due.add(paused);
     this.#paused.clear();
     this.#wake();

@@ -2,6 +2,7 @@
 export { Bookmark } from "./bookmark.ts";
 export { ChangeFeed, type ChangeListener, type FeedParts } from "./change-feed.ts";
 export { EVENT_FORMAT, EventStream, NOT_RESUMABLE } from "./event-stream.ts";
+export { buffersOf, type Chunk } from "./format.ts";
 export { type Place, readOn } from "./history.ts";
 export { WatchHub } from "./hub.ts";
 export { type Interest, InterestIndex, isOfInterest } from "./interest.ts";

@@ -2,13 +2,14 @@
  * A watch that ends with its first changes, or after some time without any, for clients that cannot
  * read a stream. The answer contains the revision to continue from.
  */
-import { type Format, lengthOf } from "./format.ts";
+import { assert } from "../../../raft/index.ts";
+import { type Chunk, type Format, lengthOf } from "./format.ts";
 import type { Subscriber } from "./subscriber.ts";
 import type { Start } from "./watcher.ts";
 
 export type Polled =
   /** `events` are the items of a JSON list; none if there were no changes up to `revision`. */
-  | { readonly kind: "events"; readonly events: readonly Buffer[]; readonly revision: number }
+  | { readonly kind: "events"; readonly events: readonly Chunk[]; readonly revision: number }
   | { readonly kind: "compacted"; readonly oldestRevision: number }
   /** This node could not answer. */
   | { readonly kind: "nothing" };
@@ -24,7 +25,7 @@ export class LongPoll implements Subscriber {
   readonly unsentBytes = 0;
   readonly #answer: (polled: Polled) => void;
   readonly #reserve: (bytes: number) => boolean;
-  #messages: readonly Buffer[] = [];
+  #messages: readonly Chunk[] = [];
   #bytes = 0;
   /** There were no changes up to this revision. */
   #revision: number | undefined;
@@ -39,15 +40,15 @@ export class LongPoll implements Subscriber {
     if (start.kind === "after") this.#revision = start.revision;
   }
 
-  changes(messages: readonly Buffer[], revision: number | undefined): boolean {
+  changes(messages: readonly Chunk[], revision: number | undefined): boolean {
     this.#bytes += lengthOf(messages);
     if (!this.#reserve(this.#bytes)) return false;
     this.#messages = this.#messages.concat(messages);
     // A part of a revision is useless without the others.
     if (revision === undefined) return true;
-    const events = this.#messages.map((buffer, at, { length }) =>
-      at < length - 1 ? buffer : buffer.subarray(0, -POLL_FORMAT.after.length),
-    );
+    const last = this.#messages.at(-1);
+    assert(Buffer.isBuffer(last), "messages end with text");
+    const events = this.#messages.with(-1, last.subarray(0, -POLL_FORMAT.after.length));
     this.#answer({ kind: "events", events, revision });
     return false;
   }

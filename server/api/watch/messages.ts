@@ -4,9 +4,15 @@
  * revision is complete.
  */
 import type { ChangeText } from "./change-text.ts";
-import { encodeMessage, type Format, type Json, joinSmall, lengthOf } from "./format.ts";
-
-const PART_LENGTH_MAX = 1024 * 1024;
+import {
+  type Chunk,
+  encodeMessage,
+  type Format,
+  type Json,
+  joinSmall,
+  lengthOf,
+  PART_LENGTH_MAX,
+} from "./format.ts";
 
 export class Messages {
   readonly #format: Format;
@@ -16,7 +22,7 @@ export class Messages {
   #length = 0;
   /** The number of completed parts of this revision. */
   #parts = 0;
-  #finished: Buffer[] = [];
+  #finished: Chunk[] = [];
 
   constructor(format: Format) {
     this.#format = format;
@@ -27,15 +33,25 @@ export class Messages {
     return this.#parts > 0;
   }
 
+  /** The length of the changes that are in no completed message yet. */
+  get openLength(): number {
+    return this.#length;
+  }
+
   /** Returns the length of the encoded change. */
   add({ revision, time }: ChangeText, text: Json): number {
     const length = lengthOf(text);
     this.#revision = revision;
     this.#time = time;
-    if (this.#length > 0 && this.#length + length > PART_LENGTH_MAX) this.#finish(false);
+    if (this.#length + length > PART_LENGTH_MAX) this.endPart();
     this.#changes.push(text);
     this.#length += length;
     return length;
+  }
+
+  /** Another change of the revision will be added, which does not fit into this part. */
+  endPart(): void {
+    if (this.#changes.length > 0) this.#finish(false);
   }
 
   /** All changes of the revision were added, if there were any. */
@@ -45,7 +61,7 @@ export class Messages {
   }
 
   /** Returns the completed messages; undefined if there are none. */
-  take(): readonly Buffer[] | undefined {
+  take(): readonly Chunk[] | undefined {
     if (this.#finished.length === 0) return undefined;
     const messages = joinSmall(this.#finished);
     this.#finished = [];

@@ -9,7 +9,7 @@ import {
   type KvRecord,
   keyToJsonFields,
 } from "../../kv/index.ts";
-import { encodeMessage, type Format, type Json, valueFields } from "./format.ts";
+import { type Chunk, encodeMessage, type Format, type Json, valueFields } from "./format.ts";
 import { type Span, spansOf } from "./interest.ts";
 import type { Wanted } from "./wanted.ts";
 
@@ -27,7 +27,7 @@ export class SnapshotReading {
     this.#spans = types === "delete" ? [] : [...spansOf(interest)];
   }
 
-  next(reader: KvReader): readonly Buffer[] | "end" | "compacted" {
+  next(reader: KvReader): readonly Chunk[] | "end" | "compacted" {
     const past = reader.at(this.revision);
     if (typeof past === "string") return "compacted";
     for (let span = this.#spans.shift(); span !== undefined; span = this.#spans.shift()) {
@@ -39,7 +39,7 @@ export class SnapshotReading {
     return "end";
   }
 
-  #write(items: readonly { readonly key: ByteString; readonly record: KvRecord }[]): Buffer[] {
+  #write(items: readonly { readonly key: ByteString; readonly record: KvRecord }[]): Chunk[] {
     const changes = items.map(({ key, record }) => recordText(this.#format, key, record));
     const fields = `"revision":${this.revision},"snapshot":true`;
     return encodeMessage(this.#format, undefined, fields, changes);

@@ -2,13 +2,15 @@
  * The receiver of a watch's messages; each protocol has one. Methods that return a boolean say
  * whether it can take more at once. If not, it must call `Watcher.drained` later.
  */
+import type { Chunk } from "./format.ts";
+
 export interface Subscriber {
   /** Messages up to and including `revision`; undefined if they end with a part of a revision. */
-  changes(messages: readonly Buffer[], revision: number | undefined): boolean;
+  changes(messages: readonly Chunk[], revision: number | undefined): boolean;
   /**
    * Existing records. There is no revision to resume from, because the snapshot is not complete.
    */
-  records(messages: readonly Buffer[]): boolean;
+  records(messages: readonly Chunk[]): boolean;
   /** All records that existed when the watch began were sent. */
   synced(revision: number): boolean;
   /** There were no changes up to `revision`, as far as this node knows. */
@@ -26,5 +28,5 @@ export interface Subscriber {
   /** The size of the data that was not sent yet. */
   readonly unsentBytes: number;
   /** Messages that it is still sending, besides those. Other subscribers may have the same. */
-  readonly held?: readonly Buffer[];
+  readonly held?: readonly Chunk[];
 }

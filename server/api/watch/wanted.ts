@@ -11,12 +11,11 @@ export interface Wanted {
   readonly format: Format;
 }
 
-/**
- * Returns the encoded change, or undefined if the watcher does not want it. The key was checked
- * before.
- */
-export function textFor({ types, previous, format }: Wanted, change: ChangeText): Json | undefined {
-  if (types !== "all" && types !== change.type) return undefined;
+export function wantsType({ types }: Wanted, change: ChangeText): boolean {
+  return types === "all" || types === change.type;
+}
+
+export function textFor({ previous, format }: Wanted, change: ChangeText): Json {
   return change.toJson(format, previous);
 }
 

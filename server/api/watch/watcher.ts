@@ -1,24 +1,24 @@
 /**
  * One watch: a place in history, and a subscriber for the changes after it. There is no queue, so a
  * slow watcher costs no more than a fast one: it pauses until it can take more, and continues from
- * its place as long as the history goes back that far. Only a revision of which it has got a part
- * is held for it.
+ * its place as long as the history goes back that far. Only a revision of which it has got a part,
+ * or which its feed has skipped, is held for it.
  *
  * Invariant: the place only moves over changes that were examined for this watcher. Neither a
  * restored state nor a compaction moves it.
  */
 import { assert } from "../../../raft/index.ts";
-import type { KvReader } from "../../kv/index.ts";
+import type { KvReader, RecordChange } from "../../kv/index.ts";
 import { progressed, stepsFor } from "../../platform/progress.ts";
 import { Bookmark, wholeAfter } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import type { Feed } from "./feed.ts";
-import { lengthOf } from "./format.ts";
+import { lengthOf, PART_LENGTH_MAX } from "./format.ts";
 import { isOfInterest } from "./interest.ts";
 import { Messages } from "./messages.ts";
 import { SnapshotReading } from "./snapshot-reading.ts";
 import type { Subscriber } from "./subscriber.ts";
-import { textFor } from "./wanted.ts";
+import { textFor, wantsType } from "./wanted.ts";
 
 export type Start =
   /** Begins with the changes after the current revision. */
@@ -41,9 +41,15 @@ export interface Present {
 /** `done`: there are no changes now. `ended`: the watch is over. */
 export type Served = "more" | "done" | "ended";
 
-type Reading =
-  | { readonly kind: "history"; readonly place: Bookmark; readonly messages: Messages }
-  | { readonly kind: "snapshot"; readonly snapshot: SnapshotReading };
+interface HistoryReading {
+  readonly kind: "history";
+  readonly place: Bookmark;
+  readonly messages: Messages;
+  /** The revision that the feed has skipped; 0 for none. */
+  readonly skipped: number;
+}
+
+type Reading = HistoryReading | { readonly kind: "snapshot"; readonly snapshot: SnapshotReading };
 
 /** A sign of life is sent after this time, because proxies close silent connections. */
 export const SILENCE_MS = 9_000;
@@ -93,6 +99,11 @@ export class Watcher {
   /** The watcher builds its own messages, instead of sharing those of its feed. */
   get isCatchingUp(): boolean {
     return this.#reading !== undefined || this.feed.since > this.#revision;
+  }
+
+  /** The size of the changes that wait for the end of their message. */
+  get collectedBytes(): number {
+    return this.#reading?.kind === "history" ? this.#reading.messages.openLength : 0;
   }
 
   isSilentSince(timeMs: number): boolean {
@@ -152,16 +163,26 @@ export class Watcher {
     if (isTooOld || isForeign) return this.#tellLoss(reader, nowMs);
     if (!isInTail) return this.#tellHistory(reader, nowMs);
     this.#tellTail(head, nowMs);
+    if (this.#reading !== undefined) return "more";
     if (!this.#isBlocked) this.#sync(nowMs);
     return "done";
   }
 
   #tellTail(head: number, nowMs: number): void {
-    const messages = this.feed.after(this.#revision);
-    this.#revision = Math.max(this.#revision, head);
+    const { messages, gap } = this.feed.after(this.#revision);
+    this.#revision = gap?.revision ?? Math.max(this.#revision, head);
+    // A long poll leaves with its answer, and releases only what it holds by then.
+    if (gap !== undefined) this.#beginAt(gap);
     if (messages !== undefined) {
       this.#told(this.subscriber.changes(messages, this.#revision), nowMs);
     }
+  }
+
+  #beginAt(gap: Bookmark): void {
+    const { revision } = gap;
+    const messages = new Messages(this.feed.wanted.format);
+    const place = gap.forkAt(revision);
+    this.#reading = { kind: "history", place, messages, skipped: revision + 1 };
   }
 
   #sync(nowMs: number): void {
@@ -176,20 +197,26 @@ export class Watcher {
       kind: "history",
       place: new Bookmark(this.#revision),
       messages: new Messages(wanted.format),
+      skipped: 0,
     };
     const reading = this.#reading;
     assert(reading.kind === "history", "a snapshot is read to its end first");
-    const { messages, place } = reading;
+    const { messages, place, skipped } = reading;
+    const endsBefore = (changed: RecordChange): boolean => {
+      const change = new ChangeText(changed);
+      const isLong = Math.max(messages.openLength, change.valueLength) > PART_LENGTH_MAX;
+      if (!isLong || !this.#wants(change)) return false;
+      messages.endPart();
+      return true;
+    };
     place.readOn(reader, {
+      // The hub asks the account only between messages, so a long value waits for the next one.
+      endsBefore: messages.openLength > 0 ? endsBefore : undefined,
       change: (changed) => {
         const change = new ChangeText(changed);
-        const isWanted = isOfInterest(wanted.interest, change.key);
-        if (isWanted && change.isDropped && wanted.types !== "delete") {
-          this.#droppedAt ??= change.revision;
-        }
-        const text =
-          isWanted && this.#droppedAt === undefined ? textFor(wanted, change) : undefined;
-        return text === undefined ? 0 : messages.add(change, text);
+        if (!this.#wants(change)) return 0;
+        if (change.isDropped) this.#droppedAt ??= change.revision;
+        return this.#droppedAt === undefined ? messages.add(change, textFor(wanted, change)) : 0;
       },
       endRevision: () => {
         if (this.#droppedAt === undefined) messages.endRevision();
@@ -199,7 +226,7 @@ export class Watcher {
     this.#revision = revision;
     if (!place.isWithinRevision && revision === reader.revision) this.#reading = undefined;
     const bytes = messages.take();
-    if (messages.isWithinRevision) place.keep(reader);
+    if (messages.isWithinRevision || place.revision < skipped) place.keep(reader);
     else place.release();
     if (bytes !== undefined) {
       progressed(stepsFor(lengthOf(bytes)));
@@ -207,6 +234,11 @@ export class Watcher {
       this.#told(this.subscriber.changes(bytes, complete), nowMs);
     }
     return "more";
+  }
+
+  #wants(change: ChangeText): boolean {
+    const { wanted } = this.feed;
+    return isOfInterest(wanted.interest, change.key) && wantsType(wanted, change);
   }
 
   /** The history does not continue from here. After a foreign revision, `reset` says enough. */

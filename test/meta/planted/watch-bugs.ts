@@ -45,7 +45,8 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
       {
         file: "server/api/watch/history.ts",
         find: "if (!isWithin && current !== undefined) visitor.endRevision(current);",
-        replace: "if (current !== undefined && (!isWithin || last)) visitor.endRevision(current);",
+        replace:
+          "if (current !== undefined && (!isWithin || isFull)) visitor.endRevision(current);",
       },
     ],
     finders: [testFile("server/api/watch/hub.test.ts")],

@@ -10,6 +10,7 @@ import type { ReadOutcome } from "../../../replica/outcome.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import {
+  buffersOf,
   EVENT_FORMAT,
   EventStream,
   type Interest,
@@ -68,6 +69,10 @@ const SNAPSHOT: Start = { kind: "snapshot" };
 const WAIT_MS_MAX = 60_000;
 /** A longer answer counts against the memory for large answers. */
 const LARGE_POLL_BYTES = 256 * 1024;
+const TOO_LONG = new RequestRefusal(
+  "OVERLOADED",
+  "The next revision is too large for a long poll at this node. Watch it as a stream.",
+);
 
 interface WatchRequest {
   readonly interest: Interest;
@@ -207,7 +212,10 @@ function stream(
   let stopKeeping: (() => void) | undefined;
   const opened = request.openStream?.(HEADERS, {
     drained: () => {
-      if (events?.writeRest() === true) watcher?.drained();
+      if (events === undefined || watcher === undefined) return;
+      const { writtenBytes } = events;
+      if (events.writeRest()) watcher.drained();
+      else hub.progressed(watcher, events.writtenBytes - writtenBytes);
     },
     closed: () => {
       forget?.();
@@ -249,7 +257,7 @@ function poll(
     const reserve = (bytes: number): boolean => {
       if (bytes <= LARGE_POLL_BYTES) return true;
       large?.end();
-      const room = answers.begin(request, "value", bytes);
+      const room = bytes > answers.bytesMax ? TOO_LONG : answers.begin(request, "value", bytes);
       if (room instanceof RequestRefusal) finish(refuse(request, room));
       else large = room;
       return room === large;
@@ -275,7 +283,10 @@ function polledResponse(polled: Polled, large: LargeAnswer | undefined): PlainRe
       const tail = `],"revision":${revision}}`;
       const headers = writeHeaders(revision);
       if (large === undefined) return jsonAnswer(head + events.join("") + tail, headers);
-      return large.send(headers, [Buffer.from(head), ...events, Buffer.from(`${tail}\n`)].values());
+      return large.send(
+        headers,
+        buffersOf([Buffer.from(head), ...events, Buffer.from(`${tail}\n`)]),
+      );
     }
     case "compacted":
       return compactedResponse(polled.oldestRevision);

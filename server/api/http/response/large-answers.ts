@@ -69,6 +69,12 @@ export class LargeAnswers {
     this.#limits = limits;
   }
 
+  /** The limit for an answer that has no limit of its own. It exceeds the largest value. */
+  get bytesMax(): number {
+    const { bytes, reserveBytes } = this.#parts.memory.limits;
+    return bytes + reserveBytes;
+  }
+
   /** Reserves room for an answer of `bytes`, which must be sent or ended. */
   begin(
     request: RequestView,
@@ -78,6 +84,11 @@ export class LargeAnswers {
   ): LargeAnswer | RequestRefusal {
     const hasRoom = bytes === 0 || this.#parts.memory.hasRoom("http-answers", bytes);
     if (!hasRoom || !this.#makePlace(kind)) return noRoom(kind);
+    return this.beginUnasked(request, kind, bytes, habits);
+  }
+
+  /** For an answer that cannot be refused, which may use the reserve. */
+  beginUnasked(request: RequestView, kind: Kind, bytes: number, habits: Habits = {}): LargeAnswer {
     const { ended, pauseMs } = habits;
     const over = (): void => {
       this.#underWay.delete(answer);

@@ -1,5 +1,5 @@
 /** A watcher that records its events. */
-import { POLL_FORMAT, type Subscriber, type Watcher } from "../index.ts";
+import { buffersOf, type Chunk, POLL_FORMAT, type Subscriber, type Watcher } from "../index.ts";
 
 export interface HeardChange {
   readonly type: "put" | "delete";
@@ -30,15 +30,15 @@ export class Listener implements Subscriber {
   present: HeardMessage[] = [];
   readonly said: string[] = [];
 
-  changes(buffers: readonly Buffer[], revision: number | undefined): boolean {
-    const messages = Buffer.concat(buffers);
+  changes(chunks: readonly Chunk[], revision: number | undefined): boolean {
+    const messages = Buffer.concat([...buffersOf(chunks)]);
     this.messages.push(...parse(messages));
     if (revision !== undefined) this.revision = revision;
     return this.#take(messages.length);
   }
 
-  records(buffers: readonly Buffer[]): boolean {
-    const messages = Buffer.concat(buffers);
+  records(chunks: readonly Chunk[]): boolean {
+    const messages = Buffer.concat([...buffersOf(chunks)]);
     this.present.push(...parse(messages));
     return this.#take(messages.length);
   }

@@ -6,6 +6,8 @@
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import {
+  buffersOf,
+  type Chunk,
   POLL_FORMAT,
   type Start,
   type Subscriber,
@@ -176,13 +178,13 @@ class Connection implements Subscriber {
     this.#leave();
   }
 
-  changes(buffers: readonly Buffer[]): boolean {
-    const messages = Buffer.concat(buffers);
+  changes(chunks: readonly Chunk[]): boolean {
+    const messages = Buffer.concat([...buffersOf(chunks)]);
     return this.#send(messages.length, () => this.#onlooker.judge.changes(parse(messages)));
   }
 
-  records(buffers: readonly Buffer[]): boolean {
-    const messages = Buffer.concat(buffers);
+  records(chunks: readonly Chunk[]): boolean {
+    const messages = Buffer.concat([...buffersOf(chunks)]);
     return this.#send(messages.length, () => {
       this.#records ??= [];
       this.#records.push(...parse(messages).flatMap(({ changes }) => changes));
