@@ -64,7 +64,7 @@ export interface Responder {
   answer(message: Encoded): void;
   refuse(status: Status): void;
   /** Returns false if the client must read before it gets more. */
-  send(message: Buffer): boolean;
+  send(message: Encoded): boolean;
   end(status: Status): void;
 }
 

@@ -101,7 +101,7 @@ export class EtcdServer {
     const keyring = options.keyring ?? new Keyring(gateway);
     const identity = new Identity(gateway, clock);
     const work = new SlicedWork(clock);
-    const hub = new EtcdWatchHub({ gateway, clock, work });
+    const hub = new EtcdWatchHub({ gateway, clock, work, memory });
     this.#hub = hub;
     this.#opening = new Opening(gateway, clock);
     this.#entrance = new Entrance(gateway, clock);

@@ -8,6 +8,9 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const ANSWER_BYTES_MAX = Math.min(128 * MIB, scaled(256 * MIB));
 
+/** A shorter message uses the reserve of the account of memory. */
+export const SMALL_BYTES = 64 * KIB;
+
 export const ETCD_LIMITS = {
   keyBytesMax: LIMITS.keyBytesMax,
   /** The size of the keys and values of one request, as etcd's default. */

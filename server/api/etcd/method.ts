@@ -40,7 +40,7 @@ export interface UnaryMethod {
 /** The output of a stream. */
 export interface Outlet extends Pick<Caller, "address"> {
   /** Returns false if the client must read before it gets more; then `drained` follows. */
-  send(message: Buffer): boolean;
+  readonly send: (message: Encoded) => boolean;
   end(status: Status): void;
   /** Notes a refused message, after which the stream goes on. */
   refused?(status: Status, keys: Keys): void;
@@ -105,7 +105,11 @@ export function unary<Request, Response>(
   };
 }
 
-function bytesOf(answer: Encoded): number {
+export function piecesOf(message: Encoded): readonly Buffer[] {
+  return "pieces" in message ? message.pieces : [message];
+}
+
+export function bytesOf(answer: Encoded): number {
   if (!("pieces" in answer)) return answer.length;
   return answer.pieces.reduce((sum, piece) => sum + piece.length, 0);
 }

@@ -46,7 +46,7 @@ export class GrpcRequest implements Input, Responder {
       this.#stream.answer(HEAD, message, trailers(OK));
       return;
     }
-    for (const piece of message.pieces) this.send(piece);
+    this.send(message);
     this.end(OK);
   }
 
@@ -54,10 +54,11 @@ export class GrpcRequest implements Input, Responder {
     this.end(status.isPostponed ? REPEAT : status);
   }
 
-  send(message: Buffer): boolean {
+  send(message: Encoded): boolean {
     if (!this.#hasHead) this.#stream.respond(HEAD);
     this.#hasHead = true;
-    return this.#stream.write(message);
+    if (!("pieces" in message)) return this.#stream.write(message);
+    return message.pieces.map((piece) => this.#stream.write(piece)).at(-1) !== false;
   }
 
   end(status: Status): void {

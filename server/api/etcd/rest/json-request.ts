@@ -5,7 +5,7 @@
 import { type CallParts, EtcdCall, type RequestHead, type Responder } from "../call.ts";
 import type { Input } from "../http2/stream.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import type { Encoded } from "../method.ts";
+import { type Encoded, piecesOf } from "../method.ts";
 import { CODES, OK, REQUEST_TOO_LARGE, Status } from "../status.ts";
 import { JSON_FORM } from "../wire/form.ts";
 import { type HttpAnswer, JSON_TYPE, lastLine, send, sendStatus } from "./answers.ts";
@@ -19,6 +19,8 @@ export interface RestParts extends CallParts {
 const BODY_BYTES_MAX = 2 * ETCD_LIMITS.messageBytesMax;
 const NOT_FOUND = new Status(CODES.notFound, "Not Found");
 const NOT_ALLOWED = new Status(CODES.unimplemented, "Method Not Allowed");
+const LINE_START = Buffer.from('{"result":');
+const LINE_END = Buffer.from("}\n");
 const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');
 
 export class JsonRequest implements Input, Responder {
@@ -91,16 +93,20 @@ export class JsonRequest implements Input, Responder {
   }
 
   answer(message: Encoded): void {
-    send(this.#answer, 200, JSON_TYPE, "pieces" in message ? message.pieces : [message]);
+    send(this.#answer, 200, JSON_TYPE, piecesOf(message));
   }
 
   refuse(status: Status): void {
     sendStatus(this.#answer, status);
   }
 
-  send(message: Buffer): boolean {
+  send(message: Encoded): boolean {
     this.#beginLines();
-    return this.#answer.write(Buffer.from(`{"result":${message.toString()}}\n`));
+    if (!("pieces" in message)) {
+      return this.#answer.write(Buffer.concat([LINE_START, message, LINE_END]));
+    }
+    for (const piece of [LINE_START, ...message.pieces]) this.#answer.write(piece);
+    return this.#answer.write(LINE_END);
   }
 
   end(status: Status): void {

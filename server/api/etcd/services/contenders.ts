@@ -4,7 +4,7 @@
  * NAME/LEASE, which ends with its lease, and the one that was created first holds the lock.
  */
 import type { ByteString } from "../../../kv/index.ts";
-import type { Caller } from "../method.ts";
+import type { Caller, Encoded } from "../method.ts";
 import { CODES, GIVEN_UP, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { WatchParts } from "../watch/watch-service.ts";
@@ -73,7 +73,12 @@ export function awaitChange(
       done(refusal);
     });
   };
-  const send = (message: Buffer): boolean => {
+  const send = (message: Encoded): boolean => {
+    // Only events come in pieces.
+    if ("pieces" in message) {
+      end(undefined);
+      return true;
+    }
     const told = PROTOBUF.decode(WATCH_RESPONSE, message.subarray(MESSAGE_HEAD_BYTES));
     if (told.created && told.canceled) end(new Status(CODES.resourceExhausted, told.cancel_reason));
     else if (told.canceled || told.events.length > 0) end(undefined);

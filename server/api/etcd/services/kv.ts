@@ -27,7 +27,7 @@ export function kvMethods(parts: RangeParts): Record<string, Method> {
       put(identity, visitor, asked, answer),
     ),
     DeleteRange: unary(DELETE_REQUEST, DELETE_RESPONSE, (visitor, asked, answer) =>
-      deleteRange(identity, visitor, asked, answer),
+      deleteRange(parts, visitor, asked, answer),
     ),
     Txn: unary(TRANSACTION_REQUEST, TRANSACTION_RESPONSE, (visitor, asked, answer) =>
       transact(parts, visitor, asked, answer),

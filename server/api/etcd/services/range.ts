@@ -9,6 +9,7 @@ import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
+import { SMALL_BYTES } from "../limits.ts";
 import type { LongAnswer, Respond } from "../method.ts";
 import {
   COMPACTED,
@@ -29,8 +30,6 @@ const LINEARIZABLE: ReadRequest = { consistency: "linearizable", minRevision: 0,
 /** The number of sorted records that are encoded in one step. */
 const ENCODED_PER_STEP = 500;
 const ENCODED_BYTES_PER_STEP = 1024 * 1024;
-/** A shorter answer uses the reserve of the account of memory. */
-const SMALL_BYTES = 64 * 1024;
 
 export interface RangeParts {
   readonly identity: Identity;

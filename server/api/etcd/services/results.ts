@@ -10,6 +10,17 @@ import type { Given } from "../wire/message.ts";
 import { keyValueOf } from "./keys.ts";
 import { arranged } from "./sorting.ts";
 
+/** Returns the size of the keys and values that a transaction has read. */
+export function bytesOfResult({ results }: NestedDone): number {
+  let bytes = 0;
+  for (const result of results) {
+    if (result.kind === "nested") bytes += bytesOfResult(result);
+    if (result.kind !== "read") continue;
+    for (const { key, record } of result.items) bytes += key.length + record.value.length;
+  }
+  return bytes;
+}
+
 /** Inner headers only have a revision. */
 export function responseOf(
   { success, failure }: TransactionRequest,

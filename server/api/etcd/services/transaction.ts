@@ -13,7 +13,7 @@ import { featuresAt } from "../../../platform/features.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
-import { ETCD_LIMITS } from "../limits.ts";
+import { ETCD_LIMITS, SMALL_BYTES } from "../limits.ts";
 import type { Respond } from "../method.ts";
 import {
   DUPLICATE_KEY,
@@ -27,7 +27,7 @@ import type { Visitor } from "../visitors.ts";
 import type { TransactionRequest, TransactionResponse } from "../wire/kv-messages.ts";
 import { isSerializable, refusalOf, transactionOf } from "./operations.ts";
 import type { RangeParts } from "./range.ts";
-import { responseOf } from "./results.ts";
+import { bytesOfResult, responseOf } from "./results.ts";
 import { submitInTurn, unexpected } from "./submit.ts";
 import { refusalOfCost } from "./transaction-cost.ts";
 
@@ -82,15 +82,21 @@ export function transact(
   });
 }
 
-/** A large read is repeated as long work, which needs level 6. A newer state is no less valid. */
+/**
+ * A read that is large, or finds no room, is repeated in its turn as long work, which needs level 6.
+ * A newer state is no less valid.
+ */
 function evaluate(
   gateway: Gateway,
-  { turns }: RangeParts["memory"],
+  memory: RangeParts["memory"],
   transaction: NestedTransaction,
   done: (result: NestedDone | Refused | Status) => void,
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
-  if (!isBeyondLimits(result) || !featuresAt(gateway.reader.featureLevel).hasBudget) {
+  const { turns } = memory;
+  const bytes = result.kind === "refused" ? 0 : bytesOfResult(result);
+  const hasRoom = bytes <= SMALL_BYTES || memory.hasRoom("etcd-buffers", bytes);
+  if ((hasRoom && !isBeyondLimits(result)) || !featuresAt(gateway.reader.featureLevel).hasBudget) {
     done(result);
     return;
   }

@@ -21,7 +21,8 @@ import type {
 } from "../wire/kv-messages.ts";
 import { keyValueOf, refusalOfKey } from "./keys.ts";
 import { deletionOf, putOf, refusalOfPut } from "./operations.ts";
-import { submit, unexpected } from "./submit.ts";
+import type { RangeParts } from "./range.ts";
+import { submit, submitInTurn, unexpected } from "./submit.ts";
 
 export function put(
   identity: Identity,
@@ -39,7 +40,7 @@ export function put(
     answer({ header: identity.header(revision), prev_kv: previousOf(key, previous) });
   const { value, lease, prev_kv: wantPrevious, ignore_value, ignore_lease } = request;
   if (ignore_value || ignore_lease || lease !== 0) {
-    submitAlone(gateway, putOf(request), (result) => {
+    submitAlone(gateway, putOf(request), undefined, (result) => {
       // Outside of a transaction, etcd looks for the lease first.
       const lacksLease = lease !== 0 && gateway.reader.lease(lease) === undefined;
       if (result === KEY_NOT_FOUND && lacksLease) return answer(LEASE_NOT_FOUND);
@@ -62,7 +63,7 @@ function previousOf(key: string, previous: AnsweredRecord): KeyValue | undefined
 }
 
 export function deleteRange(
-  identity: Identity,
+  { identity, memory }: RangeParts,
   { gateway }: Visitor,
   request: DeleteRequest,
   answer: Respond<DeleteResponse>,
@@ -72,7 +73,7 @@ export function deleteRange(
     answer(refusal);
     return;
   }
-  submitAlone(gateway, deletionOf(request), (result) => {
+  submitAlone(gateway, deletionOf(request), request.prev_kv ? memory : undefined, (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "deleted") throw unexpected(result);
     const { revision, deleted, previous } = result;
@@ -81,17 +82,23 @@ export function deleteRange(
   });
 }
 
-/** An operation that only transactions have is a transaction by itself. */
+/**
+ * An operation that only transactions have is a transaction by itself. `memory` is given if it
+ * may return many records.
+ */
 function submitAlone(
   gateway: Gateway,
   operation: NestedOperation,
+  memory: RangeParts["memory"] | undefined,
   done: (result: NestedResult | Status) => void,
 ): void {
   const command = encodeNested({ compares: [], whenMet: [operation], otherwise: [] });
-  submit(gateway, command, (result) => {
+  const ended: Parameters<typeof submit>[2] = (result) => {
     if (result instanceof Status) return done(result);
     const only = result.kind === "nested" ? result.results[0] : undefined;
     if (only === undefined) throw unexpected(result);
     done(only);
-  });
+  };
+  if (memory === undefined) submit(gateway, command, ended);
+  else submitInTurn(memory.turns, gateway, command, ended);
 }

@@ -23,7 +23,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const opening = { isOpen: true, open: () => {} };
   const visitors = new Visitors({ gateway, keyring: new Keyring(gateway), clock, opening });
   const work = new SlicedWork(clock);
-  const hub = new EtcdWatchHub({ gateway, clock, work });
+  const hub = new EtcdWatchHub({ gateway, clock, work, memory: gateway.memory });
   const identity = new Identity(gateway, clock);
   const parts = {
     gateway,

@@ -6,6 +6,20 @@ import type { EVENT } from "../wire/watch-messages.ts";
 
 export type Event = Given<(typeof EVENT)["message"]>;
 
+/** The numbers of a record take up to so many bytes in a message. */
+const NUMBERS_BYTES = 48;
+
+export function bytesOfEvents(events: readonly Event[]): number {
+  let bytes = 0;
+  for (const { kv, prev_kv } of events) bytes += sizeOf(kv) + sizeOf(prev_kv);
+  return bytes;
+}
+
+function sizeOf(record: Event["kv"]): number {
+  if (record === undefined) return 0;
+  return NUMBERS_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
+}
+
 const PUT = 0;
 const DELETE = 1;
 
@@ -36,12 +50,11 @@ export class Change {
     return change.kind === "put" && change.record.isDropped === true;
   }
 
-  /** About the memory that the event needs. */
-  get bytes(): number {
+  /** The size of the keys and values that the event would copy. */
+  bytesWith(withPrevious: boolean): number {
     const change = this.#change;
-    if (change.kind === "delete") return this.key.length;
-    const { from, to } = change.record.valueBytes;
-    return this.key.length + to - from;
+    const previous = withPrevious ? lengthOfValue(change.previous) : 0;
+    return this.key.length + previous + (change.kind === "put" ? lengthOfValue(change.record) : 0);
   }
 
   get plain(): Event {
@@ -64,4 +77,10 @@ export class Change {
       ? { type: DELETE, kv: { key: this.key, mod_revision: change.revision } }
       : { type: PUT, kv: keyValueOf(this.key, change.record.copy()) };
   }
+}
+
+function lengthOfValue(record: RecordChange["previous"]): number {
+  if (record === undefined) return 0;
+  const { from, to } = record.valueBytes;
+  return to - from;
 }

@@ -3,14 +3,19 @@
  * began in the past, or whose client reads slowly, reads the history by itself until it has caught
  * up. So no event waits in a queue, and none is lost.
  *
+ * A revision is one message, so all its events are in memory together. Large ones wait in the
+ * history until the account of memory has room, and only one watch at a time collects them there.
+ *
  * Invariant: a stream is told of its progress only when none of its watches is behind, so that no
  * event follows with an earlier revision.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { KvReader } from "../../../kv/index.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { ReadOutcome, ReadRequest } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { Bookmark, InterestIndex, isOfInterest, type Place, readOn } from "../../watch/index.ts";
+import { SMALL_BYTES } from "../limits.ts";
 import { STOPPED } from "../status.ts";
 import { Change } from "./event.ts";
 import { SharedMessage } from "./shared-message.ts";
@@ -22,6 +27,7 @@ export interface WatchHubParts {
   readonly clock: Pick<Clock, "every" | "after">;
   /** Calls a step repeatedly, between other work, until it returns true. */
   readonly work: { add(step: () => boolean): void };
+  readonly memory: MemoryAccount;
 }
 
 const HERE: ReadRequest = { consistency: "stale", minRevision: 0, forward: true };
@@ -30,6 +36,7 @@ const PRESENT: ReadRequest = { consistency: "linearizable", minRevision: 0, forw
 const PROGRESS_MS = 60_000;
 /** The delay before the next attempt after the node refused a read. */
 const RETRY_MS = 250;
+const NO_ROOM_PAUSE_MS = 20;
 /** How many watches read the history in one step. */
 const READING_PER_STEP = 4;
 
@@ -47,6 +54,9 @@ export class EtcdWatchHub {
   readonly #place = new Bookmark();
   /** Watches that have collected a part of a large revision. */
   readonly #large = new Set<Watch>();
+  /** The size of the events that the watches in `#touched` share of their open revision. */
+  #openBytes = 0;
+  #awaitsRoom = false;
   #isWorking = false;
   #awaitsLongWork = false;
   #timer: Timer | undefined;
@@ -180,17 +190,29 @@ export class EtcdWatchHub {
       return true;
     }
     if (this.#place.revision === reader.revision) return false;
+    if (!this.#place.isWithinRevision) this.#openBytes = 0;
     this.#place.readOn(reader, {
       change: (changed) => {
         const change = new Change(changed);
         let bytes = 0;
+        let sharedBytes = 0;
         this.#level.match(change.key, (watch) => {
-          bytes += this.#add(watch, change);
-          this.#touched.add(watch);
+          if (!watch.wants(change)) return;
+          const eventBytes = change.bytesWith(watch.wishes.previous);
+          if (
+            this.#fits(this.#openBytes, eventBytes) &&
+            this.#hasRoom(this.#openBytes + eventBytes)
+          ) {
+            sharedBytes = Math.max(sharedBytes, eventBytes);
+            bytes += this.#add(watch, change);
+            this.#touched.add(watch);
+          } else this.#fallBehind(watch, change.revision);
         });
+        this.#openBytes += sharedBytes;
         return bytes;
       },
       endRevision: () => {
+        this.#openBytes = 0;
         for (const watch of this.#touched) watch.endRevision();
       },
     });
@@ -201,13 +223,21 @@ export class EtcdWatchHub {
 
   #deliver(watch: Watch): void {
     if (!watch.hasEvents) return;
-    if (watch.stream.isFull) {
-      this.#touched.delete(watch);
+    if (watch.stream.isFull || !this.#hasRoom(watch.eventBytes)) {
       this.#fallBehind(watch);
       return;
     }
     const events = watch.take();
     watch.stream.tell(watch, events, events.at(-1)?.kv?.mod_revision ?? 0);
+  }
+
+  /** Whether a message may grow by another event. */
+  #fits(openBytes: number, eventBytes: number): boolean {
+    return openBytes === 0 || openBytes + eventBytes <= this.#parts.memory.limits.bytes;
+  }
+
+  #hasRoom(bytes = Number.POSITIVE_INFINITY): boolean {
+    return bytes <= SMALL_BYTES || this.#parts.memory.hasSpareRoom("etcd-buffers");
   }
 
   /** The state was replaced, so each watch looks for what it lacks. */
@@ -225,9 +255,10 @@ export class EtcdWatchHub {
 
   // ---- Watches that are behind ------------------------------------------------------------------
 
-  #fallBehind(watch: Watch): void {
+  #fallBehind(watch: Watch, revision?: number): void {
     this.#level.remove(watch.wishes.interest, watch);
-    watch.drop();
+    this.#touched.delete(watch);
+    watch.drop(revision);
     watch.stream.behind.add(watch);
     this.#readFrom(watch);
   }
@@ -239,47 +270,67 @@ export class EtcdWatchHub {
 
   /** Returns true if there is more to read. */
   #readHistory(reader: KvReader): boolean {
-    let left = READING_PER_STEP;
-    for (const [watch, place] of this.#reading) {
-      if (left === 0) return true;
-      left -= 1;
-      this.#reading.delete(watch);
-      if (place.revision + 1 < reader.keptFrom) {
-        watch.stream.compacted(watch, reader.keptFrom);
-      } else {
-        this.#readSome(reader, watch, place);
+    for (let left = READING_PER_STEP; left > 0; left -= 1) {
+      const [watch, from] = this.#reading.entries().next().value ?? [];
+      if (watch === undefined || from === undefined) return false;
+      if (watch.openBytes <= SMALL_BYTES && !this.#hasRoom()) {
+        this.#awaitRoom();
+        return false;
       }
+      const place = this.#readSome(reader, watch, from);
+      // A watch stays the first one until it has sent the large revision that it collects.
+      if (place === undefined || watch.openBytes <= SMALL_BYTES) this.#reading.delete(watch);
+      if (place !== undefined) this.#reading.set(watch, place);
     }
     return this.#reading.size > 0;
   }
 
-  #readSome(reader: KvReader, watch: Watch, from: Place): void {
+  #awaitRoom(): void {
+    if (this.#awaitsRoom) return;
+    this.#awaitsRoom = true;
+    this.#parts.clock.after(NO_ROOM_PAUSE_MS, () => {
+      this.#awaitsRoom = false;
+      this.#wake();
+    });
+  }
+
+  /** Returns the place from which the watch goes on reading, if it does. */
+  #readSome(reader: KvReader, watch: Watch, from: Place): Place | undefined {
+    if (from.revision + 1 < reader.keptFrom) {
+      watch.stream.compacted(watch, reader.keptFrom);
+      return undefined;
+    }
     const { interest, previous } = watch.wishes;
-    let lacksValue = false;
+    /** Set if a revision cannot be sent: a new watch must begin here or later. */
+    let oldest: number | undefined;
     const place = readOn(reader, from, {
       change: (changed) => {
         const change = new Change(changed);
-        if (lacksValue || !isOfInterest(interest, change.key)) return 0;
-        lacksValue = change.lacksValue(previous) && watch.wants(change);
-        return lacksValue ? 0 : this.#add(watch, change);
+        const isWanted = isOfInterest(interest, change.key) && watch.wants(change);
+        if (oldest !== undefined || !isWanted) return 0;
+        if (change.lacksValue(previous)) oldest = reader.droppedRevision + 1;
+        else if (this.#fits(watch.openBytes, change.bytesWith(previous))) {
+          return this.#add(watch, change);
+        } else oldest = change.revision + 1;
+        return 0;
       },
       endRevision: () => {
-        if (!lacksValue) watch.endRevision();
+        if (oldest === undefined) watch.endRevision();
       },
     });
     if (watch.hasEvents) watch.stream.tell(watch, watch.take(), reader.revision);
-    if (lacksValue) {
-      watch.stream.compacted(watch, reader.droppedRevision + 1);
-      return;
-    }
+    if (oldest !== undefined) watch.stream.compacted(watch, oldest);
+    // The account may also have shed the connection.
+    if (!this.#watches.has(watch)) return undefined;
     watch.next = Math.max(watch.next, place.revision + 1);
     if (place.behind !== undefined || place.revision < reader.revision) {
-      if (watch.stream.isFull) watch.drop();
-      else this.#reading.set(watch, place);
-      return;
+      if (!watch.stream.isFull) return place;
+      watch.drop();
+      return undefined;
     }
     watch.stream.behind.delete(watch);
     this.#level.add(interest, watch);
+    return undefined;
   }
 
   // ---- Progress ---------------------------------------------------------------------------------

@@ -2,13 +2,13 @@
 import type { Places } from "../../../platform/places.ts";
 import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import { type Inlet, type Outlet, read } from "../method.ts";
+import { bytesOf, type Inlet, type Outlet, read } from "../method.ts";
 import { keysOf, needOf } from "../services/keys.ts";
 import { COMPACTED, PERMISSION_DENIED, reasonOf, Status, TOO_MANY_REQUESTS } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { Form } from "../wire/form.ts";
 import { WATCH_REQUEST, type WatchCreate } from "../wire/watch-messages.ts";
-import type { Event } from "./event.ts";
+import { bytesOfEvents, type Event } from "./event.ts";
 import { interestIn } from "./interest.ts";
 import type { Response } from "./shared-message.ts";
 import { Watch } from "./watch.ts";
@@ -201,7 +201,7 @@ export class WatchStream implements Inlet {
     let from = 0;
     let bytes = 0;
     for (const [at, event] of events.entries()) {
-      const more = sizeOf(event.kv) + sizeOf(event.prev_kv);
+      const more = bytesOfEvents([event]);
       if (at > from && bytes + more > ETCD_LIMITS.requestBytesMax) {
         this.#send({ ...response, events: events.slice(from, at), fragment: true });
         from = at;
@@ -215,15 +215,7 @@ export class WatchStream implements Inlet {
   #send(response: Response): void {
     const { form, outlet, visitor, hub } = this.#parts;
     const message = hub.messages.encode(form, response);
-    visitor.spend(message.length);
+    visitor.spend(bytesOf(message));
     if (!outlet.send(message)) this.#isFull = true;
   }
-}
-
-/** The numbers of a record take up to so many bytes in a message. */
-const NUMBERS_BYTES = 48;
-
-function sizeOf(record: Event["kv"]): number {
-  if (record === undefined) return 0;
-  return NUMBERS_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
 }

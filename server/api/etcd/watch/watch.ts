@@ -3,7 +3,7 @@
  * sent yet. The events of one revision are sent together.
  */
 import type { Interest } from "../../watch/index.ts";
-import type { Change, Event } from "./event.ts";
+import { bytesOfEvents, type Change, type Event } from "./event.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
 export interface Wishes {
@@ -37,7 +37,7 @@ export class Watch {
   #events = NONE;
   /** Events of a revision of which there may be more. */
   #open = NONE;
-  /** About the size of those. */
+  /** The size of their keys and values. */
   #openBytes = 0;
   /** The first revision among all of them. */
   #first = 0;
@@ -56,7 +56,16 @@ export class Watch {
 
   /** Whether encoding the open revision is long work. */
   get isLarge(): boolean {
-    return this.#open.length > 0 && this.#openBytes > LARGE_BYTES;
+    return this.openBytes + EVENT_BYTES * this.#open.length > LARGE_BYTES;
+  }
+
+  get openBytes(): number {
+    return this.#open.length > 0 ? this.#openBytes : 0;
+  }
+
+  /** The size of the events that `take` would return. */
+  get eventBytes(): number {
+    return bytesOfEvents(this.#events);
   }
 
   /** The key was checked before. */
@@ -71,12 +80,12 @@ export class Watch {
     const { previous } = this.wishes;
     if (this.#events.length + this.#open.length === 0) this.#first = change.revision;
     const event = previous ? change.withPrevious : change.plain;
-    if (this.#open.length === 0) this.#openBytes = 0;
-    this.#openBytes += EVENT_BYTES + change.bytes + (event.prev_kv?.value?.length ?? 0);
+    const bytes = change.bytesWith(previous);
+    this.#openBytes = this.openBytes + bytes;
     // Thousands of watches may get the only event of a revision, so the array has no more room.
     if (this.#open.length === 0) this.#open = [event];
     else this.#open.push(event);
-    return change.bytes;
+    return bytes;
   }
 
   endRevision(): void {
@@ -94,9 +103,13 @@ export class Watch {
     return events;
   }
 
-  /** The client cannot take them now. They are read again from the history. */
-  drop(): void {
-    if (this.#events.length + this.#open.length > 0) this.next = Math.max(this.next, this.#first);
+  /**
+   * The client cannot take the events now, so they are read again from the history. Without events,
+   * that reading begins at `revision`.
+   */
+  drop(revision = 0): void {
+    const hasEvents = this.#events.length + this.#open.length > 0;
+    this.next = Math.max(this.next, hasEvents ? this.#first : revision);
     this.#events = NONE;
     this.#open = NONE;
   }

@@ -1,6 +1,6 @@
 /** The two forms of messages: protobuf for gRPC, and JSON. */
 import { CODES, type Code } from "../status.ts";
-import { decodeJson, encodeJson, LongJson } from "./json.ts";
+import { decodeJson, LongJson } from "./json.ts";
 import type { Given, MessageType } from "./message.ts";
 import { decodeProtobuf, ProtobufWriter } from "./protobuf.ts";
 
@@ -59,14 +59,11 @@ function writeMessageHead(target: Buffer, length: number): void {
 
 export const JSON_FORM: Form = {
   decode: (type, bytes) => decodeJson(type, bytes.toString()),
-  encode: (type, message) => Buffer.from(encodeJson(type, message)),
-  begin: (type) => {
+  encode: (type, message) => {
     const json = new LongJson(type);
-    const parts: Buffer[] = [];
-    return {
-      add: (part) => void parts.push(Buffer.from(json.add(part))),
-      end: () => [...parts, Buffer.from(json.end())],
-    };
+    json.add(message);
+    return Buffer.concat(json.end());
   },
+  begin: (type) => new LongJson(type),
   unreadable: CODES.invalidArgument,
 };

@@ -4,7 +4,7 @@
  */
 
 import { int64Of } from "../../../kv/index.ts";
-import { progressed } from "../../../platform/progress.ts";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Given, type MessageType, type NamedField, safeOf } from "./message.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -104,13 +104,16 @@ function readInteger(name: string, value: unknown): bigint {
   throw new WireError(`${name} must be an integer`);
 }
 
-export function encodeJson<Message>(type: MessageType<Message>, message: Given<Message>): string {
-  return writeMessage(type, message);
-}
+/** A multiple of three, so that base64 has its padding only at the end. */
+const PIECE_BYTES = 192 * 1024;
 
-/** An object that is written in parts. A list stays open until another field follows. */
+/**
+ * An object that is written in parts. A list stays open until another field follows. Long JSON is
+ * kept in pieces outside the heap, where each level of a message would copy it.
+ */
 export class LongJson<Message> {
   readonly #type: MessageType<Message>;
+  readonly #pieces: Buffer[] = [];
   #text = "{";
   #hasFields = false;
   #openList = "";
@@ -119,19 +122,17 @@ export class LongJson<Message> {
     this.#type = type;
   }
 
-  add(part: Given<Message>): string {
+  add(part: Given<Message>): void {
     for (const [field, value] of presentFields(this.#type, part)) {
-      const isMore = field.name === this.#openList;
-      if (!isMore) this.#beginField(field);
-      this.#text += isMore ? `,${writeMember(field, value)}` : writeMember(field, value);
+      if (field.name === this.#openList) this.#text += ",";
+      else this.#beginField(field);
+      this.#member(field, value);
     }
-    return this.#take();
   }
 
-  end(): string {
+  end(): readonly Buffer[] {
     this.#closeList();
-    this.#text += "}";
-    return this.#take();
+    return [...this.#pieces, Buffer.from(`${this.#text}}`)];
   }
 
   #beginField({ name, isList }: NamedField): void {
@@ -146,20 +147,39 @@ export class LongJson<Message> {
     this.#openList = "";
   }
 
-  #take(): string {
-    const text = this.#text;
-    this.#text = "";
-    return text;
+  #message(type: MessageType<unknown>, message: unknown): void {
+    progressed();
+    this.#text += "{";
+    for (const [at, [field, value]] of presentFields(type, message).entries()) {
+      this.#text += `${at > 0 ? "," : ""}"${field.name}":${field.isList ? "[" : ""}`;
+      this.#member(field, value);
+      if (field.isList) this.#text += "]";
+    }
+    this.#text += "}";
   }
-}
 
-function writeMessage(type: MessageType<unknown>, message: unknown): string {
-  progressed();
-  const members = presentFields(type, message).map(([field, value]) => {
-    const text = writeMember(field, value);
-    return field.isList ? `"${field.name}":[${text}]` : `"${field.name}":${text}`;
-  });
-  return `{${members.join(",")}}`;
+  /** Writes a value, or the elements of a list without its brackets. */
+  #member(field: NamedField, value: unknown): void {
+    const elements: readonly unknown[] = Array.isArray(value) ? value : [value];
+    for (const [at, element] of elements.entries()) {
+      if (at > 0) this.#text += ",";
+      if (field.part !== undefined) this.#message(field.part(), element);
+      else if (field.kind === "bytes") this.#bytes(String(element));
+      else this.#text += writeValue(field, element);
+    }
+  }
+
+  #bytes(bytes: string): void {
+    this.#text += '"';
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      this.#text += Buffer.from(bytes.slice(at, at + PIECE_BYTES), "latin1").toString("base64");
+      if (this.#text.length < PIECE_BYTES) continue;
+      progressed(stepsFor(this.#text.length));
+      this.#pieces.push(Buffer.from(this.#text));
+      this.#text = "";
+    }
+    this.#text += '"';
+  }
 }
 
 function presentFields(
@@ -176,28 +196,7 @@ function presentFields(
   });
 }
 
-/** Returns a value, or the elements of a list without its brackets. */
-function writeMember(field: NamedField, value: unknown): string {
-  if (!Array.isArray(value)) return writeValue(field, value);
-  return value.map((element: unknown) => writeValue(field, element)).join(",");
-}
-
-function writeValue({ kind, names, part }: NamedField, value: unknown): string {
-  switch (kind) {
-    case "bytes":
-      return `"${Buffer.from(String(value), "latin1").toString("base64")}"`;
-    case "text":
-      return JSON.stringify(value);
-    case "bool":
-    case "small":
-      return String(value);
-    case "enum":
-      return JSON.stringify(names[Number(value)] ?? value);
-    case "int":
-    case "id":
-      return `"${value}"`;
-    case "part":
-      if (part === undefined) throw new Error("a part has a type");
-      return writeMessage(part(), value);
-  }
+function writeValue({ kind, names }: NamedField, value: unknown): string {
+  if (kind === "int" || kind === "id") return `"${value}"`;
+  return JSON.stringify(kind === "enum" ? (names[Number(value)] ?? value) : value);
 }

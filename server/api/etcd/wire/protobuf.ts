@@ -170,6 +170,8 @@ class Reader {
 const FIRST_CAPACITY = 4 * 1024;
 /** A longer message keeps its buffer, instead of being copied. */
 const COPIED_BYTES_MAX = 64 * 1024;
+/** The key and the lengths that precede a long value must not double its buffer. */
+const SPARE_BYTES = 32 * 1024;
 const TWO_31 = 2 ** 31;
 
 /** Writes messages one after the other. */
@@ -268,7 +270,7 @@ export class ProtobufWriter {
   #reserve(length: number): void {
     if (this.#at >= length) return;
     const written = this.#buffer.subarray(this.#at);
-    const capacity = Math.max(this.#buffer.length * 2, written.length + length);
+    const capacity = Math.max(this.#buffer.length * 2, written.length + length + SPARE_BYTES);
     const larger = Buffer.allocUnsafeSlow(capacity);
     this.#at = capacity - written.length;
     larger.set(written, this.#at);
