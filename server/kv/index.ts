@@ -48,10 +48,17 @@ export type {
 export { recordBytes } from "./1-store/records/version.ts";
 export { JsonCheck } from "./1-store/text/json-check.ts";
 export { JsonReader, kindOf } from "./1-store/text/json-reader.ts";
-export { keyFromUrl, keyToJsonFields, prefixEnd, textOf as utf8Of } from "./1-store/text/key.ts";
+export {
+  isTextual,
+  keyFromUrl,
+  keyToJsonFields,
+  prefixEnd,
+  textOf as utf8Of,
+} from "./1-store/text/key.ts";
 export {
   type Clocks,
   classifyValue,
+  encodedPieces,
   hasLineEnds,
   numbersToJsonFields,
   principalToJson,

@@ -15,53 +15,71 @@ import {
   type PendingEntry,
   textOfId,
   unpackFields,
-  utf8Of,
 } from "../../../kv/index.ts";
+import { jsonBytes, memberParts, type Part, Unencoded } from "../response/json-parts.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
 
-export function jsonBytes(bytes: ByteString): JsonBytes {
-  return utf8Of(bytes) ?? { base64: Buffer.from(bytes, "latin1").toString("base64") };
-}
+/** Fields of the contract, of which `jsonParts` has yet to encode some. */
+type Shown<Json> = { readonly [Field in keyof Json]: Json[Field] | Unencoded | Iterable<unknown> };
 
-export function jsonElement(kind: CollectionKind, { name, value, score }: Element): JsonElement {
+export function jsonElement(kind: CollectionKind, element: Element): Shown<JsonElement> {
+  const { name, value, score } = element;
+  const isLarge = name.length + value.length > LARGE_BYTES;
+  const show: (bytes: ByteString) => JsonBytes | Unencoded = isLarge ? unencoded : jsonBytes;
   switch (kind) {
     case "hash":
-      return { name: jsonBytes(name), value: jsonBytes(value) };
+      return { name: show(name), value: show(value) };
     case "list":
-      return { value: jsonBytes(value) };
+      return { value: show(value) };
     case "set":
-      return { name: jsonBytes(name) };
+      return { name: show(name) };
     case "sorted-set": {
       const endless = score > 0 ? "inf" : "-inf";
-      return { name: jsonBytes(name), score: Number.isFinite(score) ? score : endless };
+      return { name: show(name), score: Number.isFinite(score) ? score : endless };
     }
-    case "stream":
-      return { id: textOfId(name), fields: pairsIn(value).map((pair) => pair.map(jsonBytes)) };
+    case "stream": {
+      const fields = pairsIn(value, show);
+      return { id: textOfId(name), fields: isLarge ? fields : [...fields] };
+    }
     default:
       return unreachable(kind);
   }
 }
 
+function unencoded(bytes: ByteString): Unencoded {
+  return new Unencoded(bytes);
+}
+
+export function bytesOfElements(elements: readonly Element[]): number {
+  return elements.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
+}
+
 /** Returns the names and values in an entry of a stream. */
-export function pairsIn(entry: ByteString): readonly (readonly [ByteString, ByteString])[] {
+export function* pairsIn<Text>(
+  entry: ByteString,
+  show: (bytes: ByteString) => Text,
+): IterableIterator<readonly [Text, Text]> {
   const texts = unpackFields(entry);
-  return texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1] ?? ""] as const] : []));
+  for (let at = 0; at < texts.length; at += 2) {
+    yield [show(texts[at] ?? ""), show(texts[at + 1] ?? "")];
+  }
 }
 
 /** Returns a key without its value or its elements, and with `more` as further fields. */
-export function descriptionToJson(
+export function* descriptionParts(
   key: ByteString,
   record: KvRecord,
   clocks: Clocks,
   more: object = {},
-): string {
-  const { collection, type, value } = record;
+): IterableIterator<Part> {
+  const { collection, type, value, wholeLength = value.length } = record;
   const size =
     collection === undefined
-      ? `"type":"${type}","bytes":${value.length}`
+      ? `"type":"${type}","bytes":${wholeLength}`
       : `"type":"${collection.kind}","bytes":${collection.bytes ?? 0},"length":${collection.length}`;
-  const rest = JSON.stringify(more).slice(1, -1);
-  const fields = [keyToJsonFields(key), size, numbersToJsonFields(record, clocks)];
-  return `{${fields.join()}${rest === "" ? "" : ","}${rest}}`;
+  yield `{${keyToJsonFields(key)},${size},${numbersToJsonFields(record, clocks)}`;
+  yield* memberParts(Object.entries(more), ",");
+  yield "}";
 }
 
 /** Returns undefined for another kind of collection. */

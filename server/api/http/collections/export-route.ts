@@ -21,18 +21,19 @@ import {
 } from "../../../kv/index.ts";
 import type { Range } from "../keys/cursor.ts";
 import { ONE_RANGE, rangeAsked, rangeQuery } from "../keys/list-request.ts";
-import { linesOf } from "../keys/list-stream.ts";
+import { largeBytesOf, linesOf } from "../keys/list-stream.ts";
 import { readOf, runRead, toRead } from "../keys/read.ts";
 import { READING } from "../openapi/call.ts";
 import { flag, readQuery } from "../request/parameters.ts";
 import { readHeaders, toResponse } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
-import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
+import { joined, jsonBytes, type Part } from "../response/json-parts.ts";
+import { type Cut, LARGE_BYTES, type LargeAnswer } from "../response/large-answers.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import {
-  descriptionToJson,
-  jsonBytes,
+  bytesOfElements,
+  descriptionParts,
   jsonElement,
   jsonGroup,
   jsonPending,
@@ -41,9 +42,18 @@ import {
 import { readableDatabases } from "./read-routes.ts";
 
 const SLICE_KEYS = 250;
-/** An export holds two pages of a collection, because a line says whether more follow. */
-const EXPORT_BYTES = 2 * LIMITS.listBytesMax;
+/** The room for a page and its JSON. A larger page waits for the rest. */
+const EXPORT_BYTES = LIMITS.listBytesMax;
 const LINE_END = 0x0a;
+
+/** A part of a line, or a pause until the account of memory has room. */
+type Lines<Result = void> = Generator<Buffer | "no-room", Result>;
+
+interface Export {
+  readonly view: KeyView;
+  readonly clocks: Clocks;
+  readonly answer: Pick<LargeAnswer, "reserveValues">;
+}
 
 const exportQuery = z
   .object({
@@ -91,7 +101,7 @@ exportRoutes.add(
       const { clusterTime, wallTimeMs, nameOf } = gateway.clocks;
       const databases = query.allDatabases ? readableDatabases(gateway, reader) : undefined;
       const clocks = { clusterTime, wallTimeMs, nameOf };
-      const lines = allLines(held.view, rangeAsked(query), databases, clocks);
+      const lines = allLines({ view: held.view, clocks, answer }, rangeAsked(query), databases);
       const headers = {
         ...readHeaders(reader.revision, used),
         "Content-Type": "application/x-ndjson",
@@ -103,94 +113,117 @@ exportRoutes.add(
 );
 
 /** Joins short lines, since each piece of an answer costs a pass of the event loop. */
-function* whileHeld(held: HeldKeys, lines: Iterator<Buffer>): Generator<Buffer, Cut | undefined> {
+function* whileHeld(held: HeldKeys, lines: Lines): Lines<Cut | undefined> {
   while (held.isReadable) {
-    const joined: Buffer[] = [];
-    for (let bytes = 0; bytes < LARGE_BYTES; ) {
-      const { done, value } = lines.next();
-      if (done === true) {
-        if (bytes > 0) yield Buffer.concat(joined);
-        return undefined;
-      }
-      joined.push(value);
-      bytes += value.length;
+    const parts: Buffer[] = [];
+    let next = lines.next();
+    for (let bytes = 0; next.done !== true && next.value !== "no-room"; next = lines.next()) {
+      parts.push(next.value);
+      bytes += next.value.length;
+      if (bytes >= LARGE_BYTES) break;
     }
-    yield Buffer.concat(joined.splice(0));
+    if (parts.length > 0) yield Buffer.concat(parts.splice(0));
+    if (next.done === true) return undefined;
+    if (next.value === "no-room") yield "no-room";
   }
   return "cut";
 }
 
 /** `databases` replace the range. */
-function* allLines(
-  view: KeyView,
-  range: Range,
-  databases: readonly number[] | undefined,
-  clocks: Clocks,
-): IterableIterator<Buffer> {
-  yield Buffer.from(`${JSON.stringify({ revision: view.revision, databases })}\n`);
-  if (databases === undefined) yield* rangeLines(view, range, clocks);
+function* allLines(source: Export, range: Range, databases: readonly number[] | undefined): Lines {
+  yield Buffer.from(`${JSON.stringify({ revision: source.view.revision, databases })}\n`);
+  if (databases === undefined) yield* rangeLines(source, range);
   for (const database of databases ?? []) {
-    const lines = rangeLines(view, { start: keyIn(database, ""), end: undefined }, clocks);
+    const lines = rangeLines(source, { start: keyIn(database, ""), end: undefined });
     yield* database === 0 ? lines : withDatabase(database, lines);
   }
 }
 
 /** Adds the database as the first field of each line. No part has bytes of two lines. */
-function* withDatabase(database: number, parts: Iterable<Buffer>): IterableIterator<Buffer> {
+function* withDatabase(database: number, parts: Lines): Lines {
   const opening = Buffer.from(`{"database":${database},`);
   let beginsLine = true;
   for (const part of parts) {
-    yield beginsLine ? Buffer.concat([opening, part.subarray(1)]) : part;
-    beginsLine = part.at(-1) === LINE_END;
+    if (part === "no-room") yield part;
+    else {
+      yield beginsLine ? Buffer.concat([opening, part.subarray(1)]) : part;
+      beginsLine = part.at(-1) === LINE_END;
+    }
   }
 }
 
-function* rangeLines(view: KeyView, range: Range, clocks: Clocks): IterableIterator<Buffer> {
-  for (let start: ByteString | undefined = range.start; start !== undefined; ) {
-    const { items, next } = view.list({
-      ...range,
-      start,
-      limit: SLICE_KEYS,
-      bytesMax: LARGE_BYTES,
-    });
-    for (const item of items) {
-      const { key, record } = item;
-      if (record.collection === undefined) yield* linesOf({ items: [item] }, false, clocks);
-      else
-        yield* numbered(key, record, piecesOf(view, key, record.collection.kind, clocks), clocks);
-    }
-    start = next;
+/** Reads a page for which the account has room. The export holds no page while it waits. */
+function* withRoom<Page>(
+  { answer }: Export,
+  read: () => Page,
+  bytesOf: (page: Page) => number,
+): Lines<Page> {
+  let page: Page | undefined = read();
+  const bytes = Math.max(0, bytesOf(page) - EXPORT_BYTES);
+  if (answer.reserveValues(bytes)) return page;
+  page = undefined;
+  while (!answer.reserveValues(bytes)) yield "no-room";
+  return read();
+}
+
+function* rangeLines(source: Export, range: Range): Lines {
+  let start: ByteString | undefined = range.start;
+  while (start !== undefined) start = yield* sliceLines(source, { ...range, start });
+}
+
+/** Returns the key to continue from. */
+function* sliceLines(source: Export, range: Range): Lines<ByteString | undefined> {
+  const { view, clocks } = source;
+  const read = () => view.list({ ...range, limit: SLICE_KEYS, bytesMax: LARGE_BYTES });
+  const { items, next } = yield* withRoom(source, read, largeBytesOf);
+  for (const item of items) {
+    const { key, record } = item;
+    if (record.collection === undefined) yield* linesOf({ items: [item] }, false, clocks);
+    else yield* collectionLines(source, key, record, record.collection.kind);
   }
+  return next;
 }
 
 /** Only a collection of several lines has `piece`, and all its lines but the last have `more`. */
-function* numbered(
+function* collectionLines(
+  source: Export,
   key: ByteString,
   record: KvRecord,
-  pieces: Iterator<object>,
-  clocks: Clocks,
-): IterableIterator<Buffer> {
-  let next = pieces.next();
-  for (let piece = 1; next.done !== true; piece += 1) {
+  kind: CollectionKind,
+): Lines {
+  const { view, clocks } = source;
+  let piece = 0;
+  function* lineParts(fields: object, isLast: boolean): IterableIterator<Part> {
+    piece += 1;
+    const place = piece === 1 && isLast ? {} : { piece, more: isLast ? undefined : true };
+    yield* descriptionParts(key, record, clocks, { ...fields, ...place });
+    yield "\n";
+  }
+  // A function of its own, so that no variable keeps the page while the next one waits.
+  function* pageLine(from: ByteString | undefined): Lines<ByteString | undefined> {
+    const read = () => view.elements(key, { from, limit: LIMITS.elementsMax });
+    const { items, next } = yield* withRoom(source, read, (page) => bytesOfElements(page.items));
+    const elements = items.map((item) => jsonElement(kind, item));
+    const isLast = next === undefined && kind !== "stream";
+    if (items.length > 0) yield* joined(lineParts({ elements }, isLast));
+    return next;
+  }
+  for (let from = yield* pageLine(undefined); from !== undefined; from = yield* pageLine(from));
+  if (kind !== "stream") return;
+  const pieces = piecesOfStream(view, key, clocks);
+  for (let next = pieces.next(); next.done !== true; ) {
     const { value } = next;
     next = pieces.next();
-    const more = next.done === true ? undefined : true;
-    const place = piece === 1 && more === undefined ? {} : { piece, more };
-    yield Buffer.from(`${descriptionToJson(key, record, clocks, { ...value, ...place })}\n`);
+    yield* joined(lineParts(value, next.done === true));
   }
 }
 
-/** Each piece needs only those before it: entries, groups, consumers, pending entries. */
-function* piecesOf(
+/** Each piece needs only the entries and the pieces before it. */
+function* piecesOfStream(
   view: KeyView,
   key: ByteString,
-  kind: CollectionKind,
   { clusterTime }: Clocks,
 ): IterableIterator<object> {
-  for (const items of pagesOf((query) => view.elements(key, query))) {
-    yield { elements: items.map((item) => jsonElement(kind, item)) };
-  }
-  if (kind !== "stream") return;
   yield { stream: jsonStreamState(view, key) };
   for (const groups of pagesOf((query) => view.groups(key, query))) {
     yield { groups: groups.map((group) => jsonGroup(group.name, group)) };

@@ -15,36 +15,27 @@ import {
   type PageQuery,
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { pageEnd } from "../keys/list-page.ts";
+import { pageEndParts } from "../keys/list-page.ts";
 import { listingQuery, ONE_RANGE, withListing } from "../keys/list-request.ts";
 import { readOf, runRead, toRead, toReadKey } from "../keys/read.ts";
 import { json, READING } from "../openapi/call.ts";
 import { collectionPage, keyPage } from "../openapi/collection-answers.ts";
 import { keyInPath, limitOf, QUERY, readQuery } from "../request/parameters.ts";
-import {
-  jsonAnswer,
-  type PlainResponse,
-  readHeaders,
-  recordHeaders,
-  toResponse,
-} from "../response/answer.ts";
-import { errorResponse, refuse } from "../response/error-response.ts";
-import { LARGE_BYTES } from "../response/large-answers.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { readHeaders, recordHeaders, toResponse } from "../response/answer.ts";
+import { errorResponse } from "../response/error-response.ts";
+import { answerInParts, jsonBytes, type Part } from "../response/json-parts.ts";
+import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
 import {
-  descriptionToJson,
-  jsonBytes,
+  bytesOfElements,
+  descriptionParts,
   jsonElement,
   jsonGroup,
   jsonPending,
   jsonStreamState,
 } from "./collection-json.ts";
 
-/** The values of a page are copied in order to measure them. */
-const LISTED_BYTES_MAX = 4 * 1024 * 1024;
 const MOST: PageQuery = { limit: LIMITS.elementsMax };
 
 export const COLLECTION_KEY = {
@@ -98,14 +89,23 @@ collectionRoutes.add(
         ...listing,
         grouping,
         limit,
-        bytesMax: LISTED_BYTES_MAX,
+        bytesMax: LIMITS.listBytesMax,
+        keysOnly: true,
+        withLengths: true,
       });
-      const items = page.items.map(({ key, record }) =>
-        descriptionToJson(key, record, gateway.clocks),
-      );
       const databases = readableDatabases(gateway, { withCollections });
-      const text = `{"databases":[${databases.join()}],"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
-      return sized(c.var, text, readHeaders(revision, used));
+      const { clocks } = gateway;
+      function* parts(): IterableIterator<Part> {
+        yield `{"databases":[${databases.join()}],"items":[`;
+        for (const [at, { key, record }] of page.items.entries()) {
+          if (at > 0) yield ",";
+          yield* descriptionParts(key, record, clocks);
+        }
+        yield* pageEndParts({ ...page, revision }, listing);
+      }
+      const keys = [...page.items.map(({ key }) => key), ...page.groups];
+      const bytes = keys.reduce((sum, { length }) => sum + length, 0);
+      return answerInParts(c.var, parts(), bytes, readHeaders(revision, used));
     });
     return toResponse(answer);
   },
@@ -144,8 +144,9 @@ collectionRoutes.add(
           ? elementPage(view, key, kind, asked)
           : groupPage(view, key, query.group, asked, gateway.clocks);
       if (page === undefined) return absent("The key has no stream with a group of this name.");
-      const text = descriptionToJson(key, record, gateway.clocks, page);
-      return sized(c.var, text, recordHeaders(`"${record.revision}"`, revision, used));
+      const parts = descriptionParts(key, record, gateway.clocks, page.fields);
+      const headers = recordHeaders(`"${record.revision}"`, revision, used);
+      return answerInParts(c.var, parts, page.bytes, headers);
     });
     return toResponse(answer);
   },
@@ -162,20 +163,27 @@ export function readableDatabases(
   });
 }
 
+interface ShownPage {
+  readonly fields: object;
+  /** The size of the elements that the fields keep in memory. */
+  readonly bytes: number;
+}
+
 function elementPage(
   view: KeyView,
   key: ByteString,
   kind: CollectionKind,
   query: PageQuery,
-): object {
+): ShownPage {
   const { items, next } = view.elements(key, query);
   const page = { elements: items.map((item) => jsonElement(kind, item)), cursor: cursorOf(next) };
-  if (kind !== "stream" || query.from !== undefined) return page;
+  const bytes = bytesOfElements(items);
+  if (kind !== "stream" || query.from !== undefined) return { fields: page, bytes };
   const groups = view.groups(key, MOST).items.map((group) => {
     const { name, pending, consumers } = group;
     return { ...jsonGroup(name, group), lag: view.lag(key, group), pending, consumers };
   });
-  return { stream: jsonStreamState(view, key), groups, ...page };
+  return { fields: { stream: jsonStreamState(view, key), groups, ...page }, bytes };
 }
 
 /** The first page also has the consumers, as many as a page can have. */
@@ -185,7 +193,7 @@ function groupPage(
   name: ByteString,
   query: PageQuery,
   { clusterTime }: Clocks,
-): object | undefined {
+): ShownPage | undefined {
   const group = name.length > LIMITS.groupBytesMax ? undefined : view.group(key, name);
   if (group === undefined) return undefined;
   const { items, next } = view.pending(key, group, query);
@@ -193,14 +201,14 @@ function groupPage(
     pending: items.map((entry) => jsonPending(name, entry, clusterTime)),
     cursor: cursorOf(next),
   };
-  if (query.from !== undefined) return page;
+  if (query.from !== undefined) return { fields: page, bytes: 0 };
   const consumers = view.consumers(key, group, MOST).items.map((consumer) => ({
     group: jsonBytes(name),
     name: jsonBytes(consumer.name),
     pending: consumer.pending,
     idleMs: Math.max(0, clusterTime - consumer.seen),
   }));
-  return { consumers, ...page };
+  return { fields: { consumers, ...page }, bytes: 0 };
 }
 
 function cursorOf(next: ByteString | undefined): string | undefined {
@@ -213,16 +221,4 @@ function parseCursor(cursor: string | undefined): ByteString | RequestRefusal | 
   const isValid =
     from !== "" && from.length <= LIMITS.shortKeyBytesMax && cursorOf(from) === cursor;
   return isValid ? from : badRequest("This is not a valid cursor.");
-}
-
-/** A long answer counts against the memory for answers until its client has read it. */
-function sized(
-  { deps, request }: RouteCall,
-  json: string,
-  headers: Record<string, string>,
-): PlainResponse {
-  if (json.length <= LARGE_BYTES) return jsonAnswer(json, headers);
-  const answer = deps.answers.begin(request, "value", json.length);
-  if (answer instanceof RequestRefusal) return refuse(request, answer);
-  return answer.send(headers, [Buffer.from(`${json}\n`)].values());
 }

@@ -52,8 +52,11 @@ export function listVersions(deps: Deps, request: RequestView, asked: HistoryReq
     }
     const headers = readHeaders(revision, used);
     const pieces = versionsToJsonPieces(versions, hasMore, revision, deps.gateway.clocks);
-    if (bytes <= LARGE_BYTES) return jsonAnswer(Buffer.concat([...pieces]).toString(), headers);
-    const answer = deps.answers.begin(request, "value", bytes);
+    // Each version shows the key.
+    const shownBytes = bytes + versions.length * asked.key.length;
+    if (shownBytes <= LARGE_BYTES)
+      return jsonAnswer(Buffer.concat([...pieces]).toString(), headers);
+    const answer = deps.answers.begin(request, "value", Math.max(bytes, LARGE_BYTES));
     if (answer instanceof RequestRefusal) return refuse(request, answer);
     return answer.send(headers, jsonLine(pieces));
   });

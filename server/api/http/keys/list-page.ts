@@ -9,6 +9,7 @@ import {
   recordToJson,
   recordToJsonPieces,
 } from "../../../kv/index.ts";
+import { joined } from "../response/json-parts.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { encodeCursor, type Listing } from "./cursor.ts";
 
@@ -46,7 +47,7 @@ export interface CountedPage extends Place {
 
 export function pageToJson(page: Page, listing: Listing, clocks: Clocks): string {
   const items = page.items.map((item) => toJson(item, keyToJson, clocks));
-  return `{"items":[${items.join()}${pageEnd(page, listing)}`;
+  return `{"items":[${items.join()}${[...pageEndParts(page, listing)].join("")}`;
 }
 
 export function* pageToJsonPieces(
@@ -58,7 +59,7 @@ export function* pageToJsonPieces(
   const shown = yield* itemsToJsonPieces('{"items":[', items, keyToJson, clocks);
   const next = items[shown]?.key;
   const end = next === undefined ? page : endedBefore(next, page, listing);
-  yield Buffer.from(pageEnd(end, listing));
+  yield* joined(pageEndParts(end, listing));
 }
 
 /**
@@ -124,10 +125,14 @@ export function countToJson(counted: CountedPage, listing: Listing): string {
 }
 
 /** Returns the JSON after the items. */
-export function pageEnd(page: Omit<Page, "items">, listing: Listing): string {
-  const groups = page.groups.map((group) => `{${keyToJsonFields(group)}}`);
-  const prefixes = listing.grouping === undefined ? "" : `"prefixes":[${groups.join()}],`;
-  return `],${prefixes}${placeToJsonFields(page, listing)}}`;
+export function* pageEndParts(page: Omit<Page, "items">, listing: Listing): Iterable<string> {
+  if (listing.grouping !== undefined) {
+    yield '],"prefixes":[';
+    for (const [at, group] of page.groups.entries()) {
+      yield `${at > 0 ? "," : ""}{${keyToJsonFields(group)}}`;
+    }
+  }
+  yield `],${placeToJsonFields(page, listing)}}`;
 }
 
 function placeToJsonFields({ next, revision }: Place, listing: Listing): string {

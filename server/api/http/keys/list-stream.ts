@@ -67,7 +67,7 @@ export function* streamList(
   }
 }
 
-function largeBytesOf({ items }: ListPage): number {
+export function largeBytesOf({ items }: ListPage): number {
   let bytes = 0;
   for (const { record } of items) {
     if (record.value.length > LARGE_BYTES) bytes += record.value.length;

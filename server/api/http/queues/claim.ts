@@ -70,7 +70,7 @@ async function lookAndClaim(
   if (!featuresAt(gateway.reader.featureLevel).hasQueues) {
     return claim.hasReceipts || claim.deadLetter !== undefined || claim.showsQueue
       ? writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined })
-      : claimInStream(gateway, claim, isDue);
+      : claimInStream(call, claim, isDue);
   }
   const queue = queueAt(gateway, claim.key);
   return queue === undefined || isAnswer(queue) ? queue : claimIn(queue, call, claim);

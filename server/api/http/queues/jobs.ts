@@ -9,6 +9,7 @@ import {
   type Element,
   type Failure,
   idFrom,
+  JsonCheck,
   nameOf,
   type OperationResult,
   packFields,
@@ -19,16 +20,17 @@ import {
   splitFailure,
   textOfId,
   unpackFields,
-  utf8Of,
   type ValueType,
   valueToJsonFields,
   valueToJsonPieces,
 } from "../../../kv/index.ts";
-import { bytesOf, textOf } from "../../../kv/utf8.ts";
-import { parseJson } from "../../../platform/json.ts";
-import { jsonBytes, pairsIn } from "../collections/collection-json.ts";
+import { textOf } from "../../../kv/utf8.ts";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
+import { TextMap } from "../../../platform/text-map.ts";
+import { pairsIn } from "../collections/collection-json.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
+import { joined, jsonParts, type Part, Unencoded } from "../response/json-parts.ts";
 import { LARGE_BYTES, type LargeAnswer } from "../response/large-answers.ts";
 
 /** All claims without receipts are one consumer: the time alone decides who gets their jobs. */
@@ -103,25 +105,28 @@ export function jobOf(entry: Element, claim: Claim, revision: number): Job {
 
 /** With reserved `room`, the answer is sent in pieces. */
 export function jobsAnswer(jobs: readonly Job[], room?: LargeAnswer): PlainResponse {
-  if (room !== undefined) return room.send(plainHeaders(), piecesOf(jobs));
+  if (room !== undefined) return room.send(plainHeaders(), joined(answerParts(jobs)));
   const texts = jobs
     .map(partsOf)
-    .map(([before, value, after]) => before + valueToJsonFields(value) + after);
+    .map(
+      ([before, value, after]) =>
+        before + valueToJsonFields(value instanceof Map ? beginningOf(value) : value) + after,
+    );
   return jsonAnswer(`{"jobs":[${texts.join("")}]}`);
 }
 
-function* piecesOf(jobs: readonly Job[]): Generator<Buffer, undefined> {
-  let text = '{"jobs":[';
+function* answerParts(jobs: readonly Job[]): IterableIterator<Part> {
+  yield '{"jobs":[';
   for (const [at, job] of jobs.entries()) {
     const [before, shown, after] = partsOf(job, at);
-    if (text.length + shown.value.length <= LARGE_BYTES)
-      text += before + valueToJsonFields(shown) + after;
-    else {
-      yield* valueToJsonPieces(text + before, shown, after);
-      text = "";
-    }
+    if (shown instanceof Map) {
+      yield `${before}"value":`;
+      yield* jsonParts(shown);
+      yield `,"type":"json"${after}`;
+    } else if (shown.value.length > LARGE_BYTES) yield* valueToJsonPieces(before, shown, after);
+    else yield before + valueToJsonFields(shown) + after;
   }
-  yield Buffer.from(`${text}]}\n`);
+  yield "]}\n";
 }
 
 export function entryOf(value: ByteString, type: ValueType): ByteString {
@@ -152,17 +157,21 @@ export function cutText(text: ByteString, bytesMax: number): ByteString {
   return text.slice(0, bytesMax + 1).replace(/[\xC0-\xFF][\x80-\xBF]{0,3}$|.$/su, "");
 }
 
-/**
- * An entry with other fields, from a Redis client, is shown as an object of them. JSON above
- * `jsonBytesMax` counts as text, and is not parsed.
- */
-export function valueIn(
-  entry: ByteString,
-  jsonBytesMax = Infinity,
-): {
+interface JobValue {
   readonly value: ByteString;
   readonly type: ValueType;
-} {
+  /** Set if `value` may be only the beginning. */
+  readonly wholeLength?: number;
+}
+
+/** The fields of an entry, in the order in which JSON.stringify shows those of an object. */
+type Fields = Map<string, Unencoded>;
+
+/**
+ * An entry with other fields, from a Redis client, is shown as an object of them. JSON above
+ * `jsonBytesMax` counts as text, and is not checked.
+ */
+export function valueIn(entry: ByteString, jsonBytesMax = Infinity): JobValue | Fields {
   const texts = unpackFields(entry);
   const [first, value = "", second, type] = texts;
   if (first === "value" && texts.length === 2) return { value, type: "text" };
@@ -172,11 +181,37 @@ export function valueIn(
       return { value, type: value.length <= jsonBytesMax && isJson(value) ? type : "text" };
     }
   }
-  const fields = pairsIn(entry).map(([name, text]) => [textOf(name), jsonBytes(text)]);
-  return { value: bytesOf(JSON.stringify(Object.fromEntries(fields))), type: "json" };
+  const fields = [...pairsIn(entry, String)].map(([bytes, text]) => {
+    const name = textOf(bytes);
+    const isIndex = INDEX.test(name) && Number(name) < INDEX_END;
+    return { name, text, place: isIndex ? Number(name) : INDEX_END };
+  });
+  fields.sort((one, other) => one.place - other.place);
+  return new TextMap(fields.map(({ name, text }) => [name, new Unencoded(text)]));
 }
 
-/** A Redis client can call anything JSON, and the value becomes a part of the answer. */
+/** An object has the names that are indexes of arrays first, in ascending order. */
+const INDEX = /^(?:0|[1-9]\d{0,9})$/u;
+const INDEX_END = 2 ** 32 - 1;
+
+/** Returns more than `bytesMin` of the JSON of the fields, or all of it. */
+export function beginningOf(fields: Fields, bytesMin = Infinity): JobValue {
+  let value = "";
+  let wholeLength = 0;
+  for (const piece of joined(jsonParts(fields))) {
+    if (wholeLength <= bytesMin) value += piece.toString("latin1");
+    wholeLength += piece.length;
+    progressed(stepsFor(piece.length));
+  }
+  return { value, type: "json", wholeLength };
+}
+
+const ANY_JSON = { jsonDepthMax: Infinity, jsonValuesMax: Infinity } as const;
+
+/**
+ * A Redis client can call anything JSON, and the value becomes a part of the answer. JSON.parse
+ * could need twenty times its size.
+ */
 function isJson(value: ByteString): boolean {
-  return parseJson(utf8Of(value) ?? "") !== undefined;
+  return new JsonCheck(Buffer.from(value, "latin1"), ANY_JSON).advance(value.length) === "valid";
 }

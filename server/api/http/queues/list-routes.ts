@@ -12,23 +12,22 @@ import {
   valueToJsonFields,
   ZERO_ID,
 } from "../../../kv/index.ts";
-import type { Gateway } from "../../gateway.ts";
 import { visitQueues } from "../../queue-list.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import { json, READING } from "../openapi/call.ts";
 import { described } from "../openapi/described.ts";
 import {
   isAnswer,
-  jsonAnswer,
   type PlainResponse,
   readHeaders,
   respond,
   type Used,
 } from "../response/answer.ts";
+import { answerInParts } from "../response/json-parts.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
-import { cutText, failureJson, valueIn } from "./jobs.ts";
+import { beginningOf, cutText, failureJson, valueIn } from "./jobs.ts";
 import { deadKeyOf, jobListQuery, queueListQuery, queueName } from "./queue-queries.ts";
 
 type JobList = Input<ByteString, z.output<typeof jobListQuery>>;
@@ -74,14 +73,15 @@ queueListRoutes.add(
   },
   (c) => {
     const { gateway, query } = c.var;
-    return respond(runRead(gateway, readOf(query), (_, used) => jobsPage(gateway, c.var, used)));
+    return respond(runRead(gateway, readOf(query), (_, used) => jobsPage(c.var, used)));
   },
 );
 
 async function queuesPage(
-  { gateway, deps, query }: RouteCall<Input<unknown, z.output<typeof queueListQuery>>>,
+  call: RouteCall<Input<unknown, z.output<typeof queueListQuery>>>,
   used: Used,
 ): Promise<PlainResponse> {
+  const { gateway, deps, query } = call;
   const { db, prefix, after, limit } = query;
   const headers = readHeaders(gateway.reader.revision, used);
   const isInside = (key: ByteString) => databaseOf(key) === db && nameOf(key).startsWith(prefix);
@@ -100,14 +100,15 @@ async function queuesPage(
     if (!isMore) items.push(`{${keyToJsonFields(key)},${JSON.stringify(counts).slice(1)}`);
     return !isMore;
   });
-  return jsonAnswer(`{"queues":[${items.join()}],"more":${isMore}}`, headers);
+  return answerInParts(call, [`{"queues":[${items.join()}],"more":${isMore}}`], 0, headers);
 }
 
 function keyOfList(call: JobList): ByteString {
   return call.query.state === "dead" ? deadKeyOf(call) : keyIn(call.query.db, call.param);
 }
 
-function jobsPage(gateway: Gateway, call: JobList, used: Used): PlainResponse {
+function jobsPage(call: RouteCall<JobList>, used: Used): PlainResponse {
+  const { gateway } = call;
   const { state, after = ZERO_ID, limit } = call.query;
   const queue = queueAt(gateway, keyOfList(call));
   if (queue !== undefined && isAnswer(queue)) return queue;
@@ -126,17 +127,19 @@ function jobsPage(gateway: Gateway, call: JobList, used: Used): PlainResponse {
     items.push(jobJson(id, job.entry, job.deliveries));
   }
   const headers = readHeaders(gateway.reader.revision, used);
-  return jsonAnswer(`{"jobs":[${items.join()}],"more":${isMore}}`, headers);
+  return answerInParts(call, [`{"jobs":[${items.join()}],"more":${isMore}}`], 0, headers);
 }
 
 function jobJson(id: ByteString, entry: ByteString, deliveries: number): string {
   const { job, failure } = splitFailure(entry);
-  const { value, type } = valueIn(job, SHOWN_VALUE_BYTES);
-  const isCut = value.length > SHOWN_VALUE_BYTES;
+  const found = valueIn(job, SHOWN_VALUE_BYTES);
+  const beginning = found instanceof Map ? beginningOf(found, SHOWN_VALUE_BYTES) : found;
+  const { value, type, wholeLength = value.length } = beginning;
+  const isCut = wholeLength > SHOWN_VALUE_BYTES;
   const shown = valueToJsonFields({
     value: cutText(value, SHOWN_VALUE_BYTES),
     type: isCut && type === "json" ? "text" : type,
   });
-  const cut = isCut ? `,"wholeBytes":${value.length}` : "";
+  const cut = isCut ? `,"wholeBytes":${wholeLength}` : "";
   return `{"id":"${textOfId(id)}",${shown}${cut},"deliveries":${deliveries}${failureJson(failure)}}`;
 }

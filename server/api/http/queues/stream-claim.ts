@@ -16,9 +16,12 @@ import {
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
+import { bytesOfElements } from "../collections/collection-json.ts";
 import { submit } from "../keys/write.ts";
 import { isAnswer, type PlainResponse } from "../response/answer.ts";
 import { internalErrorResponse, writeFailedResponse } from "../response/error-response.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { type Claim, jobsAnswer, WORKERS } from "./jobs.ts";
 
 interface Seen {
@@ -41,7 +44,7 @@ const NEW_GROUP: StreamChange<ByteString> = {
 
 /** Returns undefined if there is no job for the worker. A read must have been granted. */
 export async function claimInStream(
-  gateway: Gateway,
+  { gateway, deps, request }: RouteCall,
   claim: Claim,
   withOverdue: boolean,
 ): Promise<PlainResponse | undefined> {
@@ -63,7 +66,12 @@ export async function claimInStream(
       entry,
       deliveries: 1 + (seen.overdue.get(entry.name) ?? 0),
     }));
-    if (jobs.length > 0) return jobsAnswer(jobs);
+    if (jobs.length === 0) continue;
+    const bytes = bytesOfElements(got);
+    // The size was unknown before, and a refusal would now cost the jobs a delivery.
+    const room =
+      bytes > LARGE_BYTES ? deps.answers.beginUnasked(request, "value", bytes) : undefined;
+    return jobsAnswer(jobs, room);
   }
   return undefined;
 }

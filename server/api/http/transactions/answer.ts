@@ -17,6 +17,7 @@ import {
 import { jobResultJson } from "../queues/jobs.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, jsonLine, type PlainResponse } from "../response/answer.ts";
+import { joined } from "../response/json-parts.ts";
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 
 /** The keys of the operations that return a record, in both branches. */
@@ -46,7 +47,7 @@ export function transactionAnswer(
   const before = `{"succeeded":${done.succeeded},"revision":${done.revision}`;
   if (done.results === "omitted") return jsonAnswer(`${before},"omitted":"results"}`, headers);
   const shown = done.succeeded ? keys.whenMet : keys.otherwise;
-  const bytes = bytesOf(done.results);
+  const bytes = shown.reduce((sum, { length }) => sum + length, bytesOf(done.results));
   if (bytes <= LARGE_BYTES) {
     const pieces = [...resultsInPieces(`${before},"results":[`, done.results, shown, clocks)];
     return jsonAnswer(pieces.join(""), headers);
@@ -56,17 +57,17 @@ export function transactionAnswer(
     return jsonAnswer(`${before},"omitted":"results"}`, headers);
   }
   const pieces = resultsInPieces(`${before},"results":[`, done.results, shown, clocks);
-  return answer.send(headers, jsonLine(inBytes(pieces)));
+  return answer.send(headers, jsonLine(joined(pieces)));
 }
 
-/** Returns the size of the values in the results. */
+/** Returns the size of the values and keys in the results. */
 function bytesOf(results: readonly OperationResult[]): number {
   let bytes = 0;
   for (const result of results) {
     if (result.kind === "record" && typeof result.record === "object") {
       bytes += result.record.value.length;
     } else if (result.kind === "range") {
-      for (const { record } of result.items) bytes += record.value.length;
+      for (const { key, record } of result.items) bytes += key.length + record.value.length;
     }
   }
   return bytes;
@@ -140,8 +141,4 @@ function resultToJson(result: Exclude<OperationResult, { kind: "record" | "range
     default:
       return unreachable(result);
   }
-}
-
-function* inBytes(pieces: Iterable<string | Buffer>): IterableIterator<Buffer> {
-  for (const piece of pieces) yield typeof piece === "string" ? Buffer.from(piece) : piece;
 }

@@ -151,7 +151,12 @@ class TransitionTable {
 const HEX_DIGITS = "0123456789abcdefABCDEF";
 const { next: NEXT, isNumberEnd: IS_NUMBER_END } = new TransitionTable();
 
+type JsonLimits = Readonly<Record<"jsonDepthMax" | "jsonValuesMax", number>>;
+
+const WORD_BITS = 32;
+
 export class JsonCheck {
+  readonly #limits: JsonLimits;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   #at = 0;
@@ -159,9 +164,12 @@ export class JsonCheck {
   #depth = 0;
   /** One bit for each open bracket, the innermost lowest: 1 for an object. */
   #objects = 0;
+  /** The bits of the outer brackets, if those do not fit into one word. */
+  #outer: number[] | undefined;
   #values = 1;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, limits: JsonLimits = LIMITS) {
+    this.#limits = limits;
     this.#bytes = bytes;
     this.#view = viewOf(bytes);
   }
@@ -195,26 +203,31 @@ export class JsonCheck {
         return this.#open(1) ? KEY_OR_END : NOTHING;
       case COMMA:
         this.#values += 1;
-        if (this.#depth === 0 || this.#values > LIMITS.jsonValuesMax) return NOTHING;
+        if (this.#depth === 0 || this.#values > this.#limits.jsonValuesMax) return NOTHING;
         return isInObject ? KEY : VALUE;
       default:
         if (this.#depth === 0 || isInObject !== (turn === CLOSE_OBJECT)) return NOTHING;
         this.#depth -= 1;
         this.#objects >>>= 1;
+        if (this.#depth % WORD_BITS === 0) this.#objects = this.#outer?.pop() ?? 0;
         return COMMA_OR_END;
     }
   }
 
   #open(bit: 0 | 1): boolean {
+    if (this.#depth > 0 && this.#depth % WORD_BITS === 0) {
+      this.#outer ??= [];
+      this.#outer.push(this.#objects);
+    }
     this.#depth += 1;
     this.#values += 1;
     this.#objects = (this.#objects << 1) | bit;
-    return this.#depth <= LIMITS.jsonDepthMax && this.#values <= LIMITS.jsonValuesMax;
+    return this.#depth <= this.#limits.jsonDepthMax && this.#values <= this.#limits.jsonValuesMax;
   }
 
   #complaint(): BadJson {
-    if (this.#depth > LIMITS.jsonDepthMax) return TOO_DEEP;
-    return this.#values > LIMITS.jsonValuesMax ? TOO_MANY : BAD_JSON;
+    if (this.#depth > this.#limits.jsonDepthMax) return TOO_DEEP;
+    return this.#values > this.#limits.jsonValuesMax ? TOO_MANY : BAD_JSON;
   }
 }
 

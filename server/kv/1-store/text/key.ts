@@ -62,9 +62,19 @@ export function textOf(bytes: ByteString): string | undefined {
   return isUtf8(buffer) ? buffer.toString("utf8") : undefined;
 }
 
-/** Whether `textOf` returns a text. Most values are ASCII and need no copy. */
+const CHECKED_BYTES = 64 * 1024;
+
+/** Whether `textOf` returns a text. Most values are ASCII, and others are copied in pieces. */
 export function isTextual(bytes: ByteString): boolean {
-  return isAscii(bytes) || isUtf8(Buffer.from(bytes, "latin1"));
+  if (isAscii(bytes)) return true;
+  for (let from = 0; from < bytes.length; ) {
+    let to = from + CHECKED_BYTES;
+    // A character has up to three continuation bytes.
+    for (let left = 3; left > 0 && (bytes.charCodeAt(to) & 0xc0) === 0x80; left -= 1) to -= 1;
+    if (!isUtf8(Buffer.from(bytes.slice(from, to), "latin1"))) return false;
+    from = to;
+  }
+  return true;
 }
 
 /** Returns a JSON string. JSON.stringify is slower, and most text needs no escape. */

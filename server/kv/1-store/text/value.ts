@@ -137,9 +137,7 @@ export function* valueToJsonPieces(
   const shownAs = type === "binary" || isTextual(value) ? type : "binary";
   const quotes = shownAs === "json" ? "" : '"';
   yield Buffer.from(`${before}"value":${quotes}`);
-  for (let at = 0; at < value.length; at += PIECE_BYTES) {
-    yield pieceToJson(value.slice(at, at + PIECE_BYTES), shownAs);
-  }
+  yield* encodedPieces(value, shownAs);
   yield Buffer.from(`${quotes},"${typeField}":"${shownAs}"${after}`);
 }
 
@@ -161,9 +159,7 @@ export function* recordToLinePieces(
 ): IterableIterator<Buffer> {
   const { value } = record;
   yield Buffer.from(`{${keyToJsonFields(key)},"text":"`);
-  for (let at = 0; at < value.length; at += PIECE_BYTES) {
-    yield pieceToJson(value.slice(at, at + PIECE_BYTES), "text");
-  }
+  yield* encodedPieces(value, "text");
   yield Buffer.from('","value":');
   for (let at = 0; at < value.length; at += PIECE_BYTES) {
     yield Buffer.from(value.slice(at, at + PIECE_BYTES).replace(LINE_ENDS, " "), "latin1");
@@ -172,6 +168,13 @@ export function* recordToLinePieces(
 }
 
 const LINE_ENDS = /[\r\n]/g;
+
+/** Returns JSON as it is, text with its escapes, and other bytes as base64, without quotes. */
+export function* encodedPieces(value: ByteString, type: ValueType): IterableIterator<Buffer> {
+  for (let at = 0; at < value.length; at += PIECE_BYTES) {
+    yield pieceToJson(value.slice(at, at + PIECE_BYTES), type);
+  }
+}
 
 function pieceToJson(piece: ByteString, type: ValueType): Buffer {
   switch (type) {

@@ -31,7 +31,8 @@ type Scanned = Pick<RecordView, "scan">;
 const PASSED_KEYS_MAX = 5_000;
 
 export function listPage(records: Scanned, query: ListQuery): ListPage {
-  const { limit, bytesMax, keysOnly } = query;
+  const { limit, bytesMax, keysOnly, withLengths } = query;
+  const withoutBytes = withLengths === true ? withLength : withoutValue;
   const items: KeyedRecord[] = [];
   const groups: ByteString[] = [];
   let bytes = 0;
@@ -41,10 +42,15 @@ export function listPage(records: Scanned, query: ListQuery): ListPage {
     if (group === undefined && keysOnly !== true) bytes += lengthOf(record.valueBytes);
     if (count >= limit || (count > 0 && bytes > bytesMax)) return false;
     if (group !== undefined) groups.push(group);
-    else items.push(keysOnly === true ? withoutValue(record) : record.copyWithKey());
+    else items.push(keysOnly === true ? withoutBytes(record) : record.copyWithKey());
     return true;
   });
   return { items, groups, next };
+}
+
+function withLength(stored: StoredRecord): KeyedRecord {
+  const { key, record } = withoutValue(stored);
+  return { key, record: { ...record, wholeLength: lengthOf(stored.valueBytes) } };
 }
 
 /** Whether a page of the past lacks a value (1-store/records/dropped-values.ts). */

@@ -54,6 +54,8 @@ export interface ListQuery extends WalkQuery {
   readonly bytesMax: number;
   /** Omits the values, which do not count for the size. */
   readonly keysOnly?: boolean | undefined;
+  /** With `keysOnly`: each record has the `wholeLength` of its value. */
+  readonly withLengths?: boolean;
 }
 
 export interface ListPage {
