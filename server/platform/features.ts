@@ -91,6 +91,8 @@ const FIRST_LEVELS = {
   hasDistinctErrors: 9,
   /** A session remembers a claim only if it took jobs, and then without their values. */
   hasRepeatedClaims: 9,
+  /** A Redis write whose condition fails returns the record only if the command asks for it. */
+  hasBareFailures: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

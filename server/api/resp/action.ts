@@ -57,6 +57,8 @@ export type Action =
       readonly keysOnly?: boolean;
       /** Reads these parts of the only key. Each gives a record, whose value is the part. */
       readonly parts?: readonly ValuePart[];
+      /** The reply is short, although the command may read a large value. */
+      readonly isSummary?: boolean;
       /**
        * What a key with a collection counts as. By default, the reply is an error if its value
        * matters.

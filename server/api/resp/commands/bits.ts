@@ -1,15 +1,16 @@
 /** Bit commands. The first bit is the highest one of the first byte. */
 
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, LARGE_VALUE_BYTES } from "../../../kv/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { refusalsOfEdit } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { placeIn, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { deletionOf, toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { put } from "./strings.ts";
-import { readParts } from "./value-parts.ts";
+import { positionOf, readParts } from "./value-parts.ts";
 
 /** The limit of Redis. Values here are much shorter. */
 const OFFSET_MAX = 2 ** 32 - 1;
@@ -68,33 +69,66 @@ function isUnit(word: ByteString | undefined): boolean {
 }
 
 /** Returns the range in bits; undefined if the value has none of them. */
-function spanIn(value: ByteString, { start, end = -1, unitBits }: Place): Span | undefined {
-  const length = (8 * value.length) / unitBits;
+function spanIn(bytes: number, { start, end = -1, unitBits }: Place): Span | undefined {
+  const length = (8 * bytes) / unitBits;
   const first = Math.max(0, start < 0 ? start + length : start);
   const last = Math.min(length - 1, Math.max(0, end < 0 ? end + length : end));
   if (first > last) return undefined;
   return { from: first * unitBits, to: (last + 1) * unitBits - 1 };
 }
 
-function countBits([key = "", ...range]: readonly ByteString[]): Action {
+/** The bytes of a value that a place covers. */
+interface Window {
+  readonly value: ByteString;
+  /** The bits of the place within these bytes; undefined if the value has none of them. */
+  readonly span: Span | undefined;
+  /** The number of bits before these bytes. */
+  readonly offset: number;
+}
+
+/** `answer` gets no window for a missing key. Only a short place is read without the rest. */
+function readWindow(
+  session: Session,
+  key: ByteString,
+  place: Place,
+  answer: (window: Window | undefined, reply: Reply) => void,
+): Action {
+  const { start, end = -1, unitBits } = place;
+  const first = positionOf(Math.floor((start * unitBits) / 8));
+  const last = positionOf(Math.floor((end * unitBits) / 8));
+  if (first < 0 !== last < 0 || last - first >= LARGE_VALUE_BYTES) {
+    return {
+      kind: "read",
+      keys: [key],
+      isSummary: true,
+      answer: ([record], reply) => {
+        const span = spanIn(record?.value.length ?? 0, place);
+        answer(record && { value: record.value, span, offset: 0 }, reply);
+      },
+    };
+  }
+  return readParts(session, key, [{ first, last }, "length"], ([part, whole], reply) => {
+    const bits = spanIn(whole?.wholeLength ?? 0, place);
+    const offset = 8 * Math.floor((bits?.from ?? 0) / 8);
+    const span = bits && { from: bits.from - offset, to: bits.to - offset };
+    answer(part && { value: part.value, span, offset }, reply);
+  });
+}
+
+function countBits([key = "", ...range]: readonly ByteString[], session: Session): Action {
   if (range.length === 1 || range.length > 3) return SYNTAX_ERROR;
   const place = placeOf(range);
   if ("kind" in place) return place;
   const { start, end = -1 } = place;
   // BITPOS knows no such exception.
   const isBackwards = start < 0 && end < 0 && start > end;
-  return {
-    kind: "read",
-    keys: [key],
-    answer: ([record], reply) => {
-      const value = record?.value ?? "";
-      const span = isBackwards ? undefined : spanIn(value, place);
-      reply.integer(span === undefined ? 0 : onesIn(value, span));
-    },
-  };
+  return readWindow(session, key, place, (window, reply) => {
+    const isEmpty = isBackwards || window?.span === undefined;
+    reply.integer(isEmpty ? 0 : onesIn(window.value, window.span));
+  });
 }
 
-function findBit([key = "", wanted, ...range]: readonly ByteString[]): Action {
+function findBit([key = "", wanted, ...range]: readonly ByteString[], session: Session): Action {
   const bit = safeInteger(wanted);
   if (bit === undefined) return NOT_AN_INTEGER;
   if (bit !== 0 && bit !== 1) return fail("ERR The bit argument must be 1 or 0.");
@@ -103,21 +137,16 @@ function findBit([key = "", wanted, ...range]: readonly ByteString[]): Action {
   if (range.length > 3 || (placeIn(first) !== undefined && !isUnit(unit))) return SYNTAX_ERROR;
   const place = placeOf(range);
   if ("kind" in place) return place;
-  return {
-    kind: "read",
-    keys: [key],
-    answer: ([record], reply) => {
-      // A missing key counts as zeros.
-      if (record === undefined) return reply.integer(bit === 0 ? 0 : -1);
-      const { value } = record;
-      const span = spanIn(value, place);
-      if (span === undefined) return reply.integer(-1);
-      const found = firstOf(bit, value, span);
-      // The bits after a value are zeros, too, unless the client gave an end.
-      const isBehind = found === -1 && bit === 0 && place.end === undefined;
-      return reply.integer(isBehind ? 8 * value.length : found);
-    },
-  };
+  return readWindow(session, key, place, (window, reply) => {
+    // A missing key counts as zeros.
+    if (window === undefined) return reply.integer(bit === 0 ? 0 : -1);
+    const { value, span, offset } = window;
+    if (span === undefined) return reply.integer(-1);
+    const found = firstOf(bit, value, span);
+    if (found !== -1) return reply.integer(offset + found);
+    // The bits after a value are zeros, too, unless the client gave an end.
+    return reply.integer(bit === 0 && place.end === undefined ? offset + 8 * value.length : -1);
+  });
 }
 
 function bitAt(value: ByteString, offset: number): number {

@@ -162,6 +162,7 @@ function object([what = "", key = ""]: readonly ByteString[]): Action {
     kind: "read",
     keys: [key],
     collections: "shown",
+    isSummary: true,
     answer: ([record], reply) => {
       if (record === undefined) reply.none();
       else if (name === "ENCODING") reply.bulk(encodingOf(record));

@@ -191,6 +191,7 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
     kind: "read",
     keys: [key],
     collections: "shown",
+    isSummary: true,
     answer: ([record], reply) => {
       if (record === undefined) reply.none();
       else

@@ -36,7 +36,7 @@ import {
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
-import { knowsParts, readLength, readParts } from "./value-parts.ts";
+import { knowsParts, positionOf, readLength, readParts } from "./value-parts.ts";
 
 const NO_CONDITION: Condition = { kind: "none" };
 const NO_EXPIRY: Expiry = { kind: "none" };
@@ -308,11 +308,6 @@ function getRange([key = "", first, last]: readonly ByteString[], session: Sessi
   const isBackwards = start < 0n && end < 0n && start > end;
   const part = isBackwards ? "length" : { first: positionOf(start), last: positionOf(end) };
   return readParts(session, key, [part], ([record], reply) => reply.bulk(record?.value ?? ""));
-}
-
-/** Positions beyond 2^32 in either direction are outside any value. */
-function positionOf(place: bigint): number {
-  return Math.max(-(2 ** 32), Math.min(Number(place), 2 ** 32));
 }
 
 function setRange([key = "", at, value = ""]: readonly ByteString[], session: Session): Action {

@@ -34,3 +34,8 @@ export function readLength(session: Session, key: ByteString): Action {
     reply.integer(record?.wholeLength ?? 0),
   );
 }
+
+/** Positions beyond 2^32 in either direction are outside any value. */
+export function positionOf(place: bigint | number): number {
+  return Math.max(-(2 ** 32), Math.min(Number(place), 2 ** 32));
+}

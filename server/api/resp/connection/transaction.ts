@@ -1,6 +1,7 @@
 /** MULTI and WATCH: the commands and keys that a connection collects until EXEC. */
 
 import { type ByteString, namedIn, namedMaxOf } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import {
   type Action,
   beyondLimit,
@@ -230,11 +231,18 @@ export class TransactionState {
       return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
     }
     // The leader has to execute the whole transaction if a command has no action here, or would
-    // need a step of the log that reads all keys.
+    // need a step of the log that reads all keys, or a result with values that no reply shows.
     const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
-    return actions.length === commands.length && !(has("look") && has("write"))
+    const readsMuch = has("look") || this.#summarizesMuch(actions);
+    return actions.length === commands.length && !(readsMuch && has("write"))
       ? { kind: "exec", actions, commands, watched, isLast }
       : call;
+  }
+
+  /** A result has room for one large value. */
+  #summarizesMuch(actions: readonly Queueable[]): boolean {
+    if (!featuresAt(this.#node.featureLevel).hasLargeValues) return false;
+    return actions.filter((action) => action.kind === "read" && action.isSummary).length > 1;
   }
 
   watch(keys: readonly ByteString[]): Action {

@@ -59,6 +59,7 @@ export function restore(
     kind: "read",
     keys: [key],
     collections: "shown",
+    isSummary: true,
     answer: ([record], reply) => (record === undefined ? action.answer(reply) : reply.error(BUSY)),
   };
 }

@@ -29,6 +29,8 @@ export class Allowance {
    * refused.
    */
   isWhole = false;
+  /** Whether a failed condition returns the record, although the operation does not ask for it. */
+  showsUnasked = true;
   /** The limits of the current command. */
   limits: CommandLimits = FIXED_LIMITS;
 
@@ -40,6 +42,7 @@ export class Allowance {
     this.elements = limits.elementsMax;
     this.compared = limits.comparedMax;
     this.isWhole = false;
+    this.showsUnasked = true;
   }
 
   /** Any further operation would exceed the limits of one command. */

@@ -341,7 +341,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** Executes a step or block as a command of its own. */
   executeAlone(part: Step | Block, author: number, limits: CommandLimits): StepResult | BlockDone {
-    this.beginCommand(author, limits);
+    // No reply of Redis shows such a record, which would count against the limit on replies.
+    this.beginCommand(author, limits).showsUnasked = !this.features.hasBareFailures;
     return this.executePart(part);
   }
 

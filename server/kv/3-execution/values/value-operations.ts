@@ -112,7 +112,8 @@ export class ValueOperations {
     // Most writes overwrite unconditionally, and then the store searches for the key only once.
     if (condition.kind === "none" && !wantPrevious) return this.#write(operation, revision);
     const { current, head } = this.#at(key);
-    if (!isMet(condition, current, head)) return this.#conditionFailed({ current, head });
+    if (!isMet(condition, current, head))
+      return this.#conditionFailed({ current, head }, wantPrevious);
     if (wantPrevious && !this.#canShow(current)) return TOO_LARGE;
     const previous = wantPrevious ? this.#shown(current) : undefined;
     const result = this.#write(operation, revision);
@@ -166,7 +167,8 @@ export class ValueOperations {
     const { key, condition, wantPrevious } = operation;
     const records = this.#records;
     const { current, head } = this.#at(key);
-    if (!isMet(condition, current, head)) return this.#conditionFailed({ current, head });
+    if (!isMet(condition, current, head))
+      return this.#conditionFailed({ current, head }, wantPrevious);
     if (head !== undefined) {
       this.#whole.remove(key, revision, this.#removal());
       return { kind: "deleted", deleted: 1, revision };
@@ -290,7 +292,7 @@ export class ValueOperations {
     const isCheap =
       found.current !== undefined && this.#isInPieces(lengthOf(found.current.valueBytes));
     if (current === undefined || !isChanging(when, current.expiresAt, ending.expiresAt)) {
-      return this.#conditionFailed(found, isCheap);
+      return this.#conditionFailed(found, false, isCheap);
     }
     const { createRevision, version, type } = current;
     const isOver = expiry.kind === "ttl" && expiry.ttlMs === 0;
@@ -324,7 +326,7 @@ export class ValueOperations {
     if (source === undefined && head === undefined) return NO_SUCH_KEY;
     const target = this.#at(to);
     const isTaken = target.current !== undefined || target.head !== undefined;
-    if (isTaken && !isReplacing) return this.#conditionFailed(target);
+    if (isTaken && !isReplacing) return this.#conditionFailed(target, false);
     const { wallMs: time, author: principal } = this.#moment;
     if (head !== undefined) {
       if (kind === "copy") {
@@ -416,10 +418,11 @@ export class ValueOperations {
   }
 
   /** Most callers know no collections, so for a collection the record is reported as omitted. */
-  #conditionFailed({ current, head }: Found, isOmitted = false): OperationResult {
+  #conditionFailed({ current, head }: Found, isAsked: boolean, isLarge = false): OperationResult {
     const currentRevision = (current ?? head)?.revision ?? 0;
     const { revision } = this.#records;
-    const shown = head === undefined && !isOmitted ? this.#shown(current) : "omitted";
+    const isWanted = current === undefined || isAsked || this.#left.showsUnasked;
+    const shown = head === undefined && isWanted && !isLarge ? this.#shown(current) : "omitted";
     return { kind: "condition-failed", revision, currentRevision, current: shown };
   }
 

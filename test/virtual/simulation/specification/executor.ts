@@ -17,6 +17,7 @@ import type {
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvRecord, KvResult, ValuePart } from "../../../../server/kv/index.ts";
+import { LEVEL_9 } from "../../../../server/kv/testing/levels.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
 import { isLarge, named, type Span, type Versions } from "./versions.ts";
@@ -46,6 +47,8 @@ export class PlainExecutor {
   readonly #collections: PlainCollections;
   /** The number of keys that ranges have read since the command began. */
   #keys = 0;
+  /** Within a run from level 9 on: a failed condition shows no record unless it is asked for. */
+  #omitsUnasked = false;
 
   constructor(versions: Versions, coordinator: PlainCoordinator, collections: PlainCollections) {
     this.#versions = versions;
@@ -59,6 +62,7 @@ export class PlainExecutor {
 
   /** Executes each part as a separate transaction. */
   run(run: Run<string>, stamp: Stamp): Extract<KvResult, { readonly kind: "run" }> {
+    this.#omitsUnasked = stamp.level >= LEVEL_9;
     const results = run.map((part) => {
       if (part.kind !== "block") return this.#step(part, stamp);
       this.#keys = 0;
@@ -68,6 +72,7 @@ export class PlainExecutor {
       const done = steps.map((step) => this.#step(step, stamp, revision));
       return { kind: "block", succeeded, results: done } as const;
     });
+    this.#omitsUnasked = false;
     return { kind: "run", results };
   }
 
@@ -267,7 +272,8 @@ export class PlainExecutor {
   ): OperationResult {
     const { key, value, type, condition, expiry, wantPrevious } = operation;
     const previous = this.#versions.find(key);
-    if (!isMet(condition, previous)) return this.#conditionFailed(previous);
+    if (!isMet(condition, previous))
+      return this.#conditionFailed(previous, this.#omitsUnasked && !wantPrevious);
     const reason = this.#reasonAgainst(operation);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     const ending = endingOf(expiry, previous, stamp.time);
@@ -288,7 +294,8 @@ export class PlainExecutor {
   ): OperationResult {
     const { key, condition, wantPrevious } = operation;
     const previous = this.#versions.find(key);
-    if (!isMet(condition, previous)) return this.#conditionFailed(previous);
+    if (!isMet(condition, previous))
+      return this.#conditionFailed(previous, this.#omitsUnasked && !wantPrevious);
     if (this.#collections.has(key)) {
       this.#collections.remove(key, revision);
       return { kind: "deleted", deleted: 1, revision };
@@ -347,7 +354,8 @@ export class PlainExecutor {
       earlier: after < before,
       "set-earlier": after < before && before !== Number.POSITIVE_INFINITY,
     }[when];
-    if (current === undefined || !isWanted) return this.#conditionFailed(current, isLarge(current));
+    if (current === undefined || !isWanted)
+      return this.#conditionFailed(current, this.#omitsUnasked || isLarge(current));
     const { createRevision, version } = current;
     if (expiry.kind === "ttl" && expiry.ttlMs === 0) this.#versions.remove(key, revision);
     else this.#versions.touch(key, { ...current, ...ending, time: stamp.wallMs }, revision);
@@ -367,7 +375,8 @@ export class PlainExecutor {
     const source = this.#versions.find(key);
     if (source === undefined) return { kind: "refused", reason: "no-such-key", at: 0 };
     const target = this.#versions.find(to);
-    if (target !== undefined && !isReplacing) return this.#conditionFailed(target);
+    if (target !== undefined && !isReplacing)
+      return this.#conditionFailed(target, this.#omitsUnasked);
     if (kind === "rename") this.#versions.remove(key, revision);
     const { value, type, expiresAt } = source;
     // A copy does not belong to the lease.
@@ -377,9 +386,9 @@ export class PlainExecutor {
     return { kind: "put", revision, createRevision, version };
   }
 
-  #conditionFailed(record: KvRecord | undefined, isOmitted = false): OperationResult {
+  #conditionFailed(record: KvRecord | undefined, isOmitted: boolean): OperationResult {
     const { revision } = this.#versions;
-    const current = isOmitted ? "omitted" : record;
+    const current = isOmitted && record !== undefined ? "omitted" : record;
     return { kind: "condition-failed", revision, currentRevision: record?.revision ?? 0, current };
   }
 }
