@@ -7,6 +7,7 @@ import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { ENGINES } from "../support/redis/large-cluster.ts";
 import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
+import { escapeAttempts } from "./memory/escapes.ts";
 import { largestAttempts } from "./memory/largest.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
@@ -21,6 +22,7 @@ const OTHER_PARTS: Readonly<Record<string, typeof httpAttempts>> = {
   etcd: etcdAttempts,
   http: httpAttempts,
   largest: largestAttempts,
+  escapes: escapeAttempts,
   slow: slowAttempts,
 };
 const PARTS = [...Object.keys(GROUPS), ...Object.keys(OTHER_PARTS)];

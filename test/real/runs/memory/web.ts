@@ -181,7 +181,7 @@ export function ask(
   });
 }
 
-function grpc(address: string, path: string, message: Buffer): Promise<Outcome> {
+export function grpc(address: string, path: string, message: Buffer): Promise<Outcome> {
   return new Promise((resolve) => {
     const session = connect(`http://${address}`, { maxSessionMemory: 100 });
     const end = (kind: Outcome["kind"], text: string): void => {
