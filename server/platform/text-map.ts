@@ -8,9 +8,17 @@ import { createHash } from "node:crypto";
 const HASHED_LENGTH_MAX = 16_383;
 /** A lone surrogate, which neither a byte string nor decoded text has. */
 const DIGEST_MARK = "\ud800";
+const REMEMBERED_LENGTH_MAX = 256 * 1024;
 
-function digestOf(text: string): string {
-  return DIGEST_MARK + createHash("sha256").update(text).digest("base64");
+/** One command looks up the same key several times, and a script is sent again and again. */
+let last = { text: "", digest: "" };
+
+function storedAs(text: string): string {
+  if (text.length <= HASHED_LENGTH_MAX) return text;
+  if (text === last.text) return last.digest;
+  const digest = DIGEST_MARK + createHash("sha256").update(text).digest("base64");
+  if (text.length <= REMEMBERED_LENGTH_MAX) last = { text, digest };
+  return digest;
 }
 
 export class TextMap<Value> extends Map<string, Value> {
@@ -22,31 +30,29 @@ export class TextMap<Value> extends Map<string, Value> {
     if (entries !== undefined) for (const [key, value] of entries) this.set(key, value);
   }
 
-  override get(key: string): Value | undefined {
-    return super.get(key.length > HASHED_LENGTH_MAX ? digestOf(key) : key);
-  }
-
-  override has(key: string): boolean {
-    return super.has(key.length > HASHED_LENGTH_MAX ? digestOf(key) : key);
-  }
-
   override set(key: string, value: Value): this {
     if (key.length <= HASHED_LENGTH_MAX) return super.set(key, value);
-    const digest = digestOf(key);
-    this.#long ??= new Map();
+    const digest = storedAs(key);
+    this.#long ??= this.#beginLongKeys();
     this.#long.set(digest, key);
     return super.set(digest, value);
   }
 
-  override delete(key: string): boolean {
-    const stored = key.length > HASHED_LENGTH_MAX ? digestOf(key) : key;
-    this.#long?.delete(stored);
-    return super.delete(stored);
-  }
-
-  override clear(): void {
-    this.#long = undefined;
-    super.clear();
+  /** Until its first long key, the map can use the look-ups of Map, which cost no further call. */
+  #beginLongKeys(): Map<string, string> {
+    const long = new Map<string, string>();
+    this.get = (key) => super.get(storedAs(key));
+    this.has = (key) => super.has(storedAs(key));
+    this.delete = (key) => {
+      const stored = storedAs(key);
+      long.delete(stored);
+      return super.delete(stored);
+    };
+    this.clear = () => {
+      long.clear();
+      super.clear();
+    };
+    return long;
   }
 
   override *keys(): MapIterator<string> {
@@ -67,32 +73,32 @@ export class TextMap<Value> extends Map<string, Value> {
 }
 
 export class TextSet implements Iterable<string> {
-  /** Each text under itself, or under its digest. */
+  /** A field, since every command asks whether its connection has subscriptions. */
+  size = 0;
   readonly #texts = new Map<string, string>();
 
   constructor(texts?: Iterable<string>) {
     if (texts !== undefined) for (const text of texts) this.add(text);
   }
 
-  get size(): number {
-    return this.#texts.size;
-  }
-
   has(text: string): boolean {
-    return this.#texts.has(text.length > HASHED_LENGTH_MAX ? digestOf(text) : text);
+    return this.#texts.has(storedAs(text));
   }
 
   add(text: string): this {
-    this.#texts.set(text.length > HASHED_LENGTH_MAX ? digestOf(text) : text, text);
+    this.size = this.#texts.set(storedAs(text), text).size;
     return this;
   }
 
   delete(text: string): boolean {
-    return this.#texts.delete(text.length > HASHED_LENGTH_MAX ? digestOf(text) : text);
+    const wasThere = this.#texts.delete(storedAs(text));
+    this.size = this.#texts.size;
+    return wasThere;
   }
 
   clear(): void {
     this.#texts.clear();
+    this.size = 0;
   }
 
   [Symbol.iterator](): MapIterator<string> {

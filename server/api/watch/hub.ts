@@ -17,6 +17,7 @@ import type { Clock, Timer } from "../../../raft/index.ts";
 import { type KvReader, LARGE_VALUE_BYTES } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
+import { TextMap } from "../../platform/text-map.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Backlog } from "./backlog.ts";
@@ -51,7 +52,7 @@ const HERE: ReadRequest = { consistency: "stale", minRevision: 0, forward: true 
 export class WatchHub {
   readonly #parts: HubParts;
   readonly #tailBytesMax: number;
-  readonly #feeds = new Map<string, Feed>();
+  readonly #feeds = new TextMap<Feed>();
   readonly #index = new InterestIndex<Feed>();
   readonly #watchers = new Set<Watcher>();
   /** Watchers that can be served, in the order of their turns. */

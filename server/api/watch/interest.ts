@@ -1,5 +1,7 @@
 /** The keys that are watched, and the search for all watchers of a changed key. */
+
 import { type ByteString, prefixEnd } from "../../kv/index.ts";
+import { TextMap } from "../../platform/text-map.ts";
 
 export interface Span {
   /** Inclusive. */
@@ -52,14 +54,14 @@ function laterOf(a: ByteString | undefined, b: ByteString | undefined): ByteStri
  * one.
  */
 export class InterestIndex<Watching> {
-  readonly #byKey = new Map<ByteString, Watching[]>();
+  readonly #byKey = new TextMap<Watching[]>();
   readonly #byPrefix = new Map<number, Map<ByteString, Watching[]>>();
   readonly #spans = new Map<Watching, readonly Span[]>();
 
   add({ keys, prefixes, spans }: Interest, watching: Watching): void {
     for (const key of keys) addTo(this.#byKey, key, watching);
     for (const prefix of prefixes) {
-      const ofLength = this.#byPrefix.get(prefix.length) ?? new Map<ByteString, Watching[]>();
+      const ofLength = this.#byPrefix.get(prefix.length) ?? new TextMap<Watching[]>();
       this.#byPrefix.set(prefix.length, ofLength);
       addTo(ofLength, prefix, watching);
     }

@@ -5,6 +5,7 @@
  *
  * A collection is never empty between two operations, because it would lose its expiry.
  */
+
 import {
   collectionChangeSchema,
   ELEMENT_FIELDS,
@@ -23,6 +24,7 @@ import {
   type StreamChange,
 } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { badKey, badRequest, Parts, type RequestRefusal } from "../response/refusal.ts";
 
 type Change = Operation<ByteString>;
@@ -124,7 +126,7 @@ class Converter {
       const pick = { by: "name", names: removed } as const;
       return [{ kind: "take", key, of, pick, shows: "count" }, addition];
     }
-    const names = new Set(removed);
+    const names = new TextSet(removed);
     // An element that is added again is only counted as removed.
     const replaced = elements.map(({ name }) => name).filter((name) => names.delete(name));
     return [
@@ -146,7 +148,7 @@ class Converter {
     const values = add.map(({ value }) => this.#bytes(value));
     const push = { kind: "push", key, end: "last", values, onlyExisting: false } as const;
     if (removed.length === 0 || compilation === "0.3.0") return [...removals, push];
-    const taken = new Set(removed);
+    const taken = new TextSet(removed);
     let placeholder = 0;
     while (taken.has(String(placeholder))) placeholder += 1;
     const first = { by: "rank", first: 0, last: 0, reverse: false } as const;

@@ -3,8 +3,10 @@
  * of a queue looks for jobs, so many idle workers cost as much as one. The log decides who gets a
  * job, so nodes need not agree on an order.
  */
+
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, databaseOf } from "../../../kv/index.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 
 /**
@@ -39,7 +41,7 @@ const LOOK_MS = 250;
 
 export class QueueWaits {
   readonly #clock: Pick<Clock, "after">;
-  readonly #lines = new Map<ByteString, Line>();
+  readonly #lines = new TextMap<Line>();
   readonly #feed: ChangeFeed<ByteString>;
 
   constructor(parts: FeedParts, clock: Pick<Clock, "after">) {
@@ -99,7 +101,7 @@ export class QueueWaits {
   }
 
   #wakeAll(keys: Iterable<ByteString>): void {
-    for (const key of new Set(keys)) {
+    for (const key of new TextSet(keys)) {
       const line = this.#lines.get(key);
       if (line !== undefined) this.#wake(key, line, "changed");
     }

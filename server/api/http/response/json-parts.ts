@@ -87,7 +87,7 @@ function* bytesParts(bytes: ByteString): IterableIterator<Part> {
   yield isText ? '"' : '"}';
 }
 
-/** Joins parts to pieces that are worth sending. Only the last piece is shorter than LARGE_BYTES. */
+/** Joins parts to pieces that are worth sending. Only the last one is shorter than LARGE_BYTES. */
 export function* joined(parts: Iterable<Part>): IterableIterator<Buffer> {
   const buffers: Buffer[] = [];
   let text = "";

@@ -3,7 +3,9 @@
  * ways, and the store checks each operation against the state before all of them. All
  * operations on the jobs of one queue count as one write.
  */
+
 import { type ByteString, KeySet, type Operation, textOf } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 
 interface Span {
   readonly start: ByteString;
@@ -14,7 +16,7 @@ interface Span {
 export function isWrittenTwice(operations: readonly Operation[]): boolean {
   const keys = new KeySet(operations.length);
   let hasRanges = false;
-  let queues: Set<ByteString> | undefined;
+  let queues: TextSet | undefined;
   for (const operation of operations) {
     switch (operation.kind) {
       case "get":
@@ -26,7 +28,7 @@ export function isWrittenTwice(operations: readonly Operation[]): boolean {
       case "add-job":
       case "acknowledge-job": {
         const queue = textOf(operation.key);
-        queues ??= new Set();
+        queues ??= new TextSet();
         if (!queues.has(queue) && !keys.add(operation.key)) return true;
         queues.add(queue);
         break;
@@ -42,12 +44,12 @@ export function isWrittenTwice(operations: readonly Operation[]): boolean {
 
 /** The second acknowledgement would fail after the first change. */
 export function isAcknowledgedTwice(operations: readonly Operation[]): boolean {
-  let jobs: Set<ByteString> | undefined;
+  let jobs: TextSet | undefined;
   for (const operation of operations) {
     if (operation.kind !== "acknowledge-job") continue;
     // An id has a fixed length.
     const job = operation.receipt.id + textOf(operation.key);
-    jobs ??= new Set();
+    jobs ??= new TextSet();
     if (jobs.has(job)) return true;
     jobs.add(job);
   }

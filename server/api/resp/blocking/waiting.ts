@@ -7,9 +7,11 @@
  * What the log applies wakes them, so an election changes nothing. The log decides who gets an
  * element, so two nodes that disagree about the order do not lose or double any.
  */
+
 import { randomUUID } from "node:crypto";
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, type CollectionKind, databaseOf } from "../../../kv/index.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
@@ -67,11 +69,11 @@ export class Waiting {
   readonly #clock: WaitingParts["clock"];
   readonly #others: WaitingParts["others"];
   readonly #origin: string;
-  readonly #places = new Map<ByteString, Set<Place>>();
+  readonly #places = new TextMap<Set<Place>>();
   readonly #all = new Set<Place>();
   readonly #feed: ChangeFeed<ByteString>;
   /** Keys whose elements are left to other nodes for a moment. */
-  readonly #left = new Map<ByteString, Timer>();
+  readonly #left = new TextMap<Timer>();
   #isHooked = false;
   readonly #onLost: WaitingParts["onLost"];
   #check: Timer | undefined;
@@ -91,7 +93,7 @@ export class Waiting {
     const listener: ChangeListener<ByteString> = {
       isIdle: () => this.#all.size === 0,
       pick: (key) => (this.#places.has(key) ? key : undefined),
-      changed: (keys) => this.#serveAll([...new Set(keys)]),
+      changed: (keys) => this.#serveAll([...new TextSet(keys)]),
       gap: () => this.#serveAll([...this.#places.keys()]),
     };
     this.#feed = new ChangeFeed({ gateway, work }, listener);

@@ -3,8 +3,10 @@
  * in no log and on no disk. Each is sent once to everybody who subscribes at that moment, here and
  * at the other nodes (other-nodes.ts).
  */
+
 import type { Clock } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import { matches } from "../keys/glob.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { type Counts, type NameKind, Names } from "./names.ts";
@@ -19,9 +21,9 @@ export class Channels implements OwnChannels {
   readonly names = new Names();
   readonly others: OtherNodes;
   readonly #subscribers: Readonly<Record<NameKind, Map<ByteString, Set<Subscriber>>>> = {
-    channel: new Map(),
-    pattern: new Map(),
-    shard: new Map(),
+    channel: new TextMap(),
+    pattern: new TextMap(),
+    shard: new TextMap(),
   };
   readonly #bytes: Record<NameKind, number> = { channel: 0, pattern: 0, shard: 0 };
 
@@ -32,7 +34,7 @@ export class Channels implements OwnChannels {
   /** Returns false, and changes nothing, if there is no room for all of them. */
   subscribe(kind: NameKind, names: readonly ByteString[], subscriber: Subscriber): boolean {
     const all = this.#subscribers[kind];
-    const fresh = [...new Set(names)].filter((name) => all.get(name)?.has(subscriber) !== true);
+    const fresh = [...new TextSet(names)].filter((name) => all.get(name)?.has(subscriber) !== true);
     const bytes = fresh.reduce((sum, name) => sum + name.length + SUBSCRIPTION_BYTES, 0);
     const { patternBytesMax, channelBytesMax } = RESP_LIMITS;
     const most = kind === "pattern" ? patternBytesMax : channelBytesMax;
@@ -84,7 +86,7 @@ export class Channels implements OwnChannels {
 
   /** Returns the subscriptions of the clients of all nodes. */
   all(kind: NameKind): Counts {
-    const sum = new Map(this.names.of(kind));
+    const sum = new TextMap(this.names.of(kind));
     for (const names of this.others.names) {
       for (const [name, count] of names.of(kind)) sum.set(name, (sum.get(name) ?? 0) + count);
     }

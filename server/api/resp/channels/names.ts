@@ -1,5 +1,7 @@
 /** The names of channels and patterns to which somebody subscribes, with the number of those. */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { matches } from "../keys/glob.ts";
 
 /** `shard` is the separate set of channels of SSUBSCRIBE and SPUBLISH. */
@@ -15,9 +17,9 @@ export type Counts = ReadonlyMap<ByteString, number>;
 /** The channels and patterns to which one node subscribes. */
 export class Names {
   readonly #counts: Readonly<Record<NameKind, Map<ByteString, number>>> = {
-    channel: new Map(),
-    pattern: new Map(),
-    shard: new Map(),
+    channel: new TextMap(),
+    pattern: new TextMap(),
+    shard: new TextMap(),
   };
 
   of(kind: NameKind): Counts {

@@ -16,6 +16,7 @@ import {
   nameOf,
 } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import { literalPrefix, matchesKey } from "../keys/glob.ts";
 import type { NameKind } from "./names.ts";
@@ -91,8 +92,8 @@ export class Notifications {
   readonly #gateway: FeedParts["gateway"];
   readonly #feed: ChangeFeed<KeyEvents>;
   /** Each subscriber gets the events after the revision that it is mapped to. */
-  readonly #channels = new Map<ByteString, Map<EventSubscriber, number>>();
-  readonly #patterns = new Map<ByteString, Map<EventSubscriber, number>>();
+  readonly #channels = new TextMap<Map<EventSubscriber, number>>();
+  readonly #patterns = new TextMap<Map<EventSubscriber, number>>();
   /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
   #letters: string | undefined;
   /** The letters that each token has chosen. */
@@ -150,7 +151,7 @@ export class Notifications {
   #report(changes: readonly KeyEvents[]): void {
     if (!featuresAt(this.#gateway.reader.featureLevel).hasHistory) return;
     const merged: KeyEvents[] = [];
-    const lastOfKey = new Map<ByteString, KeyEvents>();
+    const lastOfKey = new TextMap<KeyEvents>();
     for (const events of changes) {
       const earlier = lastOfKey.get(events.key);
       // A collection that replaces a value comes before the deletion of that value.

@@ -5,6 +5,7 @@
 
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { ByteString } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type Action, beyondLimit } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
 import { RESP_LIMITS } from "../limits.ts";
@@ -43,10 +44,10 @@ export class Subscriptions implements EventSubscriber {
   readonly #send: (text: ByteString) => void;
   readonly #reply: Reply;
   readonly #isSilent: () => boolean;
-  readonly #names: Readonly<Record<NameKind, Set<ByteString>>> = {
-    channel: new Set(),
-    pattern: new Set(),
-    shard: new Set(),
+  readonly #names: Readonly<Record<NameKind, TextSet>> = {
+    channel: new TextSet(),
+    pattern: new TextSet(),
+    shard: new TextSet(),
   };
   #prepared: Prepared | undefined;
   #isClosed = false;

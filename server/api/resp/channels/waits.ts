@@ -5,7 +5,9 @@
  * This only decides about the order. A node that hears something too late, or never, lets somebody
  * wait a little longer, but loses no element.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 
 /** The positions are part of the format. */
 export const WAITED_KINDS = ["list", "sorted-set"] as const;
@@ -32,7 +34,7 @@ interface Remote {
 
 export class Waits {
   readonly #nodes = new Map<number, Map<number, Remote>>();
-  readonly #byKey = new Map<ByteString, Set<Remote>>();
+  readonly #byKey = new TextMap<Set<Remote>>();
   /** Called with the keys for which fewer clients wait now. */
   onEnd: (keys: readonly ByteString[]) => void = () => {};
 

@@ -1,6 +1,7 @@
 /** SINTER, SUNION, SDIFF, their forms that store the result, and SINTERCARD and ZINTERCARD. */
 
 import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { eachOf, keepSome } from "../execution/steps.ts";
 import { placeIn, safeInteger } from "../wire/numbers.ts";
@@ -31,13 +32,13 @@ export function* combine(
   sets: readonly ReadResult[],
   { weighted, aggregate } = NO_SCORES,
 ): Steps<readonly Element[] | undefined> {
-  let scores = new Map<ByteString, number>();
+  let scores = new TextMap<number>();
   for (const [at, set] of sets.entries()) {
     if (set.kind !== "elements" || set.isMore) return undefined;
     const isAdded = at === 0 || how === "union";
     if (!isAdded && scores.size === 0) continue;
     const earlier = scores;
-    if (how === "inter") scores = new Map();
+    if (how === "inter") scores = new TextMap();
     yield* keepSome(set, ({ name, score }) => {
       const before = earlier.get(name);
       const own = weighted(score, at);

@@ -1,5 +1,7 @@
 /** Commands for keys, independent of their values. */
+
 import type { ByteString, Expiry, KvRecord, StepResult } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type Action, type Bytes, fail, unknownPart } from "../action.ts";
 import type { Session } from "../connection/session.ts";
 import {
@@ -52,7 +54,7 @@ function countExisting(keys: readonly ByteString[]): Action {
 type ExpiryChange = "always" | "unset" | "set" | "later" | "earlier" | "set-earlier";
 
 function changeOf(options: readonly ByteString[]): ExpiryChange | Action {
-  const names = new Set(options.map((option) => option.toUpperCase()));
+  const names = new TextSet(options.map((option) => option.toUpperCase()));
   for (const name of names) {
     if (!["NX", "XX", "GT", "LT"].includes(name)) return fail(`ERR Unsupported option ${name}`);
   }

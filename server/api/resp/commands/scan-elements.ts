@@ -2,7 +2,9 @@
  * HSCAN, SSCAN and ZSCAN: a collection in several replies, in the order of its names. As in SCAN, a
  * cursor stands for a name that this node remembers, or finds again among all names.
  */
+
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { allMatching, TOO_SLOW_PATTERN } from "../keys/glob.ts";
 import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
@@ -130,7 +132,7 @@ function read(
 
 /** Up to which name the unfinished searches have come. */
 class CursorSearches {
-  readonly #names = new Map<string, ByteString | undefined>();
+  readonly #names = new TextMap<ByteString | undefined>();
 
   take(key: ByteString, cursor: number): ByteString | undefined {
     const name = this.#names.get(`${cursor} ${key}`);

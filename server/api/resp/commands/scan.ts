@@ -2,6 +2,7 @@
 
 import type { ByteString, KvReader, Steps } from "../../../kv/index.ts";
 import { keyIn, nameOf, prefixEnd } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import {
   type Action,
   fail,
@@ -221,7 +222,7 @@ class Scans {
       reply.bulks(keys);
       return;
     }
-    const matched = new Set(keys);
+    const matched = new TextSet(keys);
     const shown = wanted.filter(({ key }) => matched.has(key));
     reply.bulks(shown.flatMap(({ key, record }) => [key, typeOf(record)]));
   }

@@ -11,6 +11,7 @@ import {
   type StepResult,
   typeOfBytes,
 } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import {
   type Action,
   type Bytes,
@@ -248,7 +249,7 @@ function setWithExpiry(unit: typeof SECONDS, command: string) {
 
 export function pairsOf(words: readonly ByteString[]): { key: ByteString; value: ByteString }[] {
   // The last value of a repeated key counts, as if they were written one after the other.
-  const pairs = new Map<ByteString, ByteString>();
+  const pairs = new TextMap<ByteString>();
   for (let at = 0; at + 1 < words.length; at += 2) pairs.set(words[at] ?? "", words[at + 1] ?? "");
   return [...pairs].map(([key, value]) => ({ key, value }));
 }

@@ -3,7 +3,9 @@
  * a run begin and end together, so the clock is read twice for all of them. Their replies are one
  * text, which is only divided if it may contain an error.
  */
+
 import { type ByteString, type Keys, keyIn } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import type { Activity, Client, Failure, Finished, Meter } from "../../insight/index.ts";
 import type { Action } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
@@ -157,7 +159,13 @@ export class Observer implements Finished {
       ...(all ?? []).flatMap((sent) => keysOf(sent, this.#meters.of(sent.words[0]))),
       ...((this.#sent && this.#meters.written?.get(this.#sent.action)) ?? []),
     ];
-    return [...new Map(keys.map((each) => ["key" in each ? each.key : each, each])).values()];
+    const seen = new TextSet();
+    return keys.filter((each) => {
+      if (!("key" in each)) return true;
+      const isNew = !seen.has(each.key);
+      seen.add(each.key);
+      return isNew;
+    });
   }
 }
 

@@ -6,8 +6,10 @@
  * Invariant: a revision only moves over changes that the feed has shown. Keys that are no longer
  * followed keep their revisions, so the log still decides rightly.
  */
+
 import { type ByteString, databaseOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { UNSEEN, type Watched } from "../action.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -29,7 +31,7 @@ const ENTRY_BYTES = 200;
 export class WatchTable {
   readonly parts: TableParts;
   readonly feed: ChangeFeed<Change>;
-  readonly #byKey = new Map<ByteString, Set<WatchedKeys>>();
+  readonly #byKey = new TextMap<Set<WatchedKeys>>();
 
   constructor(parts: TableParts) {
     this.parts = parts;
@@ -70,7 +72,7 @@ export class WatchTable {
 
 /** The watched keys of one EXEC. */
 export class WatchedKeys implements Watched {
-  readonly revisions = new Map<ByteString, number>();
+  readonly revisions = new TextMap<number>();
   /** Undefined once a key may have changed, or the keys are not needed any more. */
   #table: WatchTable | undefined;
   /** The EXEC has failed, although no change is known. */
@@ -83,7 +85,7 @@ export class WatchedKeys implements Watched {
   /** WATCH is executed. A key that is watched already keeps its revision. */
   see(keys: readonly ByteString[], revision: number): void {
     const { revisions } = this;
-    const added = [...new Set(keys)].filter((key) => revisions.get(key) === UNSEEN);
+    const added = [...new TextSet(keys)].filter((key) => revisions.get(key) === UNSEEN);
     for (const key of added) revisions.set(key, revision);
     const table = this.#table;
     table?.add(this, added);

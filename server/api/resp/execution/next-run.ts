@@ -1,5 +1,7 @@
 /** Chooses the waiting commands of a connection that are executed as one run (runs.ts). */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type Action, weightOf } from "../action.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { isRepeatedAlone } from "../parts/sending.ts";
@@ -20,7 +22,7 @@ export function nextRun(
   let way: Way | undefined;
   let bytes = 0;
   let keys = 0;
-  let expiredNames: Set<ByteString> | undefined;
+  let expiredNames: TextSet | undefined;
   while (run.length < commandsMax) {
     const next = commandAt(run.length);
     if (next === undefined) return run;
@@ -39,13 +41,13 @@ export function nextRun(
     run.push(action);
     if (isAlone || ("isLast" in action && action.isLast === true)) return run;
     if (action.kind === "write" && action.expiredNames !== undefined) {
-      expiredNames ??= new Set();
+      expiredNames ??= new TextSet();
       for (const name of action.expiredNames) expiredNames.add(name);
     }
   }
   return run;
 }
 
-function mayUse({ action, words }: CompiledCommand, names: ReadonlySet<ByteString>): boolean {
+function mayUse({ action, words }: CompiledCommand, names: TextSet): boolean {
   return action.kind === "exec" || words.some((word) => names.has(word));
 }

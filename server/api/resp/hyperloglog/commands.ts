@@ -2,6 +2,7 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { progressed } from "../../../platform/progress.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { toWrite, valuesIn, writeIf } from "../commands/derived.ts";
@@ -27,10 +28,10 @@ const CORRUPTED = "INVALIDOBJ Corrupted HLL object detected";
 /** Returns the registers of the union, or the error. */
 function unionOf(values: Values): Registers | string {
   let union: Registers | undefined;
-  for (const value of new Set(values)) {
+  for (const value of new TextSet(values.map((one) => one ?? EMPTY))) {
     progressed();
-    if (value !== undefined && !isHyperLogLog(value)) return OTHER_STRING;
-    const registers = decode(value ?? EMPTY);
+    if (!isHyperLogLog(value)) return OTHER_STRING;
+    const registers = decode(value);
     if (registers === undefined) return CORRUPTED;
     if (union === undefined) union = registers;
     else mergeInto(union, registers);

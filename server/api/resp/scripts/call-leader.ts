@@ -1,6 +1,7 @@
 /** Sends scripts, and transactions with scripts, to the leader, and answers with its replies. */
 
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
@@ -104,8 +105,8 @@ function textsFor(
   const shas = units.flatMap(({ commands }) =>
     commands.flatMap(([name = "", sha = ""]) => (name.startsWith("evalsha") ? [sha] : [])),
   );
-  const known = [...new Set(shas)].flatMap((sha) => texts?.find(sha) ?? []);
-  return [...new Set([...calls.flatMap(({ sent }) => sent), ...known])];
+  const known = [...new TextSet(shas)].flatMap((sha) => texts?.find(sha) ?? []);
+  return [...new TextSet([...calls.flatMap(({ sent }) => sent), ...known])];
 }
 
 /** Whether the call has a SCRIPT LOAD, whose text the leader always needs. */

@@ -2,7 +2,9 @@
  * The text of a call: scripts, or transactions that contain some, on their way from the node that a
  * client uses to the leader.
  */
+
 import { type ByteString, databaseOf, type Keys, keyIn, nameOf } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import type { Protocol } from "../wire/reply.ts";
 
 /** What runs as a whole: one script, or the commands of a transaction. */
@@ -148,7 +150,7 @@ export function decodeCallText(text: ByteString): CallText {
     return {
       database: Number(database),
       commands,
-      watched: watches === "-" ? undefined : new Map(watched),
+      watched: watches === "-" ? undefined : new TextMap(watched),
     };
   });
   const wishes = word();

@@ -3,7 +3,9 @@
  * settings of a queue. A command on elements that changes nothing has the same reply until
  * the draft changes its key. The first execution has made that key a condition of the effects.
  */
+
 import type { ByteString, Draft } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import type { Action } from "../action.ts";
 import type { Command } from "../commands/command.ts";
 import type { Protocol } from "../wire/reply.ts";
@@ -29,7 +31,7 @@ export function isCachedGroup({ group }: Command): boolean {
 
 export class ReplyCache {
   readonly #draft: Pick<Draft, "hasChanged">;
-  readonly #byKey = new Map<ByteString, Cached[]>();
+  readonly #byKey = new TextMap<Cached[]>();
 
   constructor(draft: Pick<Draft, "hasChanged">) {
     this.#draft = draft;

@@ -1,6 +1,8 @@
 /** The scripts that a node knows, by the SHA-1 hash of their text. */
+
 import { createHash } from "node:crypto";
 import type { ByteString } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 
 /** Beyond these limits, the scripts of a kind that were not used for longest are forgotten. */
 export const KEPT_SCRIPTS = { loadedMax: 50_000, evaluatedMax: 5_000, bytesMax: 16 * 1024 * 1024 };
@@ -39,7 +41,7 @@ export class ScriptTexts {
   #evaluated = new RecentScripts(KEPT_SCRIPTS.evaluatedMax);
   /** A program relies on what it has loaded, so the scripts of EVAL must not push these out. */
   #loaded = new RecentScripts(KEPT_SCRIPTS.loadedMax);
-  readonly #hashes = new Map<ByteString, string>();
+  readonly #hashes = new TextMap<string>();
   /** The script that was used last. Calls of one script come in a row. */
   #newest: { readonly sha: string; readonly text: ByteString } | undefined;
 

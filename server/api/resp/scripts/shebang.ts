@@ -1,5 +1,7 @@
 /** The first line of a script, which can say what it needs: `#!lua flags=no-writes`. */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 
 export interface Heading {
   readonly isReadOnly: boolean;
@@ -23,7 +25,7 @@ export function shebangOf(text: ByteString): Heading | string {
   if (end === -1) return "ERR Invalid script shebang";
   const [engine = "", ...options] = text.slice(0, end).trim().split(/\s+/u);
   if (engine !== "#!lua") return `ERR Unexpected engine in script shebang: ${engine}`;
-  const flags = new Set<string>();
+  const flags = new TextSet();
   for (const option of options) {
     if (!option.startsWith("flags=")) return `ERR Unknown lua shebang option: ${option}`;
     for (const flag of option.slice("flags=".length).split(",")) flags.add(flag);

@@ -7,14 +7,16 @@
  * The node may see a change before the reply that proves it. So the changes of the keys that a run
  * writes are held back until the run ends.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import type { Action, Write } from "../action.ts";
 import { SureChanges } from "./sure-changes.ts";
 
 export class OwnChanges {
   /** For each key, the proven changes less the seen ones. Zero is not stored. */
-  readonly #balances = new Map<ByteString, number>();
-  #writing = new Set<ByteString>();
+  readonly #balances = new TextMap<number>();
+  #writing = new TextSet();
   /** Each function returns the keys that one revision of the run has changed. */
   readonly #proofs = new Set<() => readonly ByteString[]>();
 
@@ -40,7 +42,7 @@ export class OwnChanges {
 
   /** `keys` are those that the run may write, and whose changes the connection would be told. */
   beginRun(keys: readonly ByteString[]): void {
-    this.#writing = new Set(keys);
+    this.#writing = new TextSet(keys);
   }
 
   /** Returns the keys with changes that were held back, and were not the connection's own. */

@@ -3,6 +3,7 @@
  * left out in any doubt: if its result does not show a change, if it may have been created and
  * removed again, or if several writers share the revision and the key.
  */
+
 import type {
   ByteString,
   Operation,
@@ -10,6 +11,7 @@ import type {
   Step,
   StepResult,
 } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { writtenBy } from "../../access/needs.ts";
 import type { Bytes } from "../action.ts";
 
@@ -20,7 +22,7 @@ const REWRITING: ReadonlySet<string> = new Set(["add", "add-decimal", "set-expir
 
 export class SureChanges {
   /** `writer` is undefined once a second one has named the key. */
-  readonly #keys = new Map<ByteString, { writer: object | undefined; isSure: boolean }>();
+  readonly #keys = new TextMap<{ writer: object | undefined; isSure: boolean }>();
   #hasRange = false;
 
   /** `writer` stands for a command, a transaction or a script. */

@@ -7,9 +7,11 @@
  * some clients, such as Lettuce, ignore an invalidation of everything. The keys of a client with
  * prefixes are unknown, so that client is disconnected if the node cannot name every change.
  */
+
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
+import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
@@ -52,7 +54,7 @@ export class TrackingTable {
   readonly prefixes = new Prefixes<ClientCache>();
   readonly #parts: TableParts;
   /** The oldest first. */
-  readonly #keys = new Map<ByteString, TrackedKey>();
+  readonly #keys = new TextMap<TrackedKey>();
   readonly #byCache = new Map<ClientCache, Set<TrackedKey>>();
   readonly #feed: ChangeFeed<ByteString>;
   /** The keys that wait to be invalidated. */
@@ -204,7 +206,7 @@ export class TrackingTable {
     for (const [prefix, keys] of byPrefix) {
       for (const cache of this.prefixes.listenersOf(prefix)) {
         const told = keys.filter((key) => cache.mayRead(key) && !cache.excuses(key));
-        cache.invalidate([...new Set(told)]);
+        cache.invalidate([...new TextSet(told)]);
       }
     }
   }

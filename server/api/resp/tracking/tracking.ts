@@ -8,6 +8,7 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import type { Action } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
 import type { NodeLimits } from "../connection/request-size.ts";
@@ -44,7 +45,7 @@ export class Tracking implements ClientCache {
   readonly #accesses = new WeakMap<Action, KeyAccess>();
   readonly #own = new OwnChanges();
   /** The keys that the run in progress reads, and those of them that were invalidated meanwhile. */
-  #reading: ReadonlySet<ByteString> | undefined;
+  #reading: TextSet | undefined;
   #outdated: ByteString[] = [];
 
   constructor(options: TrackingOptions, parts: TrackingParts) {
@@ -102,7 +103,7 @@ export class Tracking implements ClientCache {
     const keys = mode === "bcast" ? reads.filter((key) => table.watches(this, key)) : reads;
     if (keys.length > node.limits.trackedAtOnceMax) this.#outdated = keys;
     else if (keys.length > 0) {
-      this.#reading = new Set(keys);
+      this.#reading = new TextSet(keys);
       if (mode !== "bcast") table.add(this, keys);
     }
     // The changes of a command that may wait cannot be held back.

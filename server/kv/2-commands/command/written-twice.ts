@@ -3,12 +3,13 @@
  * rely: the branches of one transaction exclude each other, deletions may overlap, and a deletion
  * in a later inner transaction may follow a put in an earlier one.
  */
+import { TextSet } from "../../../platform/text-map.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Keys, NestedOperation, NestedTransaction } from "./nested-transaction.ts";
 
 interface Written {
-  readonly puts: ReadonlySet<ByteString>;
+  readonly puts: TextSet;
   readonly deleted: Spans;
 }
 
@@ -18,7 +19,7 @@ export function writesTwice({ whenMet, otherwise }: NestedTransaction): boolean 
 
 /** Returns undefined if these operations write a key twice. */
 function writtenBy(operations: readonly NestedOperation[]): Written | undefined {
-  const puts = new Set<ByteString>();
+  const puts = new TextSet();
   const deleted = new Spans();
   for (const operation of operations) {
     if (operation.kind === "delete") deleted.add(spanOf(operation.keys));
@@ -28,7 +29,7 @@ function writtenBy(operations: readonly NestedOperation[]): Written | undefined 
     const first = writtenBy(operation.transaction.whenMet);
     const second = writtenBy(operation.transaction.otherwise);
     if (first === undefined || second === undefined) return undefined;
-    const inner = new Set([...first.puts, ...second.puts]);
+    const inner = new TextSet([...first.puts, ...second.puts]);
     for (const key of inner) if (puts.has(key) || deleted.has(key)) return undefined;
     for (const key of inner) puts.add(key);
     deleted.addAll(first.deleted);

@@ -9,6 +9,7 @@
  */
 
 import type { EvictionPolicy } from "../../../../clients/contract.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type ByteRange, keyRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -189,7 +190,7 @@ function leastOf(
   if (quota.evict === undefined) return quota;
   let bytes = quota.protectedBytes;
   let keys = quota.protectedKeys;
-  const seen = grown.length > 1 ? new Set<ByteString>() : undefined;
+  const seen = grown.length > 1 ? new TextSet() : undefined;
   for (const { key } of grown) {
     if (!beginsWith(key, quota.start) || seen?.has(textOf(key)) === true) continue;
     seen?.add(textOf(key));

@@ -3,7 +3,9 @@
  * records if they were executed now; negative if they free space. For a transaction, whose
  * operations write no key twice, the result is never too low.
  */
+
 import { unreachable } from "../../../../raft/index.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { Command } from "../../2-commands/command/command-decoder.ts";
 import type {
@@ -73,7 +75,7 @@ export function grownBy(keys: KeyStores, operation: Operation): readonly Grown[]
 
 /** Each operation on an absent stream counts the new stream's head. Counts that head only once. */
 export function grownTogether(keys: KeyStores, operations: readonly Operation[]): readonly Grown[] {
-  const created = new Set<string>();
+  const created = new TextSet();
   return operations.flatMap((operation) =>
     grownBy(keys, operation).map((grown) => {
       const isJob = operation.kind === "add-job";

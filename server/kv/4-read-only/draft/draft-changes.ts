@@ -5,6 +5,7 @@
  */
 
 import { progressed } from "../../../platform/progress.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 import { COLLECTION_PREFIX_BYTES } from "../../3-execution/formats/element-key.ts";
@@ -26,7 +27,7 @@ interface Former extends Pick<DraftChange, "record" | "isHiding"> {
 }
 
 export class DraftChanges {
-  readonly #byKey = new Map<ByteString, DraftChange>();
+  readonly #byKey = new TextMap<DraftChange>();
   #tree: ChangeNode | undefined;
   /** The changes that are not sorted into the tree yet, by the `groupOf` their key. */
   readonly #unsorted = new Map<number, DraftChange[]>();

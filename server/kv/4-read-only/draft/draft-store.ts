@@ -8,6 +8,7 @@
  */
 
 import type { ClusterTime } from "../../../../raft/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import {
   type ByteRange,
   isWholeDatabase,
@@ -65,7 +66,7 @@ export class DraftStore implements LoadedStore {
   /** Whether an expired record was treated as deleted. One entry may not delete all of them. */
   hasSeenDue = false;
   /** The read set: for each key, its revision in the base store, or 0 if the key is absent. */
-  readonly seen = new Map<ByteString, number>();
+  readonly seen = new TextMap<number>();
   /** The approximate memory of `seen`, including the conditions that are made from it. */
   seenBytes = 0;
   #keptSeen = { count: 0, bytes: 0 };

@@ -4,6 +4,7 @@
  * A scan remembers the stretches in which all records were hidden by changes, and later scans jump
  * over those stretches. Otherwise, a thousand pops would cost half a million visits.
  */
+import { TextMap } from "../../../platform/text-map.ts";
 import { pooledRangeOf, recentTextOf } from "../../1-store/bytes/byte-range.ts";
 import { keyIn } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -25,8 +26,8 @@ type Jumps = Map<ByteString, ByteString>;
 export class MergedScan {
   readonly #base: Pick<RecordView, "scan">;
   readonly #changes: DraftChanges;
-  readonly #forward: Jumps = new Map();
-  readonly #backward: Jumps = new Map();
+  readonly #forward: Jumps = new TextMap();
+  readonly #backward: Jumps = new TextMap();
 
   constructor(base: Pick<RecordView, "scan">, changes: DraftChanges) {
     this.#base = base;

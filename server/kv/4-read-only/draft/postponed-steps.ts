@@ -4,6 +4,7 @@
  * again, only the log executes the write.
  */
 
+import { TextMap } from "../../../platform/text-map.ts";
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
@@ -19,7 +20,7 @@ export interface Postponed {
 }
 
 export class PostponedSteps {
-  readonly #byKey = new Map<ByteString, Postponed[]>();
+  readonly #byKey = new TextMap<Postponed[]>();
   /** The steps that were executed since `keep`. */
   #executed: Postponed[] = [];
   readonly #execute: (step: Postponed) => void;

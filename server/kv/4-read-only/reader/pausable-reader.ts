@@ -3,6 +3,7 @@
  * needed. Until its first pause the reader uses the current stores, so a small read pins nothing.
  */
 
+import { TextMap } from "../../../platform/text-map.ts";
 import {
   type ByteRange,
   compareRanges,
@@ -68,7 +69,7 @@ export class PausableReader {
     const stores = this.#present();
     const keyCounts = DATABASES.map((database) => this.countKeys(keyIn(database, ""), undefined));
     const historyBytes = historyBytesOf(stores);
-    this.#held = { ...holdAll(stores), stores, keyCounts, historyBytes, ranks: new Map() };
+    this.#held = { ...holdAll(stores), stores, keyCounts, historyBytes, ranks: new TextMap() };
   }
 
   release(): void {

@@ -3,6 +3,7 @@
  * writes must wait for them (server/replica/requests/evictions.ts). `apply` checks every victim
  * again, so nothing here affects safety or the meaning of the log.
  */
+import { TextMap } from "../../../platform/text-map.ts";
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer } from "../../1-store/bytes/bytes.ts";
 import { weightOfKey } from "../../1-store/records/key-length.ts";
@@ -43,7 +44,7 @@ export interface Eviction {
 class Backlog {
   readonly quota: LiveQuota;
   /** The victims whose command has not ended, and their size. */
-  readonly #named = new Map<ByteString, number>();
+  readonly #named = new TextMap<number>();
   #namedBytes = 0;
   /** The lowest usage so far, but at least the limit. A lowered quota begins far above it. */
   #lowestBytes = Number.POSITIVE_INFINITY;

@@ -3,33 +3,40 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../../kv/index.ts";
 import { LEVEL_7, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
-import { REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 type Words = readonly string[];
 
-const VALUE_BYTES = 2 * 1024 * 1024;
-/** So many values exceed the limit, also with the excess that a block may have. */
-const COUNT = (2.5 * REPLY_BYTES_MAX) / VALUE_BYTES;
+const VALUE_BYTES = 200_000;
+const COUNT = 5;
+const REPLY_BYTES_MAX = 4 * VALUE_BYTES;
 
+/** As a leader with little memory does, the gateway refuses a command whose result is too large. */
 async function talkerAt(level: number): Promise<Talker> {
   const talker = new Talker();
-  talker.gateway.raiseLevel(level);
+  const { gateway } = talker;
+  const submit = gateway.submit.bind(gateway);
+  gateway.submit = (command, forward, done) => {
+    const result = gateway.reader.refusalByMemory(command, REPLY_BYTES_MAX);
+    if (result === undefined) submit(command, forward, done);
+    else done({ kind: "applied", result });
+  };
+  gateway.raiseLevel(level);
   const command = encodePut({ key: "k", value: Buffer.alloc(VALUE_BYTES, 1), type: "text" });
   await new Promise((resolve) => talker.gateway.submit(command, true, resolve));
   await talker.command("SET", "small", "1");
   return talker;
 }
 
-/** Returns the reply to EXEC after a write, and `count` times the command. */
-async function transact(talker: Talker, words: Words, count = COUNT): Promise<string> {
-  const queued = [["MULTI"], ["SET", "other", "1"], ...Array.from({ length: count }, () => words)];
+/** Returns the reply to EXEC after a write, and several times the command. */
+async function transact(talker: Talker, words: Words): Promise<string> {
+  const queued = [["MULTI"], ["SET", "other", "1"], ...Array.from({ length: COUNT }, () => words)];
   await talker.say(queued.map(encode).join(""));
   return talker.command("EXEC");
 }
 
-function replies(reply: string, count = COUNT): string {
-  return `*${count + 1}\r\n+OK\r\n${reply.repeat(count)}`;
+function replies(reply: string): string {
+  return `*${COUNT + 1}\r\n+OK\r\n${reply.repeat(COUNT)}`;
 }
 
 const FAILING: readonly (readonly [Words, string])[] = [
@@ -54,7 +61,8 @@ test("short replies about a large value count as they are", async () => {
   const cases: readonly (readonly [Words, string])[] = [
     [["BITCOUNT", "k", "10", "19"], ":10\r\n"],
     [["BITPOS", "k", "1", "-2"], `:${8 * VALUE_BYTES - 9}\r\n`],
-    [["BITPOS", "k", "1"], ":7\r\n"],
+    [["BITCOUNT", "k"], `:${VALUE_BYTES}\r\n`],
+    [["OBJECT", "ENCODING", "k"], "$3\r\nraw\r\n"],
   ];
   for (const [words, reply] of cases) assert.equal(await transact(talker, words), replies(reply));
 });
