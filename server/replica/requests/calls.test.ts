@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallRunner, Calls } from "./calls.ts";
+import { WaitingList } from "./waiting-list.ts";
 
 /** Calls that add to one number, which others may change. The result says what they saw. */
 const NOTHING_LONG = {
   longWork: { attempt: () => assert.fail("no call is long") },
   defer: () => assert.fail("no call is long"),
 };
+
+function newList(refused: string[] = []): WaitingList<number> {
+  const refuse = (_waiter: unknown, reason: string): void => void refused.push(reason);
+  const deps = { requestClock: { now: () => 0 }, askTurn: () => {}, refuse };
+  return new WaitingList(deps, { patienceMs: 1_000, whenLate: "overloaded" });
+}
 
 function setUp() {
   const state = { number: 0 };
@@ -24,7 +31,9 @@ function setUp() {
       };
     },
   };
+  const waiting = newList(answers);
   const calls = new Calls<number>({
+    waiting,
     hold: () => assert.fail("no call waits for evictions"),
     room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
@@ -37,7 +46,7 @@ function setUp() {
   });
   const add = (id: number): void => {
     const waiter = { kind: "forwarded", from: 1, incarnation: 1, id } as const;
-    calls.add({ command: Uint8Array.of(0), waiter, patientUntilMs: 1_000 });
+    waiting.add(Uint8Array.of(0), waiter);
   };
   /** Applies effects as the log does: only if the number is still the one that was seen. */
   const apply = (effects: ReturnType<typeof calls.run>): void => {
@@ -47,7 +56,7 @@ function setUp() {
     if (result === seen) state.number += more;
     effects.waiter.done({ kind: "applied", result });
   };
-  return { state, answers, calls, add, apply };
+  return { state, answers, calls, waiting, add, apply };
 }
 
 test("calls wait until the effects of those before them are applied", () => {
@@ -80,21 +89,22 @@ test("calls run again, and alone, if something changed that they had seen", () =
 });
 
 test("calls whose outcome is unknown do not run again", () => {
-  const { answers, calls, add } = setUp();
+  const { answers, calls, waiting, add } = setUp();
   add(1);
   const effects = calls.run(false);
   assert.ok(typeof effects === "object");
   effects.waiter.done({ kind: "unknown", reason: "leadership-lost" });
   assert.deepEqual(answers, ["1: unknown"]);
-  assert.equal(calls.size, 0);
+  assert.equal(waiting.size, 0);
 });
 
-test("a call that waited too long is given back", () => {
-  const { calls, add } = setUp();
+test("a call that waited too long is refused", () => {
+  const { answers, waiting, add } = setUp();
   add(1);
-  assert.equal(calls.take(999).length, 0);
-  assert.equal(calls.take(1_000).length, 1);
-  assert.equal(calls.size, 0);
+  waiting.refuseLate(999);
+  assert.deepEqual([answers, waiting.size], [[], 1]);
+  waiting.refuseLate(1_000);
+  assert.deepEqual([answers, waiting.size], [["overloaded"], 0]);
 });
 
 test("calls without effects that do not fit together run in turns of their own", () => {
@@ -110,7 +120,9 @@ test("calls without effects that do not fit together run in turns of their own",
   };
   let answered = 0;
   let turns = 0;
+  const waiting = newList();
   const calls = new Calls({
+    waiting,
     hold: () => assert.fail("no call waits for evictions"),
     room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
@@ -119,7 +131,7 @@ test("calls without effects that do not fit together run in turns of their own",
     askTurn: () => turns++,
   });
   const waiter = { kind: "forwarded", from: 1, incarnation: 1, id: 1 } as const;
-  for (const _ of [1, 2]) calls.add({ command: Uint8Array.of(0), waiter, patientUntilMs: 1_000 });
+  for (const _ of [1, 2]) waiting.add(Uint8Array.of(0), waiter);
   turns = 0;
   calls.run(true);
   assert.deepEqual([answered, turns], [1, 1]);

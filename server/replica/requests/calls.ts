@@ -12,11 +12,12 @@
  *   no kind starves: those for trials.ts, and those that may lack room beside a cache.
  */
 
-import { assert, type MonotonicMs } from "../../../raft/index.ts";
+import { assert } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { ResultRoom } from "./result-room.ts";
 import { type DerivedWaiter, isLogged, type LoggedOrigin, type Waiter } from "./waiter.ts";
+import type { Waiting, WaitingList } from "./waiting-list.ts";
 
 /** What some calls did on a state that has not changed yet. */
 export interface CallsRun<Result> {
@@ -73,18 +74,6 @@ export interface CallRunner<Result> {
   executionOf(reply: string, result: Result): Execution<Result>;
 }
 
-/** Why a command that is no call needs the state after everything in the log. */
-export type Need = "trial" | "room";
-
-export interface Waiting<Result> {
-  readonly command: Uint8Array;
-  readonly waiter: Waiter<Result>;
-  readonly patientUntilMs: MonotonicMs;
-  /** Undefined for a call. */
-  readonly needs?: Need | undefined;
-  readonly isLong?: boolean;
-}
-
 /** The effects of some calls, to be appended, and what then happens. */
 export interface Effects<Result> {
   readonly command: Uint8Array;
@@ -93,6 +82,7 @@ export interface Effects<Result> {
 }
 
 interface Deps<Result> {
+  readonly waiting: WaitingList<Result>;
   readonly runner: CallRunner<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt">;
   readonly room: Pick<ResultRoom, "bytes">;
@@ -109,7 +99,7 @@ const TOGETHER_MAX = 1_024;
 
 export class Calls<Result> {
   readonly #deps: Deps<Result>;
-  #waiting: Waiting<Result>[] = [];
+  readonly #waiting: WaitingList<Result>;
   /** The calls whose effects are not applied yet. */
   #running: readonly Waiting<Result>[] | undefined;
   /** The next calls need the state after everything in the log. */
@@ -117,34 +107,28 @@ export class Calls<Result> {
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
-  }
-
-  get size(): number {
-    return this.#waiting.length;
+    this.#waiting = deps.waiting;
   }
 
   /** Other writes have to wait until the next calls have run. */
   get needsAlone(): boolean {
-    return this.#needsAlone && this.#running === undefined && this.#waiting.length > 0;
+    return this.#needsAlone && this.#running === undefined && this.#waiting.size > 0;
   }
 
   isCall(command: Uint8Array): boolean {
     return this.#deps.runner?.isCall(command) === true;
   }
 
-  add(call: Waiting<Result>): void {
-    this.#waiting.push(call);
-    this.#deps.askTurn();
-  }
-
   /** The calls that wait now run before it. */
-  addLong(call: Waiting<Result>): void {
-    this.#waiting.push({ ...call, patientUntilMs: Infinity, isLong: true });
-    this.#deps.askTurn();
+  addLong({ command, waiter }: Waiting<Result>): void {
+    this.#waiting.add(command, waiter, "long", Number.POSITIVE_INFINITY);
   }
 
   get hasLong(): boolean {
-    return this.#running?.[0]?.isLong === true || this.#waiting.some(({ isLong }) => isLong);
+    return (
+      this.#running?.[0]?.needs === "long" ||
+      this.#waiting.writes.some(({ needs }) => needs === "long")
+    );
   }
 
   /**
@@ -152,16 +136,18 @@ export class Calls<Result> {
    * Those that do not fit run in a later turn, also if these had no effects, so that heartbeats are
    * sent in between. `isAlone`: all writes that the leader has accepted are applied.
    */
-  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | Need | undefined {
-    const [next] = this.#waiting;
+  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | "room" | undefined {
+    const [next] = this.#waiting.writes;
     if (this.#running !== undefined || next === undefined) return undefined;
-    const load = next.needs === undefined ? this.#deps.runner?.load : undefined;
+    const { needs } = next;
+    const isCall = needs === undefined || needs === "long";
+    const load = isCall ? this.#deps.runner?.load : undefined;
     if (load !== undefined && !this.#deps.longWork.attempt(load)) return undefined;
-    this.#needsAlone ||= next.needs !== undefined || next.isLong === true || !areQuotasKnown;
+    this.#needsAlone ||= needs !== undefined || !areQuotasKnown;
     if (this.#needsAlone && !isAlone) return undefined;
-    if (next.needs !== undefined) return next.needs;
-    if (next.isLong !== true) {
-      const short = this.#waiting.filter((one) => one.needs === undefined && one.isLong !== true);
+    if (!isCall) return needs;
+    if (needs === undefined) {
+      const short = this.#waiting.writes.filter((one) => one.needs === undefined);
       return this.#run(short.slice(0, TOGETHER_MAX), isAlone, false);
     }
     let effects: Effects<Result> | undefined;
@@ -191,27 +177,31 @@ export class Calls<Result> {
     this.#needsAlone = run === "alone";
     if (run === "alone") return undefined;
     if (run === "long") {
-      const call = this.#waiting.shift();
-      if (call !== undefined) defer(call.command, call.waiter);
+      for (const call of this.#waiting.take((one) => one === first[0]))
+        defer(call.command, call.waiter);
       askTurn();
       return undefined;
     }
     const calls = run.ran.flatMap((at) => first[at] ?? []);
     const held = run.held?.flatMap((at) => first[at] ?? []) ?? [];
     const gone = new Set(calls.concat(held));
-    this.#waiting = this.#waiting.filter((call) => !gone.has(call));
+    this.#waiting.take((call) => gone.has(call));
     for (const call of held) this.#deps.hold(call);
     if (run.command !== undefined) return this.#effects(run.command, run, calls);
-    if (this.#waiting.length > 0) this.#deps.askTurn();
+    if (this.#waiting.size > 0) this.#deps.askTurn();
     this.#settle(calls, run.answers(undefined) ?? []);
     return undefined;
   }
 
   /** Offers each command with this need, in their order. Those that `tries` declines stay. */
-  offer(need: Need, tries: (write: Waiting<Result>) => boolean): void {
+  offer(
+    need: "trial" | "room",
+    tries: (write: Waiting<Result>) => boolean,
+  ): readonly Waiting<Result>[] {
     this.#needsAlone = false;
-    this.#waiting = this.#waiting.filter((write) => write.needs !== need || !tries(write));
-    if (this.#waiting.length > 0) this.#deps.askTurn();
+    const taken = this.#waiting.take((write) => write.needs === need && tries(write));
+    if (this.#waiting.size > 0) this.#deps.askTurn();
+    return taken;
   }
 
   #effects(
@@ -222,7 +212,7 @@ export class Calls<Result> {
     this.#running = calls;
     const done = (outcome: WriteOutcome<Result>): void => {
       this.#running = undefined;
-      if (this.#waiting.length > 0) this.#deps.askTurn();
+      if (this.#waiting.size > 0) this.#deps.askTurn();
       if (outcome.kind !== "applied") {
         for (const { waiter } of calls) this.#deps.answer(waiter, outcome);
         return;
@@ -230,10 +220,7 @@ export class Calls<Result> {
       const results = run.answers(outcome.result);
       this.#needsAlone = results === undefined;
       if (results !== undefined) this.#settle(calls, results);
-      else {
-        this.#waiting = [...calls, ...this.#waiting];
-        this.#deps.askTurn();
-      }
+      else this.#waiting.putBack(calls);
     };
     const origins: LoggedOrigin[] = [];
     calls.forEach(({ waiter }, position) => {
@@ -241,7 +228,7 @@ export class Calls<Result> {
       const reply = run.loggedReplyOf(position);
       if (reply !== undefined) origins.push({ waiter, reply });
     });
-    const isLong = calls[0]?.isLong === true;
+    const isLong = calls[0]?.needs === "long";
     return { command, isLong, waiter: { kind: "derived", origins, done } };
   }
 
@@ -250,28 +237,5 @@ export class Calls<Result> {
       const result = results[at];
       if (result !== undefined) this.#deps.answer(waiter, { kind: "applied", result });
     }
-  }
-
-  /** Removes and returns the waiting calls of these waiters. */
-  takeOf(isMeant: (waiter: Waiter<Result>) => boolean): readonly Waiting<Result>[] {
-    const taken = this.#waiting.filter(({ waiter }) => isMeant(waiter));
-    if (taken.length > 0) this.#waiting = this.#waiting.filter(({ waiter }) => !isMeant(waiter));
-    return taken;
-  }
-
-  /** Removes and returns the waiting calls that are long work. */
-  takeLong(): readonly Waiting<Result>[] {
-    const long = this.#waiting.filter(({ isLong }) => isLong === true);
-    if (long.length > 0) this.#waiting = this.#waiting.filter(({ isLong }) => isLong !== true);
-    return long;
-  }
-
-  /** Returns the calls that did nothing yet, because another node leads or they waited too long. */
-  take(nowMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
-    const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
-    if (late.length > 0) {
-      this.#waiting = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs > nowMs);
-    }
-    return late;
   }
 }

@@ -2,12 +2,12 @@
  * Decides when the leader proposes evictions, and holds the writes that must wait for them
  * (docs/design/eviction.md). The other nodes tell the leader which keys were read.
  */
-import type { MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import type { RaftNode } from "../../../raft/index.ts";
 import type { Quota } from "../options.ts";
 import type { KeysRead } from "../peer/index.ts";
-import type { Waiting } from "./calls.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
 import type { Proposer } from "./proposer.ts";
+import type { Waiting, WaitingList } from "./waiting-list.ts";
 
 export interface EvictionsDeps {
   readonly node: Pick<RaftNode, "role" | "leaderId">;
@@ -24,7 +24,7 @@ const UNDER_WAY_MAX = 4;
 export class Evictions<Result> {
   readonly #deps: EvictionsDeps;
   readonly #proposer: Pick<Proposer<Result>, "add" | "batch">;
-  #held: Waiting<Result>[] = [];
+  readonly #held: WaitingList<Result>;
   #underWay = 0;
   /** Whether victims get an entry of their own. Otherwise they join the next write. */
   #isPressing = false;
@@ -33,35 +33,30 @@ export class Evictions<Result> {
   /** Set until the next tick after an eviction was refused, as it would be again at once. */
   #isPaused = false;
 
-  constructor(deps: EvictionsDeps, proposer: Pick<Proposer<Result>, "add" | "batch">) {
+  constructor(
+    deps: EvictionsDeps,
+    proposer: Pick<Proposer<Result>, "add" | "batch">,
+    held: WaitingList<Result>,
+  ) {
+    this.#held = held;
     this.#deps = deps;
     this.#proposer = proposer;
-  }
-
-  /** The number of writes that wait. */
-  get size(): number {
-    return this.#held.length;
-  }
-
-  hold(write: Waiting<Result>): void {
-    this.#held.push(write);
-    this.#deps.askTurn();
   }
 
   /** Called in a turn of the leader. Returns the writes that need not wait any longer. */
   advance(rules: EvictionRules): readonly Waiting<Result>[] {
     const { quota } = this.#deps;
-    const [first] = this.#held;
+    const [first] = this.#held.writes;
     const hasWrites = first !== undefined || this.#proposer.batch.size > 0;
     const isWanted = this.#isPressing || hasWrites || rules.isBehind;
     if (isWanted && !this.#isPaused && this.#underWay < UNDER_WAY_MAX) this.#propose(rules);
     if (first === undefined || rules.isBehind || quota?.isCrowded === true) return [];
-    return quota?.waitOf?.(first.command, 0) === "evictions" ? [] : this.#held.splice(0);
+    return quota?.waitOf?.(first.command, 0) === "evictions" ? [] : this.#held.take();
   }
 
   #propose(rules: EvictionRules): void {
     const { askTurn } = this.#deps;
-    const eviction = rules.next(this.#held.length > 0);
+    const eviction = rules.next(this.#held.size > 0);
     this.#hasSearched = eviction !== undefined;
     this.#isPressing = rules.isDue;
     if (this.#isPressing) askTurn();
@@ -74,7 +69,7 @@ export class Evictions<Result> {
         eviction.ended();
         this.#underWay -= 1;
         this.#isPaused ||= kind !== "applied";
-        if (this.#isPressing || this.#held.length > 0 || rules.isBehind) askTurn();
+        if (this.#isPressing || this.#held.size > 0 || rules.isBehind) askTurn();
       },
     });
   }
@@ -89,7 +84,7 @@ export class Evictions<Result> {
       rules.noteReads(hashes);
       this.#isPressing ||= !this.#hasSearched && rules.isDue;
       this.#hasSearched = false;
-      if (this.#isPressing || this.#held.length > 0) askTurn();
+      if (this.#isPressing || this.#held.size > 0) askTurn();
       return;
     }
     rules.forget();
@@ -100,12 +95,5 @@ export class Evictions<Result> {
   heard({ hashes }: KeysRead): void {
     const { eviction: rules, node } = this.#deps;
     if (node.role === "leader" && rules?.isOn === true) rules.noteReads(hashes);
-  }
-
-  /** Removes the writes that have waited too long; without a time, all of them. */
-  take(nowMs: MonotonicMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
-    const late = this.#held.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
-    if (late.length > 0) this.#held = this.#held.filter((write) => write.patientUntilMs > nowMs);
-    return late;
   }
 }

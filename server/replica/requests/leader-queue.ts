@@ -1,6 +1,6 @@
 /**
  * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
- * once. The others wait in one of four places:
+ * once. The others wait in one of four lists (waiting-list.ts):
  *
  * - with the calls (calls.ts), if the leader must run or check the command on the newest state;
  * - with the long commands (long-commands.ts), which take turns;
@@ -10,10 +10,11 @@
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import { LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Transport } from "../peer/index.ts";
-import { type CallRunner, Calls, type Waiting } from "./calls.ts";
+import { type CallRunner, Calls } from "./calls.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
 import { Evictions, type EvictionsDeps } from "./evictions.ts";
 import { LongCommands, type LongRules } from "./long-commands.ts";
@@ -21,6 +22,7 @@ import type { Proposer, ProposerDeps, Unproposed } from "./proposer.ts";
 import type { ResultRoom } from "./result-room.ts";
 import type { Trials } from "./trials.ts";
 import { isFencedOff, type Waiter } from "./waiter.ts";
+import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 
 export interface LeaderQueueDeps<Result>
   extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
@@ -32,7 +34,7 @@ export interface LeaderQueueDeps<Result>
   readonly room: Pick<ResultRoom, "bytes">;
 }
 
-interface Parts<Result> {
+interface Parts<Result> extends WaitingDeps<Result> {
   readonly proposer: Proposer<Result>;
   readonly trials: Trials;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
@@ -40,32 +42,49 @@ interface Parts<Result> {
 
 /** A command is refused before its origin gives up, so that the client learns a certain outcome. */
 const PATIENCE_PART = 3 / 4;
+/** Commands that other nodes have forwarded are in no account of this node. */
+const LONG_BYTES_MAX = Math.min(256 * 1024 * 1024, (2 / 3) * ACCOUNT_BYTES);
 
 export class LeaderQueue<Result> {
   readonly long: LongCommands<Result>;
+  readonly longList: WaitingList<Result>;
   readonly evictions: Evictions<Result>;
   readonly #deps: LeaderQueueDeps<Result>;
   readonly #parts: Parts<Result>;
   readonly #calls: Calls<Result>;
-  /** Writes that wait until the calls before them have run alone. */
-  #behindCalls: Waiting<Result>[] = [];
+  readonly #withCalls: WaitingList<Result>;
+  readonly #forEvictions: WaitingList<Result>;
+  /** Writes that wait until the calls before them have run alone. Late ones go on all the same. */
+  readonly #behindCalls: WaitingList<Result>;
   /** A write may have to wait for evictions repeatedly, and keeps its first deadline. */
   readonly #heldUntilMs = new WeakMap<Waiter<Result>, MonotonicMs>();
 
   constructor(deps: LeaderQueueDeps<Result>, parts: Parts<Result>) {
     this.#deps = deps;
     this.#parts = parts;
-    const { longWork, room, service, askTurn } = deps;
+    const { longWork, room, service, askTurn, requestTimeoutMs } = deps;
     const { proposer, answer } = parts;
-    this.evictions = new Evictions(deps, proposer);
+    const patienceMs = PATIENCE_PART * requestTimeoutMs;
+    const listOf = (ms: number, whenLate: Refusal) =>
+      new WaitingList(parts, { patienceMs: ms, whenLate });
+    this.#withCalls = listOf(requestTimeoutMs, "overloaded");
+    this.#behindCalls = listOf(service.patienceMs, "overloaded");
+    this.#forEvictions = listOf(patienceMs, "overloaded");
+    this.longList = new WaitingList(parts, {
+      patienceMs,
+      whenLate: "overloaded",
+      room: { bytesMax: LONG_BYTES_MAX, whenFull: "overloaded" },
+    });
+    this.evictions = new Evictions(deps, proposer, this.#forEvictions);
     this.#calls = new Calls({
       runner: deps.calls,
       longWork,
       room,
       answer,
       hold: (call) => this.#hold(call),
-      defer: (command, waiter) => this.addLong(command, waiter),
+      defer: (command, waiter) => this.longList.add(command, waiter),
       askTurn,
+      waiting: this.#withCalls,
     });
     this.long = new LongCommands({
       rules: deps.longRules,
@@ -84,43 +103,34 @@ export class LeaderQueue<Result> {
       refusalOf: (command) =>
         service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, waiter, asOf) => proposer.proposeAlone(part, waiter, asOf),
+      waiting: this.longList,
     });
   }
 
   get size(): number {
-    return this.#calls.size + this.#behindCalls.length + this.long.size + this.evictions.size;
+    return this.#withCalls.size + this.#behindCalls.size + this.long.size + this.#forEvictions.size;
   }
 
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
+    const { node, longRules, eviction } = this.#deps;
     const { trials, proposer } = this.#parts;
-    const isCall = this.#calls.isCall(command);
-    if (longRules?.isLarge(command) === true) this.addLong(command, waiter);
-    else if (!isCall && this.#deps.eviction?.isOn === true && this.#holds(command, waiter)) return;
-    else if (isCall || trials.isNeeded(command, node.term)) {
-      const patientUntilMs = clock.now() + requestTimeoutMs;
-      this.#calls.add({ command, waiter, patientUntilMs, needs: isCall ? undefined : "trial" });
-    } else if (this.#calls.needsAlone) {
-      const patientUntilMs = clock.now() + service.patienceMs;
-      this.#behindCalls.push({ command, waiter, patientUntilMs });
-    } else proposer.add(command, waiter);
-  }
-
-  addLong(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { requestClock, requestTimeoutMs } = this.#deps;
-    const patientUntilMs = requestClock.now() + PATIENCE_PART * requestTimeoutMs;
-    this.long.add({ command, waiter, patientUntilMs });
+    if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
+    else if (this.#calls.isCall(command)) this.#withCalls.add(command, waiter);
+    else if (eviction?.isOn === true && this.#holds(command, waiter)) return;
+    else if (trials.isNeeded(command, node.term)) this.#withCalls.add(command, waiter, "trial");
+    else if (this.#calls.needsAlone) this.#behindCalls.add(command, waiter);
+    else proposer.add(command, waiter);
   }
 
   /** Called in each turn in which this node may propose. */
   advance(appliedIndex: LogIndex, transport: Pick<Transport<Result>, "isBehindWithResults">): void {
     const { eviction } = this.#deps;
-    const isEvicting = eviction !== undefined && (eviction.isOn || this.evictions.size > 0);
+    const isEvicting = eviction !== undefined && (eviction.isOn || this.#forEvictions.size > 0);
     // Otherwise scripts would run only to find that they must wait.
-    if (isEvicting && this.#calls.size > 0 && eviction.isBehind) this.#evict(eviction);
+    if (isEvicting && this.#withCalls.size > 0 && eviction.isBehind) this.#evict(eviction);
     if (this.long.size > 0) this.long.advance();
     // While results wait, the loop asks for another turn.
-    if (this.#calls.size > 0 && transport.isBehindWithResults?.() !== true) {
+    if (this.#withCalls.size > 0 && transport.isBehindWithResults?.() !== true) {
       this.#runCalls(appliedIndex);
     }
     if (isEvicting) this.#evict(eviction);
@@ -146,12 +156,10 @@ export class LeaderQueue<Result> {
   }
 
   #hold({ command, waiter }: Unproposed<Result>, wait: "log" | "evictions" = "evictions"): void {
-    const { requestClock, requestTimeoutMs } = this.#deps;
-    const patientUntilMs =
-      this.#heldUntilMs.get(waiter) ?? requestClock.now() + PATIENCE_PART * requestTimeoutMs;
-    this.#heldUntilMs.set(waiter, patientUntilMs);
-    if (wait === "log") this.#calls.add({ command, waiter, patientUntilMs, needs: "room" });
-    else this.evictions.hold({ command, waiter, patientUntilMs });
+    const untilMs = this.#heldUntilMs.get(waiter) ?? this.#forEvictions.patientUntilMs;
+    this.#heldUntilMs.set(waiter, untilMs);
+    if (wait === "log") this.#withCalls.add(command, waiter, "room", untilMs);
+    else this.#forEvictions.add(command, waiter, undefined, untilMs);
   }
 
   /** Whether a call has waited for the state at this index. */
@@ -160,47 +168,37 @@ export class LeaderQueue<Result> {
   }
 
   tick(nowMs: MonotonicMs): void {
-    const { service, askTurn } = this.#deps;
     this.evictions.tick();
-    const late = [
-      ...this.#calls.take(nowMs),
-      ...this.long.takeLate(nowMs),
-      ...this.evictions.take(nowMs),
-    ];
-    for (const { waiter } of late) {
-      this.#parts.answer(waiter, service.writeRefusal("overloaded"));
-    }
-    if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
-    if (this.long.size > 0) askTurn();
+    for (const list of [this.#withCalls, this.longList, this.#forEvictions]) list.refuseLate(nowMs);
+    if ((this.#behindCalls.writes[0]?.patientUntilMs ?? Infinity) <= nowMs) this.#goOn();
+    if (this.long.size > 0) this.#deps.askTurn();
   }
 
   /** The proposer would refuse them, but only after work that delays their next attempts. */
   discardFencedOff(): void {
-    const { node, service } = this.#deps;
-    const isMeant = (waiter: Waiter<Result>): boolean => isFencedOff(waiter, node.term);
-    for (const { waiter } of [...this.#calls.takeOf(isMeant), ...this.long.take(isMeant)]) {
-      this.#parts.answer(waiter, service.writeRefusal("no-leader"));
+    const { term } = this.#deps.node;
+    const isMeant = ({ waiter }: Unproposed<Result>): boolean => isFencedOff(waiter, term);
+    for (const { waiter } of [...this.#withCalls.take(isMeant), ...this.long.take(isMeant)]) {
+      this.#parts.refuse(waiter, "no-leader");
     }
     if (!this.#calls.needsAlone) this.#goOn();
   }
 
   /** Removes the commands that are known to be long work, and have done nothing yet. */
   takeLong(): readonly Unproposed<Result>[] {
-    const calls = this.#calls.takeLong();
+    const calls = this.#withCalls.take(({ needs }) => needs === "long");
     if (calls.length > 0) this.#goOn();
     return [...calls, ...this.long.take()];
   }
 
   /** Removes all commands that have done nothing yet, also the proposer's, the oldest first. */
   take(): readonly Unproposed<Result>[] {
-    const batch = this.#parts.proposer.take();
-    const behind = this.#behindCalls.splice(0);
     return [
       ...this.long.take(),
-      ...this.#calls.take(),
-      ...batch,
-      ...behind,
-      ...this.evictions.take(),
+      ...this.#withCalls.take(),
+      ...this.#parts.proposer.take(),
+      ...this.#behindCalls.take(),
+      ...this.#forEvictions.take(),
     ];
   }
 
@@ -212,22 +210,18 @@ export class LeaderQueue<Result> {
     if (isAlone) trials.allApplied(node.term);
     const next = this.#calls.run(isAlone, trials.areQuotasKnown(node.term));
     if (next === "trial") this.#runTrials();
-    else if (next === "room") this.#addAgain();
-    else if (next?.isLong === true) this.long.proposeEffects(next.command, next.waiter);
+    else if (next === "room") {
+      // Nothing is under way, so at least the first of these commands is decided now.
+      for (const { command, waiter } of this.#calls.offer(next, () => true))
+        this.add(command, waiter);
+    } else if (next?.isLong === true) this.long.proposeEffects(next.command, next.waiter);
     else if (next !== undefined) proposer.add(next.command, next.waiter);
     if (!this.#calls.needsAlone) this.#goOn();
   }
 
-  /** Nothing is under way, so the first of the commands that lacked room is decided now. */
-  #addAgain(): void {
-    const writes: Waiting<Result>[] = [];
-    this.#calls.offer("room", (write) => writes.push(write) > 0);
-    for (const { command, waiter } of writes) this.add(command, waiter);
-  }
-
   /** The commands that pass share one entry, so that nothing can come between them. */
   #runTrials(): void {
-    const { trials, proposer, answer } = this.#parts;
+    const { trials, proposer, refuse } = this.#parts;
     const trial = trials.begin();
     const refused: (readonly [Waiter<Result>, Refusal])[] = [];
     this.#calls.offer("trial", ({ command, waiter }) => {
@@ -240,15 +234,14 @@ export class LeaderQueue<Result> {
       else refused.push([waiter, refusal]);
       return true;
     });
-    const { service } = this.#deps;
-    for (const [waiter, refusal] of refused) answer(waiter, service.writeRefusal(refusal));
+    for (const [waiter, refusal] of refused) refuse(waiter, refusal);
   }
 
   /** Releases the writes behind the calls. A quota among them makes later ones need a trial. */
   #goOn(): void {
     const { node } = this.#deps;
     const { trials, proposer } = this.#parts;
-    for (const { command, waiter } of this.#behindCalls.splice(0)) {
+    for (const { command, waiter } of this.#behindCalls.take()) {
       if (trials.isNeeded(command, node.term)) this.add(command, waiter);
       else if (!this.#holds(command, waiter)) proposer.add(command, waiter);
     }

@@ -7,16 +7,15 @@
  * applied, so that it takes neither the room of small writes nor more than the followers can store.
  */
 
-import type { ClusterTime, Entry, MonotonicMs } from "../../../raft/index.ts";
+import type { ClusterTime, Entry } from "../../../raft/index.ts";
 import {
   COMMAND_BYTES_MAX,
   LONG_COMMAND_BYTES_MAX,
   REPLY_BYTES_MAX,
 } from "../../platform/limits.ts";
-import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
-import type { Calls, Waiting } from "./calls.ts";
+import type { Calls } from "./calls.ts";
 import type { CommandIdentity } from "./level-8/passed-entries.ts";
 import type { ResultRoom } from "./result-room.ts";
 import type { Service } from "./service.ts";
@@ -28,6 +27,7 @@ import {
   originsOf,
   type Waiter,
 } from "./waiter.ts";
+import type { Waiting, WaitingList } from "./waiting-list.ts";
 
 /** What the state machine says about long commands. */
 export interface LongRules<Result> {
@@ -48,6 +48,7 @@ export interface LongRules<Result> {
 }
 
 interface Deps<Result> {
+  readonly waiting: WaitingList<Result>;
   readonly rules: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly calls: Pick<Calls<Result>, "isCall" | "addLong" | "hasLong">;
@@ -70,8 +71,6 @@ interface Staging<Result> {
   isWaiting: boolean;
 }
 
-/** Commands that other nodes have forwarded are in no account of this node. */
-const WAITING_BYTES_MAX = Math.min(256 * 1024 * 1024, (2 / 3) * ACCOUNT_BYTES);
 /** Other writes may enlarge a result between its trial and its entry. */
 const ROOM_AFTER_TRIAL = 1.5;
 /** The leader builds and sends a forwarded result up to this size. The origin builds any other. */
@@ -81,17 +80,18 @@ const SLOW_BYTES_PER_MS = 1024;
 
 export class LongCommands<Result> {
   readonly #deps: Deps<Result>;
-  #waiting: Waiting<Result>[] = [];
+  readonly #waiting: WaitingList<Result>;
   #current: Staging<Result> | undefined;
   /** Whether the state may have parts of a command that was given up. They count as its data. */
   #hasLeftovers = false;
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
+    this.#waiting = deps.waiting;
   }
 
   get size(): number {
-    return this.#waiting.length + (this.#current === undefined ? 0 : 1);
+    return this.#waiting.size + (this.#current === undefined ? 0 : 1);
   }
 
   /** The room for the result of the next long entry. Nobody needs that of a script's effects. */
@@ -121,24 +121,13 @@ export class LongCommands<Result> {
     return this.#deps.rules?.isLarge(command) === true ? command.length / SLOW_BYTES_PER_MS : 0;
   }
 
-  add(write: Waiting<Result>): void {
-    const { answer, service, askTurn } = this.#deps;
-    const bytes = this.#waiting.reduce((sum, { command }) => sum + command.length, 0);
-    if (bytes > 0 && bytes + write.command.length > WAITING_BYTES_MAX) {
-      answer(write.waiter, service.writeRefusal("overloaded"));
-      return;
-    }
-    this.#waiting.push(write);
-    askTurn();
-  }
-
   /** Called in each turn of a leader. */
   advance(): void {
     const { calls, longWork, rules } = this.#deps;
-    const [next] = this.#waiting;
+    const [next] = this.#waiting.writes;
     if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
-      if (calls.isCall(next.command)) calls.addLong(this.#waiting.shift() ?? next);
-      else if (rules?.isLarge(next.command) !== true && !this.#needsTrial) this.#begin(next);
+      const isCheap = rules?.isLarge(next.command) !== true && !this.#needsTrial;
+      if (isCheap || calls.isCall(next.command)) this.#begin(next);
       else longWork.attempt(() => this.#begin(next));
     }
     if (this.#current?.isWaiting === false) this.#proposeNext(this.#current);
@@ -174,20 +163,12 @@ export class LongCommands<Result> {
     else ended(failure);
   }
 
-  /** Removes and returns the commands that have waited too long to begin. */
-  takeLate(nowMs: MonotonicMs): readonly Waiting<Result>[] {
-    const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
-    if (late.length > 0) this.#waiting = this.#waiting.filter((write) => !late.includes(write));
-    return late;
-  }
-
-  /** Removes and returns the commands of these waiters, unless their last part is proposed. */
-  take(isMeant = (_waiter: Waiter<Result>): boolean => true): readonly Waiting<Result>[] {
-    const taken = this.#waiting.filter(({ waiter }) => isMeant(waiter));
-    if (taken.length > 0) this.#waiting = this.#waiting.filter(({ waiter }) => !isMeant(waiter));
+  /** Removes and returns the commands that are meant, unless their last part is proposed. */
+  take(isMeant?: (write: Waiting<Result>) => boolean): readonly Waiting<Result>[] {
+    const taken = this.#waiting.take(isMeant);
     const current = this.#current;
     if (current === undefined || current.parts.length === 0) return taken;
-    if (!isMeant(current.write.waiter)) return taken;
+    if (isMeant?.(current.write) === false) return taken;
     this.#current = undefined;
     this.#hasLeftovers = true;
     return [current.write, ...taken];
@@ -208,9 +189,14 @@ export class LongCommands<Result> {
   }
 
   #begin(write: Waiting<Result>): void {
+    const { calls } = this.#deps;
+    this.#waiting.take((one) => one === write);
+    if (calls.isCall(write.command)) calls.addLong(write);
+    else if (!this.#deps.holds(write)) this.#stage(write);
+  }
+
+  #stage(write: Waiting<Result>): void {
     const { rules, refusalOf, room, answer, service } = this.#deps;
-    this.#waiting.shift();
-    if (this.#deps.holds(write)) return;
     const refusal = refusalOf(write.command);
     const needsTrial = refusal === undefined && this.#needsTrial;
     const result = needsTrial ? rules?.refusalByMemory(write.command, room.bytes) : undefined;

@@ -4,12 +4,13 @@
  * - on a leader, in the queue (leader-queue.ts), then in the entry of this turn (proposer.ts), and
  *   then for that entry to be applied (pending-proposals.ts);
  * - on another node, for a leader, and then for its answer or its entry (forwarder.ts);
- * - if it must not be forwarded, until a change of the leader has ended (held-writes.ts).
+ * - if it must not be forwarded, until a change of the leader has ended (waiting-list.ts).
  *
  * Invariant: every callback is called exactly once, with a true outcome.
  */
 
 import {
+  assert,
   type CommandEntry,
   type Entry,
   type EntryId,
@@ -20,19 +21,20 @@ import {
   type RaftNode,
 } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
-import type { Milestones, WriteOutcome } from "../outcome.ts";
+import { scaled } from "../../platform/memory.ts";
+import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
 import type { Evictions } from "./evictions.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
 import { ForwardIntake, type Sender } from "./forward-intake.ts";
 import { forwardRulesOf } from "./forward-rules.ts";
 import { ForwardOrigin } from "./forwarder.ts";
-import { HeldWrites } from "./held-writes.ts";
 import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { Proposer, type ProposerDeps } from "./proposer.ts";
 import { type TrialRunner, Trials } from "./trials.ts";
 import type { Done, Forwardable, Waiter } from "./waiter.ts";
+import { WaitingList } from "./waiting-list.ts";
 
 interface OwnDeps {
   readonly node: Pick<RaftNode, "role" | "leaderId" | "isLeaderChanging">;
@@ -46,10 +48,13 @@ interface OwnDeps {
 
 type Deps<Result> = OwnDeps & ProposerDeps & LeaderQueueDeps<Result>;
 
+const HELD_BYTES_MAX = scaled(64 * 1024 * 1024);
+
 export class Writes<Result> {
   readonly explained = new ExplainedWrites();
   readonly #deps: Deps<Result>;
-  readonly #held = new HeldWrites<Result>();
+  /** Soon this node leads or knows the leader, so these clients need not search for it. */
+  readonly #held: WaitingList<Result>;
   readonly #origin: ForwardOrigin<Result>;
   readonly #intake: ForwardIntake<Result>;
   readonly #trials: Trials;
@@ -72,7 +77,16 @@ export class Writes<Result> {
     this.#trials = trials;
     this.#proposals = proposals;
     this.#proposer = proposer;
-    this.#accepted = new LeaderQueue(deps, { proposer, trials, answer });
+    const { requestClock, askTurn, service } = deps;
+    const refuse = (waiter: Waiter<Result>, reason: Refusal): void =>
+      answer(waiter, service.writeRefusal(reason));
+    const parts = { proposer, trials, answer, refuse, requestClock, askTurn };
+    this.#accepted = new LeaderQueue(deps, parts);
+    this.#held = new WaitingList(parts, {
+      patienceMs: service.patienceMs,
+      whenLate: "no-leader",
+      room: { bytesMax: HELD_BYTES_MAX, whenFull: "overloaded" },
+    });
     this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, forwardRulesOf(deps));
     this.#intake = new ForwardIntake(deps.self.id);
   }
@@ -132,7 +146,8 @@ export class Writes<Result> {
       this.#origin.overtake();
       const write = forward ? this.#arrived(command) : undefined;
       this.#accepted.add(command, { kind: "local", write, done, milestones });
-    } else if (!forward) this.#holdOrRefuse(command, done, milestones);
+    } else if (!forward)
+      this.#holdOrRefuse(command, { kind: "local", write: undefined, done, milestones });
     else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
     else this.#queue(this.#arrived(command), done);
   }
@@ -167,15 +182,10 @@ export class Writes<Result> {
   }
 
   /** Holds a write that must not be forwarded while this node cannot propose it. */
-  #holdOrRefuse(command: Uint8Array, done: Done<Result>, milestones?: Milestones): void {
-    const { node, requestClock: clock, service, askTurn } = this.#deps;
-    if (!node.isLeaderChanging && !this.#isSettling) done(service.writeRefusal("not-leader"));
-    else if (!this.#held.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
-    else {
-      const patientUntilMs = clock.now() + service.patienceMs;
-      this.#held.hold({ command, done, milestones, patientUntilMs });
-      askTurn();
-    }
+  #holdOrRefuse(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, service } = this.#deps;
+    if (node.isLeaderChanging || this.#isSettling) this.#held.add(command, waiter);
+    else this.#answer(waiter, service.writeRefusal("not-leader"));
   }
 
   /**
@@ -249,9 +259,9 @@ export class Writes<Result> {
   tick(nowMs: MonotonicMs): void {
     this.#proposals.expire(nowMs);
     this.explained.forgetBefore(this.#deps.clock.now() - this.#deps.requestTimeoutMs);
-    const { node, service, isLinked, askTurn } = this.#deps;
+    const { node, isLinked, askTurn } = this.#deps;
     this.#origin.tick(nowMs, isLinked(node.leaderId) ? node.leaderId : 0);
-    for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
+    this.#held.refuseLate(nowMs);
     this.#accepted.tick(nowMs);
     if (this.#mayPropose && this.#proposer.batch.size === 0) this.#accepted.long.dropLeftovers();
     if (this.#early.length > 0) askTurn();
@@ -297,7 +307,7 @@ export class Writes<Result> {
       const { node, service } = this.#deps;
       if (deferral === "long" && service.isLeaving) this.#turnAway(waiter);
       else if (!this.#mayPropose || node.term !== entry.term) this.#return(command, waiter);
-      else if (deferral === "long") this.#accepted.addLong(command, waiter);
+      else if (deferral === "long") this.#accepted.longList.add(command, waiter);
       else this.#accepted.add(command, waiter);
     });
   }
@@ -331,13 +341,13 @@ export class Writes<Result> {
   stop(): void {
     this.#origin.stop(this.#deps.service.writeRefusal("stopping"));
     this.#giveBack();
-    for (const { done } of this.#held.take()) done(this.#stoppingRefusal(false));
+    for (const { waiter } of this.#held.take()) this.#turnAway(waiter);
   }
 
   abandon(): void {
     this.#giveBack();
     const refusal = this.#deps.service.writeRefusal("stopping");
-    for (const { done } of this.#held.take()) done(refusal);
+    for (const { waiter } of this.#held.take()) this.#answer(waiter, refusal);
     this.#proposals.abandon();
     this.#origin.abandon();
   }
@@ -365,8 +375,9 @@ export class Writes<Result> {
    */
   #releaseHeld(): void {
     if (this.#held.size === 0 || this.#deps.node.isLeaderChanging || this.#isSettling) return;
-    for (const { command, done, milestones } of this.#held.take()) {
-      this.#submit(command, false, done, milestones);
+    for (const { command, waiter } of this.#held.take()) {
+      assert(waiter.kind === "local", "only the writes of this node's clients are held");
+      this.#submit(command, false, waiter.done, waiter.milestones);
     }
   }
 
@@ -389,8 +400,7 @@ export class Writes<Result> {
   /** This node does not propose a command that it had accepted. */
   #return(command: Uint8Array, waiter: Waiter<Result>): void {
     if (waiter.kind !== "local" || this.#deps.service.isStopping) this.#turnAway(waiter);
-    else if (waiter.write === undefined)
-      this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+    else if (waiter.write === undefined) this.#holdOrRefuse(command, waiter);
     else this.#queue(this.#arrived(command, waiter.write.place), waiter.done);
   }
 
