@@ -10,6 +10,7 @@ import type { Clocks, HandOver, KvReader, StateHash } from "../kv/index.ts";
 import type { AppliedEntries, MemberAnswer, MemberQuestion, StartDoubt } from "../replica/index.ts";
 import type {
   Milestones,
+  OverloadCounts,
   ReadOutcome,
   ReadRequest,
   WaitingUpgrade,
@@ -134,6 +135,9 @@ export interface Gateway {
    * The local state. Read it only inside a granted read, in the same turn.
    */
   readonly reader: KvReader;
+
+  /** Undefined unless the node is a member. */
+  readonly overloads?: OverloadCounts | undefined;
 
   /** By which the time that records have left is shown. */
   readonly clocks: Clocks;

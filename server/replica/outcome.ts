@@ -5,13 +5,38 @@
 import type { Member } from "../../raft/index.ts";
 import type { KvResult } from "../kv/index.ts";
 
+/** The causes of an overload, which server/api/overload-advice.ts explains. */
+export const OVERLOADS = [
+  "forwarding-full",
+  "link-full",
+  "leader-change-full",
+  "log-full",
+  "long-queue-full",
+  "long-queue-slow",
+  "calls-slow",
+  "evictions-slow",
+  "contended",
+] as const;
+
+export type Overload = (typeof OVERLOADS)[number];
+/** How many writes a node has refused for each cause. */
+export type OverloadCounts = Partial<Record<Overload, number>>;
+
+export function isOverload(reason: string): reason is Overload {
+  return OVERLOADS.some((cause) => cause === reason);
+}
+
+export function countOverload(counts: OverloadCounts, cause: Overload, writes = 1): void {
+  counts[cause] = (counts[cause] ?? 0) + writes;
+}
+
 /** Why a request was certainly not executed; it can safely be repeated. */
 export type Refusal =
   | "no-leader"
   | "not-leader"
+  | Overload
+  /** An overload whose cause is not told, as between members below feature level 9. */
   | "overloaded"
-  /** The connection to the leader has no room for the write. Never sent between members. */
-  | "link-full"
   /**
    * The leader that got this call (requests/calls.ts) fell silent, perhaps because of the call.
    * Never sent between members.

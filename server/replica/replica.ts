@@ -13,6 +13,7 @@ import type { MemberAnswer, MemberQuestion } from "./members/talk.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
 import type {
   Milestones,
+  OverloadCounts,
   ReadOutcome,
   ReadRequest,
   WaitingUpgrade,
@@ -74,6 +75,10 @@ export class Replica<Result> implements MembershipView {
   doLongWork(work: () => void): void {
     if (this.#loop.isClosed) work();
     else this.#parts.longWork.queue(work);
+  }
+
+  get overloads(): OverloadCounts {
+    return this.#parts.requests.service.overloads;
   }
 
   /** How long the timeouts of requests have paused for long work, in total. */

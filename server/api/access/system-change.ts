@@ -10,7 +10,7 @@ import {
   type SystemWrite,
   withAuthor,
 } from "../../kv/index.ts";
-import type { ReadOutcome, WriteOutcome } from "../../replica/outcome.ts";
+import { countOverload, type ReadOutcome, type WriteOutcome } from "../../replica/outcome.ts";
 import type { Gateway } from "../gateway.ts";
 
 const TRIES_MAX = 10;
@@ -25,7 +25,7 @@ export type Changed<Refusal> =
   | Exclude<ReadOutcome, { readonly kind: "granted" }>
   | Exclude<WriteOutcome, { readonly kind: "applied" }>;
 
-type Writable = Pick<Gateway, "read" | "submit" | "reader">;
+type Writable = Pick<Gateway, "read" | "submit" | "reader" | "overloads">;
 
 /** For changes that a node makes itself, for any caller. */
 export function asNode(gateway: Writable): Writable {
@@ -33,6 +33,7 @@ export function asNode(gateway: Writable): Writable {
     get reader() {
       return gateway.reader;
     },
+    overloads: gateway.overloads,
     read: (request, done) => gateway.read(request, done),
     submit: (command, forward, done) =>
       gateway.submit(withAuthor(command, NODE_AUTHOR), forward, done),
@@ -59,7 +60,8 @@ export function changeSystem<Refusal>(
       if (result.kind !== "transaction") return done({ kind: "no-room" });
       if (result.succeeded) return done({ kind: "changed", revision: result.revision });
       if (triesLeft > 0) return changeSystem(gateway, forward, decide, done, triesLeft - 1);
-      done({ kind: "not-applied", reason: "overloaded", leader: undefined });
+      countOverload(gateway.overloads ?? {}, "contended");
+      done({ kind: "not-applied", reason: "contended", leader: undefined });
     });
   });
 }

@@ -4,8 +4,15 @@
  * the right reaction.
  */
 import { budgetText, type Refused } from "../../kv/index.ts";
-import type { ReadOutcome, Refusal, WriteOutcome } from "../../replica/outcome.ts";
+import {
+  isOverload,
+  type Overload,
+  type ReadOutcome,
+  type Refusal,
+  type WriteOutcome,
+} from "../../replica/outcome.ts";
 import type { Failure } from "../insight/index.ts";
+import { OVERLOAD_ADVICE } from "../overload-advice.ts";
 
 /** The numbers of gRPC. */
 export const CODES = {
@@ -33,8 +40,11 @@ export class Status {
   readonly text: string;
   /** Whether nothing was done, and the same call can succeed later, or at another node. */
   readonly isPostponed: boolean;
+  /** Sent beside a text that clients must recognise. */
+  readonly advice: string | undefined;
 
-  constructor(code: Code, text: string, isPostponed = false) {
+  constructor(code: Code, text: string, isPostponed = false, advice?: string) {
+    this.advice = advice;
     this.code = code;
     this.text = text;
     this.isPostponed = isPostponed;
@@ -193,12 +203,11 @@ export function unimplemented(text: string): Status {
 
 type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
 
-const REFUSALS: Readonly<Record<Refusal | ReadRefusal, Status>> = {
+const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   "no-leader": WITHOUT_LEADER,
   "not-leader": WITHOUT_LEADER,
   "leader-silent": WITHOUT_LEADER,
   overloaded: TOO_MANY_REQUESTS,
-  "link-full": TOO_MANY_REQUESTS,
   "disk-full": NO_SPACE,
   unsaved: NO_SPACE,
   stopping: STOPPING,
@@ -218,14 +227,15 @@ const REFUSALS: Readonly<Record<Refusal | ReadRefusal, Status>> = {
 };
 
 export function statusOfRefusal(reason: Refusal | ReadRefusal): Status {
-  return REFUSALS[reason];
+  if (!isOverload(reason)) return REFUSALS[reason];
+  return new Status(TOO_MANY_REQUESTS.code, TOO_MANY_REQUESTS.text, false, OVERLOAD_ADVICE[reason]);
 }
 
 type Unapplied = Exclude<WriteOutcome, { kind: "applied" }>;
 
 /** After an unknown outcome, no client repeats a write by itself. */
 export function statusOfWrite(outcome: Unapplied): Status {
-  if (outcome.kind === "not-applied") return REFUSALS[outcome.reason];
+  if (outcome.kind === "not-applied") return statusOfRefusal(outcome.reason);
   switch (outcome.reason) {
     case "timeout":
       return TIMED_OUT;

@@ -7,6 +7,7 @@
 
 import { isWarned } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
+import { OVERLOADS } from "../../replica/outcome.ts";
 import { backupsIn, isMissed } from "../access/backup-notes.ts";
 import { CACHE_FIGURES } from "./cache.ts";
 import type { Meter } from "./meters.ts";
@@ -95,6 +96,12 @@ const REQUESTS: readonly Figure[] = [
     help: "Open client connections by protocol.",
     read: ({ connections }) =>
       Object.entries(connections()).map(([protocol, count]) => [{ protocol }, count]),
+  },
+  {
+    name: "raft_kv_writes_overloaded_total",
+    type: "counter",
+    help: "Writes that this node has refused as overloaded, by cause.",
+    read: ({ gateway }) => OVERLOADS.map((cause) => [{ cause }, gateway.overloads?.[cause] ?? 0]),
   },
   {
     name: "raft_kv_clients_refused_total",

@@ -337,8 +337,11 @@ export class ForwardOrigin<Result> {
     });
   }
 
-  /** `linkedLeader` is the leader if there is a connection to it, and otherwise 0. */
-  tick(nowMs: MonotonicMs, linkedLeader: NodeId = 0): void {
+  /**
+   * `linkedLeader` is the leader if there is a connection to it, and otherwise 0. Returns how many
+   * writes were refused because that connection is full.
+   */
+  tick(nowMs: MonotonicMs, linkedLeader: NodeId = 0): number {
     this.#tickedMs = nowMs;
     this.#refusingTerm = 0;
     this.#giveUpImpatient(nowMs);
@@ -348,17 +351,11 @@ export class ForwardOrigin<Result> {
       oldest = this.#outstanding.oldest;
     }
     const isLinkFull = linkedLeader !== 0 && linkedLeader === this.#unsentTo;
-    this.#expireWaiting(nowMs, isLinkFull ? LINK_FULL : NO_LEADER);
-  }
-
-  /**
-   * Refuses writes whose time limit has passed, even if there is a leader that cannot be reached.
-   */
-  #expireWaiting(nowMs: MonotonicMs, refusal: WriteOutcome<Result>): void {
     this.#sortWaiting();
     let late = 0;
     while ((this.#waiting[late]?.patientUntilMs ?? Number.POSITIVE_INFINITY) <= nowMs) late++;
-    if (late > 0) this.#refuse(this.#waiting.splice(0, late), refusal);
+    if (late > 0) this.#refuse(this.#waiting.splice(0, late), isLinkFull ? LINK_FULL : NO_LEADER);
+    return isLinkFull ? late : 0;
   }
 
   /** Sends no more writes. Sent writes may still be answered. */

@@ -67,13 +67,13 @@ export class LeaderQueue<Result> {
     const patienceMs = PATIENCE_PART * requestTimeoutMs;
     const listOf = (ms: number, whenLate: Refusal) =>
       new WaitingList(parts, { patienceMs: ms, whenLate });
-    this.#withCalls = listOf(requestTimeoutMs, "overloaded");
-    this.#behindCalls = listOf(service.patienceMs, "overloaded");
-    this.#forEvictions = listOf(patienceMs, "overloaded");
+    this.#withCalls = listOf(requestTimeoutMs, "calls-slow");
+    this.#behindCalls = listOf(service.patienceMs, "calls-slow");
+    this.#forEvictions = listOf(patienceMs, "evictions-slow");
     this.longList = new WaitingList(parts, {
       patienceMs,
-      whenLate: "overloaded",
-      room: { bytesMax: LONG_BYTES_MAX, whenFull: "overloaded" },
+      whenLate: "long-queue-slow",
+      room: { bytesMax: LONG_BYTES_MAX, whenFull: "long-queue-full" },
     });
     this.evictions = new Evictions(deps, proposer, this.#forEvictions);
     this.#calls = new Calls({

@@ -165,7 +165,7 @@ export class Proposer<Result> {
       this.#isExplained = false;
       return;
     }
-    const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
+    const reason = proposed.kind === "overloaded" ? "log-full" : "no-leader";
     for (const waiter of waiters) answer(waiter, service.writeRefusal(reason));
   }
 

@@ -1,7 +1,13 @@
 /** Decides whether this node accepts requests from clients now, and how it refuses them. */
 import type { Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Trust } from "../health/state-guard.ts";
-import type { ReadOutcome, Refusal } from "../outcome.ts";
+import {
+  countOverload,
+  isOverload,
+  type OverloadCounts,
+  type ReadOutcome,
+  type Refusal,
+} from "../outcome.ts";
 
 /** How long a request may wait until a leader is found. */
 const LEADER_PATIENCE_MS = 1_000;
@@ -14,6 +20,7 @@ export interface NotApplied {
 
 export class Service {
   readonly patienceMs: number;
+  readonly overloads: OverloadCounts = {};
   readonly #node: Pick<RaftNode, "leaderId" | "configuration">;
   readonly #settings: readonly Member[];
   #isLeaving = false;
@@ -90,6 +97,7 @@ export class Service {
   }
 
   writeRefusal(reason: Refusal): NotApplied {
+    if (isOverload(reason)) countOverload(this.overloads, reason);
     return { kind: "not-applied", reason, leader: this.leader };
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands, forEachCommand, type RaftNode } from "../../../raft/index.ts";
+import type { WriteOutcome } from "../outcome.ts";
 import type { Forward } from "../peer/index.ts";
 import type { CallRunner } from "./calls.ts";
 import type { LongRules } from "./long-commands.ts";
@@ -374,4 +375,75 @@ test("A stop refuses a command whose last part is not proposed yet", () => {
   writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
   turn();
   assert.deepEqual([log, proposed, writes.size], [["1: not-applied"], [[8]], 0]);
+});
+
+const NEVER_RUN: CallRunner<string> = {
+  isCall: () => true,
+  run: () => "alone",
+  executionOf: () => assert.fail("no call runs"),
+};
+const MEBIBYTES_60 = new Uint8Array(60 * 1024 * 1024);
+
+test("each overload is refused with its cause, and counted", () => {
+  const causesOf = (
+    { writes, service, turn }: ReturnType<typeof setUp>,
+    commands: readonly Uint8Array[],
+    { forward = true, isLate = false, hasTurn = false } = {},
+  ): readonly string[] => {
+    const reasons = new Set<string>();
+    let count = 0;
+    const done = (outcome: WriteOutcome<string>): void => {
+      count += 1;
+      reasons.add(outcome.kind === "not-applied" ? outcome.reason : outcome.kind);
+    };
+    for (const command of commands) writes.submit(command, forward, done);
+    if (isLate) writes.tick(5_000);
+    if (hasTurn) turn();
+    assert.deepEqual(Object.values(service.overloads), [count]);
+    assert.deepEqual(Object.keys(service.overloads), [...reasons]);
+    return [...reasons];
+  };
+  const withNode = (parts: ReturnType<typeof setUp>, changes: Partial<Node>) => {
+    Object.assign(parts.node, changes);
+    return parts;
+  };
+  const leading = { role: "leader", leaderId: 2 } as const;
+  const small = [Uint8Array.of(1)];
+  const many = Array.from({ length: 100 }, () => MEBIBYTES_60.subarray(0, 1024 * 1024));
+  const large = Array.from({ length: 5 }, () => MEBIBYTES_60);
+  const full = withNode(setUp(), { ...leading, propose: () => ({ kind: "overloaded" }) });
+  const causes = [
+    causesOf(setUp(), many),
+    causesOf(withNode(setUp(), { isLeaderChanging: true }), many, { forward: false }),
+    causesOf(full, small, { hasTurn: true }),
+    causesOf(withLittleRoom({}), large),
+    causesOf(withLittleRoom({}), small, { isLate: true }),
+    causesOf(withNode(setUp(6, undefined, NEVER_RUN), leading), small, { isLate: true }),
+  ];
+  assert.deepEqual(causes.flat(), [
+    "forwarding-full",
+    "leader-change-full",
+    "log-full",
+    "long-queue-full",
+    "long-queue-slow",
+    "calls-slow",
+  ]);
+});
+
+test("a follower below level 9, which may run 0.5.0, is not told the cause of an overload", () => {
+  const { node, writes } = setUp(9, undefined, NEVER_RUN);
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  const requests = [{ id: 1, command: Uint8Array.of(9) }];
+  const meant = { to: 2, leaderTerm: 4, originIncarnation: 5, sequence: 1, requests };
+  writes.takeForward({ kind: "forward", from: 1, ...meant }, false);
+  writes.takeForward({ kind: "logged-forward", from: 3, fence: 0, ...meant }, false);
+  writes.tick(5_000);
+  const told: string[] = [];
+  writes.endTurn({
+    forwardResults: ({ to, results }) => {
+      for (const { outcome } of results)
+        told.push(`${to}: ${"reason" in outcome && outcome.reason}`);
+    },
+  });
+  assert.deepEqual(told, ["1: overloaded", "3: calls-slow"]);
 });

@@ -22,11 +22,11 @@ import {
 } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import { scaled } from "../../platform/memory.ts";
-import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
+import { countOverload, type Milestones, type Refusal, type WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
 import type { Evictions } from "./evictions.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
-import { ForwardIntake, type Sender } from "./forward-intake.ts";
+import { ForwardIntake, type Sender, toldTo } from "./forward-intake.ts";
 import { forwardRulesOf } from "./forward-rules.ts";
 import { ForwardOrigin } from "./forwarder.ts";
 import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
@@ -85,7 +85,7 @@ export class Writes<Result> {
     this.#held = new WaitingList(parts, {
       patienceMs: service.patienceMs,
       whenLate: "no-leader",
-      room: { bytesMax: HELD_BYTES_MAX, whenFull: "overloaded" },
+      room: { bytesMax: HELD_BYTES_MAX, whenFull: "leader-change-full" },
     });
     this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, forwardRulesOf(deps));
     this.#intake = new ForwardIntake(deps.self.id);
@@ -148,7 +148,7 @@ export class Writes<Result> {
       this.#accepted.add(command, { kind: "local", write, done, milestones });
     } else if (!forward)
       this.#holdOrRefuse(command, { kind: "local", write: undefined, done, milestones });
-    else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
+    else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("forwarding-full"));
     else this.#queue(this.#arrived(command), done);
   }
 
@@ -259,8 +259,9 @@ export class Writes<Result> {
   tick(nowMs: MonotonicMs): void {
     this.#proposals.expire(nowMs);
     this.explained.forgetBefore(this.#deps.clock.now() - this.#deps.requestTimeoutMs);
-    const { node, isLinked, askTurn } = this.#deps;
-    this.#origin.tick(nowMs, isLinked(node.leaderId) ? node.leaderId : 0);
+    const { node, service, isLinked, askTurn } = this.#deps;
+    const unsent = this.#origin.tick(nowMs, isLinked(node.leaderId) ? node.leaderId : 0);
+    if (unsent > 0) countOverload(service.overloads, "link-full", unsent);
     this.#held.refuseLate(nowMs);
     this.#accepted.tick(nowMs);
     if (this.#mayPropose && this.#proposer.batch.size === 0) this.#accepted.long.dropLeftovers();
@@ -420,7 +421,7 @@ export class Writes<Result> {
 
   #answer(waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void {
     if (waiter.kind === "forwarded") {
-      this.#intake.answer(waiter.from, waiter.incarnation, waiter.id, outcome);
+      this.#intake.answer(waiter.from, waiter.incarnation, waiter.id, toldTo(waiter, outcome));
       return;
     }
     const isLost = outcome.kind === "not-applied" && outcome.reason === "no-leader";

@@ -25,9 +25,11 @@ export function loneHeaders(status: Status): Buffer {
   return Buffer.concat([HEAD, trailersOf(status)]);
 }
 
-function trailersOf({ code, text }: Status): Buffer {
-  const status = header("grpc-status", String(code));
-  return text === "" ? status : Buffer.concat([status, header("grpc-message", escaped(text))]);
+function trailersOf({ code, text, advice }: Status): Buffer {
+  const headers = [header("grpc-status", String(code))];
+  if (text !== "") headers.push(header("grpc-message", escaped(text)));
+  if (advice !== undefined) headers.push(header("raft-kv-advice", advice));
+  return Buffer.concat(headers);
 }
 
 /** All but printable ASCII is written as in a URL. */

@@ -46,8 +46,8 @@ export function sendObject(answer: HttpAnswer, status: number, body: object): vo
   send(answer, status, JSON_TYPE, [Buffer.from(JSON.stringify(body))]);
 }
 
-export function sendStatus(answer: HttpAnswer, { code, text }: Status): void {
-  sendObject(answer, HTTP_STATUS[code], { error: text, code, message: text });
+export function sendStatus(answer: HttpAnswer, { code, text, advice }: Status): void {
+  sendObject(answer, HTTP_STATUS[code], { error: text, code, message: text, advice });
 }
 
 /** The last line of a stream that did not end by itself. */

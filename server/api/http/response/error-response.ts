@@ -6,7 +6,13 @@
 import { ERRORS, type ErrorCode, REVISION_HEADER } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
 import { budgetText, type Refused } from "../../../kv/index.ts";
-import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
+import {
+  isOverload,
+  type Overload,
+  type ReadOutcome,
+  type WriteOutcome,
+} from "../../../replica/outcome.ts";
+import { OVERLOAD_ADVICE } from "../../overload-advice.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, toResponse, type Used } from "./answer.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
@@ -86,8 +92,14 @@ export const UNSAVED =
   "The disk engine of this node cannot save its checkpoints; its log says why. " +
   "Writes resume after the next checkpoint.";
 
+function overloadMessage(cause: Overload): string {
+  if (cause === "link-full") return "The connection to the leader is full. Try again more slowly.";
+  return `Too many requests are waiting: ${OVERLOAD_ADVICE[cause]}.`;
+}
+
 /** Explains why a node cannot serve a request now, and what the client can do. */
 function explain(reason: RefusalReason): readonly [ErrorCode, string] {
+  if (isOverload(reason)) return ["OVERLOADED", overloadMessage(reason)];
   switch (reason) {
     case "no-leader":
     case "leader-silent":
@@ -100,8 +112,6 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
       return ["NOT_LEADER", "This node is not the leader. Send the request to the leader."];
     case "overloaded":
       return ["OVERLOADED", "Too many requests are waiting. Try again more slowly."];
-    case "link-full":
-      return ["OVERLOADED", "The connection to the leader is full. Try again more slowly."];
     case "disk-full":
       return ["DISK_FULL", "The disk is full; writes resume once there is space again."];
     case "unsaved":

@@ -8,8 +8,10 @@
  * - An element that was taken when the leader died still reaches its client (remembered-take.ts).
  * - If the client has gone before its elements came, they are given back.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
 import type { Refusal } from "../../../replica/outcome.ts";
+import { OVERLOADS } from "../../../replica/outcome.ts";
 import type { Elements, Take } from "../action.ts";
 import { unchanged } from "../commands/derived.ts";
 import type { Store } from "../execution/patience.ts";
@@ -32,7 +34,7 @@ const PASSING: ReadonlySet<string> = new Set([
   "no-leader",
   "not-leader",
   "overloaded",
-  "link-full",
+  ...OVERLOADS,
   "timeout",
   "behind",
   "beyond",

@@ -5,16 +5,21 @@
  */
 
 import { budgetText, type Refused } from "../../../kv/index.ts";
-import type { ReadOutcome, Refusal } from "../../../replica/outcome.ts";
+import {
+  isOverload,
+  type Overload,
+  type ReadOutcome,
+  type Refusal,
+} from "../../../replica/outcome.ts";
+import { OVERLOAD_ADVICE } from "../../overload-advice.ts";
 
 const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
 
-const REFUSALS: Readonly<Record<Refusal, string>> = {
+const REFUSALS: Readonly<Record<Exclude<Refusal, Overload>, string>> = {
   "no-leader": DOWN,
   "not-leader": DOWN,
   "leader-silent": "TRYAGAIN two leaders failed while they had this script; nothing was done",
   overloaded: "TRYAGAIN overloaded; nothing was done",
-  "link-full": "TRYAGAIN overloaded: the connection to the leader is full; nothing was done",
   "disk-full": "MISCONF the disk is full; nothing was done",
   unsaved: "MISCONF the disk engine cannot save its checkpoints; nothing was done",
   stopping: "TRYAGAIN this node is stopping; nothing was done",
@@ -33,6 +38,8 @@ const REFUSALS: Readonly<Record<Refusal, string>> = {
 export type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
 
 export function refusalText(reason: Refusal | ReadRefusal): string {
+  if (isOverload(reason))
+    return `TRYAGAIN overloaded: ${OVERLOAD_ADVICE[reason]}; nothing was done`;
   const isUnconfirmed = reason === "timeout" || reason === "beyond" || reason === "behind";
   return isUnconfirmed ? DOWN : REFUSALS[reason];
 }

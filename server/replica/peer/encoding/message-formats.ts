@@ -191,6 +191,12 @@ const REFUSALS: readonly Refusal[] = [
   "fenced",
   "too-large",
   "over-quota",
+  // From feature level 9 on (requests/forward-intake.ts).
+  "log-full",
+  "long-queue-full",
+  "long-queue-slow",
+  "calls-slow",
+  "evictions-slow",
 ];
 
 type Refused = Omit<CaseOf<WriteOutcome, "kind", "not-applied">, "missing">;
