@@ -2,7 +2,9 @@
  * Runs scripts in one state of Lua, in which they leave nothing behind. A state that has needed
  * much memory, or that may be damaged, is replaced.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { ownCopyOf } from "../wire/own-copy.ts";
 import type { Protocol } from "../wire/reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
 import { pushCjson } from "./lua/cjson.ts";
@@ -202,7 +204,7 @@ function compile({ lua, compiled }: Loaded, { sha, text }: Program): number | By
     lua.forget(kept);
   }
   const kept = lua.keep();
-  compiled.set(sha, kept);
+  compiled.set(ownCopyOf(sha), kept);
   return kept;
 }
 

@@ -1,5 +1,7 @@
 /** BCAST: the prefixes of keys whose changes the clients of one node get, in every database. */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { ownCopyOf } from "../wire/own-copy.ts";
 
 /** The memory for one prefix of one client, besides its text. */
 const ENTRY_BYTES = 128;
@@ -36,8 +38,7 @@ export class Prefixes<Listener> {
   add(listener: Listener, given: ByteString): void {
     const own = this.#byListener.get(listener) ?? new Set<ByteString>();
     if (own.has(given)) return;
-    // A prefix may be a slice of its whole request, which would then stay in memory.
-    const prefix = Buffer.from(given, "latin1").toString("latin1");
+    const prefix = ownCopyOf(given);
     this.#byListener.set(listener, own.add(prefix));
     const listeners = this.#listeners.get(prefix) ?? new Set<Listener>();
     if (listeners.size === 0) this.#countLength(prefix.length, 1);

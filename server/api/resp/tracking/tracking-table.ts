@@ -15,6 +15,7 @@ import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import { ownCopyOf } from "../wire/own-copy.ts";
 import { Prefixes } from "./prefixes.ts";
 
 export interface ClientCache {
@@ -145,8 +146,7 @@ export class TrackingTable {
   }
 
   #insert(key: ByteString): TrackedKey {
-    // A key may be a slice of its whole request, which would then stay in memory.
-    const name = Buffer.from(nameOf(key), "latin1").toString("latin1");
+    const name = ownCopyOf(nameOf(key));
     const tracked: TrackedKey = { key: keyIn(databaseOf(key), name), caches: new Set() };
     this.#keys.set(tracked.key, tracked);
     return tracked;
