@@ -220,7 +220,7 @@ export {
 export { isWarned, type Used } from "./3-execution/system/usage.ts";
 export { Draft } from "./4-read-only/draft/draft.ts";
 export { namedIn } from "./4-read-only/dry-run/bounds.ts";
-export { TrialRules } from "./4-read-only/leader-checks/dry-run-rules.ts";
+export { DryRunRules } from "./4-read-only/leader-checks/dry-run-rules.ts";
 export { mayMeetStreamLimit } from "./4-read-only/leader-checks/stream-check.ts";
 export { Level5Draft } from "./4-read-only/level-5/draft.ts";
 export type {

@@ -7,17 +7,17 @@ import { ScriptHost, type ScriptHostParts } from "../api/resp/scripts/script-hos
 import {
   type ByteString,
   type Clocks,
+  DryRunRules,
   isSupportedCommand,
   type KvReader,
   type KvResult,
   type KvStateMachine,
   LongRules,
   StateQuota,
-  TrialRules,
 } from "../kv/index.ts";
 import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../replica/index.ts";
 
-type Rule = "acceptsCommand" | "quota" | "trials" | "longRules" | "eviction" | "calls";
+type Rule = "acceptsCommand" | "quota" | "dryRuns" | "longRules" | "eviction" | "calls";
 type Rules = Pick<ReplicaOptions<KvResult>, Rule>;
 export type ReplicaParts = Omit<ReplicaOptions<KvResult>, Rule>;
 
@@ -67,7 +67,7 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
   return {
     acceptsCommand: isSupportedCommand,
     quota,
-    trials: new TrialRules(reader, clocks),
+    dryRuns: new DryRunRules(reader, clocks),
     longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),
     eviction: evictor,
     calls: wrapCalls?.(newHost) ?? newHost(),

@@ -18,9 +18,9 @@ import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
 import type { CallRunner } from "./requests/calls.ts";
+import type { DryRunner } from "./requests/dry-runs.ts";
 import type { EvictionRules } from "./requests/eviction-rules.ts";
 import type { LongRules } from "./requests/long-commands.ts";
-import type { TrialRunner } from "./requests/trials.ts";
 
 /** A state machine that counts its changes and can be compared with those of other members. */
 export interface ReplicatedMachine<Result> extends StateMachine<Result> {
@@ -221,7 +221,7 @@ export interface ReplicaOptions<Result> {
   /** Runs the commands of which the log gets only the effects. */
   readonly calls?: CallRunner<Result> | undefined;
   /** Tries the commands that the log could execute only in part. */
-  readonly trials?: TrialRunner | undefined;
+  readonly dryRuns?: DryRunner | undefined;
   /** Undefined for a state machine without long commands. */
   readonly longRules?: LongRules<Result> | undefined;
   /** Undefined for a state machine that evicts nothing. */

@@ -258,7 +258,7 @@ function buildRequests<Result>(
     accepts: options.acceptsCommand,
     quota: options.quota,
     calls: options.calls,
-    trials: options.trials,
+    dryRuns: options.dryRuns,
     longRules: options.longRules,
     eviction: options.eviction,
     tell,

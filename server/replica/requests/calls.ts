@@ -9,7 +9,7 @@
  * - A call that needs more than a few milliseconds has done nothing, and joins the long commands
  *   (long-commands.ts). In its turn it runs alone, as long work.
  * - Other commands that need the state after everything in the log wait in the same queue, so that
- *   no kind starves: those for trials.ts, and those that may lack room beside a cache.
+ *   no kind starves: those for dry-runs.ts, and those that may lack room beside a cache.
  */
 
 import { assert } from "../../../raft/index.ts";
@@ -136,7 +136,7 @@ export class Calls<Result> {
    * Those that do not fit run in a later turn, also if these had no effects, so that heartbeats are
    * sent in between. `isAlone`: all writes that the leader has accepted are applied.
    */
-  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | "room" | undefined {
+  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "dry-run" | "room" | undefined {
     const [next] = this.#waiting.writes;
     if (this.#running !== undefined || next === undefined) return undefined;
     const { needs } = next;
@@ -195,7 +195,7 @@ export class Calls<Result> {
 
   /** Offers each command with this need, in their order. Those that `tries` declines stay. */
   offer(
-    need: "trial" | "room",
+    need: "dry-run" | "room",
     tries: (write: Waiting<Result>) => boolean,
   ): readonly Waiting<Result>[] {
     this.#needsAlone = false;

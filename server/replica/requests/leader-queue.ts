@@ -15,12 +15,12 @@ import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Transport } from "../peer/index.ts";
 import { type CallRunner, Calls } from "./calls.ts";
+import type { DryRuns } from "./dry-runs.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
 import { Evictions, type EvictionsDeps } from "./evictions.ts";
 import { LongCommands, type LongRules } from "./long-commands.ts";
 import type { Proposer, ProposerDeps, Unproposed } from "./proposer.ts";
 import type { ResultRoom } from "./result-room.ts";
-import type { Trials } from "./trials.ts";
 import { isFencedOff, type Waiter } from "./waiter.ts";
 import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 
@@ -36,7 +36,7 @@ export interface LeaderQueueDeps<Result>
 
 interface Parts<Result> extends WaitingDeps<Result> {
   readonly proposer: Proposer<Result>;
-  readonly trials: Trials;
+  readonly dryRuns: DryRuns;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
 }
 
@@ -113,11 +113,11 @@ export class LeaderQueue<Result> {
 
   add(command: Uint8Array, waiter: Waiter<Result>): void {
     const { node, longRules, eviction } = this.#deps;
-    const { trials, proposer } = this.#parts;
+    const { dryRuns, proposer } = this.#parts;
     if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
     else if (this.#calls.isCall(command)) this.#withCalls.add(command, waiter);
     else if (eviction?.isOn === true && this.#holds(command, waiter)) return;
-    else if (trials.isNeeded(command, node.term)) this.#withCalls.add(command, waiter, "trial");
+    else if (dryRuns.isNeeded(command, node.term)) this.#withCalls.add(command, waiter, "dry-run");
     else if (this.#calls.needsAlone) this.#behindCalls.add(command, waiter);
     else proposer.add(command, waiter);
   }
@@ -164,7 +164,9 @@ export class LeaderQueue<Result> {
 
   /** Whether a call has waited for the state at this index. */
   isCallDue(appliedIndex: LogIndex): boolean {
-    return this.#calls.needsAlone && this.#parts.trials.isAllApplied(this.#deps.node, appliedIndex);
+    return (
+      this.#calls.needsAlone && this.#parts.dryRuns.isAllApplied(this.#deps.node, appliedIndex)
+    );
   }
 
   tick(nowMs: MonotonicMs): void {
@@ -205,11 +207,11 @@ export class LeaderQueue<Result> {
   /** Runs calls. If a call needs it, other writes wait until everything in the log is applied. */
   #runCalls(appliedIndex: LogIndex): void {
     const { node } = this.#deps;
-    const { trials, proposer } = this.#parts;
-    const isAlone = proposer.batch.size === 0 && trials.isAllApplied(node, appliedIndex);
-    if (isAlone) trials.allApplied(node.term);
-    const next = this.#calls.run(isAlone, trials.areQuotasKnown(node.term));
-    if (next === "trial") this.#runTrials();
+    const { dryRuns, proposer } = this.#parts;
+    const isAlone = proposer.batch.size === 0 && dryRuns.isAllApplied(node, appliedIndex);
+    if (isAlone) dryRuns.allApplied(node.term);
+    const next = this.#calls.run(isAlone, dryRuns.areQuotasKnown(node.term));
+    if (next === "dry-run") this.#runDryRuns();
     else if (next === "room") {
       // Nothing is under way, so at least the first of these commands is decided now.
       for (const { command, waiter } of this.#calls.offer(next, () => true))
@@ -220,16 +222,16 @@ export class LeaderQueue<Result> {
   }
 
   /** The commands that pass share one entry, so that nothing can come between them. */
-  #runTrials(): void {
-    const { trials, proposer, refuse } = this.#parts;
-    const trial = trials.begin();
+  #runDryRuns(): void {
+    const { dryRuns, proposer, refuse } = this.#parts;
+    const dryRun = dryRuns.begin();
     const refused: (readonly [Waiter<Result>, Refusal])[] = [];
-    this.#calls.offer("trial", ({ command, waiter }) => {
-      if (trial?.isFull === true || !proposer.hasRoomFor(command)) return false;
+    this.#calls.offer("dry-run", ({ command, waiter }) => {
+      if (dryRun?.isFull === true || !proposer.hasRoomFor(command)) return false;
       const wait = this.#waitOf(command, proposer.bytesUnderWay);
       if (wait === "evictions") this.#hold({ command, waiter });
       if (wait !== undefined) return wait === "evictions";
-      const refusal = proposer.refusalOf(command) ?? trial?.refusalOf(command);
+      const refusal = proposer.refusalOf(command) ?? dryRun?.refusalOf(command);
       if (refusal === undefined) proposer.addChecked(command, waiter);
       else refused.push([waiter, refusal]);
       return true;
@@ -237,12 +239,12 @@ export class LeaderQueue<Result> {
     for (const [waiter, refusal] of refused) refuse(waiter, refusal);
   }
 
-  /** Releases the writes behind the calls. A quota among them makes later ones need a trial. */
+  /** Releases the writes behind the calls. A quota among them makes later ones need a dry run. */
   #goOn(): void {
     const { node } = this.#deps;
-    const { trials, proposer } = this.#parts;
+    const { dryRuns, proposer } = this.#parts;
     for (const { command, waiter } of this.#behindCalls.take()) {
-      if (trials.isNeeded(command, node.term)) this.add(command, waiter);
+      if (dryRuns.isNeeded(command, node.term)) this.add(command, waiter);
       else if (!this.#holds(command, waiter)) proposer.add(command, waiter);
     }
   }

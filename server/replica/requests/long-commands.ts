@@ -71,8 +71,8 @@ interface Staging<Result> {
   isWaiting: boolean;
 }
 
-/** Other writes may enlarge a result between its trial and its entry. */
-const ROOM_AFTER_TRIAL = 1.5;
+/** Other writes may enlarge a result between its dry run and its entry. */
+const ROOM_AFTER_DRY_RUN = 1.5;
 /** The leader builds and sends a forwarded result up to this size. The origin builds any other. */
 const SENT_RESULT_BYTES_MAX = 1024 * 1024;
 /** A slow disk needs a second for each part. */
@@ -102,11 +102,13 @@ export class LongCommands<Result> {
 
   /** The room for a result on the node that answers the client. */
   get wholeRoomBytes(): number {
-    return this.#needsTrial ? ROOM_AFTER_TRIAL * this.#deps.room.bytes : Number.POSITIVE_INFINITY;
+    return this.#needsDryRun
+      ? ROOM_AFTER_DRY_RUN * this.#deps.room.bytes
+      : Number.POSITIVE_INFINITY;
   }
 
   /** Whether the log allows a larger result than the memory of the members does. */
-  get #needsTrial(): boolean {
+  get #needsDryRun(): boolean {
     return this.#deps.room.bytes < REPLY_BYTES_MAX;
   }
 
@@ -126,7 +128,7 @@ export class LongCommands<Result> {
     const { calls, longWork, rules } = this.#deps;
     const [next] = this.#waiting.writes;
     if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
-      const isCheap = rules?.isLarge(next.command) !== true && !this.#needsTrial;
+      const isCheap = rules?.isLarge(next.command) !== true && !this.#needsDryRun;
       if (isCheap || calls.isCall(next.command)) this.#begin(next);
       else longWork.attempt(() => this.#begin(next));
     }
@@ -198,8 +200,8 @@ export class LongCommands<Result> {
   #stage(write: Waiting<Result>): void {
     const { rules, refusalOf, room, answer, service } = this.#deps;
     const refusal = refusalOf(write.command);
-    const needsTrial = refusal === undefined && this.#needsTrial;
-    const result = needsTrial ? rules?.refusalByMemory(write.command, room.bytes) : undefined;
+    const needsDryRun = refusal === undefined && this.#needsDryRun;
+    const result = needsDryRun ? rules?.refusalByMemory(write.command, room.bytes) : undefined;
     if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {

@@ -21,12 +21,12 @@ import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import { CommandBatch } from "./command-batch.ts";
+import type { DryRuns } from "./dry-runs.ts";
 import type { ExplainedWrites } from "./explained-writes.ts";
 import type { Sender } from "./forward-intake.ts";
 import { OriginWriter } from "./origins.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
-import type { Trials } from "./trials.ts";
 import { isFencedOff, type Waiter } from "./waiter.ts";
 
 export interface ProposerDeps {
@@ -47,7 +47,7 @@ export interface ProposerDeps {
 }
 
 interface Parts<Result> {
-  readonly trials: Pick<Trials, "accepted" | "proposed">;
+  readonly dryRuns: Pick<DryRuns, "accepted" | "proposed">;
   readonly proposals: Pick<PendingProposals<Result>, "add" | "unappliedBytes">;
   readonly explained: Pick<ExplainedWrites, "proposed">;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
@@ -127,7 +127,7 @@ export class Proposer<Result> {
       this.#parts.answer(waiter, service.writeRefusal("no-leader"));
       return;
     }
-    this.#parts.trials.accepted(command);
+    this.#parts.dryRuns.accepted(command);
     if (!this.#batch.hasRoomFor(command)) this.propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
@@ -147,7 +147,7 @@ export class Proposer<Result> {
   propose(asOf?: ClusterTime): void {
     if (this.#batch.size === 0) return;
     const { node, machine, clock, requestClock, requestTimeoutMs, service } = this.#deps;
-    const { trials, proposals, explained, answer } = this.#parts;
+    const { dryRuns, proposals, explained, answer } = this.#parts;
     const { commands, waiters } = this.#batch.take();
     let replyBytes = 0;
     for (const waiter of waiters) replyBytes += replyBytesOf(waiter);
@@ -158,7 +158,7 @@ export class Proposer<Result> {
     const proposed = node.propose(data, nowMs, asOf);
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
-      trials.proposed(proposed.id);
+      dryRuns.proposed(proposed.id);
       if (replyBytes > 0) this.#lastReplies = { index, term, bytes: replyBytes };
       proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs, data.length);
       if (this.#isExplained) explained.proposed(index, waiters, nowMs);

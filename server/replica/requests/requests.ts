@@ -11,12 +11,12 @@ import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import type { CallRunner } from "./calls.ts";
+import type { DryRunner } from "./dry-runs.ts";
 import type { EvictionsDeps } from "./evictions.ts";
 import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
 import { ResultRoom } from "./result-room.ts";
 import { Service } from "./service.ts";
-import type { TrialRunner } from "./trials.ts";
 import { Writes } from "./writes.ts";
 
 interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
@@ -34,7 +34,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
-  readonly trials: TrialRunner | undefined;
+  readonly dryRuns: DryRunner | undefined;
   readonly longRules: LongRules<Result> | undefined;
   readonly longWork: LongWork;
   readonly checkpoints: Checkpoints | undefined;

@@ -11,7 +11,7 @@ export interface Waiting<Result> {
   readonly waiter: Waiter<Result>;
   readonly patientUntilMs: MonotonicMs;
   /** Why a write among the calls (calls.ts) needs the state after everything in the log. */
-  readonly needs?: "trial" | "room" | "long" | undefined;
+  readonly needs?: "dry-run" | "room" | "long" | undefined;
 }
 
 export interface WaitingDeps<Result> {

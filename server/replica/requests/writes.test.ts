@@ -70,7 +70,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     room,
     longRules,
     calls,
-    trials: { mayChangeQuotas: () => false, isNeeded: () => false, begin: () => assert.fail() },
+    dryRuns: { mayChangeQuotas: () => false, isNeeded: () => false, begin: () => assert.fail() },
     askTurn: () => {},
     isLinked: () => true,
   });

@@ -24,6 +24,7 @@ import { featuresAt } from "../../platform/features.ts";
 import { scaled } from "../../platform/memory.ts";
 import { countOverload, type Milestones, type Refusal, type WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
+import { type DryRunner, DryRuns } from "./dry-runs.ts";
 import type { Evictions } from "./evictions.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
 import { ForwardIntake, type Sender, toldTo } from "./forward-intake.ts";
@@ -32,7 +33,6 @@ import { ForwardOrigin } from "./forwarder.ts";
 import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { Proposer, type ProposerDeps } from "./proposer.ts";
-import { type TrialRunner, Trials } from "./trials.ts";
 import type { Done, Forwardable, Waiter } from "./waiter.ts";
 import { WaitingList } from "./waiting-list.ts";
 
@@ -41,7 +41,7 @@ interface OwnDeps {
   readonly self: { readonly id: number; readonly incarnation: number };
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
-  readonly trials?: TrialRunner | undefined;
+  readonly dryRuns?: DryRunner | undefined;
   /** Whether there is a connection to the member now. */
   readonly isLinked: (id: NodeId) => boolean;
 }
@@ -57,7 +57,7 @@ export class Writes<Result> {
   readonly #held: WaitingList<Result>;
   readonly #origin: ForwardOrigin<Result>;
   readonly #intake: ForwardIntake<Result>;
-  readonly #trials: Trials;
+  readonly #dryRuns: DryRuns;
   readonly #accepted: LeaderQueue<Result>;
   readonly #proposer: Proposer<Result>;
   readonly #proposals: PendingProposals<Result>;
@@ -71,16 +71,16 @@ export class Writes<Result> {
     this.#appliedIndex = deps.appliedIndex;
     const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
       this.#answer(waiter, outcome);
-    const trials = new Trials(deps.trials);
+    const dryRuns = new DryRuns(deps.dryRuns);
     const proposals = new PendingProposals(answer);
-    const proposer = new Proposer(deps, { trials, proposals, explained: this.explained, answer });
-    this.#trials = trials;
+    const proposer = new Proposer(deps, { dryRuns, proposals, explained: this.explained, answer });
+    this.#dryRuns = dryRuns;
     this.#proposals = proposals;
     this.#proposer = proposer;
     const { requestClock, askTurn, service } = deps;
     const refuse = (waiter: Waiter<Result>, reason: Refusal): void =>
       answer(waiter, service.writeRefusal(reason));
-    const parts = { proposer, trials, answer, refuse, requestClock, askTurn };
+    const parts = { proposer, dryRuns, answer, refuse, requestClock, askTurn };
     this.#accepted = new LeaderQueue(deps, parts);
     this.#held = new WaitingList(parts, {
       patienceMs: service.patienceMs,
@@ -314,7 +314,7 @@ export class Writes<Result> {
   }
 
   levelProposed(id: EntryId): void {
-    this.#trials.levelProposed(id);
+    this.#dryRuns.levelProposed(id);
   }
 
   entriesApplied(entries: readonly Entry[]): void {

@@ -60,7 +60,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/proposer.ts",
-        find: "this.#parts.trials.accepted(command);",
+        find: "this.#parts.dryRuns.accepted(command);",
         replace: "",
       },
     ],
@@ -180,8 +180,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/node/assemble-replica.ts",
-        find: "    quota,\n    trials:",
-        replace: "    quota: undefined,\n    trials:",
+        find: "    quota,\n    dryRuns:",
+        replace: "    quota: undefined,\n    dryRuns:",
       },
     ],
     finders: [STATE_LIMIT],

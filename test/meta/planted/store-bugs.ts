@@ -228,8 +228,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/1-store/engines/durable/durable-engines.ts",
-        find: "if (file.isProvenWithin(blocksAtStart)) this.#endTrial();",
-        replace: "this.#endTrial();",
+        find: "if (file.isProvenWithin(blocksAtStart)) this.#markVerified();",
+        replace: "this.#markVerified();",
       },
     ],
     finders: [DURABLE],

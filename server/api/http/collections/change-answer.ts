@@ -33,7 +33,10 @@ const FORGOTTEN = "The call was executed, but which receipts were valid is no lo
 const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
 
 /** The leader refuses a change that would meet a limit of its stream half-way. */
-export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): PlainResponse | undefined {
+export function dryRunAnswer(
+  outcome: WriteOutcome,
+  command: Uint8Array,
+): PlainResponse | undefined {
   if (outcome.kind !== "not-applied" || outcome.reason !== "too-large") return undefined;
   // Nodes of release 0.3.0 know no other reason, so the size tells the two apart.
   if (command.length > COMMAND_BYTES_MAX) return undefined;

@@ -15,7 +15,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Changes, changeAnswer, trialAnswer } from "../collections/change-answer.ts";
+import { type Changes, changeAnswer, dryRunAnswer } from "../collections/change-answer.ts";
 import type { SentValue } from "../request/body.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, writeHeaders } from "../response/answer.ts";
@@ -86,7 +86,7 @@ export function runWrite(
       const answer =
         outcome.kind === "applied"
           ? resultAnswer(outcome.result, writer)
-          : ((changes === "collection" ? trialAnswer(outcome, command) : undefined) ??
+          : ((changes === "collection" ? dryRunAnswer(outcome, command) : undefined) ??
             writeFailedResponse(outcome));
       if (milestones !== undefined) answer.headers["Server-Timing"] = writeTiming(milestones);
       resolve(answer);

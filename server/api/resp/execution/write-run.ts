@@ -49,7 +49,7 @@ export function writeRun(
       done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, parts));
       return;
     }
-    const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
+    const refusal = first?.kind === "exec" ? refusalByDryRun(outcome) : undefined;
     if (refusal !== undefined && steps.length > 1) {
       for (const action of run) suspects.add(action);
       writeRun(parts, run, reply, done);
@@ -64,7 +64,7 @@ export function writeRun(
   });
 }
 
-function refusalByTrial(outcome: WriteOutcome): string | undefined {
+function refusalByDryRun(outcome: WriteOutcome): string | undefined {
   if (outcome.kind !== "not-applied") return undefined;
   if (outcome.reason === "too-large") return TOO_MUCH_IN_ONE;
   return outcome.reason === "over-quota" ? refusalText(outcome.reason) : undefined;

@@ -1,7 +1,7 @@
 /**
  * The log would execute a few commands only in part if they met a limit. So the leader tries such
  * commands on a draft, and keeps those that meet a limit out of the log
- * (server/replica/requests/trials.ts).
+ * (server/replica/requests/dry-runs.ts).
  */
 
 import { featuresAt } from "../../../platform/features.ts";
@@ -10,13 +10,13 @@ import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Transaction } from "../../2-commands/command/operation.ts";
 import { isSystemWrite, mayChangeStreamInSteps } from "../../2-commands/command/wide-command.ts";
 import type { Draft } from "../draft/draft.ts";
-import { needsBlockTrial, refusalOfBlocks } from "../level-5/block-check.ts";
+import { needsBlockDryRun, refusalOfBlocks } from "../level-5/block-check.ts";
 import type { KvReader } from "../reader/reader.ts";
 import { mayMeetStreamLimit } from "./stream-check.ts";
 
 type Refusal = "over-quota" | "too-large";
 
-export class TrialRules {
+export class DryRunRules {
   readonly #reader: KvReader;
   readonly #clocks: Clocks;
 
@@ -37,10 +37,10 @@ export class TrialRules {
       );
     }
     if (featuresAt(this.#reader.featureLevel).hasBudget) return false;
-    return needsBlockTrial(command, this.#reader, areQuotasKnown);
+    return needsBlockDryRun(command, this.#reader, areQuotasKnown);
   }
 
-  /** Begins a series of trials. Each trial sees the effects of the accepted trials before it. */
+  /** Begins a series of dry runs. Each sees the effects of the accepted ones before it. */
   begin(): { readonly isFull: boolean; refusalOf(command: Uint8Array): Refusal | undefined } {
     const { clusterTime, wallTimeMs } = this.#clocks;
     const draft = this.#reader.draft(clusterTime, 0, wallTimeMs);

@@ -20,7 +20,7 @@ import type { KvReader } from "../reader/reader.ts";
 import { Level5Draft } from "./draft.ts";
 
 /** Redis connections put a block first in its run, so other runs need not be decoded here. */
-export function needsBlockTrial(
+export function needsBlockDryRun(
   command: Uint8Array,
   reader: KvReader,
   areQuotasKnown: boolean,
@@ -42,7 +42,7 @@ export function refusalOfBlocks(
   draft: Draft,
   command: Command,
 ): "over-quota" | "too-large" | undefined {
-  // The level may have risen while the command waited for its trial.
+  // The level may have risen while the command waited for its dry run.
   if (!(draft instanceof Level5Draft)) return undefined;
   const { run, author } = runIn(command);
   const reason = limitInBlocks(run, draft.run(run, author));

@@ -7,12 +7,12 @@ import { type Entry, encodeCommands, type Member } from "../../../../raft/index.
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../../api/gateway.ts";
 import {
   type Clocks,
+  DryRunRules,
   FEATURE_LEVEL_MAX,
   inOnePart,
   type KvReader,
   KvStateMachine,
   StateQuota,
-  TrialRules,
 } from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type {
@@ -85,8 +85,8 @@ export class MemoryGateway implements NodeGateway {
       done({ kind: "not-applied", reason: "over-quota", leader: MEMBER });
       return;
     }
-    const trials = new TrialRules(this.reader, this.clocks);
-    const reason = trials.isNeeded(command, true) ? trials.begin().refusalOf(command) : undefined;
+    const dryRuns = new DryRunRules(this.reader, this.clocks);
+    const reason = dryRuns.isNeeded(command, true) ? dryRuns.begin().refusalOf(command) : undefined;
     if (reason !== undefined) {
       done({ kind: "not-applied", reason, leader: MEMBER });
       return;

@@ -12,7 +12,7 @@ const ELEMENTS = 50_000;
 const VALUE_BYTES = 30 * 1024 * 1024;
 const SCRIPT_MS = 1_000;
 const SCRIPT = "local x = 0 for i = 1, tonumber(ARGV[1]) do x = x + i % 7 end return 1";
-const TRIAL_ROUNDS = 5_000_000;
+const SAMPLE_ROUNDS = 5_000_000;
 /** What clients get when their node stops for an upgrade, or is stopped as a fault. */
 const CLOSED = /Connection is closed|isn't writeable|this node is stopping; nothing was done/u;
 
@@ -42,10 +42,10 @@ async function scriptOfASecond(): Promise<Command> {
   let fastestMs = Number.POSITIVE_INFINITY;
   for (const client of clients) {
     const fromMs = performance.now();
-    await client.eval(SCRIPT, 0, TRIAL_ROUNDS);
+    await client.eval(SCRIPT, 0, SAMPLE_ROUNDS);
     fastestMs = Math.min(fastestMs, performance.now() - fromMs);
   }
-  return ["EVAL", SCRIPT, "0", `${Math.round((TRIAL_ROUNDS * SCRIPT_MS) / fastestMs)}`];
+  return ["EVAL", SCRIPT, "0", `${Math.round((SAMPLE_ROUNDS * SCRIPT_MS) / fastestMs)}`];
 }
 
 async function repeat(used: readonly Redis.Redis[], commands: readonly Command[]): Promise<never> {

@@ -114,7 +114,7 @@ export class JudgedReader implements KvReader {
     return this.#reader.evaluate(transaction);
   }
 
-  /** A trial shows nothing to a client. */
+  /** A dry run shows nothing to a client. */
   refusalByMemory(command: Uint8Array, roomBytes: number): ReturnType<KvReader["refusalByMemory"]> {
     return this.#reader.refusalByMemory(command, roomBytes);
   }

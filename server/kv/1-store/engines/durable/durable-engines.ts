@@ -11,7 +11,7 @@
  * - Nothing here is the only copy of anything: without a saved state, a start reads the newest
  *   snapshot and the log.
  * - If a file is damaged, the process ends, and the next one does not use it. Some damage crashes a
- *   process that only reads the file. So a state is marked as a trial until the whole file was
+ *   process that only reads the file. So a state has the name `trial-N` until the whole file was
  *   read, or until the process ends properly; a start that finds this mark ignores the state.
  */
 import {
@@ -82,8 +82,8 @@ export class DurableEngines {
   #current: Current | undefined;
   /** The numbers of the temporary files. */
   readonly #temporaries = new Set<number>();
-  /** The number of the engine on trial. */
-  #onTrial: number | undefined;
+  /** The number of the engine whose file is not verified yet. */
+  #unverified: number | undefined;
   /** The whole file was verified, but this is not recorded yet. */
   #isProven = false;
   #isKeeping = false;
@@ -102,11 +102,11 @@ export class DurableEngines {
     }
     const kept = names.flatMap((name) => {
       const [, kind, number] = KEPT_NAME.exec(name) ?? [];
-      return kind === undefined ? [] : { number: Number(number), isOnTrial: kind === "trial" };
+      return kind === undefined ? [] : { number: Number(number), isUnverified: kind === "trial" };
     });
     this.#newest = Math.max(0, ...files.numbers, ...kept.map(({ number }) => number));
-    for (const { number, isOnTrial } of kept.sort((a, b) => b.number - a.number)) {
-      if (isOnTrial)
+    for (const { number, isUnverified } of kept.sort((a, b) => b.number - a.number)) {
+      if (isUnverified)
         options.onPassedOver("the process that used its file ended before all was read");
       else if (this.#kept === undefined) this.#kept = this.#open(number);
       if (this.#kept?.number !== number) this.#forget(number);
@@ -154,7 +154,7 @@ export class DurableEngines {
     const { number, mark, file, state } = kept;
     const engine = this.#use(number, mark, file, true);
     const isOver = (): boolean => this.#isClosing || this.#current?.number !== number;
-    if (this.#onTrial === number) file.prove(isOver, () => this.#endTrial());
+    if (this.#unverified === number) file.prove(isOver, () => this.#markVerified());
     return { engine, state };
   }
 
@@ -186,7 +186,7 @@ export class DurableEngines {
       this.#isKeeping = false;
       const isInUse = this.#current === current && !this.#isClosing;
       if (error !== undefined && isInUse) engine.reopen(closed);
-      if (this.#isProven) this.#endTrial();
+      if (this.#isProven) this.#markVerified();
       tell(error);
       this.#onRest();
     };
@@ -243,7 +243,7 @@ export class DurableEngines {
     this.#isClosing = true;
     this.#kept?.file.close();
     const rest = (): void => {
-      this.#endTrial();
+      this.#markVerified();
       // The files stay open, since the last answers may still read them.
       for (const number of this.#temporaries) this.#removeTemporary(number);
       done();
@@ -265,13 +265,13 @@ export class DurableEngines {
     let file: BlockFile | undefined;
     try {
       this.#rename("state", "trial", number);
-      this.#onTrial = number;
+      this.#unverified = number;
       file = this.#fileOf(number);
       const mark = file.get(MARK_KEY);
       if (mark === undefined || textOf(mark) !== kept.mark) throw new Error("it is another one");
       if (!hasAbsorbed(file, kept)) this.#complete(file, number);
       const { blocksAtStart = BLOCKS_AT_START } = this.#options;
-      if (file.isProvenWithin(blocksAtStart)) this.#endTrial();
+      if (file.isProvenWithin(blocksAtStart)) this.#markVerified();
       return { ...kept, number, file };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -327,8 +327,8 @@ export class DurableEngines {
    * The whole file was verified, or never will be. If this cannot be recorded now, it is recorded
    * later.
    */
-  #endTrial(): void {
-    const number = this.#onTrial;
+  #markVerified(): void {
+    const number = this.#unverified;
     if (number === undefined) return;
     this.#isProven = true;
     // The list being written has the other name.
@@ -339,7 +339,7 @@ export class DurableEngines {
       if (error instanceof FileSystemError) return;
       throw error;
     }
-    this.#onTrial = undefined;
+    this.#unverified = undefined;
   }
 
   #rename(from: "state" | "trial", to: "state" | "trial", number: number): void {
@@ -358,12 +358,12 @@ export class DurableEngines {
     for (const kind of ["state", "trial"]) {
       removeStateFileSync({ fileSystem, directory, name: `${kind}-${number}` });
     }
-    if (this.#onTrial === number) this.#onTrial = undefined;
+    if (this.#unverified === number) this.#unverified = undefined;
   }
 
   #stateFile(number: number): StateFile {
     const { fileSystem, directory } = this.#options;
-    const kind = this.#onTrial === number ? "trial" : "state";
+    const kind = this.#unverified === number ? "trial" : "state";
     return { fileSystem, directory, name: `${kind}-${number}` };
   }
 }

@@ -1,33 +1,33 @@
 /**
- * Trials: the log would execute some commands only in part if they met a limit. The leader tries
+ * Dry runs: the log would execute some commands only in part if they met a limit. The leader tries
  * such a command on the state that the log will have before it, and appends it unchanged or refuses
  * it. So the command waits, like a call (calls.ts), until all earlier writes are applied.
  */
 import type { EntryId, LogIndex, RaftNode, Term } from "../../../raft/index.ts";
 import type { Refusal } from "../outcome.ts";
 
-export interface TrialRunner {
+export interface DryRunner {
   mayChangeQuotas(command: Uint8Array): boolean;
   isNeeded(command: Uint8Array, areQuotasKnown: boolean): boolean;
-  begin(): Trial;
+  begin(): DryRun;
 }
 
 /** Tries commands in the order in which they are appended. */
-export interface Trial {
-  /** Later commands wait for the next trial, so that the node can do other work in between. */
+export interface DryRun {
+  /** Later commands wait for the next dry run, so that the node can do other work in between. */
   readonly isFull: boolean;
   refusalOf(command: Uint8Array): Refusal | undefined;
 }
 
 /** Knows whether the quotas of the applied state still hold at the end of the log. */
-export class Trials {
-  readonly #runner: TrialRunner | undefined;
+export class DryRuns {
+  readonly #runner: DryRunner | undefined;
   /** In this term, everything was applied once, and no quota was proposed since; 0 for none. */
   #quotasKnownIn: Term = 0;
   /** The last entry with writes or a feature level that this node has proposed. */
   #lastProposed: EntryId = { term: 0, index: 0 };
 
-  constructor(runner: TrialRunner | undefined) {
+  constructor(runner: DryRunner | undefined) {
     this.#runner = runner;
   }
 
@@ -63,7 +63,7 @@ export class Trials {
     this.#quotasKnownIn = term;
   }
 
-  begin(): Trial | undefined {
+  begin(): DryRun | undefined {
     return this.#runner?.begin();
   }
 }
