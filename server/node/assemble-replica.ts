@@ -59,8 +59,9 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
   const { store, stateBytesMax, scripts, wrapCalls, newLongRules } = kv;
   const { reader, evictor } = store;
   const quota = new StateQuota(store, stateBytesMax);
-  const mustWait = (prefixes: readonly ByteString[], sharedBytes: number): boolean => {
-    const isCrowded = sharedBytes > 0 ? !quota.hasRoomFor(sharedBytes) : quota.isCrowded;
+  const mustWait = (prefixes: readonly ByteString[], bytes: number, isShared: boolean): boolean => {
+    if (bytes > 0 && quota.isOverdrawn) return true;
+    const isCrowded = isShared ? !quota.hasRoomFor(bytes) : quota.isCrowded;
     return evictor.isBehindIn(prefixes, isCrowded);
   };
   const newHost = (): ScriptHost => new ScriptHost({ ...scripts, reader, mustWait, clocks });

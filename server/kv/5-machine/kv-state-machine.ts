@@ -128,7 +128,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       wallTimeMs: 0,
       cache: new CacheUse(),
     };
-    this.evictor = new Evictor(this.#state);
+    this.evictor = new Evictor(this.#state, () => this.#savedBytes());
     this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
       capture: () => this.#captureForReader(),

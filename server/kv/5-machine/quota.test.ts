@@ -196,3 +196,18 @@ test("growthOf predicts exactly how a command changes the size of the packed sta
     assert.equal(log.machine.stateBytes, expected, `command ${at}`);
   }
 });
+
+test("the excess of a cache of small elements counts with the size that its eviction frees", () => {
+  const log = new LogWriter(new KvStateMachine());
+  const { machine } = log;
+  const limit = (keysMax: number) => {
+    const value = quotaToValue({ keysMax, evict: "allkeys" });
+    const changes = [{ name: quotaToName("c/"), value, ttlMs: 0 }];
+    log.apply(encodeSystemWrite({ compares: [], changes }));
+  };
+  log.raiseLevel(LEVEL_8);
+  limit(10);
+  for (let at = 0; at < 10; at += 1) log.apply(encodeOperation(fill(`c/${at}`, "hash"), {}));
+  limit(5);
+  assert.ok(Math.abs(machine.evictor.reclaimableBytes - machine.stateBytes / 2) < 1);
+});

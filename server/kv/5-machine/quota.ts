@@ -46,6 +46,11 @@ export class StateQuota {
     return this.#freeBytes <= 0 && this.#machine.evictor.reclaimableBytes > 0;
   }
 
+  /** Whether the state is so far beyond its limit that every script with effects must wait. */
+  get isOverdrawn(): boolean {
+    return this.#freeBytes <= -OVERDRAFT_PART * this.#bytesMax && this.isCrowded;
+  }
+
   hasRoomFor(bytes: number): boolean {
     return bytes <= this.#freeBytes;
   }

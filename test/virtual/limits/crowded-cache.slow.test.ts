@@ -117,3 +117,14 @@ test("Writes outside a cache are refused at the limit of the store, and do not e
   const { stateBytes } = cluster.leader.machine;
   assert.ok(stateBytes > 0.97 * STATE_BYTES_MAX && stateBytes <= STATE_BYTES_MAX, `${stateBytes}`);
 });
+
+test("Scripts outside a cache wait while deleted elements hold the state far beyond its limit", () => {
+  const cluster = new SmallCluster({ bytesMax: 1_000, evict: "allkeys" });
+  const fill = "for i = 1, 40000 do redis.call('HSET', 'many', i, 'v') end";
+  assert.deepEqual(cluster.writeAtOnce(1, 1, () => ["EVAL", fill, "0"]).errors, []);
+  const churn = "redis.call('DEL', 'many', 'one') return redis.call('HSET', 'one', 'f', ARGV[1])";
+  const value = PAGE.repeat(3);
+  const { errors, mostBytes } = cluster.writeAtOnce(1, 30, () => ["EVAL", churn, "0", value]);
+  assert.deepEqual(errors, []);
+  assert.ok(mostBytes <= 1.25 * STATE_BYTES_MAX + 2 * value.length, `${mostBytes} bytes`);
+});

@@ -61,10 +61,14 @@ export interface ScriptHostParts {
   /** Where the messages of scripts go. */
   readonly channels: Channels;
   /**
-   * Whether a script that adds to these quotas must wait for evictions. `sharedBytes` is the size
-   * of the effects if the script shares them with earlier scripts, and otherwise 0.
+   * Whether a script that adds to these quotas must wait for evictions. `bytes` is the size of the
+   * effects, which the script may share with earlier scripts.
    */
-  readonly mustWait?: (prefixes: readonly ByteString[], sharedBytes: number) => boolean;
+  readonly mustWait?: (
+    prefixes: readonly ByteString[],
+    bytes: number,
+    isShared: boolean,
+  ) => boolean;
   /** `RESP_LIMITS` by default. */
   readonly limits?: RespLimits | undefined;
   /** If absent, only the limits of one script apply. */
@@ -277,7 +281,7 @@ export class ScriptHost implements CallRunner<KvResult> {
 
   #mustWait(draft: Draft, isShared: boolean): boolean {
     const { reader, mustWait } = this.#parts;
-    return reader.evicts && mustWait?.(draft.grownQuotas, isShared ? draft.bytes : 0) === true;
+    return reader.evicts && mustWait?.(draft.grownQuotas, draft.bytes, isShared) === true;
   }
 
   /** Later scripts run another time, so that the node can do other work in between. */

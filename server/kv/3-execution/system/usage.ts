@@ -17,7 +17,7 @@ import type { RecordStore, StoredRecord } from "../../1-store/records/record-sto
 import { bytesOfRecord } from "../../1-store/records/version.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection, headIn } from "../formats/head.ts";
+import { bytesOfCollection, headIn, recordsOf } from "../formats/head.ts";
 import { isWithin, type Quota, quotasIn } from "./quota-record.ts";
 import type { SystemReader } from "./system-space.ts";
 
@@ -58,6 +58,9 @@ interface Rule {
 export interface LiveQuota extends Used, Rule {
   /** The policies that must all allow an eviction: its own, and those of the narrower quotas. */
   readonly rules: readonly Rule[];
+  /** The records of elements, of which the limit on the state counts less than a quota does. */
+  readonly elements: number;
+  readonly protectedElements: number;
 }
 
 type Counted = { -readonly [Field in keyof LiveQuota]: LiveQuota[Field] };
@@ -82,7 +85,7 @@ export class Usage {
   }
 
   get used(): readonly Used[] {
-    return this.#counted.map(({ start: _start, rules: _rules, ...used }) => used);
+    return this.#counted.map(({ start, rules, elements, protectedElements, ...used }) => used);
   }
 
   /** Reads the quotas again. Only the keys of a new quota, or of a changed policy, are counted. */
@@ -176,9 +179,16 @@ function add(
   const bytes = sign * bytesIn(record, role);
   quota.bytes += bytes;
   quota.keys += sign;
+  const elements = role === "head" ? sign * elementsIn(record) : 0;
+  quota.elements += elements;
   if (quota.evict === undefined || !isProtected(quota, key, record, role)) return;
   quota.protectedBytes += bytes;
   quota.protectedKeys += sign;
+  quota.protectedElements += elements;
+}
+
+function elementsIn(head: StoredRecord): number {
+  return recordsOf(headIn(head.valueBytes));
 }
 
 /** Returns the usage if everything were evicted that may be, except for the keys of a write. */
@@ -225,7 +235,8 @@ function uncounted(quota: Quota, all: readonly Quota[]): Counted {
   const within = quota.evict === undefined ? NONE : all.filter((other) => isWithin(other, quota));
   const rules = within.map(({ prefix, evict }) => ({ prefix, start: rangeOf(prefix), evict }));
   const start = rangeOf(quota.prefix);
-  return { ...quota, start, rules, bytes: 0, keys: 0, protectedBytes: 0, protectedKeys: 0 };
+  const nothingProtected = { protectedBytes: 0, protectedKeys: 0, protectedElements: 0 };
+  return { ...quota, start, rules, bytes: 0, keys: 0, elements: 0, ...nothingProtected };
 }
 
 function scanAll(store: Records, prefix: ByteString, visit: (record: StoredRecord) => void): void {
@@ -244,6 +255,7 @@ function recounted(old: LiveQuota, quota: Counted, records: Records, heads: Reco
     if (change === 0) return;
     quota.protectedBytes += change * bytesIn(record, role);
     quota.protectedKeys += change;
+    if (role === "head") quota.protectedElements += change * elementsIn(record);
   };
   const lacking = (rules: readonly Rule[], others: readonly Rule[]): readonly Rule[] =>
     rules.filter((rule) => !others.some((one) => isSameRule(one, rule)));

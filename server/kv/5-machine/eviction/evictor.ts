@@ -94,13 +94,17 @@ class Backlog {
   }
 }
 
-/** Returns the bytes that a quota of this size must evict, if its keys are of equal size. */
-function excessOf(quota: LiveQuota, { bytes, keys }: Size): number {
+/**
+ * Returns by how much the state shrinks when a quota of this size evicts its excess, if its keys
+ * are all alike. An element counts `savedBytes` less in the state than in the quota.
+ */
+function excessOf(quota: LiveQuota, { bytes, keys }: Size, savedBytes: number): number {
   const evictable = quota.bytes - quota.protectedBytes;
   const bytesPerKey = evictable / Math.max(1, quota.keys - quota.protectedKeys);
   const byBytes = quota.bytesMax === 0 ? 0 : bytes - quota.bytesMax;
   const byKeys = quota.keysMax === 0 ? 0 : (keys - quota.keysMax) * bytesPerKey;
-  return Math.min(evictable, Math.max(0, byBytes, byKeys));
+  const savedPart = (savedBytes * (quota.elements - quota.protectedElements)) / (evictable || 1);
+  return (1 - savedPart) * Math.min(evictable, Math.max(0, byBytes, byKeys));
 }
 
 /** Collects the victims of one command. */
@@ -128,12 +132,14 @@ class Collector implements Search {
 /** Its members are described in server/replica/requests/eviction-rules.ts. */
 export class Evictor {
   readonly #state: Readonly<KvState>;
+  readonly #savedBytes: () => number;
   #quotas: readonly LiveQuota[] = [];
   #backlogs: Backlog[] = [];
   #uses: UseTable | undefined;
 
-  constructor(state: Readonly<KvState>) {
+  constructor(state: Readonly<KvState>, savedBytes: () => number) {
     this.#state = state;
+    this.#savedBytes = savedBytes;
   }
 
   get isOn(): boolean {
@@ -173,7 +179,7 @@ export class Evictor {
     for (const widest of evicting) {
       if (evicting.some((other) => other !== widest && isWithin(widest, other))) continue;
       const within = evicting.filter((other) => isWithin(other, widest));
-      bytes += Math.max(...within.map((quota) => excessOf(quota, quota)));
+      bytes += Math.max(...within.map((quota) => excessOf(quota, quota, this.#savedBytes())));
     }
     return bytes;
   }
@@ -184,7 +190,8 @@ export class Evictor {
     const displaced = this.#state.executor.usage.evicting.flatMap((quota) => {
       const growth = this.#growthIn(quota, decoded);
       const after = { bytes: quota.bytes + growth, keys: quota.keys + 1 };
-      return growth > 0 ? [excessOf(quota, after) - excessOf(quota, quota)] : [];
+      const saved = this.#savedBytes();
+      return growth > 0 ? [excessOf(quota, after, saved) - excessOf(quota, quota, saved)] : [];
     });
     return displaced.length === 0 ? undefined : Math.max(...displaced);
   }
