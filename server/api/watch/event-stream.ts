@@ -100,11 +100,14 @@ export class EventStream implements Subscriber {
     return this.#send("reset", {}, "");
   }
 
-  /** A client discards an incomplete event, so a value is not encoded for a socket that is full. */
+  /** A value is not encoded for a socket that is full. A cut event must not look whole. */
   end(): void {
     if (this.held.every((chunk) => Buffer.isBuffer(chunk))) while (!this.writeRest());
-    this.#dropRest();
-    this.#sink.end();
+    if (this.#rest !== undefined && this.#sink.destroy !== undefined) this.abort();
+    else {
+      this.#dropRest();
+      this.#sink.end();
+    }
   }
 
   abort(): void {

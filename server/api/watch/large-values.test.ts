@@ -154,3 +154,21 @@ test("a long value is escaped while its client reads, and not when its stream en
   while (!reading.events.writeRest());
   assert.ok(reading.text().includes(`"value":${JSON.stringify(value)},"valueType":"text"`));
 });
+
+test("a stream that ends within an event is aborted, so that the event does not look whole", () => {
+  const node = open();
+  const ends: string[] = [];
+  let writes = 0;
+  const events = new EventStream({
+    write: () => ++writes < 3,
+    end: () => ends.push("ended"),
+    destroy: () => ends.push("aborted"),
+    unsentBytes: 0,
+  });
+  node.hub.join(wantedOf(EVENT_FORMAT), NOW, events);
+  node.settle();
+  put(node, "k", "\x01".repeat(PART_LENGTH_MAX + 1), "text");
+  node.settle();
+  events.end();
+  assert.deepEqual(ends, ["aborted"]);
+});

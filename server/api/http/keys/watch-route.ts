@@ -232,7 +232,7 @@ function stream(
   const wanted = { interest, types, previous, format: EVENT_FORMAT };
   events = new EventStream(opened.sink);
   watcher = hub.join(wanted, start, events);
-  forget = longCalls.add(caller, () => opened.sink.end());
+  forget = longCalls.add(caller, () => events?.end());
   if (ticket !== undefined) stopKeeping = tickets.keep(ticket);
   return opened.response;
 }
