@@ -103,7 +103,7 @@ export class Methods {
     const services: Readonly<Record<string, Record<string, Method>>> = {
       KV: kvMethods(parts),
       Watch: watchMethods(parts),
-      Lease: leaseMethods(parts.identity),
+      Lease: leaseMethods(parts),
       Cluster: clusterMethods(parts),
       Maintenance: maintenanceMethods(parts),
       Auth: authMethods(parts),

@@ -2,6 +2,7 @@
 import { randomInt } from "node:crypto";
 import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
+import { SMALL_BYTES } from "../limits.ts";
 import { type Inlet, type Method, type Outlet, type Respond, read, unary } from "../method.ts";
 import {
   LEASE_EXISTS,
@@ -10,6 +11,7 @@ import {
   PERMISSION_DENIED,
   Status,
   statusOfRefusal,
+  TOO_MANY_REQUESTS,
   TTL_TOO_LARGE,
 } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
@@ -28,6 +30,7 @@ import {
   type TimeToLiveRequest,
   type TimeToLiveResponse,
 } from "../wire/lease-messages.ts";
+import type { RangeParts } from "./range.ts";
 import { submit, unexpected } from "./submit.ts";
 
 const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
@@ -39,7 +42,8 @@ const LEASES_PER_PAGE = 10_000;
 /** The largest range from which a number can be drawn. */
 const DRAWN_MAX = 2 ** 48 - 1;
 
-export function leaseMethods(identity: Identity): Record<string, Method> {
+export function leaseMethods(parts: RangeParts): Record<string, Method> {
+  const { identity } = parts;
   return {
     LeaseGrant: unary(GRANT_REQUEST, GRANT_RESPONSE, (visitor, asked, answer) =>
       grant(identity, visitor, asked, answer),
@@ -53,7 +57,7 @@ export function leaseMethods(identity: Identity): Record<string, Method> {
       });
     }),
     LeaseTimeToLive: unary(TIME_TO_LIVE_REQUEST, TIME_TO_LIVE_RESPONSE, (visitor, asked, answer) =>
-      timeToLive(identity, visitor, asked, answer),
+      timeToLive(parts, visitor, asked, answer),
     ),
     LeaseLeases: unary(NOTHING, LEASES_RESPONSE, ({ gateway }, _asked, answer) => {
       gateway.read(PRESENT, (outcome) => {
@@ -90,7 +94,7 @@ export function grant(
 }
 
 function timeToLive(
-  identity: Identity,
+  { identity, memory }: RangeParts,
   { gateway }: Visitor,
   { ID, keys: wantsKeys }: TimeToLiveRequest,
   answer: Respond<TimeToLiveResponse>,
@@ -105,6 +109,9 @@ function timeToLive(
       gateway.guard?.missing({ right: "read", key }) !== undefined;
     const keys = lease.keys.filter((key) => databaseOf(key) === 0);
     if (wantsKeys && keys.some(isMissing)) return answer(PERMISSION_DENIED);
+    const bytes = wantsKeys ? keys.reduce((sum, key) => sum + key.length, 0) : 0;
+    if (bytes > SMALL_BYTES && !memory.hasRoom("etcd-buffers", bytes))
+      return answer(TOO_MANY_REQUESTS);
     answer({
       header,
       ID,

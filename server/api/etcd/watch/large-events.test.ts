@@ -9,11 +9,19 @@ import { accountOf, fill } from "../../../platform/testing/accounts.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import { JSON_FORM, PROTOBUF } from "../wire/form.ts";
 import {
+  PUT_REQUEST,
+  PUT_RESPONSE,
   RANGE_REQUEST,
   RANGE_RESPONSE,
   TRANSACTION_REQUEST,
   TRANSACTION_RESPONSE,
 } from "../wire/kv-messages.ts";
+import {
+  GRANT_REQUEST,
+  GRANT_RESPONSE,
+  TIME_TO_LIVE_REQUEST,
+  TIME_TO_LIVE_RESPONSE,
+} from "../wire/lease-messages.ts";
 import { WATCH_REQUEST, WATCH_RESPONSE } from "../wire/watch-messages.ts";
 import { SharedMessage } from "./shared-message.ts";
 
@@ -100,4 +108,20 @@ test("a large event and a large read wait for room, and a small event does not",
     const [told] = await large.take(WATCH_RESPONSE, 1);
     assert.ok(told?.events[0]?.kv?.value === VALUE);
     assert.ok(JSON.stringify(await reading).length > VALUE.length);
+  }));
+
+test("the many keys of a lease are refused while the account is full", () =>
+  withAccount(async ({ client }, memory) => {
+    await client.call("Lease/LeaseGrant", [GRANT_REQUEST, GRANT_RESPONSE], { ID: 7, TTL: 60 });
+    for (const first of "abcde") {
+      const key = first.repeat(16_000);
+      await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key, lease: 7 });
+    }
+    const types = [TIME_TO_LIVE_REQUEST, TIME_TO_LIVE_RESPONSE] as const;
+    const ask = async () =>
+      JSON.stringify(await client.call("Lease/LeaseTimeToLive", types, { ID: 7, keys: true }));
+    const holding = fill(memory, "etcd-buffers");
+    assert.match(await ask(), /too many requests/u);
+    holding.close();
+    assert.ok((await ask()).length > 80_000);
   }));

@@ -11,7 +11,6 @@ import {
   type LeaseView,
 } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
-import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
@@ -25,6 +24,7 @@ import {
   writeHeaders,
 } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
+import { answerInParts } from "../response/json-parts.ts";
 import { Resource } from "../routing/resource.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { leaseWanted, nothing } from "./bodies.ts";
@@ -94,8 +94,9 @@ leaseRoutes.addAccelerated(
     answers: [json(schemas.leaseState, "The lease.")],
     errors: ["NOT_FOUND", ...READING],
   },
-  ({ gateway, param: id, query }) =>
-    runRead(gateway, readOf(query), (reader, used) => {
+  (call) =>
+    runRead(call.gateway, readOf(call.query), (reader, used) => {
+      const { gateway, param: id } = call;
       const { revision } = reader;
       const lease = reader.lease(id);
       if (lease === undefined) {
@@ -107,7 +108,9 @@ leaseRoutes.addAccelerated(
       const keys = lease.keys.filter(
         (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
       );
-      return jsonAnswer(leaseJson(id, { ...lease, keys }, gateway), readHeaders(revision, used));
+      const parts = leaseParts(id, { ...lease, keys }, leftMs(gateway, lease.expiresAt));
+      const heldBytes = keys.reduce((sum, key) => sum + key.length, 0);
+      return answerInParts(call, parts, heldBytes, readHeaders(revision, used));
     }),
 );
 
@@ -165,8 +168,10 @@ function countedOf(request: LeaseRequest): Coordination {
   return { kind, lease: Number(request.lease) };
 }
 
-function leaseJson(id: number, { ttlMs, expiresAt, keys }: LeaseView, gateway: Gateway): string {
-  const expiresInMs = leftMs(gateway, expiresAt);
-  const shown = keys.map((key) => `{${keyToJsonFields(key)}}`).join(",");
-  return `{"id":${id},"ttlMs":${ttlMs},"expiresInMs":${expiresInMs},"keys":[${shown}]}`;
+function* leaseParts(id: number, lease: LeaseView, expiresInMs: number): Iterable<string> {
+  yield `{"id":${id},"ttlMs":${lease.ttlMs},"expiresInMs":${expiresInMs},"keys":[`;
+  for (const [at, key] of lease.keys.entries()) {
+    yield `${at === 0 ? "" : ","}{${keyToJsonFields(key)}}`;
+  }
+  yield "]}";
 }

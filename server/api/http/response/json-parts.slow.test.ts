@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LIMITS } from "../../../../clients/contract.ts";
-import { encodeSystemWrite } from "../../../kv/index.ts";
+import { encodeLease, encodeSystemWrite, encodeTransaction } from "../../../kv/index.ts";
 import { LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
@@ -177,4 +177,18 @@ test("a long poll is refused for a revision that is larger than the account", as
   const refused = await ask("watch?from=0&wait=1s");
   assert.match(await refused.text(), /OVERLOADED.*as a stream/u);
   assert.deepEqual(heldUses(memory), []);
+});
+
+test("the keys of a lease are sent in pieces", async () => {
+  const { talker, text } = await open();
+  const submit = (command: Uint8Array) =>
+    new Promise((resolve) => talker.gateway.submit(command, true, resolve));
+  await submit(encodeLease({ kind: "grant", lease: 7, ttlMs: 60_000 }));
+  const whenMet = [..."abcde"].map((first) => {
+    const key = `${first}${"\x01".repeat(16_000)}`;
+    const plain = { type: "text", condition: { kind: "none" }, wantPrevious: false } as const;
+    return { ...plain, kind: "put", key, value: "", expiry: { kind: "lease", lease: 7 } } as const;
+  });
+  await submit(encodeTransaction({ compares: [], whenMet, otherwise: [] }, {}));
+  assert.equal(JSON.parse(await text("leases/7")).keys.length, 5);
 });
