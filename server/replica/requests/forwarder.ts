@@ -70,7 +70,9 @@ export class ForwardOrigin<Result> {
   readonly #outstanding = new SlidingWindow<ClientWrite<Result>>();
   readonly #self: Self;
   readonly #own: OwnOrigins;
-  readonly #passed: PassedEntries;
+  /** Exists while the log does not name the origin of some outstanding write. */
+  #passed: PassedEntries | undefined;
+  #appliedIndex: LogIndex;
   readonly #rules: ForwardRules<Result>;
   /** The size of all commands for which this node waits. */
   #bytes = 0;
@@ -92,7 +94,7 @@ export class ForwardOrigin<Result> {
     this.#self = self;
     this.#rules = rules;
     this.#own = new OwnOrigins(self, (id) => this.#outstanding.get(id) !== undefined);
-    this.#passed = new PassedEntries(appliedIndex, rules);
+    this.#appliedIndex = appliedIndex;
   }
 
   get size(): number {
@@ -197,10 +199,11 @@ export class ForwardOrigin<Result> {
   }
 
   #sent(writes: readonly ClientWrite<Result>[], { kind, to, leaderTerm }: Forward): void {
+    if (kind === "forward") this.#passed ??= new PassedEntries(this.#appliedIndex, this.#rules);
     for (const write of writes) {
       write.to = to;
       write.term = leaderTerm;
-      write.sentAfter = this.#passed.appliedIndex;
+      write.sentAfter = this.#appliedIndex;
       write.isLogged = kind === "logged-forward";
       write.isCutOff = false;
       write.mayBeDone = false;
@@ -252,7 +255,9 @@ export class ForwardOrigin<Result> {
   /** Ends the attempts that no later entry can execute: those of earlier terms, and fenced ones. */
   applied(entries: readonly Entry[], nowMs: MonotonicMs): void {
     const oldest = this.#outstanding.oldest?.value;
-    this.#passed.applied(entries, oldest?.isLogged === false ? oldest : undefined);
+    this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
+    if (oldest?.isLogged === false) this.#passed?.applied(entries, oldest);
+    else this.#passed = undefined;
     if (oldest === undefined) return;
     const term = entries.at(-1)?.term ?? 0;
     const fence = this.#own.fenceIn(entries);
@@ -276,7 +281,7 @@ export class ForwardOrigin<Result> {
 
   /** Below level 9, no call is repeated that may have hung its leader. */
   #endUnlogged(writes: readonly ClientWrite<Result>[], nowMs: MonotonicMs): void {
-    const mayBeDone = this.#passed.mayHold(writes);
+    const mayBeDone = this.#passed?.mayHold(writes) ?? new Set(writes);
     for (const write of writes) {
       if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);
       else if (this.#rules.isCall(write.command) && !write.isCutOff) {
@@ -300,7 +305,8 @@ export class ForwardOrigin<Result> {
 
   /** After a snapshot, the entries up to `index` are not known individually. */
   snapshotInstalled(index: LogIndex): void {
-    this.#passed.skipped(index);
+    this.#appliedIndex = index;
+    this.#passed &&= new PassedEntries(index, this.#rules);
     this.#outstanding.forEach((_id, write) => {
       write.mayBeDone = true;
     });

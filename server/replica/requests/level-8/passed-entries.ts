@@ -37,43 +37,24 @@ export interface CommandRules {
 }
 
 export class PassedEntries {
-  #entries: Entry[] = [];
+  readonly #entries: Entry[] = [];
   #bytes = 0;
-  #appliedIndex: LogIndex;
   /** All applied entries after this index are kept. */
   #keptAfter: LogIndex;
   readonly #rules: CommandRules;
 
   constructor(appliedIndex: LogIndex, rules: CommandRules) {
     this.#rules = rules;
-    this.#appliedIndex = appliedIndex;
     this.#keptAfter = appliedIndex;
   }
 
-  get appliedIndex(): LogIndex {
-    return this.#appliedIndex;
-  }
-
   /** `oldest` is the unanswered write that was sent first. */
-  applied(entries: readonly Entry[], oldest: Sent | undefined): void {
-    this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
-    if (oldest === undefined) {
-      this.skipped(this.#appliedIndex);
-      return;
-    }
+  applied(entries: readonly Entry[], oldest: Sent): void {
     for (const entry of entries) {
       this.#entries.push(entry);
       this.#bytes += bytesOf(entry);
     }
     this.#forget(oldest.sentAfter);
-  }
-
-  /** The entries up to this index are not known individually. */
-  skipped(index: LogIndex): void {
-    this.#appliedIndex = index;
-    this.#keptAfter = index;
-    this.#bytes = 0;
-    if (this.#entries.length > 0) this.#entries = [];
   }
 
   /**
