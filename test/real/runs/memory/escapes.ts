@@ -107,8 +107,9 @@ function* watches(node: ClusterNode): Iterable<Attempt> {
   const body = JSON.stringify({ create_request });
   const etcd = () => fetch(`http://${node.etcd}/v3/watch`, { method: "POST", body });
   const revision = async (): Promise<number> => {
-    const status = await ask(node.client, "GET", "/v1/status", "", true);
-    return JSON.parse(status.text).revision;
+    // The status of a follower may lack the last write.
+    const { text } = await ask(node.client, "GET", "/v1/kv?count=true", "", true);
+    return JSON.parse(text).revision;
   };
   // The events of 3 bitmaps with their previous values, and a poll of 13, just fit.
   for (const count of [3, 16]) {
