@@ -7,8 +7,7 @@ import { ROOT } from "./planted/source-tree.ts";
 
 /** The size of the manual of release 0.5.0. */
 const WORDS_MAX = 45_124;
-const ABOUT_UPGRADES =
-  /\b0\.[1-9]\.0\b|(?:un)?finished upgrade|upgrade[^.|]* is (?:un)?finished/u;
+const ABOUT_UPGRADES = /\b0\.[1-9]\.0\b|(?:un)?finished upgrade|upgrade[^.|]* is (?:un)?finished/u;
 
 const PAGES = ["README.md", ...readdirSync(join(ROOT, "docs")).map((name) => `docs/${name}`)]
   .filter((path) => path.endsWith(".md"))
