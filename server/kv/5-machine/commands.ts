@@ -6,12 +6,12 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
 import { type Command, decodeCommand, isTooEarly } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
+import { runAtLevel5 } from "../3-execution/level-5/runs.ts";
 import { withBlanks, withRoom } from "../3-execution/limits/result-room.ts";
 import { BYTES_PER_WORK } from "../3-execution/limits/work.ts";
 import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
 import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "./budgeted-commands.ts";
-import { Level5Commands } from "./level-5/commands.ts";
 import type { KvState } from "./present-state.ts";
 import { isLastPart, stage } from "./staging.ts";
 
@@ -33,20 +33,19 @@ const UNMETERED: ReadonlySet<Command["kind"]> = new Set([
 export class Commands {
   readonly #state: Readonly<KvState>;
   readonly #budgeted: BudgetedCommands;
-  /** Executes the commands of Redis and etcd clients as the feature level means them. */
-  #ofLevel: Pick<BudgetedCommands, "nested" | "run">;
+  /** Without the budget, the commands of Redis and etcd clients have the fixed limits, too. */
+  #hasBudget = false;
   /** How much of a long command's result is kept (3-execution/limits/result-room.ts). */
   roomBytes = Number.POSITIVE_INFINITY;
 
   constructor(state: Readonly<KvState>) {
     this.#state = state;
     this.#budgeted = new BudgetedCommands(state);
-    this.#ofLevel = new Level5Commands(state);
   }
 
   /** The state has this feature level. */
   atLevel(level: number): void {
-    this.#ofLevel = featuresAt(level).hasBudget ? this.#budgeted : new Level5Commands(this.#state);
+    this.#hasBudget = featuresAt(level).hasBudget;
   }
 
   /** Ends an entry. Returns its work, as the meter counts it (4-read-only/dry-run/meter.ts). */
@@ -102,49 +101,46 @@ export class Commands {
   }
 
   #execute(command: Command, entry: CommandEntry): KvResult {
+    const { executor, sessions } = this.#state;
     switch (command.kind) {
       case "put":
       case "delete":
       case "operation":
       case "transaction":
         return command.session === undefined
-          ? this.#state.executor.execute(command)
-          : executeOnce(
-              this.#state.sessions,
-              this.#state.executor,
-              command,
-              command.session,
-              entry.time,
-            );
+          ? executor.execute(command)
+          : executeOnce(sessions, executor, command, command.session, entry.time);
       case "run":
         // Redis connections have no sessions and hold no locks.
         if (command.session !== undefined || command.lock !== undefined) return MALFORMED;
-        return this.#ofLevel.run(command);
+        if (this.#hasBudget) return this.#budgeted.run(command);
+        return runAtLevel5(executor, command.run, command.author);
       case "lease":
-        return this.#state.executor.requestLease(command.request, command.author);
+        return executor.requestLease(command.request, command.author);
       case "nested":
-        return this.#ofLevel.nested(command.transaction, command.author);
+        if (this.#hasBudget) return this.#budgeted.nested(command.transaction, command.author);
+        return executor.nested(command.transaction, command.author, executor.limits);
       case "open-session":
         return this.#openSession(command, entry);
       case "compact":
-        return this.#state.executor.compact(command.revision);
+        return executor.compact(command.revision);
       case "compact-before":
-        return this.#state.executor.compactBefore(command.revision);
+        return executor.compactBefore(command.revision);
       case "drop-values":
-        return this.#state.executor.dropValues(command.revision);
+        return executor.dropValues(command.revision);
       case "evict": {
-        const deleted = this.#state.executor.evict(command.victims);
+        const deleted = executor.evict(command.victims);
         this.#state.cache.evictions += deleted;
-        return { kind: "deleted", deleted, revision: this.#state.executor.revision };
+        return { kind: "deleted", deleted, revision: executor.revision };
       }
       case "coordination":
-        return this.#state.executor.coordinate(command.request, command.author);
+        return executor.coordinate(command.request, command.author);
       case "system":
-        return this.#state.executor.writeSystem(command.write, command.author);
+        return executor.writeSystem(command.write, command.author);
       case "close-session": {
-        const session = this.#state.sessions.find(command.id, command.principal, entry.time);
+        const session = sessions.find(command.id, command.principal, entry.time);
         if (session === undefined) return SESSION_EXPIRED;
-        this.#state.sessions.remove(session);
+        sessions.remove(session);
         return SESSION_CLOSED;
       }
       case "part":
