@@ -84,7 +84,7 @@ export const FAULT_EFFECTS = [
   "session expired",
   "sessions full",
   "refused: disk-full",
-  "refused: overloaded",
+  "refused: log-full",
   "ended by a failed call",
   "stopped",
   "repaired: exact",
