@@ -44,6 +44,11 @@ export class MembershipLedger {
     return this.#newest.configuration.members.some((member) => member.id === id);
   }
 
+  /** Returns a member's address in the newest configuration that was applied. */
+  peerAddressOf(id: number): string | undefined {
+    return this.#newest.configuration.members.find((member) => member.id === id)?.peerAddress;
+  }
+
   committed(index: number): void {
     this.#committedIndex = Math.max(this.#committedIndex, index);
   }

@@ -42,7 +42,9 @@ function move(cluster: Cluster, random: SeededRandom, place: Place, done: () => 
   // until the member is at its new address, so the operator looks at what the others know.
   if (hasMoved(cluster, place)) {
     restart(cluster, random, place);
-    done();
+    // Such a change may still be replaced by another leader's entry, and must then be repeated.
+    if (membership.peerAddressOf(id) === place.peerAddress) done();
+    else scheduler.after(ANSWER_MS, () => move(cluster, random, place, done));
     return;
   }
   let isOver = false;
@@ -80,7 +82,7 @@ function hasMoved({ nodes }: Cluster, { id, peerAddress }: Place): boolean {
 /** The machine may have been replaced by another one with the same id. */
 function restart(cluster: Cluster, random: SeededRandom, { id, peerAddress }: Place): void {
   const node = cluster.nodes.find((candidate) => candidate.id === id);
-  if (node === undefined) return;
+  if (node === undefined || node.peerAddress === peerAddress) return;
   cluster.tally.count("moved-member");
   cluster.trace.note(`node ${id} moves to ${peerAddress}`);
   node.peerAddress = peerAddress;
