@@ -5,8 +5,11 @@
 import type { Chunk } from "./format.ts";
 
 export interface Subscriber {
-  /** Messages up to and including `revision`; undefined if they end with a part of a revision. */
-  changes(messages: readonly Chunk[], revision: number | undefined): boolean;
+  /**
+   * Messages up to and including `revision`. `isPart`: that revision has further parts, and no
+   * later revision comes with its last one.
+   */
+  changes(messages: readonly Chunk[], revision: number, isPart: boolean): boolean;
   /**
    * Existing records. There is no revision to resume from, because the snapshot is not complete.
    */

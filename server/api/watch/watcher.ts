@@ -174,7 +174,7 @@ export class Watcher {
     // A long poll leaves with its answer, and releases only what it holds by then.
     if (gap !== undefined) this.#beginAt(gap);
     if (messages !== undefined) {
-      this.#told(this.subscriber.changes(messages, this.#revision), nowMs);
+      this.#told(this.subscriber.changes(messages, this.#revision, false), nowMs);
     }
   }
 
@@ -202,7 +202,10 @@ export class Watcher {
     const reading = this.#reading;
     assert(reading.kind === "history", "a snapshot is read to its end first");
     const { messages, place, skipped } = reading;
+    const last = messages.isWithinRevision ? place.revision + 1 : Number.POSITIVE_INFINITY;
     const endsBefore = (changed: RecordChange): boolean => {
+      if (changed.revision > last) return true;
+      if (messages.openLength === 0) return false;
       const change = new ChangeText(changed);
       const isLong = Math.max(messages.openLength, change.valueLength) > PART_LENGTH_MAX;
       if (!isLong || !this.#wants(change)) return false;
@@ -211,7 +214,7 @@ export class Watcher {
     };
     place.readOn(reader, {
       // The hub asks the account only between messages, so a long value waits for the next one.
-      endsBefore: messages.openLength > 0 ? endsBefore : undefined,
+      endsBefore: messages.openLength > 0 || messages.isWithinRevision ? endsBefore : undefined,
       change: (changed) => {
         const change = new ChangeText(changed);
         if (!this.#wants(change)) return 0;
@@ -230,8 +233,8 @@ export class Watcher {
     else place.release();
     if (bytes !== undefined) {
       progressed(stepsFor(lengthOf(bytes)));
-      const complete = messages.isWithinRevision ? undefined : revision;
-      this.#told(this.subscriber.changes(bytes, complete), nowMs);
+      const isPart = messages.isWithinRevision;
+      this.#told(this.subscriber.changes(bytes, revision + (isPart ? 1 : 0), isPart), nowMs);
     }
     return "more";
   }

@@ -6,6 +6,7 @@ import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { accountOf, fill } from "../../../platform/testing/accounts.ts";
+import { ETCD_LIMITS } from "../limits.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import { JSON_FORM, PROTOBUF } from "../wire/form.ts";
 import {
@@ -46,9 +47,9 @@ function put({ gateway }: EtcdPort, keys: string, value = VALUE): Promise<unknow
   return new Promise((resolve) => gateway.submit(command, true, resolve));
 }
 
-async function watch({ client }: EtcdPort, key: string, range_end = "") {
+async function watch({ client }: EtcdPort, key: string, range_end = "", fragment = false) {
   const stream = client.open("Watch/Watch");
-  stream.send(WATCH_REQUEST, { create_request: { key, range_end } });
+  stream.send(WATCH_REQUEST, { create_request: { key, range_end, fragment } });
   await stream.take(WATCH_RESPONSE, 1);
   return stream;
 }
@@ -70,8 +71,29 @@ test("large events are encoded in pieces, with the bytes of one message", () => 
   assert.ok(shown[2].kv.value === btoa(VALUE));
 });
 
-test("a revision that is larger than the account ends only the watches that need all of it", () =>
+const MANY_KEYS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefgh";
+
+test("a revision that is larger than the account arrives whole, or in fragments", () =>
   withAccount(async (port) => {
+    const whole = await watch(port, "A", "z");
+    const divided = await watch(port, "A", "z", true);
+    await Promise.all([put(port, MANY_KEYS), put(port, "i", "later")]);
+    const revision = port.gateway.reader.revision - 1;
+    const [message, later] = await whole.take(WATCH_RESPONSE, 2);
+    const fragments = [...(await divided.take(WATCH_RESPONSE, 1))];
+    while (fragments.at(-1)?.fragment) fragments.push(...(await divided.take(WATCH_RESPONSE, 1)));
+    assert.ok(fragments.every(({ events }) => events.length > 0 && events.length <= 5));
+    for (const events of [message?.events, fragments.flatMap(({ events }) => events)]) {
+      assert.equal(events?.map(({ kv }) => kv?.value === VALUE && kv.key).join(""), MANY_KEYS);
+    }
+    assert.deepEqual([message?.header?.revision, later?.events[0]?.kv?.key], [revision, "i"]);
+  }));
+
+test("a revision that no connection can hold ends only the watches that need all of it", (t) => {
+  const { connectionBytesMax } = ETCD_LIMITS;
+  Object.assign(ETCD_LIMITS, { connectionBytesMax: 1_200_000 });
+  t.after(() => Object.assign(ETCD_LIMITS, { connectionBytesMax }));
+  return withAccount(async (port) => {
     const all = await watch(port, "a", "z");
     const last = await watch(port, "d", "z");
     await put(port, "abcde");
@@ -86,7 +108,8 @@ test("a revision that is larger than the account ends only the watches that need
         ["e", true],
       ],
     );
-  }));
+  });
+});
 
 test("a large event and a large read wait for room, and a small event does not", () =>
   withAccount(async (port, memory) => {

@@ -4,7 +4,7 @@
  * up. So no event waits in a queue, and none is lost.
  *
  * A revision is one message, so all its events are in memory together. Large ones wait in the
- * history until the account of memory has room, and only one watch at a time collects them there.
+ * history until the account of memory has room, and only one watch at a time encodes them there.
  *
  * Invariant: a stream is told of its progress only when none of its watches is behind, so that no
  * event follows with an earlier revision.
@@ -231,7 +231,7 @@ export class EtcdWatchHub {
     watch.stream.tell(watch, events, events.at(-1)?.kv?.mod_revision ?? 0);
   }
 
-  /** Whether a message may grow by another event. */
+  /** Whether a message that watches share may grow by another event. */
   #fits(openBytes: number, eventBytes: number): boolean {
     return openBytes === 0 || openBytes + eventBytes <= this.#parts.memory.limits.bytes;
   }
@@ -303,13 +303,15 @@ export class EtcdWatchHub {
     const { interest, previous } = watch.wishes;
     /** Set if a revision cannot be sent: a new watch must begin here or later. */
     let oldest: number | undefined;
+    const open = from.revision + 1;
     const place = readOn(reader, from, {
+      endsBefore: watch.begun === undefined ? undefined : ({ revision }) => revision > open,
       change: (changed) => {
         const change = new Change(changed);
         const isWanted = isOfInterest(interest, change.key) && watch.wants(change);
         if (oldest !== undefined || !isWanted) return 0;
         if (change.lacksValue(previous)) oldest = reader.droppedRevision + 1;
-        else if (this.#fits(watch.openBytes, change.bytesWith(previous))) {
+        else if (watch.stream.canHold(watch.openBytes + change.bytesWith(previous))) {
           return this.#add(watch, change);
         } else oldest = change.revision + 1;
         return 0;
@@ -323,6 +325,8 @@ export class EtcdWatchHub {
     // The account may also have shed the connection.
     if (!this.#watches.has(watch)) return undefined;
     watch.next = Math.max(watch.next, place.revision + 1);
+    const events = watch.isLarge ? watch.takeOpen() : [];
+    if (events.length > 0) watch.stream.prepare(watch, events, place.revision + 1);
     if (place.behind !== undefined || place.revision < reader.revision) {
       if (!watch.stream.isFull) return place;
       watch.drop();

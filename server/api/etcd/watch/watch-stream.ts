@@ -2,14 +2,15 @@
 import type { Places } from "../../../platform/places.ts";
 import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import { bytesOf, type Inlet, type Outlet, read } from "../method.ts";
+import { bytesOf, type Encoded, type Inlet, type Outlet, read } from "../method.ts";
 import { keysOf, needOf } from "../services/keys.ts";
 import { COMPACTED, PERMISSION_DENIED, reasonOf, Status, TOO_MANY_REQUESTS } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { Form } from "../wire/form.ts";
 import { WATCH_REQUEST, type WatchCreate } from "../wire/watch-messages.ts";
-import { bytesOfEvents, type Event } from "./event.ts";
+import type { Event } from "./event.ts";
 import { interestIn } from "./interest.ts";
+import { fragmentsOf, LongResponse } from "./long-response.ts";
 import type { Response } from "./shared-message.ts";
 import { Watch } from "./watch.ts";
 import type { EtcdWatchHub } from "./watch-hub.ts";
@@ -170,8 +171,24 @@ export class WatchStream implements Inlet {
     watch.isQuiet = false;
     watch.toldRevision = events.at(-1)?.kv?.mod_revision ?? revision;
     const response = { header: this.#parts.identity.header(revision), watch_id: watch.id, events };
-    if (watch.wishes.fragment && events.length > 1) this.#sendParts(response, events);
-    else this.#send(response);
+    const { begun } = watch;
+    watch.begun = undefined;
+    if (begun !== undefined) for (const message of begun.end(events)) this.#write(message);
+    else if (!watch.wishes.fragment || events.length <= 1) this.#send(response);
+    else for (const fragment of fragmentsOf(response)) this.#send(fragment);
+  }
+
+  /** Encodes the first events of a large revision. `tell` sends them with the others. */
+  prepare(watch: Watch, events: readonly Event[], revision: number): void {
+    const { form, identity } = this.#parts;
+    const head = { header: identity.header(revision), watch_id: watch.id };
+    watch.begun ??= new LongResponse(form, head, watch.wishes.fragment);
+    watch.begun.add(events);
+  }
+
+  /** Whether the connection can hold a response with so many bytes of keys and values. */
+  canHold(bytes: number): boolean {
+    return bytes * this.#parts.form.growth <= ETCD_LIMITS.connectionBytesMax;
   }
 
   /** Whether the client knows everything up to this revision. */
@@ -196,25 +213,13 @@ export class WatchStream implements Inlet {
     this.#parts.outlet.end(status);
   }
 
-  /** Divides the events so that each message is short, unless a single event is long. */
-  #sendParts(response: Response, events: readonly Event[]): void {
-    let from = 0;
-    let bytes = 0;
-    for (const [at, event] of events.entries()) {
-      const more = bytesOfEvents([event]);
-      if (at > from && bytes + more > ETCD_LIMITS.requestBytesMax) {
-        this.#send({ ...response, events: events.slice(from, at), fragment: true });
-        from = at;
-        bytes = 0;
-      }
-      bytes += more;
-    }
-    this.#send({ ...response, events: events.slice(from) });
+  #send(response: Response): void {
+    const { form, hub } = this.#parts;
+    this.#write(hub.messages.encode(form, response));
   }
 
-  #send(response: Response): void {
-    const { form, outlet, visitor, hub } = this.#parts;
-    const message = hub.messages.encode(form, response);
+  #write(message: Encoded): void {
+    const { outlet, visitor } = this.#parts;
     visitor.spend(bytesOf(message));
     if (!outlet.send(message)) this.#isFull = true;
   }

@@ -4,6 +4,7 @@
  */
 import type { Interest } from "../../watch/index.ts";
 import { bytesOfEvents, type Change, type Event } from "./event.ts";
+import type { LongResponse } from "./long-response.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
 export interface Wishes {
@@ -33,6 +34,8 @@ export class Watch {
   toldRevision: number;
   /** Whether the client got nothing since this was last set. */
   isQuiet = true;
+  /** The response with the events of the open revision that `takeOpen` has returned. */
+  begun: LongResponse | undefined;
   /** Events of complete revisions. */
   #events = NONE;
   /** Events of a revision of which there may be more. */
@@ -103,6 +106,11 @@ export class Watch {
     return events;
   }
 
+  /** Returns the events of the open revision. The last one stays, to end the response. */
+  takeOpen(): readonly Event[] {
+    return this.#open.splice(0, this.#open.length - 1);
+  }
+
   /**
    * The client cannot take the events now, so they are read again from the history. Without events,
    * that reading begins at `revision`.
@@ -112,5 +120,6 @@ export class Watch {
     this.next = Math.max(this.next, hasEvents ? this.#first : revision);
     this.#events = NONE;
     this.#open = NONE;
+    this.begun = undefined;
   }
 }

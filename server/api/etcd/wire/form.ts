@@ -11,6 +11,8 @@ export interface Form {
   begin<Message>(type: MessageType<Message>): LongMessage<Message>;
   /** The code for a message that cannot be read. */
   readonly unreadable: Code;
+  /** The size of an encoded value, for each of its bytes. */
+  readonly growth: number;
 }
 
 /** A message in parts. A list may go on in the next part. */
@@ -49,6 +51,7 @@ export const PROTOBUF: Form = {
     };
   },
   unreadable: CODES.internal,
+  growth: 1,
 };
 
 /** The first byte says that the message is not compressed. */
@@ -66,4 +69,5 @@ export const JSON_FORM: Form = {
   },
   begin: (type) => new LongJson(type),
   unreadable: CODES.invalidArgument,
+  growth: 4 / 3,
 };

@@ -10,16 +10,11 @@ import type { ReadOutcome } from "../../../replica/outcome.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import {
-  buffersOf,
   EVENT_FORMAT,
   EventStream,
   type Interest,
-  LongPoll,
   NOT_RESUMABLE,
-  POLL_FORMAT,
-  type Polled,
   type Start,
-  type Wanted,
   type Watcher,
 } from "../../watch/index.ts";
 import { tooManyWatches } from "../access/limited.ts";
@@ -36,23 +31,12 @@ import {
 } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import {
-  jsonAnswer,
-  type PlainResponse,
-  respond,
-  toResponse,
-  writeHeaders,
-} from "../response/answer.ts";
-import {
-  compactedResponse,
-  errorResponse,
-  readRefusedResponse,
-  refuse,
-} from "../response/error-response.ts";
-import type { LargeAnswer } from "../response/large-answers.ts";
+import { respond, toResponse } from "../response/answer.ts";
+import { readRefusedResponse, refuse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import { rangeQuery, withPrefix } from "./list-request.ts";
+import { poll, type WatchRequest } from "./poll.ts";
 import { toRead } from "./read.ts";
 
 const HEADERS = {
@@ -67,21 +51,6 @@ const NOW: Start = { kind: "now" };
 const SNAPSHOT: Start = { kind: "snapshot" };
 /** Proxies usually wait at least this long, too. */
 const WAIT_MS_MAX = 60_000;
-/** A longer answer counts against the memory for large answers. */
-const LARGE_POLL_BYTES = 256 * 1024;
-const TOO_LONG = new RequestRefusal(
-  "OVERLOADED",
-  "The next revision is too large for a long poll at this node. Watch it as a stream.",
-);
-
-interface WatchRequest {
-  readonly interest: Interest;
-  readonly types: Wanted["types"];
-  readonly previous: boolean;
-  readonly start: Start;
-  /** 0 for a stream. */
-  readonly waitMs: number;
-}
 
 const watchQuery = z
   .object({
@@ -235,67 +204,6 @@ function stream(
   forget = longCalls.add(caller, () => events?.end());
   if (ticket !== undefined) stopKeeping = tickets.keep(ticket);
   return opened.response;
-}
-
-function poll(
-  { hub, clock, caller, longCalls, answers }: Deps,
-  request: RequestView,
-  asked: WatchRequest,
-  leave: () => void,
-): Promise<PlainResponse> {
-  const { interest, types, previous, start, waitMs } = asked;
-  return new Promise((resolve) => {
-    let large: LargeAnswer | undefined;
-    const finish = (answer: PlainResponse): void => {
-      large?.end();
-      timer.cancel();
-      forget();
-      leave();
-      hub.leave(watcher);
-      resolve(answer);
-    };
-    const reserve = (bytes: number): boolean => {
-      if (bytes <= LARGE_POLL_BYTES) return true;
-      large?.end();
-      const room = bytes > answers.bytesMax ? TOO_LONG : answers.begin(request, "value", bytes);
-      if (room instanceof RequestRefusal) finish(refuse(request, room));
-      else large = room;
-      return room === large;
-    };
-    const subscriber = new LongPoll(start, reserve, (polled) => {
-      const answer = polledResponse(polled, large);
-      // The answer releases its room when it has been sent.
-      if (polled.kind === "events") large = undefined;
-      finish(answer);
-    });
-    const timer = clock.after(waitMs, () => hub.finish(watcher));
-    const watcher = hub.join({ interest, types, previous, format: POLL_FORMAT }, start, subscriber);
-    const forget = longCalls.add(caller, () => subscriber.end());
-    request.whenGone?.(() => hub.finish(watcher));
-  });
-}
-
-function polledResponse(polled: Polled, large: LargeAnswer | undefined): PlainResponse {
-  switch (polled.kind) {
-    case "events": {
-      const { events, revision } = polled;
-      const head = '{"events":[';
-      const tail = `],"revision":${revision}}`;
-      const headers = writeHeaders(revision);
-      if (large === undefined) return jsonAnswer(head + events.join("") + tail, headers);
-      return large.send(
-        headers,
-        buffersOf([Buffer.from(head), ...events, Buffer.from(`${tail}\n`)]),
-      );
-    }
-    case "compacted":
-      return compactedResponse(polled.oldestRevision);
-    case "nothing":
-      return errorResponse(
-        "READ_TIMEOUT",
-        "No leader confirmed the start of the watch in time. Try again.",
-      );
-  }
 }
 
 /** Without a key, a prefix or a range, the watch covers all keys. */

@@ -169,13 +169,32 @@ test("long keys with escapes are listed in pieces", async () => {
   }
 });
 
-test("a long poll is refused for a revision that is larger than the account", async () => {
+const LARGE_REVISION = [..."abcdef"].flatMap((key) => [key, key.repeat(900_000)]);
+
+test("a long poll gets a revision that is larger than the account, and no later one", async () => {
   const { talker, memory, ask, play } = await open();
-  await talker.command("MSET", ...[..."abc"].flatMap((key) => [key, "v".repeat(900_000)]));
-  const answered = await ask("watch?key=a&from=0&wait=1s");
-  assert.equal(JSON.parse(await play(answered.text())).events[0].changes[0].value.length, 900_000);
-  const refused = await ask("watch?from=0&wait=1s");
-  assert.match(await refused.text(), /OVERLOADED.*as a stream/u);
+  await talker.command("MSET", ...LARGE_REVISION, "g", "g");
+  const large = talker.gateway.reader.revision;
+  await talker.command("SET", "later", "v");
+  const response = await ask("watch?from=0&wait=1s");
+  const heldBytes = memory.bytes;
+  // The time to wait for a change is no limit for the time to read it.
+  talker.clock.advance(2_000);
+  const { events, revision } = JSON.parse(await play(response.text()));
+  const changes = events.flatMap(({ changes }: { changes: unknown[] }) => changes);
+  const shown = changes.flatMap(({ key, value }: Record<string, string>) => [key, value]);
+  assert.ok(shown.join() === [...LARGE_REVISION, "g", "g"].join());
+  assert.deepEqual([revision, response.headers.get("x-raft-kv-revision")], [large, `${large}`]);
+  assert.ok(heldBytes > 0 && heldBytes < 4_000_000, `${heldBytes} bytes were held`);
+  assert.deepEqual(heldUses(memory), []);
+});
+
+test("a long poll whose revision is lost half way does not look whole", async () => {
+  const { talker, memory, ask, play } = await open();
+  await talker.command("MSET", ...LARGE_REVISION);
+  const response = await ask("watch?from=0&wait=1s");
+  talker.gateway.readOutcome = { kind: "refused", reason: "fenced", leader: undefined };
+  await assert.rejects(play(response.text()), /given up/u);
   assert.deepEqual(heldUses(memory), []);
 });
 

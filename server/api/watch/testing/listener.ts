@@ -30,10 +30,10 @@ export class Listener implements Subscriber {
   present: HeardMessage[] = [];
   readonly said: string[] = [];
 
-  changes(chunks: readonly Chunk[], revision: number | undefined): boolean {
+  changes(chunks: readonly Chunk[], revision: number, isPart: boolean): boolean {
     const messages = Buffer.concat([...buffersOf(chunks)]);
     this.messages.push(...parse(messages));
-    if (revision !== undefined) this.revision = revision;
+    if (!isPart) this.revision = revision;
     return this.#take(messages.length);
   }
 

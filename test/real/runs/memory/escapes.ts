@@ -41,6 +41,7 @@ export async function* escapeAttempts(node: ClusterNode): AsyncIterable<Attempt>
   yield* reads(node);
   yield* claims(node);
   yield* watches(node);
+  yield* leases(node);
 }
 
 function* reads(node: ClusterNode): Iterable<Attempt> {
@@ -90,6 +91,29 @@ function* claims(node: ClusterNode): Iterable<Attempt> {
   }
 }
 
+function* leases(node: ClusterNode): Iterable<Attempt> {
+  const call = (path: string, body: object): Promise<Outcome> =>
+    ask(node.etcd, "POST", `/v3/${path}`, JSON.stringify(body));
+  let written: Promise<void> | undefined;
+  const write = async (): Promise<void> => {
+    await execute(node, [["flushall"]]);
+    await call("lease/grant", { ID: 7, TTL: 3_600 });
+    for (let at = 0; at < 1_000; at += 1) {
+      const key = btoa(`${at}`.padEnd(16_384, "\x01"));
+      const { kind, text } = await call("kv/put", { key, lease: 7 });
+      if (kind !== "answered") throw new Error(`a key of the lease: ${text}`);
+    }
+  };
+  const prepare = (): Promise<void> => {
+    written ??= write();
+    return written;
+  };
+  yield* inBothWays("leases/7", prepare, () => ask(node.client, "GET", "/v1/leases/7", ""));
+  yield* inBothWays("/v3/lease/timetolive", prepare, () =>
+    call("lease/timetolive", { ID: 7, keys: true }),
+  );
+}
+
 /** One small command changes many large values. */
 function* watches(node: ClusterNode): Iterable<Attempt> {
   const bitmaps = having(
@@ -111,10 +135,15 @@ function* watches(node: ClusterNode): Iterable<Attempt> {
     const { text } = await ask(node.client, "GET", "/v1/kv?count=true", "", true);
     return JSON.parse(text).revision;
   };
-  // The events of 3 bitmaps with their previous values, and a poll of 13, just fit.
-  for (const count of [3, 16]) {
+  // With their previous values, 3 bitmaps just fit into the account. A connection holds 8 as JSON,
+  // and 11 as protobuf.
+  for (const count of [3, 8, 16]) {
     const change = () => execute(node, expiring(count));
-    yield* watching(`/v3/watch of ${count} bitmaps`, bitmaps, etcd, change, /"canceled"|\]\}\}\n/u);
+    const end = count < 16 ? /\]\}\}\n/u : /"canceled"/u;
+    yield* watching(`/v3/watch of ${count} bitmaps`, bitmaps, etcd, change, end);
+  }
+  for (const count of [3, 11, 16]) {
+    const change = () => execute(node, expiring(count));
     let start_revision = 0;
     const prepare = async (): Promise<void> => {
       await bitmaps();
@@ -128,6 +157,7 @@ function* watches(node: ClusterNode): Iterable<Attempt> {
   }
   const change = () => execute(node, expiring(16));
   yield* watching("watch of 16 bitmaps", bitmaps, http("prefix=day/"), change, /"part":2/u);
+  // A poll of 13 is collected before it is sent.
   for (const count of [13, 16]) {
     let path = "";
     const prepare = async (): Promise<void> => {
