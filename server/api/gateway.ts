@@ -97,6 +97,7 @@ export interface ReplicaStatus {
     readonly bytesWritten: number;
     readonly segments: number;
     readonly logBytes: number;
+    /** How often the log was truncated although a connected follower still needed it. */
     readonly logLimitHits?: number;
     readonly snapshotBytes: number;
   };
@@ -114,6 +115,8 @@ export interface ReplicaStatus {
   /** A file that the start has skipped is damaged, and no snapshot has replaced it yet. */
   readonly hasDamagedFiles?: boolean;
   readonly stopping: boolean;
+  /** The member's own counters, to which a protocol adds the refusals that it makes itself. */
+  readonly overloads?: OverloadCounts;
 }
 
 export type HandOverListener = (told: HandOver | undefined) => void;
@@ -135,9 +138,6 @@ export interface Gateway {
    * The local state. Read it only inside a granted read, in the same turn.
    */
   readonly reader: KvReader;
-
-  /** Undefined unless the node is a member. */
-  readonly overloads?: OverloadCounts | undefined;
 
   /** By which the time that records have left is shown. */
   readonly clocks: Clocks;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvStateMachine } from "../kv/index.ts";
-import { OVERLOADS, type OverloadCounts } from "../replica/outcome.ts";
+import { OVERLOAD_ADVICE, OVERLOADS, type OverloadCounts } from "../replica/outcome.ts";
 import { changeSystem } from "./access/system-change.ts";
 import { trailers } from "./etcd/grpc/headers.ts";
 import { statusOfWrite, TOO_MANY_REQUESTS } from "./etcd/status.ts";
 import { toResponse } from "./http/response/answer.ts";
 import { writeFailedResponse } from "./http/response/error-response.ts";
-import { OVERLOAD_ADVICE } from "./overload-advice.ts";
+import { FakeGateway } from "./http/testing/fake-gateway.ts";
 import { refusalText } from "./resp/execution/refusals.ts";
 
 test("each protocol says the cause of an overload, and keeps its code and first words", async () => {
@@ -36,7 +36,7 @@ test("a change of a setting that always loses its race is refused as contended, 
   changeSystem(
     {
       reader: new KvStateMachine().reader,
-      overloads,
+      status: () => ({ ...new FakeGateway().status(), overloads }),
       read: (_request, done) => done({ kind: "granted", used: "lease" }),
       submit: (_command, _forward, done) => done({ kind: "applied", result: lost }),
     },

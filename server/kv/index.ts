@@ -4,6 +4,7 @@ export { type Int64, int64Of } from "../../storage/index.ts";
 export {
   type ByteRange,
   copyOf,
+  lengthOf,
   pooledRangeOf,
   rangeIn,
   rangeOf,
@@ -14,9 +15,7 @@ export {
 export { writeBytes } from "./1-store/bytes/bytes.ts";
 export { KeySet } from "./1-store/bytes/key-set.ts";
 export { EngineStore } from "./1-store/engine-store/engine-store.ts";
-export { UnsupportedFeatureLevelError } from "./1-store/errors.ts";
 export { checkFeatureLevel } from "./1-store/feature-level.ts";
-export { drawHashSecret } from "./1-store/hashes/keyed-hash.ts";
 export type { StateHash } from "./1-store/hashes/state-hash.ts";
 export { openMemoryStore } from "./1-store/memory/memory-store.ts";
 export {
@@ -30,6 +29,7 @@ export {
 export type { HeldChanges } from "./1-store/records/held-changes.ts";
 export { keyBytesMaxAt, SHORT_KEY_BYTES_MAX, weightOfKey } from "./1-store/records/key-length.ts";
 export { EDIT_BYTES, LARGE_VALUE_BYTES } from "./1-store/records/large-value.ts";
+export { compareByteStrings } from "./1-store/records/ordered-map.ts";
 export type {
   ByteString,
   CollectionKind,
@@ -152,14 +152,12 @@ export type {
   LockResult,
   OperationResult,
   Refused,
-  RequestFate,
   RunDone,
   StepResult,
   TransactionDone,
 } from "./2-commands/results/result.ts";
 export { shownKey } from "./2-commands/results/shown-keys.ts";
 export type { HandOver } from "./3-execution/coordination/coordinator.ts";
-export type { ListedLock, LockView } from "./3-execution/coordination/views.ts";
 export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/formats/job-state.ts";
 export {
   idBehind,
@@ -189,7 +187,6 @@ export {
   DEFAULT_BUDGET,
   largestValueOf,
   namedMaxOf,
-  REPLY_EXCESS,
 } from "./3-execution/limits/budget.ts";
 export { limitMetBy } from "./3-execution/limits/limit-met.ts";
 export { type CommandLimits, FIXED_LIMITS } from "./3-execution/limits/limits.ts";
@@ -198,7 +195,6 @@ export { parseInteger } from "./3-execution/numbers/integer.ts";
 export { rightsOf } from "./3-execution/operations/table.ts";
 export { type Failure, splitFailure } from "./3-execution/queues/failure.ts";
 export type { QueueView } from "./3-execution/queues/queue-view.ts";
-export { SESSION_LIMITS, type SessionLimits } from "./3-execution/sessions/sessions.ts";
 export { lagOf } from "./3-execution/streams/stream-progress.ts";
 export { isExact } from "./3-execution/streams/stream-sizes.ts";
 export {
@@ -239,17 +235,13 @@ export {
 } from "./4-read-only/reader/pages.ts";
 export type { PausableReader } from "./4-read-only/reader/pausable-reader.ts";
 export type {
-  Counted,
   Grouping,
-  HeldState,
   KvReader,
   LeaseView,
-  ListedLease,
   ListPage,
   ListQuery,
   PinnedReader,
   RevisionReader,
-  WalkQuery,
 } from "./4-read-only/reader/reader.ts";
 export { isBeyondLimits } from "./5-machine/budgeted-commands.ts";
 export { EXCESS_PART_MAX } from "./5-machine/eviction/evictor.ts";

@@ -28,6 +28,7 @@ export function statusSource(member: Member): () => ReplicaStatus {
 export function memberStatus(member: Member): ReplicaStatus {
   const { replica, machine, storage } = member;
   const { raft } = replica;
+  const { logLimitHits, ...condition } = replica.condition;
   const waiting = member.discovery?.doubt();
   const { identity, statistics, snapshot } = storage;
   return {
@@ -47,19 +48,12 @@ export function memberStatus(member: Member): ReplicaStatus {
     revision: machine.revision,
     clusterTime: replica.clusterTime,
     members: replica.members,
-    unmet: replica.unmet,
-    startDoubt: waiting ?? replica.startDoubt,
-    upgrade: replica.upgrade,
+    ...condition,
+    startDoubt: waiting ?? condition.startDoubt,
     // The numbers of rounds mean nothing outside the leader.
     progress: raft.progress.map(({ ackedRound: _, ...shown }) => shown),
     holdings: holdingsOf(member),
-    storage: { ...statistics, logLimitHits: replica.logLimitHits },
-    uptimeMs: replica.uptimeMs,
-    caughtUp: replica.isCaughtUp,
-    lagMs: Math.round(replica.lagMs),
-    isLagging: replica.isLagging,
-    isLagUnknown: replica.isLagUnknown,
-    checkpointTrouble: replica.checkpointTrouble,
+    storage: { ...statistics, logLimitHits },
     hasDamagedFiles: storage.integrity === "damaged",
     // While a disk is assigned, its replica has ended, but the node goes on.
     stopping: replica.isStopping && waiting === undefined,

@@ -6,13 +6,7 @@ import type { Member } from "../../raft/index.ts";
 import type { HandOverListener, NodeGateway, ReadLog, ReplicaStatus } from "../api/gateway.ts";
 import type { Clocks, KvReader } from "../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../replica/index.ts";
-import type {
-  Milestones,
-  OverloadCounts,
-  ReadOutcome,
-  ReadRequest,
-  WriteOutcome,
-} from "../replica/outcome.ts";
+import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../replica/outcome.ts";
 import type { Mode } from "./mode.ts";
 
 export class ModeGateway implements NodeGateway {
@@ -60,10 +54,6 @@ export class ModeGateway implements NodeGateway {
 
   get longWorkMs(): number | undefined {
     return this.#mode.replica.longWorkMs;
-  }
-
-  get overloads(): OverloadCounts | undefined {
-    return this.#mode.replica.overloads;
   }
 
   get reader(): KvReader {

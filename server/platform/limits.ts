@@ -3,8 +3,8 @@
  * room for the data around it: value < command < entry < frame. So everything that is appended to
  * the log can also be sent.
  */
-const KIB = 1024;
-const MIB = 1024 * KIB;
+export const KIB = 1024;
+export const MIB = 1024 * KIB;
 
 /**
  * The largest value below feature level 8. Processing it in one step takes up to 20 ms. A longer

@@ -6,12 +6,11 @@
  * - Stalled clients are shed for a request that does not fit. Once the reserve is exhausted,
  *   the largest ones are, too.
  */
+
 import type { Clock } from "../../raft/index.ts";
+import { KIB, MIB } from "./limits.ts";
 import { ACCOUNT_BYTES, scaled } from "./memory.ts";
 import { Turns } from "./memory-turns.ts";
-
-const KIB = 1024;
-const MIB = 1024 * KIB;
 
 /** The clients of these uses return their memory soon, or are shed. */
 const PASSING_USES = [

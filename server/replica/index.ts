@@ -8,6 +8,7 @@ export { OwnRemoval } from "./members/own-removal.ts";
 export type { CalledBack } from "./members/recall.ts";
 export type { StartDoubt } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
+export { GENERAL_REFUSALS } from "./members/talk.ts";
 export type {
   Checkpointer,
   ImageOrder,

@@ -5,26 +5,29 @@
 import type { Member } from "../../raft/index.ts";
 import type { KvResult } from "../kv/index.ts";
 
-/** The causes of an overload, which server/api/overload-advice.ts explains. */
-export const OVERLOADS = [
-  "forwarding-full",
-  "link-full",
-  "leader-change-full",
-  "log-full",
-  "long-queue-full",
-  "long-queue-slow",
-  "calls-slow",
-  "evictions-slow",
-  "contended",
-] as const;
+/** For each cause of an overload: what happened, and what helps. All protocols say the same. */
+export const OVERLOAD_ADVICE = {
+  "forwarding-full": "this node has too many writes on their way to the leader; send fewer at once",
+  "link-full": "the connection to the leader is full; send fewer writes at once",
+  "leader-change-full": "too many writes wait for a change of the leader; try again shortly",
+  "log-full": "too many writes wait for a majority; send fewer at once, or run raft-kv doctor",
+  "long-queue-full": "too many large commands wait for their turn; send fewer at once",
+  "long-queue-slow":
+    "the command waited too long behind large commands; send fewer or smaller ones",
+  "calls-slow": "the command waited too long behind scripts or earlier writes; send fewer at once",
+  "evictions-slow": "the write waited too long for evictions; write less into the cache",
+  contended: "other changes of the same settings or tokens came first; make one at a time",
+};
 
-export type Overload = (typeof OVERLOADS)[number];
+export type Overload = keyof typeof OVERLOAD_ADVICE;
 /** How many writes a node has refused for each cause. */
 export type OverloadCounts = Partial<Record<Overload, number>>;
 
 export function isOverload(reason: string): reason is Overload {
-  return OVERLOADS.some((cause) => cause === reason);
+  return Object.hasOwn(OVERLOAD_ADVICE, reason);
 }
+
+export const OVERLOADS = Object.keys(OVERLOAD_ADVICE).filter(isOverload);
 
 export function countOverload(counts: OverloadCounts, cause: Overload, writes = 1): void {
   counts[cause] = (counts[cause] ?? 0) + writes;
@@ -80,6 +83,12 @@ export type WriteOutcome<Result = KvResult> =
   /** The write may have been applied, or may be later. It is never reported as a failure. */
   | { readonly kind: "unknown"; readonly reason: "timeout" | "leadership-lost" | "link-lost" };
 
+/**
+ * "beyond": the cluster has not reached `minRevision`. "behind": it could have reached it shortly,
+ * but did not while the read waited.
+ */
+export type ReadRefusal = Refusal | "timeout" | "beyond" | "behind";
+
 export type ReadOutcome =
   /** `reader` may only be used now, during this turn. */
   | {
@@ -90,11 +99,7 @@ export type ReadOutcome =
     }
   | {
       readonly kind: "refused";
-      /**
-       * "beyond": the cluster has not reached `minRevision`. "behind": it could have reached it
-       * shortly, but did not while the read waited.
-       */
-      readonly reason: Refusal | "timeout" | "beyond" | "behind";
+      readonly reason: ReadRefusal;
       readonly leader: Member | undefined;
     };
 
@@ -111,6 +116,14 @@ export interface ReadRequest {
   readonly forward: boolean;
   /** True: report the duration. */
   readonly explain?: boolean | undefined;
+}
+
+export const LINEARIZABLE = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+export const STALE = { consistency: "stale", minRevision: 0, forward: true } as const;
+
+/** Whether this node will not serve reads again: it stops, or the majority has another state. */
+export function isOver(read: ReadOutcome): boolean {
+  return read.kind === "refused" && (read.reason === "fenced" || read.reason === "stopping");
 }
 
 /**

@@ -8,17 +8,9 @@ import { Ending } from "./ending.ts";
 import type { Trust } from "./health/state-guard.ts";
 import { Loop } from "./loop.ts";
 import type { MembershipOutcome } from "./members/membership-changes.ts";
-import type { StartDoubt } from "./members/start-doubt.ts";
 import type { MemberAnswer, MemberQuestion } from "./members/talk.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
-import type {
-  Milestones,
-  OverloadCounts,
-  ReadOutcome,
-  ReadRequest,
-  WaitingUpgrade,
-  WriteOutcome,
-} from "./outcome.ts";
+import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "./outcome.ts";
 import { buildParts, type Parts } from "./parts.ts";
 import type { Caller, Membership } from "./peer/index.ts";
 import { type AppliedEntries, appliedEntries } from "./requests/applied-entries.ts";
@@ -75,10 +67,6 @@ export class Replica<Result> implements MembershipView {
   doLongWork(work: () => void): void {
     if (this.#loop.isClosed) work();
     else this.#parts.longWork.queue(work);
-  }
-
-  get overloads(): OverloadCounts {
-    return this.#parts.requests.service.overloads;
   }
 
   /** How long the timeouts of requests have paused for long work, in total. */
@@ -179,57 +167,31 @@ export class Replica<Result> implements MembershipView {
     return { ...this.#parts.requests.backlog, flushes: this.#loop.flushes };
   }
 
-  /** How often the log was truncated although a connected follower still needed it. */
-  get logLimitHits(): number {
-    return this.#parts.snapshotter.limitHits;
-  }
-
-  get upgrade(): WaitingUpgrade | undefined {
-    return this.isCaughtUp ? this.#parts.featureLevels.waiting : undefined;
-  }
-
-  /** The members for which a new cluster waits. */
-  get unmet(): readonly number[] {
-    return this.isCaughtUp ? this.#parts.featureLevels.unmet : [];
-  }
-
-  /** Why this node does not vote, if its disk is empty. */
-  get startDoubt(): StartDoubt | undefined {
-    return this.#parts.bootstrap.startDoubt;
+  /** Fields of the node's status, where server/api/gateway.ts explains them. */
+  get condition() {
+    const { featureLevels, bootstrap, lag, checkpoints, requests, snapshotter } = this.#parts;
+    const trouble = checkpoints?.isFull === true ? "full" : "failing";
+    return {
+      unmet: this.isCaughtUp ? featureLevels.unmet : [],
+      startDoubt: bootstrap.startDoubt,
+      upgrade: this.isCaughtUp ? featureLevels.waiting : undefined,
+      logLimitHits: snapshotter.limitHits,
+      uptimeMs: this.#options.clock.now() - this.#startedAtMs,
+      caughtUp: this.isCaughtUp,
+      lagMs: Math.round(lag.lagMs),
+      isLagging: lag.isLagging,
+      isLagUnknown: lag.isInDoubt,
+      checkpointTrouble: checkpoints?.isFailing === true ? trouble : undefined,
+      overloads: requests.service.overloads,
+    } as const;
   }
 
   get clusterTime(): number {
     return this.#parts.node.clusterTime(this.#options.clock.now());
   }
 
-  get uptimeMs(): number {
-    return this.#options.clock.now() - this.#startedAtMs;
-  }
-
   get isCaughtUp(): boolean {
     return this.#parts.requests.reads.isCaughtUp;
-  }
-
-  /** How long a linearizable read would wait for this node to apply what is committed. */
-  get lagMs(): number {
-    return this.#parts.lag.lagMs;
-  }
-
-  /** Whether reads fail here because of the lag, or did so recently. */
-  get isLagging(): boolean {
-    return this.#parts.lag.isLagging;
-  }
-
-  /** Whether this follower has gone so long without a measure of its lag that it may lag. */
-  get isLagUnknown(): boolean {
-    return this.#parts.lag.isInDoubt;
-  }
-
-  /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
-  get checkpointTrouble(): "failing" | "full" | undefined {
-    const { checkpoints } = this.#parts;
-    if (checkpoints?.isFailing !== true) return undefined;
-    return checkpoints.isFull ? "full" : "failing";
   }
 
   get isStopping(): boolean {
@@ -264,14 +226,14 @@ export class Replica<Result> implements MembershipView {
 
   /** Whether a write can be expected to commit now, and a read to be answered in time. */
   get isReady(): boolean {
-    const { node, stateGuard, commits, featureLevels, lag } = this.#parts;
+    const { node, stateGuard, commits, featureLevels, lag, checkpoints } = this.#parts;
     if (this.isStopping || !this.isCaughtUp || node.leaderId === 0) return false;
     // Supervisors stop the next node once this one is ready, so it must count in the majority.
     if (this.#options.discovers === true && this.#isLearner) return false;
     if (!stateGuard.trustsState || commits.isStandingStill) return false;
     // Most commands are refused without a feature level.
     if (featureLevels.isRising) return false;
-    if (this.checkpointTrouble === "full") return false;
+    if (checkpoints?.isFailing === true && checkpoints.isFull) return false;
     if (node.role === "leader") return this.#options.storage.hasRoom(0);
     if (lag.isLagging || lag.isInDoubt) return false;
     // A node that hears the leader may still be unable to reach it. A leader receives answers.

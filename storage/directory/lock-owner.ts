@@ -128,7 +128,7 @@ function startTimeOf(pid: number): string | undefined {
   }
 }
 
-function processExists(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

@@ -115,11 +115,14 @@ test("A follower behind a slow link is unready until it has caught up, and gets 
   scene.narrowLink(10);
   scene.write(1_000, Number.POSITIVE_INFINITY, 1_000);
   assert.equal(slow.read("linearizable")?.kind, "refused");
-  assert.deepEqual([slow.replica.isReady, slow.replica.isLagging], [false, true]);
-  assert.ok(slow.replica.lagMs > TIMEOUT_MS);
+  assert.deepEqual([slow.replica.isReady, slow.replica.condition.isLagging], [false, true]);
+  assert.ok(slow.replica.condition.lagMs > TIMEOUT_MS);
   scene.run(8_000);
   scene.assertReadiness([true, false, true]);
-  assert.deepEqual([scene.snapshots, slow.replica.lagMs, cluster.areEqual()], [0, 0, true]);
+  assert.deepEqual(
+    [scene.snapshots, slow.replica.condition.lagMs, cluster.areEqual()],
+    [0, 0, true],
+  );
 });
 
 test("A follower without readers notices its lag", () => {
@@ -229,7 +232,7 @@ test("A follower that needs much longer for each long command lags, and gets a s
     steps += 1;
     if (steps % 25 === 0) cluster.send(scene.leader, [["DEL", "list"], PUSH_MANY]);
   });
-  assert.ok(scene.slow.replica.isLagging);
+  assert.ok(scene.slow.replica.condition.isLagging);
   assert.ok(scene.snapshots > 0);
   assert.deepEqual(scene.readiness.get(scene.leader), [true]);
 });

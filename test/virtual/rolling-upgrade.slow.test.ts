@@ -3,10 +3,11 @@
  * supports the next feature level, and back. The ledger compares the state hashes of all members
  * after every entry.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sized } from "../../raft/testing/sized.ts";
-import { UnsupportedFeatureLevelError } from "../../server/kv/index.ts";
+import { UnsupportedFeatureLevelError } from "../../server/kv/1-store/errors.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
 import { calmCluster, nextLeader, runUntil } from "./failover/calm-cluster.ts";
 import type { Cluster } from "./simulation/cluster.ts";

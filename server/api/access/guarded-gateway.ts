@@ -23,13 +23,7 @@ import {
 } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
-import type {
-  Milestones,
-  OverloadCounts,
-  ReadOutcome,
-  ReadRequest,
-  WriteOutcome,
-} from "../../replica/outcome.ts";
+import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
 import type { Gateway, Guard, ReadLog, ReplicaStatus } from "../gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 import { unmetNeed } from "./needs.ts";
@@ -137,10 +131,6 @@ export class GuardedGateway implements Gateway {
 
   doLongWork(work: () => void): void {
     this.#gateway.doLongWork(work);
-  }
-
-  get overloads(): OverloadCounts | undefined {
-    return this.#gateway.overloads;
   }
 
   get reader(): KvReader {

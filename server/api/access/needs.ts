@@ -64,22 +64,14 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
 
 /** For a transaction that only reads, and is not a command. Returns which right is missing. */
 export function missingForTransaction(guard: Guard, transaction: Transaction): string | undefined {
-  let missing: string | undefined;
-  ofTransaction(transaction, byteStringOf, (need) => {
-    missing = guard.missing(need);
-    return missing === undefined;
-  });
-  return missing;
+  const unmet = ofTransaction(transaction, byteStringOf, (need) => !guard.missing(need));
+  return unmet === undefined ? undefined : guard.missing(unmet);
 }
 
 /** As above, for a transaction that may contain others. */
 export function missingForNested(guard: Guard, transaction: NestedTransaction): string | undefined {
-  let missing: string | undefined;
-  ofNested(transaction, byteStringOf, (need) => {
-    missing = guard.missing(need);
-    return missing === undefined;
-  });
-  return missing;
+  const unmet = ofNested(transaction, byteStringOf, (need) => !guard.missing(need));
+  return unmet === undefined ? undefined : guard.missing(unmet);
 }
 
 /** Returns the first keys for which a transaction needs this right. New jobs count as writes. */

@@ -25,7 +25,7 @@ export type Changed<Refusal> =
   | Exclude<ReadOutcome, { readonly kind: "granted" }>
   | Exclude<WriteOutcome, { readonly kind: "applied" }>;
 
-type Writable = Pick<Gateway, "read" | "submit" | "reader" | "overloads">;
+type Writable = Pick<Gateway, "read" | "submit" | "reader" | "status">;
 
 /** For changes that a node makes itself, for any caller. */
 export function asNode(gateway: Writable): Writable {
@@ -33,7 +33,7 @@ export function asNode(gateway: Writable): Writable {
     get reader() {
       return gateway.reader;
     },
-    overloads: gateway.overloads,
+    status: () => gateway.status(),
     read: (request, done) => gateway.read(request, done),
     submit: (command, forward, done) =>
       gateway.submit(withAuthor(command, NODE_AUTHOR), forward, done),
@@ -60,7 +60,7 @@ export function changeSystem<Refusal>(
       if (result.kind !== "transaction") return done({ kind: "no-room" });
       if (result.succeeded) return done({ kind: "changed", revision: result.revision });
       if (triesLeft > 0) return changeSystem(gateway, forward, decide, done, triesLeft - 1);
-      countOverload(gateway.overloads ?? {}, "contended");
+      countOverload(gateway.status().overloads ?? {}, "contended");
       done({ kind: "not-applied", reason: "contended", leader: undefined });
     });
   });

@@ -6,13 +6,12 @@
 import { budgetText, type Refused } from "../../kv/index.ts";
 import {
   isOverload,
+  OVERLOAD_ADVICE,
   type Overload,
-  type ReadOutcome,
-  type Refusal,
+  type ReadRefusal,
   type WriteOutcome,
 } from "../../replica/outcome.ts";
 import type { Failure } from "../insight/index.ts";
-import { OVERLOAD_ADVICE } from "../overload-advice.ts";
 
 /** The numbers of gRPC. */
 export const CODES = {
@@ -201,8 +200,6 @@ export function unimplemented(text: string): Status {
   return new Status(CODES.unimplemented, `raft-kv: ${text}`);
 }
 
-type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
-
 const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   "no-leader": WITHOUT_LEADER,
   "not-leader": WITHOUT_LEADER,
@@ -226,7 +223,7 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   behind: TIMED_OUT,
 };
 
-export function statusOfRefusal(reason: Refusal | ReadRefusal): Status {
+export function statusOfRefusal(reason: ReadRefusal): Status {
   if (!isOverload(reason)) return REFUSALS[reason];
   return new Status(TOO_MANY_REQUESTS.code, TOO_MANY_REQUESTS.text, false, OVERLOAD_ADVICE[reason]);
 }

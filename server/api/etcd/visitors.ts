@@ -3,7 +3,9 @@
  * with each call, or has a certificate whose common name is that of a token: kube-apiserver can
  * send nothing else.
  */
+
 import type { Clock } from "../../../raft/index.ts";
+import { LINEARIZABLE } from "../../replica/outcome.ts";
 import { LATE_MS, type RateAllowance } from "../access/allowances.ts";
 import { GuardedGateway } from "../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../access/keyring.ts";
@@ -36,7 +38,6 @@ interface Papers extends Client {
 }
 
 const BEARER = /^Bearer +/iu;
-const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** A caller, and the store as this caller may use it. */
 export class Visitor {
@@ -174,7 +175,7 @@ export class Visitors {
       done(INVALID_TOKEN);
       return;
     }
-    this.#gateway.read(PRESENT, (outcome) => {
+    this.#gateway.read(LINEARIZABLE, (outcome) => {
       const principal = this.keyring.find(token);
       if (principal !== undefined) this.#serve(principal, done);
       else done(outcome.kind === "granted" ? INVALID_TOKEN : statusOfRefusal(outcome.reason));

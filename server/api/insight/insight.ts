@@ -48,7 +48,7 @@ const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
 export interface Served extends Pick<Sources, "connections" | "memory"> {
-  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks" | "overloads">;
+  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;

@@ -9,7 +9,7 @@ import type { Pulse } from "./pulse.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 export interface Sources {
-  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "overloads">;
+  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly version: string;
   readonly memory: MemoryAccount;
   readonly meters: Meters;

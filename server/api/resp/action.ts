@@ -26,6 +26,10 @@ import type { Reply } from "./wire/reply.ts";
 
 export type Bytes = ByteString | Uint8Array;
 
+export function stringOf(part: Bytes): ByteString {
+  return typeof part === "string" ? part : Buffer.from(part).toString("latin1");
+}
+
 /** The reads over all records that a `look` may use. */
 export interface Looked extends Pick<KvReader, "revision"> {
   readonly withCollections: Pick<KvReader["withCollections"], "countKeys" | "list">;

@@ -3,11 +3,8 @@
  * hold together is limited by the node's account of memory.
  */
 
-import { FRAME_BYTES_MAX } from "../../platform/limits.ts";
+import { FRAME_BYTES_MAX, KIB, MIB } from "../../platform/limits.ts";
 import { commandRoomOf, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
-
-const KIB = 1024;
-const MIB = 1024 * KIB;
 
 export const RESP_LIMITS = {
   /** The number of commands that are executed together. */

@@ -5,6 +5,7 @@
  * Invariant: from `follow` until the listener is idle, it gets every change in those databases, or
  * `gap` in its place. Unread changes are pinned, so a compaction alone causes no gap.
  */
+
 import {
   type ByteString,
   type ChangeScope,
@@ -18,6 +19,7 @@ import {
   weightOfKey,
 } from "../../kv/index.ts";
 import type { Step } from "../../platform/sliced-work.ts";
+import { STALE } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { wholeAfter } from "./bookmark.ts";
 
@@ -39,7 +41,6 @@ export interface ChangeListener<Item> {
   readonly needsWholeRevisions?: boolean;
 }
 
-const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 /** About as many as one turn applies, so that the feed keeps up. */
 const CHANGES_MAX = 20_000;
 
@@ -96,7 +97,7 @@ export class ChangeFeed<Item> {
       !this.#listener.isIdle() &&
       (reader !== this.#reader || reader.revision !== this.revision)
     ) {
-      gateway.read(HERE, ({ kind }) => {
+      gateway.read(STALE, ({ kind }) => {
         if (kind === "granted") this.#read(reader);
         else this.#listener.gap();
         isDone = kind !== "granted" || this.revision === reader.revision;

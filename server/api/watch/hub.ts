@@ -18,7 +18,7 @@ import { type KvReader, LARGE_VALUE_BYTES } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import { TextMap } from "../../platform/text-map.ts";
-import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
+import { isOver, LINEARIZABLE, STALE } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Backlog } from "./backlog.ts";
 import { Bookmark } from "./bookmark.ts";
@@ -46,8 +46,6 @@ const LOOK_MS = 1_000;
 const RETRY_MS = 250;
 /** How many watchers are served in one step. A write to a socket takes about 20 microseconds. */
 const SERVED_PER_STEP = 8;
-const PRESENT: ReadRequest = { consistency: "linearizable", minRevision: 0, forward: true };
-const HERE: ReadRequest = { consistency: "stale", minRevision: 0, forward: true };
 
 export class WatchHub {
   readonly #parts: HubParts;
@@ -168,8 +166,8 @@ export class WatchHub {
     const { start } = watcher;
     const request =
       start.kind === "after"
-        ? { ...HERE, minRevision: start.revision, awaitsWrites: false }
-        : PRESENT;
+        ? { ...STALE, minRevision: start.revision, awaitsWrites: false }
+        : LINEARIZABLE;
     gateway.read(request, (outcome) => {
       if (!this.#watchers.has(watcher)) return;
       const { reader } = gateway;
@@ -209,7 +207,7 @@ export class WatchHub {
   #step(): boolean {
     const { gateway } = this.#parts;
     let hasMore = false;
-    gateway.read(HERE, (outcome) => {
+    gateway.read(STALE, (outcome) => {
       if (outcome.kind === "granted") hasMore = this.#advance() || this.#serve();
       else if (outcome.reason === "stopping") for (const one of this.#watchers) this.finish(one);
       else if (isOver(outcome)) this.#endAll();
@@ -384,13 +382,4 @@ export class WatchHub {
   #endAll(): void {
     for (const watcher of this.#watchers) this.#end(watcher);
   }
-}
-
-/**
- * Whether this node will not serve reads again, because it stops or its state differs from the
- * majority's.
- */
-function isOver(outcome: ReadOutcome): boolean {
-  if (outcome.kind === "granted") return false;
-  return outcome.reason === "fenced" || outcome.reason === "stopping";
 }

@@ -2,7 +2,7 @@
 import type { DamageSurvey } from "../../../storage/index.ts";
 import type { ReplicaStatus } from "../../api/gateway.ts";
 
-const NOTHING_STORED = { fsyncs: 0, batches: 0, bytesWritten: 0, segments: 0, logBytes: 0 };
+export const NOTHING_STORED = { fsyncs: 0, batches: 0, bytesWritten: 0, segments: 0, logBytes: 0 };
 
 /** The caller adds the state of the node, and everything that the survey does not contain. */
 export function statusOfSurvey(survey: DamageSurvey): Omit<ReplicaStatus, "state"> {

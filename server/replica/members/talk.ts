@@ -68,7 +68,8 @@ const memberSchema = z.strictObject({
 
 export type MemberView = z.output<typeof memberSchema>;
 
-const REASONS = [
+/** These reasons apply to all writes, not only to membership changes. */
+export const GENERAL_REFUSALS = [
   "no-leader",
   "not-leader",
   "overloaded",
@@ -82,6 +83,10 @@ const REASONS = [
   "survivor",
   /** Only the token of an admin can change members. */
   "forbidden",
+] as const;
+
+const REASONS = [
+  ...GENERAL_REFUSALS,
   /** Another change is running, or the leader has only just been elected. */
   "change-pending",
   "unknown-member",

@@ -8,8 +8,8 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/execution/runs.ts",
-        find: 'const READ = { consistency: "linearizable"',
-        replace: 'const READ = { consistency: "stale"',
+        find: "import { LINEARIZABLE",
+        replace: "import { STALE as LINEARIZABLE",
       },
     ],
     finders: [simulation()],

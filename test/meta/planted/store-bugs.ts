@@ -11,8 +11,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/watch/hub.ts",
-        find: 'const PRESENT: ReadRequest = { consistency: "linearizable"',
-        replace: 'const PRESENT: ReadRequest = { consistency: "stale"',
+        find: ": LINEARIZABLE;",
+        replace: ": STALE;",
       },
     ],
     finders: [simulation()],

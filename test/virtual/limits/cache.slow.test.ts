@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { OVERLOAD_ADVICE } from "../../../server/api/overload-advice.ts";
 import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import { ratioOf, ratioOfLru, zipfTrace } from "../../../server/kv/testing/cache-trace.ts";
 import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
+import { OVERLOAD_ADVICE } from "../../../server/replica/outcome.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import type { Parsed } from "../../real/support/redis/reply.ts";
 import { RedisCluster } from "./redis-cluster.ts";
@@ -130,7 +130,7 @@ test("a write that must wait for victims again and again is refused in time", (c
   });
   const reply = String(cluster.ask(cluster.leader, ["SET", "page:a", "v"]));
   assert.match(reply, /^-TRYAGAIN overloaded: .* evictions; .*; nothing was done$/u);
-  assert.deepEqual(cluster.leader.replica.overloads, { "evictions-slow": 1 });
+  assert.deepEqual(cluster.leader.replica.condition.overloads, { "evictions-slow": 1 });
   assert.equal(keysOf(cluster), 0);
 });
 

@@ -80,7 +80,10 @@ test("A single node refuses writes with the cause until a checkpoint succeeds", 
   cluster.setFailing([leader], true);
   assert.deepEqual(cluster.outcomesOf(30), ["applied", "unsaved"]);
   assert.equal(cluster.checkpointerFor(leader).unkeptWrites, 10);
-  assert.deepEqual([leader.replica.isReady, leader.replica.checkpointTrouble], [false, "full"]);
+  assert.deepEqual(
+    [leader.replica.isReady, leader.replica.condition.checkpointTrouble],
+    [false, "full"],
+  );
   assert.equal(leader.read("linearizable")?.kind, "granted");
   cluster.recover();
 });

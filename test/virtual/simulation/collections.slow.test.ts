@@ -6,7 +6,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands } from "../../../raft/index.ts";
-import { type KvResult, KvStateMachine, SESSION_LIMITS } from "../../../server/kv/index.ts";
+import { SESSION_LIMITS } from "../../../server/kv/3-execution/sessions/sessions.ts";
+import { type KvResult, KvStateMachine } from "../../../server/kv/index.ts";
 import { COLLECTIONS_LEVEL, LEVEL_7, LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";

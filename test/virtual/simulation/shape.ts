@@ -3,7 +3,8 @@
  * in production, such as a new segment, a snapshot or a full session table, happen all the time.
  */
 
-import type { HistoryLimits, SessionLimits } from "../../../server/kv/index.ts";
+import type { SessionLimits } from "../../../server/kv/3-execution/sessions/sessions.ts";
+import type { HistoryLimits } from "../../../server/kv/index.ts";
 import type { FlowLimits, ReplicaTiming, SnapshotPolicy } from "../../../server/replica/options.ts";
 import { chance, fork, pick } from "./environment/chance.ts";
 

@@ -3,7 +3,8 @@
  * faults end, and everything must heal. Any error becomes a Violation that says how to reproduce
  * it.
  */
-import { drawHashSecret, type KvReader } from "../../../server/kv/index.ts";
+import { drawHashSecret } from "../../../server/kv/1-store/hashes/keyed-hash.ts";
+import type { KvReader } from "../../../server/kv/index.ts";
 import type { AppendOperation } from "../../judges/appends/append-history.ts";
 import { faultOf } from "../../judges/appends/check-appends.ts";
 import { NotLinearizableError, requireLinearizable } from "../../judges/linearizability/index.ts";

@@ -3,7 +3,9 @@
  * that its users and those of the services exclude each other. Each contender has the key
  * NAME/LEASE, which ends with its lease, and the one that was created first holds the lock.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { Caller, Encoded } from "../method.ts";
 import { CODES, GIVEN_UP, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
@@ -15,7 +17,6 @@ import type { Given } from "../wire/message.ts";
 import { WATCH_REQUEST, WATCH_RESPONSE, type WatchCreate } from "../wire/watch-messages.ts";
 import { keyValueOf, refusalOfKey } from "./keys.ts";
 
-const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 export const CONTENDERS_MAX = { limit: 5_000, bytesMax: 4 * 1024 * 1024 };
 const TOO_MANY = new Status(
   CODES.resourceExhausted,
@@ -44,7 +45,7 @@ export function findContenders(
     done(refusal);
     return;
   }
-  gateway.read(PRESENT, (outcome) => {
+  gateway.read(LINEARIZABLE, (outcome) => {
     if (outcome.kind === "refused") return done(statusOfRefusal(outcome.reason));
     const { reader } = gateway;
     const { items, next } = reader.list({ start, end, ...CONTENDERS_MAX, reverse: false });

@@ -1,6 +1,8 @@
 /** The service Lease. Times are whole seconds, as etcd has them. */
+
 import { randomInt } from "node:crypto";
 import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { Identity } from "../identity.ts";
 import { SMALL_BYTES } from "../limits.ts";
 import { type Inlet, type Method, type Outlet, type Respond, read, unary } from "../method.ts";
@@ -33,7 +35,6 @@ import {
 import type { RangeParts } from "./range.ts";
 import { submit, unexpected } from "./submit.ts";
 
-const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 const SECOND_MS = 1_000;
 /** The minimum of etcd with its default timeouts. A shorter TTL is raised to this one. */
 const TTL_MIN = 2;
@@ -60,7 +61,7 @@ export function leaseMethods(parts: RangeParts): Record<string, Method> {
       timeToLive(parts, visitor, asked, answer),
     ),
     LeaseLeases: unary(NOTHING, LEASES_RESPONSE, ({ gateway }, _asked, answer) => {
-      gateway.read(PRESENT, (outcome) => {
+      gateway.read(LINEARIZABLE, (outcome) => {
         if (outcome.kind === "refused") answer(statusOfRefusal(outcome.reason));
         else answer({ header: identity.header(), leases: leasesIn(gateway.reader) });
       });
@@ -99,7 +100,7 @@ function timeToLive(
   { ID, keys: wantsKeys }: TimeToLiveRequest,
   answer: Respond<TimeToLiveResponse>,
 ): void {
-  gateway.read(PRESENT, (outcome) => {
+  gateway.read(LINEARIZABLE, (outcome) => {
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
     const header = identity.header();
     const lease = gateway.reader.lease(ID);

@@ -1,6 +1,7 @@
 /** How a node is doing, and what an administrator asks of it. */
 
 import type { MemberAnswer } from "../../../replica/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Method, type Respond, refused, unary } from "../method.ts";
 import {
@@ -35,7 +36,6 @@ export interface MaintenanceParts extends ClusterParts, SnapshotParts {
   readonly gateway: Pick<Gateway, "status">;
 }
 
-const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 /** The number of the alarm in etcd. */
 const NOSPACE = 1;
 
@@ -98,7 +98,7 @@ function hash(
     answer(PERMISSION_DENIED);
     return;
   }
-  gateway.read(PRESENT, (outcome) => {
+  gateway.read(LINEARIZABLE, (outcome) => {
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
     const { reader } = gateway;
     const records = recordsAt(reader, revision);

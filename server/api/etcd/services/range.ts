@@ -6,7 +6,7 @@
 import type { KvReader, RevisionReader } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
-import type { ReadRequest } from "../../../replica/outcome.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
 import { SMALL_BYTES } from "../limits.ts";
@@ -26,7 +26,6 @@ import { keysOf, needOf } from "./keys.ts";
 import { refusalOfRange } from "./operations.ts";
 import { RangeReading } from "./range-reading.ts";
 
-const LINEARIZABLE: ReadRequest = { consistency: "linearizable", minRevision: 0, forward: true };
 /** The number of sorted records that are encoded in one step. */
 const ENCODED_PER_STEP = 500;
 const ENCODED_BYTES_PER_STEP = 1024 * 1024;

@@ -2,10 +2,12 @@
  * Snapshot: what `etcdctl snapshot save` asks for. The file is a backup of this store, which ends
  * as clients of etcd demand (`withChecksum`). Each piece is created when the client can take it.
  */
+
 import type { Clock } from "../../../../raft/index.ts";
 import { withChecksum } from "../../../kv/index.ts";
 import type { Logger } from "../../../platform/logger.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import { BACKUPS_MAX, type Backup, beginBackup } from "../../backup.ts";
 import type { Identity } from "../identity.ts";
 import type { Inlet, Outlet, StreamMethod } from "../method.ts";
@@ -23,7 +25,6 @@ export interface SnapshotParts {
   readonly version: string;
 }
 
-const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 const BUSY = new Status(
   CODES.resourceExhausted,
   "raft-kv: this node is making the maximum number of backups; ask another node",
@@ -69,7 +70,7 @@ class Sending implements Inlet {
       outlet.end(PERMISSION_DENIED);
       return;
     }
-    gateway.read(PRESENT, (outcome) => {
+    gateway.read(LINEARIZABLE, (outcome) => {
       if (this.#isClosed) return;
       if (outcome.kind === "refused") return outlet.end(statusOfRefusal(outcome.reason));
       if (underWay.size >= BACKUPS_MAX) return outlet.end(BUSY);

@@ -1,4 +1,5 @@
 /** The order of an answer, its bounds on revisions, and its limit. */
+import { compareByteStrings } from "../../../kv/index.ts";
 import {
   type KeyValue,
   type RangeRequest,
@@ -12,17 +13,12 @@ export const ORDER = { none: 0, ascending: 1, descending: 2 } as const;
 const KEY = 0;
 export const VALUE = 4;
 const BY_TARGET: readonly ((a: KeyValue, b: KeyValue) => number)[] = [
-  (a, b) => byText(a.key, b.key),
+  (a, b) => compareByteStrings(a.key, b.key),
   (a, b) => a.version - b.version,
   (a, b) => a.create_revision - b.create_revision,
   (a, b) => a.mod_revision - b.mod_revision,
-  (a, b) => byText(a.value, b.value),
+  (a, b) => compareByteStrings(a.value, b.value),
 ];
-
-function byText(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
-}
 
 export function isKnownSorting({ sort_order, sort_target }: RangeRequest): boolean {
   return SORT_ORDERS[sort_order] !== undefined && SORT_TARGETS[sort_target] !== undefined;

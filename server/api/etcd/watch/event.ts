@@ -1,5 +1,5 @@
 /** A change as etcd tells it, converted once for all watches that want it. */
-import { type ByteString, byteStringOf, type RecordChange } from "../../../kv/index.ts";
+import { type ByteString, byteStringOf, lengthOf, type RecordChange } from "../../../kv/index.ts";
 import { keyValueOf } from "../services/keys.ts";
 import type { Given } from "../wire/message.ts";
 import type { EVENT } from "../wire/watch-messages.ts";
@@ -80,7 +80,5 @@ export class Change {
 }
 
 function lengthOfValue(record: RecordChange["previous"]): number {
-  if (record === undefined) return 0;
-  const { from, to } = record.valueBytes;
-  return to - from;
+  return record === undefined ? 0 : lengthOf(record.valueBytes);
 }

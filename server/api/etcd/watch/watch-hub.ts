@@ -12,7 +12,7 @@
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { KvReader } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
-import type { ReadOutcome, ReadRequest } from "../../../replica/outcome.ts";
+import { isOver, LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { Bookmark, InterestIndex, isOfInterest, type Place, readOn } from "../../watch/index.ts";
 import { SMALL_BYTES } from "../limits.ts";
@@ -30,8 +30,6 @@ export interface WatchHubParts {
   readonly memory: MemoryAccount;
 }
 
-const HERE: ReadRequest = { consistency: "stale", minRevision: 0, forward: true };
-const PRESENT: ReadRequest = { consistency: "linearizable", minRevision: 0, forward: true };
 /** A quiet watch is told of its progress this often, if its client asked for it. */
 const PROGRESS_MS = 60_000;
 /** The delay before the next attempt after the node refused a read. */
@@ -104,7 +102,7 @@ export class EtcdWatchHub {
   /** Tells the stream how far it is, once that is at least as far as the cluster is now. */
   askProgress(stream: WatchStream): void {
     const { gateway } = this.#parts;
-    gateway.read(PRESENT, () => {
+    gateway.read(LINEARIZABLE, () => {
       this.#waitingForProgress.set(stream, gateway.reader.revision);
       this.#wake();
     });
@@ -168,7 +166,7 @@ export class EtcdWatchHub {
   #stepOnce(): boolean {
     const { gateway, clock } = this.#parts;
     let hasMore = false;
-    gateway.read(HERE, (outcome) => {
+    gateway.read(STALE, (outcome) => {
       if (outcome.kind === "granted") {
         const { reader } = gateway;
         hasMore = this.#advance(reader) || this.#readHistory(reader);
@@ -373,10 +371,4 @@ export class EtcdWatchHub {
     const isLevel = !watch.stream.behind.has(watch) && watch.next <= revision + 1;
     if (isLevel) watch.stream.tell(watch, [], revision);
   }
-}
-
-/** Whether this node will not serve reads again. */
-function isOver(outcome: ReadOutcome): boolean {
-  if (outcome.kind === "granted") return false;
-  return outcome.reason === "fenced" || outcome.reason === "stopping";
 }

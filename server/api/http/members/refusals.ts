@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../../../../clients/contract.ts";
 import { type Member, unreachable } from "../../../../raft/index.ts";
-import type { MemberRefusal, MemberWish } from "../../../replica/index.ts";
+import { GENERAL_REFUSALS, type MemberRefusal, type MemberWish } from "../../../replica/index.ts";
 import type { PlainResponse } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
 
@@ -16,26 +16,10 @@ export function memberRefusal(
   return errorResponse(code, message);
 }
 
-type General = (typeof GENERAL)[number];
-
-/** These reasons apply to all writes, not only to membership changes. */
-const GENERAL = [
-  "no-leader",
-  "not-leader",
-  "overloaded",
-  "disk-full",
-  "stopping",
-  "starting",
-  "repairing",
-  "disputed",
-  "fenced",
-  "upgrading",
-  "survivor",
-  "forbidden",
-] as const;
+type General = (typeof GENERAL_REFUSALS)[number];
 
 function isGeneral(reason: MemberRefusal): reason is General {
-  return GENERAL.some((general) => general === reason);
+  return GENERAL_REFUSALS.some((general) => general === reason);
 }
 
 function explain(

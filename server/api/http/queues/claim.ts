@@ -8,7 +8,7 @@ import type { QueueView } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
-import type { ReadRequest } from "../../../replica/outcome.ts";
+import { type ReadRequest, STALE } from "../../../replica/outcome.ts";
 import { isAnswer, type PlainResponse } from "../response/answer.ts";
 import { readRefusedResponse, refuse, writeFailedResponse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
@@ -30,7 +30,7 @@ export async function firstAttempt(
 ): Promise<PlainResponse | undefined> {
   const { gateway } = call;
   const early = await new Promise<PlainResponse | undefined>((resolve) => {
-    gateway.read({ consistency: "stale", minRevision: 0, forward: true }, ({ kind }) => {
+    gateway.read(STALE, ({ kind }) => {
       const isReady =
         kind === "granted" &&
         claim.hasReceipts &&

@@ -8,11 +8,12 @@ import { unreachable } from "../../../../raft/index.ts";
 import { budgetText, type Refused } from "../../../kv/index.ts";
 import {
   isOverload,
+  OVERLOAD_ADVICE,
   type Overload,
   type ReadOutcome,
+  type ReadRefusal,
   type WriteOutcome,
 } from "../../../replica/outcome.ts";
-import { OVERLOAD_ADVICE } from "../../overload-advice.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, toResponse, type Used } from "./answer.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
@@ -79,8 +80,6 @@ export function refuse(
   return errorResponse(refusal.code, refusal.message, { close });
 }
 
-type RefusalReason = ReadRefused["reason"];
-
 export const NEEDS_TOKEN =
   "This cluster needs a valid token: the header Authorization: Bearer rkv_…, for raft-kv the variable " +
   "RAFT_KV_TOKEN or --token-file, in the TypeScript client the option token. " +
@@ -98,7 +97,7 @@ function overloadMessage(cause: Overload): string {
 }
 
 /** Explains why a node cannot serve a request now, and what the client can do. */
-function explain(reason: RefusalReason): readonly [ErrorCode, string] {
+function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
   if (isOverload(reason)) return ["OVERLOADED", overloadMessage(reason)];
   switch (reason) {
     case "no-leader":
@@ -221,7 +220,7 @@ export function writeFailedResponse(outcome: WriteFailed): PlainResponse {
   }
 }
 
-function refusedResponse(reason: RefusalReason, leader: ReadRefused["leader"]): PlainResponse {
+function refusedResponse(reason: ReadRefusal, leader: ReadRefused["leader"]): PlainResponse {
   // Without a known leader, there is no address to send the client to.
   const isLeaderless = reason === "not-leader" && leader === undefined;
   const [code, message] = explain(isLeaderless ? "no-leader" : reason);

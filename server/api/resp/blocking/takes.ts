@@ -10,18 +10,11 @@
  */
 
 import type { ByteString } from "../../../kv/index.ts";
-import type { Refusal } from "../../../replica/outcome.ts";
-import { OVERLOADS } from "../../../replica/outcome.ts";
+import { LINEARIZABLE, OVERLOADS, type ReadRefusal } from "../../../replica/outcome.ts";
 import type { Elements, Take } from "../action.ts";
 import { unchanged } from "../commands/derived.ts";
 import type { Store } from "../execution/patience.ts";
-import {
-  failureText,
-  type ReadRefusal,
-  refusalText,
-  UNKNOWN,
-  WRONG_TYPE,
-} from "../execution/refusals.ts";
+import { failureText, refusalText, UNKNOWN, WRONG_TYPE } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
 import { type OnWait, type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
 import { submitTake } from "./remembered-take.ts";
@@ -39,7 +32,6 @@ const PASSING: ReadonlySet<string> = new Set([
   "behind",
   "beyond",
 ]);
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 export interface TakeParts extends PendingParts {
   readonly store: Store;
@@ -66,14 +58,10 @@ export class TakeCall {
     };
   }
 
-  start(onWait: OnWait): void {
+  start(onWait: OnWait): PendingReply {
     this.#pending.start(onWait);
     this.#try(() => {});
-  }
-
-  /** Returns false if it will have its reply soon, for which the client is still there. */
-  cancel(isThere: boolean): boolean {
-    return this.#pending.cancel(isThere);
+    return this.#pending;
   }
 
   /** `after` is called when this attempt is over. */
@@ -108,7 +96,7 @@ export class TakeCall {
   }
 
   #look(after: () => void): void {
-    this.#parts.store.read(READ, (outcome) => {
+    this.#parts.store.read(LINEARIZABLE, (outcome) => {
       if (this.#pending.isOver) return after();
       // A client that has just come can still go to another node.
       if (outcome.kind === "refused") {
@@ -157,7 +145,7 @@ export class TakeCall {
   }
 
   /** Nothing was done. */
-  #refused(reason: Refusal | ReadRefusal, mayRepeat: boolean, after: () => void): void {
+  #refused(reason: ReadRefusal, mayRepeat: boolean, after: () => void): void {
     const { waitMs, answerNone } = this.#action;
     this.#refusals += 1;
     const isPassing = PASSING.has(reason) && this.#refusals <= AGAIN_TIMES_MAX;

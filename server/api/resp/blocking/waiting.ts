@@ -12,6 +12,7 @@ import { randomUUID } from "node:crypto";
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, type CollectionKind, databaseOf } from "../../../kv/index.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
+import { LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
@@ -51,8 +52,6 @@ export interface WaitingParts extends FeedParts {
   readonly origin?: string;
 }
 
-const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 /** How long an element is left to those who came first at other nodes. */
 const PATIENCE_MS = 100;
 /** How often a node with waiting clients makes sure that it belongs to the cluster. */
@@ -207,7 +206,7 @@ export class Waiting {
 
   #serveAll(keys: readonly ByteString[]): void {
     if (!keys.some((key) => this.#places.has(key))) return;
-    this.#gateway.read(HERE, (outcome) => {
+    this.#gateway.read(STALE, (outcome) => {
       if (outcome.kind === "granted") for (const key of keys) this.#serve(key);
     });
   }
@@ -256,7 +255,7 @@ export class Waiting {
   #checkCluster(wasLost: boolean): void {
     this.#check = undefined;
     if (this.#all.size === 0) return;
-    this.#gateway.read(READ, (outcome) => {
+    this.#gateway.read(LINEARIZABLE, (outcome) => {
       const isLost = outcome.kind === "refused";
       if (isLost) this.#onLost?.();
       if (!isLost) for (const key of [...this.#places.keys()]) this.#serve(key);

@@ -37,6 +37,6 @@ function toSubscribe(name: ByteString, kind: NameKind): Need {
   return kind === "pattern" ? readsFrom(literalPrefix(name)) : { right: "read", key: name };
 }
 
-function readsFrom(start: ByteString): Need {
+export function readsFrom(start: ByteString): Need {
   return { right: "read", start, end: prefixEnd(start) };
 }

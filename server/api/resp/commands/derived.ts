@@ -50,7 +50,7 @@ export function writeIf(
   };
 }
 
-export function deletionOf(key: ByteString): Operation<Bytes> {
+export function deletionOf(key: ByteString): Operation<ByteString> {
   return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
 }
 

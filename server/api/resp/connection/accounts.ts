@@ -5,13 +5,8 @@
  */
 
 import type { Clock } from "../../../../raft/index.ts";
-import {
-  type ByteString,
-  databaseOf,
-  type Keys,
-  type Operation,
-  prefixEnd,
-} from "../../../kv/index.ts";
+import { type ByteString, databaseOf, type Keys, type Operation } from "../../../kv/index.ts";
+import { bytesOf } from "../../../kv/utf8.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Places } from "../../../platform/places.ts";
 import { LATE_MS, type RateAllowance } from "../../access/allowances.ts";
@@ -22,9 +17,9 @@ import { ofStep, writtenBy } from "../../access/needs.ts";
 import { may, type Need, type Principal } from "../../access/principal.ts";
 import { isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
-import { type Action, type Bytes, fail, type Write } from "../action.ts";
+import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
-import { channelNeeds, SUBSCRIBING } from "../channels/rights.ts";
+import { channelNeeds, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
 import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
 import { Outage, PatientStore } from "../execution/patience.ts";
@@ -235,7 +230,8 @@ export class Account {
   authenticate(token: ByteString, user: ByteString | undefined): boolean {
     const { keyring, longCalls } = this.#accounts.parts;
     const principal = keyring.find(token);
-    const isSame = user === undefined || user === "default" || user === utf8(principal?.name ?? "");
+    const isSame =
+      user === undefined || user === "default" || user === bytesOf(principal?.name ?? "");
     if (principal === undefined || !isSame) return false;
     this.leave();
     this.#principal = principal;
@@ -393,13 +389,13 @@ export function mayDo(
 }
 
 export function mayWrite(caller: Principal, { step }: Pick<Write, "step">): boolean {
-  return ofStep(step, textOf, (need) => may(caller, need)) === undefined;
+  return ofStep(step, stringOf, (need) => may(caller, need)) === undefined;
 }
 
 function areReadable(caller: Principal, operations: readonly Operation<Bytes>[]): boolean {
   return operations.every((operation) => {
     const step = { kind: "operation", operation } as const;
-    return ofStep(step, textOf, (need) => may(caller, need)) === undefined;
+    return ofStep(step, stringOf, (need) => may(caller, need)) === undefined;
   });
 }
 
@@ -414,19 +410,6 @@ function mayReadKeys(
   );
 }
 
-function readsFrom(start: ByteString): Need {
-  return { right: "read", start, end: prefixEnd(start) };
-}
-
 export function writtenKeys(step: Write["step"]): readonly Keys<ByteString>[] {
-  return writtenBy(step, textOf);
-}
-
-function textOf(part: Bytes): ByteString {
-  return typeof part === "string" ? part : Buffer.from(part).toString("latin1");
-}
-
-/** Arguments are byte strings. */
-function utf8(name: string): ByteString {
-  return Buffer.from(name).toString("latin1");
+  return writtenBy(step, stringOf);
 }

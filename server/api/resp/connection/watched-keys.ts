@@ -10,6 +10,7 @@
 import { type ByteString, databaseOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { UNSEEN, type Watched } from "../action.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -23,7 +24,6 @@ interface Change {
   readonly revision: number;
 }
 
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 /** The memory for one key of one connection in the table. */
 const ENTRY_BYTES = 200;
 
@@ -130,7 +130,7 @@ export class WatchedKeys implements Watched {
       return;
     }
     const { feed, parts } = this.#table;
-    parts.gateway.read(READ, ({ kind }) => {
+    parts.gateway.read(LINEARIZABLE, ({ kind }) => {
       const { revision, compactedRevision } = parts.gateway.reader;
       const isCompacted = [...this.revisions.values()].some((one) => one < compactedRevision);
       if (kind !== "granted" || !isCompacted) return done(false);

@@ -27,6 +27,7 @@ import {
 import { featuresAt } from "../../../platform/features.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type Action, beyondLimit, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import { deletionOf } from "../commands/derived.ts";
 import { overBudget, requestBudget } from "../connection/request-size.ts";
 import type { NodeView, Session } from "../connection/session.ts";
 import { refusalText } from "../execution/refusals.ts";
@@ -84,7 +85,7 @@ function restoration(
   if ("kind" in value) return value;
   const expiry: Expiry = amount === 0 ? { kind: "none" } : expiryIn(leftMs);
   const isOver = amount !== 0 && leftMs <= 0;
-  const whenMet = isOver ? [deletion(key)] : replacement(key, value, expiry, node);
+  const whenMet = isOver ? [deletionOf(key)] : replacement(key, value, expiry, node);
   const compares = options.replaces ? [] : [{ kind: "exists", key, operand: false } as const];
   return {
     kind: "write",
@@ -168,10 +169,6 @@ function textBytesOf(part: Part): number {
   return part.part === "consumer" ? part.group.length + part.name.length : 0;
 }
 
-function deletion(key: ByteString): Change {
-  return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
-}
-
 function replacement(
   key: ByteString,
   { of, parts }: Value,
@@ -191,7 +188,7 @@ function replacement(
     case "list": {
       const values = elements.map(({ value }) => value);
       return [
-        deletion(key),
+        deletionOf(key),
         { kind: "push", key, end: "last", values, onlyExisting: false },
         ...ending,
       ];
@@ -200,7 +197,7 @@ function replacement(
       const changes = parts.filter(isOfStream).map((part) => streamChange(part, node));
       const all = parts[0]?.part === "entry" ? changes : [...EMPTY_STREAM, ...changes];
       return [
-        deletion(key),
+        deletionOf(key),
         ...all.map((change): Change => ({ kind: "change-stream", key, change })),
         ...ending,
       ];

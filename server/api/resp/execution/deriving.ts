@@ -8,6 +8,7 @@ import {
   type Steps,
 } from "../../../kv/index.ts";
 import type { Holding } from "../../../platform/memory-account.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import {
   type Derivation,
@@ -39,7 +40,6 @@ import { stepsOf } from "./steps.ts";
 /** How often a write is derived again because something that it depends on has changed. */
 const TIMES_MAX = 100;
 const CONTENDED = "TRYAGAIN other clients kept changing the same keys; nothing was done";
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 export interface DerivingParts {
   readonly store: Store;
@@ -157,7 +157,7 @@ function read(
       (endTurn) => read(parts, action, reply, (next) => endTurn(() => done(next))),
       () => done(errorOf(NO_ROOM)),
     );
-  store.read(READ, (outcome) => {
+  store.read(LINEARIZABLE, (outcome) => {
     if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
     const reader = store.reader.withCollections.pausable(limits);
     let next: Derivation = () => {};

@@ -7,11 +7,11 @@
 import { budgetText, type Refused } from "../../../kv/index.ts";
 import {
   isOverload,
+  OVERLOAD_ADVICE,
   type Overload,
-  type ReadOutcome,
+  type ReadRefusal,
   type Refusal,
 } from "../../../replica/outcome.ts";
-import { OVERLOAD_ADVICE } from "../../overload-advice.ts";
 
 const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
 
@@ -35,9 +35,7 @@ const REFUSALS: Readonly<Record<Exclude<Refusal, Overload>, string>> = {
   upgrading: "TRYAGAIN not all nodes run a version that supports this; nothing was done",
 };
 
-export type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
-
-export function refusalText(reason: Refusal | ReadRefusal): string {
+export function refusalText(reason: ReadRefusal): string {
   if (isOverload(reason))
     return `TRYAGAIN overloaded: ${OVERLOAD_ADVICE[reason]}; nothing was done`;
   const isUnconfirmed = reason === "timeout" || reason === "beyond" || reason === "behind";

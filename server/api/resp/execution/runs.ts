@@ -8,8 +8,10 @@
  *   once the run has used its slice of time: the next run is confirmed in a later turn.
  * - A read that needs more than that slice is the last one of its run (large-reads.ts).
  */
+
 import type { Clock } from "../../../../raft/index.ts";
 import type { ByteString, KvReader, PausableReader, Steps } from "../../../kv/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import {
   type Action,
   type Derived,
@@ -65,7 +67,6 @@ const DUE_TIMES_MAX = 10;
 const DUE_KEYS_MAX = 2_000;
 /** After this time, the keys that were written with a time in the past are gone. */
 const EXPIRED_MS = 2;
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** Which way an action goes. A run has only one. */
 export type Way = "read" | "write" | "call";
@@ -153,7 +154,7 @@ export class Runs {
       other.protocol = reply.protocol;
       return other;
     };
-    this.#store.read(READ, (outcome) => {
+    this.#store.read(LINEARIZABLE, (outcome) => {
       if (outcome.kind === "granted") {
         start({ reader: this.#store.reader.withCollections, newReply, work }, done);
         return;
@@ -193,8 +194,8 @@ export class Runs {
       action.kind === "follow"
         ? new FollowCall(this.#parts, reader, action, end)
         : new TakeCall(this.#parts, action, end);
-    call.start(onWait);
-    return (isThere) => call.cancel(isThere);
+    const pending = call.start(onWait);
+    return (isThere) => pending.cancel(isThere);
   }
 
   #read(
@@ -206,7 +207,7 @@ export class Runs {
   ): void {
     // Such replies do not depend on what is read.
     const isOptional = run.every(({ kind }) => kind === "now");
-    (isOptional ? this.#store.hasty : this.#store).read(READ, (outcome) => {
+    (isOptional ? this.#store.hasty : this.#store).read(LINEARIZABLE, (outcome) => {
       if (outcome.kind === "refused") {
         for (const action of run) {
           if (action.kind === "now") action.answer(reply);

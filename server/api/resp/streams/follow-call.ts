@@ -2,7 +2,9 @@
  * Executes XREAD and XREADGROUP with BLOCK. Who finds nothing waits for changes of the streams
  * (blocking/waiting.ts), and tries again. For a group, the log decides who gets an entry.
  */
+
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { Follow } from "../action.ts";
 import { type OnWait, PendingReply, type WriteReply } from "../blocking/pending-reply.ts";
 import type { TakeParts } from "../blocking/takes.ts";
@@ -12,7 +14,6 @@ import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
 
 const STREAM_GONE = "UNBLOCKED the stream key no longer exists";
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** Executes one command, with its attempts and waits, until it has a reply. */
 export class FollowCall {
@@ -45,14 +46,10 @@ export class FollowCall {
     };
   }
 
-  start(onWait: OnWait): void {
+  start(onWait: OnWait): PendingReply {
     this.#pending.start(onWait);
     this.#try(() => {});
-  }
-
-  /** Returns false if it will have its reply soon, for which the client is still there. */
-  cancel(isThere: boolean): boolean {
-    return this.#pending.cancel(isThere);
+    return this.#pending;
   }
 
   /** Must be called within a granted read, or when something was applied. */
@@ -83,7 +80,7 @@ export class FollowCall {
   }
 
   #read(work: () => void, after: () => void): void {
-    this.#parts.store.read(READ, (outcome) => {
+    this.#parts.store.read(LINEARIZABLE, (outcome) => {
       if (outcome.kind === "refused") this.#pending.fail(refusalText(outcome.reason));
       else if (!this.#pending.isOver) work();
       after();

@@ -18,6 +18,7 @@ import { refusalOfSoughtKey, shownName, soughtName } from "../keys/key-limits.ts
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
+import { itemsOf } from "./groups.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 import { withoutWaiting } from "./without-waiting.ts";
 
@@ -110,10 +111,6 @@ function answerOf(served: readonly Served[]): ((reply: Reply) => Rest) | undefin
       yield* answerEntries(entries, reply) ?? [];
     }
   };
-}
-
-function itemsOf(result: ReadResult | undefined): Items {
-  return result?.kind === "elements" ? result : { items: [] };
 }
 
 function entriesBehind(key: ByteString, id: ByteString, limit: number): Operation<ByteString> {

@@ -13,7 +13,7 @@ import type {
 } from "../../../kv/index.ts";
 import { TextMap } from "../../../platform/text-map.ts";
 import { writtenBy } from "../../access/needs.ts";
-import type { Bytes } from "../action.ts";
+import { type Bytes, stringOf } from "../action.ts";
 
 type Effect = "stored" | "removed" | "unknown";
 
@@ -49,7 +49,7 @@ export class SureChanges {
   #addOperation(writer: object, operation: Operation<Bytes>, result: StepResult | undefined): void {
     if (result?.kind === "refused" || result?.kind === "condition-failed") return;
     if (result?.kind === "deleted" && result.deleted === 0) return;
-    const written = writtenBy({ kind: "operation", operation }, textOf);
+    const written = writtenBy({ kind: "operation", operation }, stringOf);
     const isSingle = written.length === 1 && result !== undefined && result.kind !== "transaction";
     const effect = isSingle ? effectOf(operation, result) : "unknown";
     for (const keys of written) {
@@ -87,8 +87,4 @@ function effectOf(operation: Operation<Bytes>, result: OperationResult): Effect 
     default:
       return "unknown";
   }
-}
-
-function textOf(part: Bytes): ByteString {
-  return typeof part === "string" ? part : Buffer.from(part).toString("latin1");
 }

@@ -12,6 +12,7 @@ import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
@@ -39,7 +40,6 @@ interface TableParts extends FeedParts {
   readonly memory: MemoryAccount;
 }
 
-const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 /** How often the node confirms by a linearizable read that it has all changes. */
 const CONFIRM_MS = 250;
 /** Longer than an election, so caches survive a failover. */
@@ -179,7 +179,7 @@ export class TrackingTable {
     const askedMs = this.#nowMs();
     this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
     if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) this.#invalidateAll();
-    gateway.read(READ, ({ kind }) => {
+    gateway.read(LINEARIZABLE, ({ kind }) => {
       if (kind !== "granted") return;
       this.#confirmedMs = Math.max(this.#confirmedMs, askedMs);
       this.#feed.catchUp();

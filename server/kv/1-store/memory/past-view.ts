@@ -1,5 +1,6 @@
 /** The records at an earlier revision, found from the newest version of each key. */
-import { type ByteRange, compareRanges } from "../bytes/byte-range.ts";
+
+import type { ByteRange } from "../bytes/byte-range.ts";
 import {
   countByScan,
   type KeyRange,
@@ -8,6 +9,7 @@ import {
   type StoredRecord,
   type Visit,
 } from "../records/record-store.ts";
+import { isWithin } from "../records/unchanged.ts";
 import type { ItemLog } from "./item-log.ts";
 import type { Items } from "./items.ts";
 import type { Keys } from "./keys.ts";
@@ -65,8 +67,4 @@ export class PastView implements RecordView {
       return passOver === undefined || passOver(this.#items.newestOf(slot).key);
     });
   }
-}
-
-function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
-  return compareRanges(key, start) >= 0 && (end === undefined || compareRanges(key, end) < 0);
 }

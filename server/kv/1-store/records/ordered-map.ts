@@ -18,7 +18,7 @@ const LOAD_FACTOR = 0.9;
 /** A visitor returns this to end a scan. */
 const STOP = { break: 0 } as const;
 
-function compareByteStrings(a: ByteString, b: ByteString): number {
+export function compareByteStrings(a: ByteString, b: ByteString): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }

@@ -23,6 +23,6 @@ export function isKnownUnchanged(records: RecordStore, range: KeyRange, revision
   return records.isUnchanged(range, revision, { keys: KEYS_MAX }) === true;
 }
 
-function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
+export function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
   return compareRanges(key, start) >= 0 && (end === undefined || compareRanges(key, end) < 0);
 }

@@ -3,10 +3,8 @@
  * so all replicas refuse the same commands.
  */
 import type { Features } from "../../../platform/features.ts";
-import { ENTRY_VALUE_BYTES_MAX, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
+import { ENTRY_VALUE_BYTES_MAX, MIB, REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Excess, Refused } from "../../2-commands/results/result.ts";
-
-const MIB = 1024 * 1024;
 
 interface Settings {
   setting(name: string): number | undefined;

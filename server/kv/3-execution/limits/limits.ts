@@ -8,12 +8,11 @@
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   ENTRY_VALUE_BYTES_MAX,
+  MIB,
   NAMES_BYTES_MAX,
   REPLY_BYTES_MAX,
 } from "../../../platform/limits.ts";
 import { type CommandBudget, largestValueOf } from "./budget.ts";
-
-const MIB = 1024 * 1024;
 
 export const FIXED_LIMITS = {
   /** The number of keys that the ranges of a command may read or delete together. */

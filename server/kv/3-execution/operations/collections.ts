@@ -10,80 +10,60 @@ import type {
   Permission,
 } from "../../2-commands/command/collection-operation.ts";
 import type { OperationOf } from "../../2-commands/command/operation.ts";
-import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { grownByElement } from "../collections/element-sizes.ts";
 import { countPicked, effortOf, isDropped, visitPicked, weightOf } from "../collections/picked.ts";
 import { sumOf } from "../collections/sum.ts";
 import { keyByName } from "../formats/element-key.ts";
-import {
-  type ChangingHead,
-  HEAD_BYTES,
-  isOtherThan,
-  newHead,
-  recordsPerElement,
-} from "../formats/head.ts";
+import { HEAD_BYTES, isOtherThan, newHead, recordsPerElement } from "../formats/head.ts";
 import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
 import type { CommandLimits } from "../limits/limits.ts";
-import type { Moment } from "../limits/moment.ts";
 import type { Grown } from "../system/usage.ts";
 import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
-import { readsKey, writesAndReadsKey } from "./rights.ts";
 import {
-  type Execution,
+  type Change,
+  EDITING,
+  type Execute,
   NO_COST,
   noGrowth,
-  noKey,
   none,
+  OVERDRAWN,
   one,
-  ownKey,
+  READING,
   type Rows,
   zero,
 } from "./row.ts";
 
 export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   elements: {
-    rights: readsKey,
-    writtenKeys: noKey,
-    named: one,
+    ...READING,
     refusal(keys, { key, of, pick }, head, limits) {
       if (isOtherThan(of, keys, key, head)) return "wrong-type";
       return namesIn(pick) > limits.elementsMax ? "too-many-keys" : undefined;
     },
     bound: boundOfPick,
-    createdBytes: zero,
     cost: { ...NO_COST, compared: effortOfRead },
-    growth: noGrowth,
     execute: ({ elements, head }, operation) => elements.read(operation, head),
   },
   rank: {
-    rights: readsKey,
-    writtenKeys: noKey,
-    named: one,
+    ...READING,
     refusal: (keys, { key, of }, head) =>
       isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
     bound: oneRank,
-    createdBytes: zero,
     cost: { ...NO_COST, compared: effortOfRead },
-    growth: noGrowth,
     execute: ({ elements, head }, operation) => elements.rank(operation, head),
   },
   describe: {
-    rights: readsKey,
-    writtenKeys: noKey,
-    named: one,
+    ...READING,
     refusal: none,
     bound: oneRecord,
-    createdBytes: zero,
     cost: NO_COST,
-    growth: noGrowth,
     execute: ({ elements }, { key }) => elements.describe(key),
   },
   "set-elements": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: ({ elements }) => elements.length,
     refusal(keys, operation, head, limits) {
       const { key, of, replaces, elements } = operation;
@@ -104,8 +84,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: changing((elements, ...args) => elements.set(...args)),
   },
   "add-to-element": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
@@ -129,8 +108,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: changing((elements, ...args) => elements.add(...args)),
   },
   take: {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: ({ pick }) => (pick.by === "name" ? pick.names.length : 1),
     refusal(keys, { key, of, pick }, head, limits) {
       // Streams are only changed by operations of their own.
@@ -146,19 +124,13 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
 };
 
-/** An absent key is an empty collection. Refuses the change if a block is overdrawn. */
+/** An absent key is an empty collection. */
 function changing<One extends OnCollection<ByteRange>>(
-  change: (
-    elements: CollectionOperations,
-    operation: One,
-    head: ChangingHead,
-    revision: number,
-    moment: Moment,
-  ) => OperationResult,
-): (execution: Execution, operation: One) => OperationResult {
+  change: Change<CollectionOperations, One>,
+): Execute<One> {
   return ({ elements, allowance, head, revision, moment }, operation) =>
     allowance.isOverdrawn
-      ? { kind: "refused", reason: "too-many-keys", at: 0 }
+      ? OVERDRAWN
       : change(elements, operation, head ?? newHead(operation.of, revision), revision, moment);
 }
 

@@ -13,8 +13,7 @@ import {
 import { refusalOfKey } from "../queues/queue-limits.ts";
 import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
 import { unbounded } from "./bound.ts";
-import { writesAndReadsKey } from "./rights.ts";
-import { NO_COST, one, ownKey, type Rows, zero } from "./row.ts";
+import { EDITING, NO_COST, one, ownKey, type Rows, zero } from "./row.ts";
 
 export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   "add-job": {
@@ -33,8 +32,7 @@ export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
     execute: addJob,
   },
   "acknowledge-job": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: (keys, operation) => (heldJob(keys, operation) ? undefined : "claim-lost"),
     bound: unbounded,

@@ -4,27 +4,27 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { type ByteRange, isSameKey, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { ListOperation, MoveItemOperation } from "../../2-commands/command/list-operation.ts";
-import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { bytesOfItem } from "../collections/element-sizes.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
 import { itemAt } from "../collections/picked.ts";
 import { countEqual } from "../collections/searching.ts";
 import { measuredBy, trimmingOf } from "../collections/trimming.ts";
-import { type ChangingHead, HEAD_BYTES, isOtherThan } from "../formats/head.ts";
+import { HEAD_BYTES, isOtherThan } from "../formats/head.ts";
 import type { CommandLimits } from "../limits/limits.ts";
-import type { Moment } from "../limits/moment.ts";
 import type { Grown } from "../system/usage.ts";
 import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
 import { grownByRemoval } from "./grown.ts";
-import { movesKey, writesAndReadsKey } from "./rights.ts";
+import { movesKey } from "./rights.ts";
 import {
   bothKeys,
-  type Execution,
+  type Change,
+  EDITING,
+  type Execute,
   NO_COST,
   noGrowth,
+  OVERDRAWN,
   one,
-  ownKey,
   type Rows,
   zero,
 } from "./row.ts";
@@ -33,8 +33,7 @@ type Move = MoveItemOperation<ByteRange>;
 
 export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   push: {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: ({ values }) => values.length,
     refusal(keys, { key, values }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
@@ -61,17 +60,12 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     },
     bound: oneValue,
     createdBytes: bytesOfLargeMove,
-    cost: {
-      ...NO_COST,
-      changed: () => 2,
-      takenBytes: movedBytes,
-    },
+    cost: { ...NO_COST, changed: () => 2, takenBytes: movedBytes },
     growth: grownByMove,
     execute: changing((lists, ...args) => lists.move(...args)),
   },
   "set-item": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
@@ -89,8 +83,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.set(...args)),
   },
   "insert-item": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal(keys, { key, value }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
@@ -106,8 +99,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.insert(...args)),
   },
   "remove-items": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: (keys, { key }, head) =>
       isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
@@ -125,8 +117,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.removeEqual(...args)),
   },
   trim: {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
@@ -160,19 +151,11 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   },
 };
 
-/** An absent key is an empty list. Refuses the change if a block is overdrawn. */
-function changing<One>(
-  change: (
-    lists: ListOperations,
-    operation: One,
-    head: ChangingHead,
-    revision: number,
-    moment: Moment,
-  ) => OperationResult,
-): (execution: Execution, operation: One) => OperationResult {
+/** An absent key is an empty list. */
+function changing<One>(change: Change<ListOperations, One>): Execute<One> {
   return ({ lists, allowance, head, revision, moment }, operation) =>
     allowance.isOverdrawn
-      ? { kind: "refused", reason: "too-many-keys", at: 0 }
+      ? OVERDRAWN
       : change(lists, operation, lists.begin(head, revision), revision, moment);
 }
 

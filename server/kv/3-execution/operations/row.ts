@@ -21,7 +21,7 @@ import type { Left } from "../limits/transaction-allowance.ts";
 import type { StreamOperations } from "../streams/stream-operations.ts";
 import type { Grown, Usage } from "../system/usage.ts";
 import type { ValueOperations } from "../values/value-operations.ts";
-import type { Access } from "./rights.ts";
+import { type Access, readsKey, writesAndReadsKey } from "./rights.ts";
 
 type AnyKind = Operation["kind"];
 export type Reason = Refused["reason"];
@@ -53,8 +53,20 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
    * Only called without a refusal. Subtracts what it uses from the allowance. An operation without
    * a change uses no revision.
    */
-  readonly execute: (execution: Execution, operation: One) => OperationResult;
+  readonly execute: Execute<One>;
 }
+
+export type Execute<One> = (execution: Execution, operation: One) => OperationResult;
+export type Change<Operations, One> = (
+  operations: Operations,
+  operation: One,
+  head: ChangingHead,
+  revision: number,
+  moment: Moment,
+) => OperationResult;
+
+/** The result of a change whose block has used up its allowance. */
+export const OVERDRAWN = { kind: "refused", reason: "too-many-keys", at: 0 } as const;
 
 export type Rows<Kinds extends AnyKind> = { readonly [Kind in Kinds]: Row<Kind> };
 
@@ -121,6 +133,18 @@ export const bothKeys = <Text>(keys: Readonly<Record<"key" | "to", Text>>): read
   keys.key,
   keys.to,
 ];
+
+/** The fields of an operation that only reads its key. */
+export const READING = {
+  rights: readsKey,
+  writtenKeys: noKey,
+  named: one,
+  createdBytes: zero,
+  growth: noGrowth,
+} as const;
+
+/** The first fields of an operation that changes its key, and shows something of its content. */
+export const EDITING = { rights: writesAndReadsKey, writtenKeys: ownKey } as const;
 
 export const NO_COST: Cost<unknown> = {
   changed: zero,

@@ -29,22 +29,17 @@ import {
 } from "../values/value-sizes.ts";
 import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
 import { grownByPut, grownByRemoval } from "./grown.ts";
-import {
-  type Access,
-  copiesKey,
-  movesKey,
-  readsKey,
-  writesAndReadsKey,
-  writesKey,
-} from "./rights.ts";
+import { type Access, copiesKey, movesKey, writesAndReadsKey, writesKey } from "./rights.ts";
 import {
   bothKeys,
+  EDITING,
   NO_COST,
   noGrowth,
   noKey,
   none,
   one,
   ownKey,
+  READING,
   type Reason,
   type Rows,
   type TransactionCheck,
@@ -95,30 +90,22 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.deleteRange(operation, revision),
   },
   get: {
-    rights: readsKey,
-    writtenKeys: noKey,
-    named: one,
+    ...READING,
     refusal: needsValue,
     bound: oneValue,
-    createdBytes: zero,
     cost: NO_COST,
-    growth: noGrowth,
     execute: ({ values }, operation) => values.get(operation),
   },
   range: {
+    ...READING,
     rights: ({ start, end }) => [{ right: "read", keys: { start, end } }],
-    writtenKeys: noKey,
-    named: one,
     refusal: none,
     bound: unbounded,
-    createdBytes: zero,
     cost: { ...NO_COST, ofValues: wouldScan },
-    growth: noGrowth,
     execute: ({ values }, operation) => values.range(operation),
   },
   add: {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: needsValue,
     bound: oneRecord,
@@ -137,8 +124,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.add(operation, revision),
   },
   append: {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: needsValue,
     bound: growingValue,
@@ -153,8 +139,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.append(operation, revision),
   },
   "add-decimal": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: needsValue,
     bound: oneValue,
@@ -168,8 +153,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.addDecimal(operation, revision),
   },
   "set-range": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: needsValue,
     bound: growingValue,
@@ -228,8 +212,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.copy(operation, revision),
   },
   "set-bit": {
-    rights: writesAndReadsKey,
-    writtenKeys: ownKey,
+    ...EDITING,
     named: one,
     refusal: needsValue,
     bound: growingValue,

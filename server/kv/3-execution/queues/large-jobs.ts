@@ -36,7 +36,9 @@ function rewrittenBy(change: QueueChange<ByteRange>, queue: QueueView): readonly
       return [queue.unread(), queue.due()].flatMap((jobs) => firstOf(jobs, change.limit));
     case "move-jobs":
       return change.ids;
-    default:
+    case "add":
+    case "acknowledge":
+    case "renew":
       return [];
   }
 }

@@ -3,6 +3,7 @@
  * process, to which every command is applied at once. Nothing is replicated or written to a disk.
  * What entries mean, and when something expires, is the state machine's own business as always.
  */
+
 import { type Entry, encodeCommands, type Member } from "../../../../raft/index.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../../api/gateway.ts";
 import {
@@ -21,6 +22,7 @@ import type {
   ReadRequest,
   WriteOutcome,
 } from "../../../replica/outcome.ts";
+import { NOTHING_STORED } from "../../repair/survey-status.ts";
 import type { MovedClock } from "./moved-clock.ts";
 
 export const MEMBER: Member = {
@@ -31,14 +33,6 @@ export const MEMBER: Member = {
   clientAddress: "memory:8001",
 };
 const TERM = 1;
-const NOTHING_STORED = {
-  fsyncs: 0,
-  batches: 0,
-  bytesWritten: 0,
-  segments: 0,
-  logBytes: 0,
-  snapshotBytes: 0,
-};
 
 export interface MemoryGatewayOptions {
   readonly clock: MovedClock;
@@ -189,7 +183,7 @@ export class MemoryGateway implements NodeGateway {
       clusterTime: this.clocks.clusterTime,
       members: [MEMBER],
       progress: [],
-      storage: NOTHING_STORED,
+      storage: { ...NOTHING_STORED, snapshotBytes: 0 },
       uptimeMs: this.#options.clock.now(),
       caughtUp: true,
       stopping: false,

@@ -4,14 +4,13 @@
  */
 import type { Clock } from "../../../../raft/index.ts";
 import type { Gateway } from "../../../api/gateway.ts";
-import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
+import { LINEARIZABLE, type ReadOutcome, type WriteOutcome } from "../../../replica/outcome.ts";
 import { encodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { MachineError, ReplicaError } from "./errors.ts";
 import { answerOf } from "./hosted-machine.ts";
 
 const UNDER_WAY_MAX = 10_000;
 const PAUSE_MS = 25;
-const LINEARIZABLE = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 type Read<Seen> =
   | { readonly kind: "seen"; readonly seen: Seen }

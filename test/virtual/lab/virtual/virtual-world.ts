@@ -6,8 +6,9 @@
  * ends a wait, and the script continues (`drive`). So scripts and events never overlap, and the
  * seed determines the order of everything.
  */
+
 import { SeededRandom } from "../../../../raft/index.ts";
-import { SESSION_LIMITS } from "../../../../server/kv/index.ts";
+import { SESSION_LIMITS } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { ENTRY_HEADER_BYTES } from "../../../../storage/index.ts";
 import type { ObservedRecord } from "../../../judges/linearizability/index.ts";

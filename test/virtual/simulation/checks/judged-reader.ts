@@ -1,25 +1,26 @@
 /** The state of a node as HTTP handlers read it. Every result is checked against the ledger. */
+import type { RequestFate } from "../../../../server/kv/2-commands/results/result.ts";
+import type { ListedLock, LockView } from "../../../../server/kv/3-execution/coordination/views.ts";
 import type {
   Counted,
+  HeldState,
+  ListedLease,
+  WalkQuery,
+} from "../../../../server/kv/4-read-only/reader/reader.ts";
+import type {
   Draft,
   HeldChanges,
-  HeldState,
   KvReader,
   KvRecord,
   LeaseView,
-  ListedLease,
-  ListedLock,
   ListPage,
   ListQuery,
-  LockView,
   NestedTransaction,
   PinnedReader,
-  RequestFate,
   RevisionReader,
   SystemReader,
   Transaction,
   VisitChange,
-  WalkQuery,
 } from "../../../../server/kv/index.ts";
 import type { Ledger } from "./ledger.ts";
 import type { WatchedMachine } from "./watched.ts";

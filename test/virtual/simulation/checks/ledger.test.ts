@@ -1,7 +1,8 @@
 /** Tests the ledger's checks of lists: it accepts correct pages, and finds each kind of error. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SESSION_LIMITS } from "../../../../server/kv/index.ts";
+import { SESSION_LIMITS } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import type { ShownPage } from "../specification/versions.ts";
 import type { Intent } from "../workload/operation.ts";
 import { Ledger } from "./ledger.ts";

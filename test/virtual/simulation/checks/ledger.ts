@@ -23,11 +23,11 @@ import {
   requestIdOf,
   WIDE_VERSION,
 } from "../../../../server/kv/2-commands/command/wide-command.ts";
+import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import {
   type KvRecord,
   type KvResult,
   KvStateMachine,
-  type SessionLimits,
   textOf,
 } from "../../../../server/kv/index.ts";
 import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";

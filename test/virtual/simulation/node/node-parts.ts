@@ -1,6 +1,8 @@
 /** The parts of a simulated node, and those that it shares with others. */
+
 import type { Configuration } from "../../../../raft/index.ts";
-import type { HistoryLimits, KvResult, SessionLimits } from "../../../../server/kv/index.ts";
+import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
+import type { HistoryLimits, KvResult } from "../../../../server/kv/index.ts";
 import type {
   FlowLimits,
   ReplicaTiming,

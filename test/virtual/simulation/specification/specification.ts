@@ -8,13 +8,9 @@
 import { unreachable } from "../../../../raft/index.ts";
 import type { Victim } from "../../../../server/kv/2-commands/command/eviction.ts";
 import type { Run } from "../../../../server/kv/2-commands/command/operation.ts";
+import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import { ANSWER_BYTES_MAX } from "../../../../server/kv/3-execution/sessions/whole-answer.ts";
-import type {
-  KvRecord,
-  KvResult,
-  SessionLimits,
-  SessionStamp,
-} from "../../../../server/kv/index.ts";
+import type { KvRecord, KvResult, SessionStamp } from "../../../../server/kv/index.ts";
 import { promised, require } from "../checks/violation.ts";
 import { bodyOf, type Intent, jsonOf } from "../workload/operation.ts";
 import { PlainCollections } from "./collections.ts";

@@ -31,7 +31,6 @@ export interface LuaApi {
   lua_concat(state: Int, count: Int): void;
   lua_createtable(state: Int, items: Int, fields: Int): void;
   lua_error(state: Int): void;
-  lua_getfield(state: Int, at: Int, name: Int): void;
   lua_gettable(state: Int, at: Int): void;
   lua_isnumber(state: Int, at: Int): Int;
   lua_next(state: Int, at: Int): Int;

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../../raft/index.ts";
+import { compareByteStrings } from "../../records/ordered-map.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
 import { BlockFile, RottenFileError } from "./block-file.ts";
-import { bytesOf, type Change, compare, DELETED, textOf } from "./layer.ts";
+import { bytesOf, type Change, DELETED, textOf } from "./layer.ts";
 
 type Entries = Map<string, string>;
 
@@ -36,7 +37,7 @@ function drawChanges(random: SeededRandom, entries: Entries): readonly Change[] 
     if (value === DELETED) entries.delete(key);
     else entries.set(key, textOf(value));
   }
-  return [...changes].sort(([a], [b]) => compare(a, b));
+  return [...changes].sort(([a], [b]) => compareByteStrings(a, b));
 }
 
 function contentOf(file: BlockFile, start = "", end = "\xff", reverse = false): string[] {
@@ -49,7 +50,9 @@ function contentOf(file: BlockFile, start = "", end = "\xff", reverse = false): 
 
 function expected(entries: Entries, start = "", end = "\xff"): string[] {
   const pairs = [...entries].filter(([key]) => key >= start && key < end);
-  return pairs.sort(([a], [b]) => compare(a, b)).map(([key, value]) => `${key}=${value}`);
+  return pairs
+    .sort(([a], [b]) => compareByteStrings(a, b))
+    .map(([key, value]) => `${key}=${value}`);
 }
 
 test("A block file returns any changes that were written to it", () => {
@@ -65,7 +68,7 @@ test("A block file returns any changes that were written to it", () => {
       else file.absorb(changes.values(), () => false, assert.ifError);
       if (random.below(5) === 0) file = openOn(on);
       assert.deepEqual(contentOf(file), expected(entries), `seed ${seed}, pass ${pass}`);
-      const [a = "", b = ""] = [drawKey(random), drawKey(random)].sort(compare);
+      const [a = "", b = ""] = [drawKey(random), drawKey(random)].sort(compareByteStrings);
       assert.deepEqual(contentOf(file, a, b), expected(entries, a, b));
       assert.deepEqual(contentOf(file, a, b, true), expected(entries, a, b).reverse());
       const found = file.get(bytesOf(a));

@@ -6,6 +6,7 @@
 import sortedBtree from "sorted-btree";
 import { progressed } from "../../../../platform/progress.ts";
 import { asBuffer } from "../../bytes/bytes.ts";
+import { compareByteStrings } from "../../records/ordered-map.ts";
 import type { EngineRange, PassingBytes } from "../engine.ts";
 import { ValueArena } from "./value-arena.ts";
 
@@ -86,7 +87,7 @@ export class Layer implements ReadableLayer {
 type Tree = ReturnType<typeof newTree>;
 
 function newTree() {
-  return new sortedBtree.default<string, number>(undefined, compare);
+  return new sortedBtree.default<string, number>(undefined, compareByteStrings);
 }
 
 function nextIn(
@@ -196,9 +197,4 @@ export function textOf(bytes: PassingBytes): string {
 
 export function bytesOf(text: string): Buffer {
   return Buffer.from(text, "latin1");
-}
-
-export function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }

@@ -1,12 +1,14 @@
 /** An engine in memory, based on the B+tree of sorted-btree. */
+
 import sortedBtree from "sorted-btree";
 import { assert } from "../../../../../raft/index.ts";
-import { bytesOf, compare, textOf } from "../durable/layer.ts";
+import { compareByteStrings } from "../../records/ordered-map.ts";
+import { bytesOf, textOf } from "../durable/layer.ts";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 
 /** Keys are strings with one character per byte, so `<` compares the bytes. */
 export class BtreeEngine implements Engine {
-  readonly #tree = new sortedBtree.default<string, Uint8Array>(undefined, compare);
+  readonly #tree = new sortedBtree.default<string, Uint8Array>(undefined, compareByteStrings);
 
   get(key: PassingBytes): Uint8Array | undefined {
     return this.#tree.get(textOf(key));
