@@ -13,6 +13,9 @@ import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
 import { shown, typedPrefix } from "./text.ts";
 
+/** The store is empty at this revision, but a read takes the number for "now". */
+const BEGINNING = 0;
+
 /** A key whose value has changed. */
 interface Difference {
   readonly key: Key;
@@ -27,7 +30,8 @@ export async function diff(
   const { client, io, isJson, signal } = context;
   const from = wholeNumber("revision", typedRevision) ?? 0;
   const prefix = typed === "" ? undefined : typedPrefix(typed);
-  const before = client.entries({ prefix, revision: from, signal });
+  const before =
+    from === BEGINNING ? undefined : client.entries({ prefix, revision: from, signal });
   const differences = differencesOf(before, client.entries({ prefix, signal }));
   let count = 0;
   const lines = (async function* () {
@@ -43,11 +47,11 @@ export async function diff(
 
 /** Compares two lists in byte order of their keys, so only the next key of each matters. */
 async function* differencesOf(
-  before: AsyncGenerator<Entry, void>,
+  before: AsyncGenerator<Entry, void> | undefined,
   now: AsyncGenerator<Entry, void>,
 ): AsyncGenerator<Difference, void> {
-  const next = async (entries: AsyncGenerator<Entry, void>) =>
-    (await entries.next()).value ?? undefined;
+  const next = async (entries: AsyncGenerator<Entry, void> | undefined) =>
+    (await entries?.next())?.value ?? undefined;
   let [old, current] = await Promise.all([next(before), next(now)]);
   while (old !== undefined || current !== undefined) {
     const order = orderOf(old?.key, current?.key);
@@ -121,7 +125,7 @@ export async function undo(
     return await refuse(`revision ${revision} evicted its keys, which stay away; nothing changed`);
   }
   const batches = await batchesBefore(context, keys, revision).catch(explain);
-  for (const { key, entry } of batches.flat()) {
+  for (const { key, entry } of revision - 1 === BEGINNING ? [] : batches.flat()) {
     const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
     if (entry === undefined && (await client.admin.countCollections(before)) > 0) {
       return await refuse(
@@ -220,9 +224,9 @@ async function batchesBefore(
   revision: number,
 ): Promise<readonly (readonly Before[])[]> {
   const options = { revision: revision - 1, signal };
-  const all = await Promise.all(
-    keys.map(async (key) => ({ key, entry: await client.get(key, options) })),
-  );
+  const read = (key: Key) =>
+    options.revision === BEGINNING ? undefined : client.get(key, options);
+  const all = await Promise.all(keys.map(async (key) => ({ key, entry: await read(key) })));
   const batches: Before[][] = [];
   let bytes = 0;
   for (const before of all) {

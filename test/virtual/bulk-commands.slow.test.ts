@@ -203,3 +203,11 @@ test("what changed since a revision is shown, and one revision can be taken back
   );
   assert.equal((await run(["undo", "99"]))[0], 3);
 });
+
+test("The first revision can be shown and taken back", async () => {
+  await run(["put", "color", "wrong"]);
+  assert.deepEqual(await run(["diff", "0"]), [1, "+ color\twrong\n", ""]);
+  assert.deepEqual(await run(["undo", "1"]), [0, "color\nas before, revision 2\n", ""]);
+  assert.deepEqual(await run(["list", "--count"]), [0, "0\n", ""]);
+  assert.deepEqual(await run(["diff", "0"]), [0, "", ""]);
+});
