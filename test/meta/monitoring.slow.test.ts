@@ -46,6 +46,15 @@ test("alerts and board ask for metrics that exist", () => {
   );
 });
 
+test("The board shows every metric of the cache, of lag and of the memory for clients", () => {
+  const wanted = FIGURES.filter(({ name }) => /_(?:cache|evicted|lag|client_memory)_/u.test(name));
+  assert.ok(wanted.length >= 8);
+  assert.deepEqual(
+    wanted.map(({ name }) => name).filter((name) => !asked.some((expr) => expr.includes(name))),
+    [],
+  );
+});
+
 test("docs/monitoring.md says what to do about each alert", () => {
   const text = readFileSync(join(FOLDER, "../monitoring.md"), "utf8");
   const documented = [...text.matchAll(/^\| (RaftKv\w+) \|/gmu)].map(([, name]) => name);

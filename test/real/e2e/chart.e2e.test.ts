@@ -29,6 +29,12 @@ test("kubernetes.yaml has no secret, and founds no cluster", () => {
   );
 });
 
+test("The chart's appVersion is the version of the package", () => {
+  const chart = readFileSync(join(ROOT, "docs", "deploy", "helm", "Chart.yaml"), "utf8");
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  assert.equal(/^appVersion: "(.*)"$/mu.exec(chart)?.[1], version);
+});
+
 const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ["generated secrets", "tls.existingSecret=own-tls", /would generate other secrets/u],
   ["a generated certificate", "existingSecret=own", /would generate another certificate/u],

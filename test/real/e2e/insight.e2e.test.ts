@@ -41,6 +41,9 @@ test("a node shows its figures, and the others with what is wrong", async (conte
     assert.equal(leads.length, 1);
     for (const text of texts) assert.ok(figure(text, "raft_kv_flush_duration_seconds_count") > 0);
     assert.ok(texts.some((text) => figure(text, "raft_kv_keys") === 20));
+    for (const text of texts) {
+      assert.equal(figure(text, 'raft_kv_writes_overloaded_total{cause="link-full"}'), 0);
+    }
     assert.ok(texts.every((text) => !text.includes("key-1")));
     const judged = spawnSync("promtool", ["check", "metrics"], { input: texts[0] ?? "" });
     if (judged.error !== undefined) context.diagnostic("promtool is not here to judge the format");
