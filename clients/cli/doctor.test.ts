@@ -36,11 +36,24 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
   assert.deepEqual(JSON.parse(json), { findings: [FINDING], builds: apart });
 });
 
-test("The advice after an upgrade is printed, but is no reason for a failure", async () => {
+test("Advice for a healthy cluster is printed, but is no reason for a failure", async () => {
   const { run, cluster } = commandLine();
-  cluster.fault = () => said(1, [{ ...FINDING, code: "legacy-errors" }]);
-  const [code, output] = await run("doctor");
-  assert.deepEqual([code, output.includes(FINDING.advice)], [EXIT.ok, true]);
+  for (const advised of ["legacy-errors", "late-report"]) {
+    cluster.fault = () => said(1, [{ ...FINDING, code: advised }]);
+    const [code, output] = await run("doctor");
+    assert.deepEqual([code, output.includes(FINDING.advice)], [EXIT.ok, true], advised);
+  }
+});
+
+test("A node that is cut off, or lacks reports, does not speak for the cluster", async () => {
+  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
+  const known = [FINDING, FINDING];
+  for (const code of ["no-quorum", "no-leader", "late-report"]) {
+    cluster.fault = ({ endpoint }) =>
+      endpoint.endsWith("n1:8001") ? said(1, [{ ...FINDING, code }]) : said(2, known);
+    const [, json] = await run("doctor -o json");
+    assert.deepEqual(JSON.parse(json).findings, known, code);
+  }
 });
 
 test("a node that does not answer is a finding, too", async () => {

@@ -15,8 +15,8 @@ import { whyUnready } from "./reading.ts";
 import { shownInLines } from "./text.ts";
 
 const TIMEOUT_MS = 2_000;
-/** Every upgraded cluster has this finding, so it must not fail a health check. */
-const MERE_ADVICE = "legacy-errors";
+/** A healthy cluster can have these findings, so they must not fail a health check. */
+const MERE_ADVICE: readonly string[] = ["legacy-errors", "late-report"];
 
 /** The answer of an endpoint; without a report if it did not answer. */
 interface Answer {
@@ -35,8 +35,7 @@ export async function doctor(context: Context): Promise<number> {
   const nodes = answers.flatMap(({ node }) => node ?? []);
   const main = mainCluster(nodes);
   const heard = answers.filter(({ node }) => node !== undefined && node.clusterId === main);
-  // Uses the answer of the node that reaches most others.
-  const [best] = heard.toSorted((one, other) => one.findings.length - other.findings.length);
+  const [best] = heard.toSorted(byKnowledge);
   const unreachable = answers.filter(({ node }) => node === undefined);
   const found = [
     ...findOtherClusters(nodes),
@@ -46,7 +45,23 @@ export async function doctor(context: Context): Promise<number> {
   const builds = buildsOf(heard);
   const text = isJson ? `${jsonLine({ findings: found, builds })}\n` : textOf(found, builds);
   await write(io.stdout, text);
-  return found.every(({ code }) => code === MERE_ADVICE) ? EXIT.ok : EXIT.notApplied;
+  return found.every(({ code }) => MERE_ADVICE.includes(code)) ? EXIT.ok : EXIT.notApplied;
+}
+
+/**
+ * A node that is cut off knows the least, and would advise recovering a cluster that works. Among
+ * nodes that have a leader and all reports, the one with the fewest findings reaches most others.
+ */
+function byKnowledge(one: Answer, other: Answer): number {
+  const more = (counts: (code: string) => boolean): number =>
+    one.findings.filter(({ code }) => counts(code)).length -
+    other.findings.filter(({ code }) => counts(code)).length;
+  return (
+    more((code) => code === "no-quorum") ||
+    more((code) => code === "no-leader") ||
+    more((code) => code === "late-report") ||
+    more(() => true)
+  );
 }
 
 async function ask(

@@ -36,6 +36,6 @@ export function findOtherClusters(places: readonly Place[]): readonly Finding[] 
       nodeId: null,
       text: `${endpoint} belongs to cluster ${clusterId}, not to cluster ${main} of ${others}. New clients with all these addresses fail.`,
       advice:
-        "Remove this address from your clients. If a removed node was restarted there, stop that node and delete its data.",
+        "Check which cluster has your data, and remove the addresses of the other one from your clients. If a removed node was restarted there, stop it.",
     }));
 }

@@ -87,7 +87,7 @@ const memberFields = {
   /** The time since its last report; null if this process never received one. */
   silentMs: nullable(amount),
   roundTripMs: nullable(amount),
-  /** Why it does not answer, according to the connection. */
+  /** Why there is no current report. A member whose report is only late counts as heard. */
   reason: nullable(text),
   /** How far its clock is ahead of this node's. */
   clockAheadMs: nullable(signed),

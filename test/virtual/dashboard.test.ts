@@ -176,6 +176,7 @@ test("the verdict says who may fail, and never guesses", () => {
   };
   assert.match(verdict(clusterOf(5, 5, 2)), /^Healthy\. Node 2 leads\. Any two nodes may fail/u);
   assert.match(verdict(clusterOf(3, 2, 2)), /If another node fails, writes stop/u);
+  assert.match(verdict(clusterOf(5, 2, 2)), /Node 2 leads/u);
   assert.match(verdict(clusterOf(3, 2, null)), /^Electing/u);
   const lost = verdict(clusterOf(3, 2, 3));
   assert.match(lost, /^Node 3 was the leader and does not answer\. Electing/u);

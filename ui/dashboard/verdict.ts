@@ -43,7 +43,7 @@ export function isLed({ leaderId, members }: ClusterResponse): boolean {
 function judge(cluster: ClusterResponse): Verdict {
   const { leaderId, needed, voters, votersHeard, findings } = cluster;
   const heard = `Writes need ${needed} of ${voters} voters; ${votersHeard} ${votersHeard === 1 ? "is" : "are"} heard.`;
-  if (votersHeard < needed) {
+  if (votersHeard < needed && !isLed(cluster)) {
     const detail = `${heard} Nothing that was acknowledged is lost. Start a member that is down, and writes continue.`;
     return { tone: "bad", word: "No quorum", headline: "No quorum. Writes are refused.", detail };
   }
@@ -53,7 +53,7 @@ function judge(cluster: ClusterResponse): Verdict {
     const headline = `${why}Electing a leader. Writes wait.`;
     return { tone: "warn", word: "Electing", headline, detail };
   }
-  const spare = votersHeard - needed;
+  const spare = Math.max(0, votersHeard - needed);
   const next =
     spare === 0
       ? "If another node fails, writes stop."

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { clusterResponseSchema, type Report } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import type { Reported } from "../../replica/peer/index.ts";
+import { OTHER_DISK, type Reported } from "../../replica/peer/index.ts";
 import { cluster } from "../http/openapi/insight-answers.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
@@ -34,12 +34,15 @@ function member(id: number, role: Member["role"] = "voter"): Member {
 /** Node 1 of three. A test answers its questions to the others. */
 class Watched {
   readonly clock = new ManualClock();
+  readonly gateway = new FakeGateway();
+  /** The members whose links answer. */
+  linked: readonly number[] = [];
   questions = 0;
   #done: (id: number, reported: Reported) => void = () => {};
   readonly #watch: ClusterWatch;
 
   constructor(third = member(3)) {
-    const gateway = new FakeGateway();
+    const { gateway } = this;
     gateway.statusOverrides = { members: [member(1), member(2), third], leaderId: 1 };
     this.#watch = new ClusterWatch({
       clock: this.clock,
@@ -56,7 +59,7 @@ class Watched {
       this.questions += 1;
       this.#done = done;
     };
-    this.#watch.connect({ reports: { ask } });
+    this.#watch.connect({ reports: { ask }, reaches: (id) => this.linked.includes(id) });
   }
 
   answerOf = (id: number, reported: Reported): void => this.#done(id, reported);
@@ -130,6 +133,63 @@ test("who hangs is not waited for; its last words stay with their age", () => {
     views[0]?.findings.map(({ code, nodeId }) => `${code} ${nodeId}`),
     ["not-heard 3"],
   );
+});
+
+function findingsIn([view]: readonly ClusterView[]): readonly string[] | undefined {
+  return view?.findings.map(({ code, nodeId }) => `${code} ${nodeId}`);
+}
+
+function leading(watched: Watched, active: readonly number[]): void {
+  const matched = { state: "replicate", matchIndex: 9, nextIndex: 10 } as const;
+  const progress = [2, 3].map((id) => ({ ...matched, id, active: active.includes(id) }));
+  Object.assign(watched.gateway.statusOverrides, { role: "leader", progress });
+}
+
+test("Distant members that Raft reaches get more time for their reports", () => {
+  const watched = new Watched();
+  leading(watched, [2, 3]);
+  const { views } = watched.look();
+  for (const ms of [300, 200]) watched.clock.advance(ms);
+  watched.hear(2);
+  watched.hear(3, { diskBytes: 100, diskFreeBytes: 1 });
+  assert.deepEqual(findingsIn(views), ["disk 3"]);
+});
+
+test("A late report is only a late report, and only Raft says who is missing", () => {
+  const cases: readonly (readonly [(watched: Watched) => unknown, readonly string[]])[] = [
+    [(watched) => leading(watched, [2, 3]), ["late-report 2", "late-report 3"]],
+    [(watched) => leading(watched, [2]), ["late-report 2", "not-heard 3"]],
+    [(watched) => following(watched, 2, [3]), ["late-report 2", "late-report 3"]],
+    [(watched) => following(watched, 2, []), ["late-report 2", "not-heard 3"]],
+    [(watched) => following(watched, 0, [2]), ["no-leader null", "late-report 2", "not-heard 3"]],
+    [(watched) => following(watched, 0, []), ["no-quorum null", "not-heard 2", "not-heard 3"]],
+  ];
+  for (const [arrange, expected] of cases) {
+    const watched = new Watched();
+    arrange(watched);
+    const { views } = watched.look();
+    for (const ms of [300, 700]) watched.clock.advance(ms);
+    assert.deepEqual(findingsIn(views), expected);
+  }
+});
+
+function following(watched: Watched, leaderId: number, linked: readonly number[]): void {
+  Object.assign(watched.gateway.statusOverrides, { role: "follower", leaderId });
+  watched.linked = linked;
+}
+
+test("A member that has its disk back is not to be replaced because of an earlier refusal", () => {
+  const watched = new Watched();
+  const { views: before } = watched.look();
+  watched.hear(2);
+  watched.answerOf(3, { kind: "silent", reason: OTHER_DISK });
+  assert.match(before[0]?.findings[0]?.advice ?? "", /member replace 3/u);
+  watched.clock.advance(60_000);
+  leading(watched, [2, 3]);
+  const { views } = watched.look();
+  watched.hear(2);
+  for (const ms of [300, 700]) watched.clock.advance(ms);
+  assert.deepEqual(findingsIn(views), ["late-report 3"]);
 });
 
 test("what is no report is no reason to fail", () => {

@@ -2,25 +2,27 @@
  * The cluster as this node sees it: the last report of each member, and its age. Other members are
  * only asked while there are viewers, and once for all of them.
  *
- * The last report of an unreachable member stays visible with its age.
+ * The last report of an unreachable member stays visible with its age. Reports have connections of
+ * their own, which need several round trips. So a member whose report is late still counts as heard
+ * while Raft's messages reach it.
  */
 import type { ClusterResponse, MemberView, Report } from "../../../clients/contract.ts";
 import type { Clock, Member } from "../../../raft/index.ts";
 import type { PeerTransport, Reported } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
 import type { ReplicaStatus } from "../gateway.ts";
-import { findingsOf } from "./findings.ts";
+import { findingsOf, LATE_REPORT } from "./findings.ts";
 import { readReport } from "./report.ts";
 
 /** Viewers within this time get the same reports. */
 const FRESH_MS = 400;
 /** The answer is created once for all viewers within this time, unless there are new events. */
 const SHARED_MS = 100;
-/**
- * Members on the same continent can answer in this time; others are shown with their last report.
- */
+/** How long a viewer waits for a member that Raft does not reach either. */
 const PATIENCE_MS = 300;
-/** After this time without an answer, a member counts as unreachable. */
+/** How much longer for the others: a new connection to another continent takes that long. */
+const MORE_PATIENCE_MS = 700;
+/** An older report no longer says how its member is doing. */
 const HEARD_MS = 1_500;
 
 /** The view without the fields that the node adds about itself. */
@@ -46,7 +48,7 @@ export interface ClusterSources {
   readonly hasInheritedErrors: () => boolean;
 }
 
-interface Asked {
+interface Asked extends Pick<PeerTransport, "reaches"> {
   readonly reports: Pick<PeerTransport["reports"], "ask">;
 }
 
@@ -80,8 +82,19 @@ export class ClusterWatch {
       patience.cancel();
       if (this.#waiting.delete(answer)) done(this.#view());
     };
-    const patience = clock.after(PATIENCE_MS, answer);
+    let patience = clock.after(PATIENCE_MS, () => {
+      const status = this.#sources.status();
+      const isDue = [...this.#open].some((id) => this.#isReachedByRaft(id, status));
+      if (isDue) patience = clock.after(MORE_PATIENCE_MS, answer);
+      else answer();
+    });
     this.#waiting.add(answer);
+  }
+
+  /** Only a leader exchanges messages with all members. Other links have keep-alives. */
+  #isReachedByRaft(id: number, { role, leaderId, progress }: ReplicaStatus): boolean {
+    if (role === "leader") return progress.some((peer) => peer.id === id && peer.active);
+    return id === leaderId || this.#transport?.reaches(id) === true;
   }
 
   #ask(): void {
@@ -139,7 +152,7 @@ export class ClusterWatch {
     const ends = [...reports.values()].map(({ commitIndex }) => commitIndex);
     const end = Math.max(0, ...ends);
     const shown = members.map((member) =>
-      member.id === nodeId ? selfView(member, own, end) : this.#memberView(member, end),
+      member.id === nodeId ? selfView(member, own, end) : this.#memberView(member, end, now),
     );
     const voters = shown.filter(({ role }) => role === "voter");
     const view = {
@@ -167,18 +180,21 @@ export class ClusterWatch {
     return { ...view, findings: findingsOf(view, known) };
   }
 
-  #memberView(member: Member, end: number): MemberView {
+  #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {
     const heard = this.#heard.get(member.id);
     const { heardMs, reason, report } = heard ?? {};
     const silentMs = heardMs === undefined ? null : Math.round(this.#sources.clock.now() - heardMs);
-    const isHeard = silentMs !== null && silentMs < HEARD_MS && reason === undefined;
+    const isCurrent = silentMs !== null && silentMs < HEARD_MS && reason === undefined;
+    // `reason` is then that of an earlier question, and may no longer hold.
+    const isLate = this.#open.has(member.id) && this.#isReachedByRaft(member.id, status);
+    const why = isLate ? LATE_REPORT : (reason ?? "it sends no report");
     return {
       ...addressesOf(member),
-      isHeard,
+      isHeard: isCurrent || isLate,
       silentMs,
       roundTripMs: rounded(heard?.roundTripMs),
-      reason: isHeard ? null : (reason ?? "it sends no report"),
-      clockAheadMs: isHeard ? (heard?.clockAheadMs ?? null) : null,
+      reason: isCurrent ? null : why,
+      clockAheadMs: isCurrent ? (heard?.clockAheadMs ?? null) : null,
       behind: report === undefined ? null : Math.max(0, end - report.lastLogIndex),
       report: report ?? null,
     };

@@ -125,7 +125,8 @@ function adviceFor(...reasons: readonly (string | null)[]): string {
   const others = reasons.map((reason, at) => member(at + 2, { isHeard: reason === null, reason }));
   const members = [member(1), ...others];
   const votersHeard = members.filter(({ isHeard }) => isHeard).length;
-  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 2, voters: 3 };
+  const leaderId = votersHeard < 2 ? null : 1;
+  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId, needed: 2, voters: 3 };
   const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
   return findingsOf({ ...cluster, votersHeard, members, upgrade: null }, { ...known, wallMs: 1e12 })
     .map(({ advice }) => advice)
@@ -140,6 +141,25 @@ test("after the loss of most disks, the advice is to recover, and not to start o
     assert.match(adviceFor(reason, "ECONNREFUSED"), /^Start the members.*raft-kv recover/u);
   }
   assert.match(adviceFor(OTHER_DISK, null), /^raft-kv member replace 2 2=/u);
+});
+
+test("A cluster with a leader has a majority, whoever fails to report", () => {
+  const unheard = { isHeard: false, reason: "EMFILE" };
+  assert.deepEqual(codes(unheard, {}, { votersHeard: 1 }), ["not-heard 3"]);
+});
+
+test("Only a founder that does not run may have to be removed", () => {
+  const members = [member(1), member(2), member(3, { isHeard: false, reason: "ECONNREFUSED" })];
+  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 2, voters: 3 };
+  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
+  const found = findingsOf(
+    { ...cluster, votersHeard: 2, members, upgrade: null },
+    { ...known, wallMs: 1e12, unmet: [2, 3] },
+  );
+  assert.deepEqual(
+    found.filter(({ advice }) => advice.includes("member remove")).map(({ nodeId }) => nodeId),
+    [3],
+  );
 });
 
 test("A node that has lost its disk does not blame the network for the others' silence", () => {

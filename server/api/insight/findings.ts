@@ -22,6 +22,9 @@ const NEAR = 0.9;
 /** Before a leader begins to close sessions. */
 const CROWDED = 0.8;
 
+/** The reason of a member that Raft reaches, but whose report has not arrived yet. */
+export const LATE_REPORT = "its report is late";
+
 /** Why a member that runs does not have its data. */
 const WITHOUT_DATA: readonly (string | null)[] = [OTHER_DISK, EMPTY_DISK, OTHER_CLUSTER];
 const RECOVER =
@@ -191,6 +194,7 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
       const advice = adviceForSilent(member, isLost);
       return [{ level: "warning", code: "not-heard", nodeId: id, text, advice }];
     }
+    if (reason === LATE_REPORT) return [ofLateReport(member)];
     if (report === null) return [];
     return RULES.flatMap((rule) => {
       const found = rule(member, report);
@@ -202,7 +206,7 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
     known.startDoubt === undefined ? ofCluster(cluster) : ofStart(cluster, known.startDoubt);
   const common = [
     ...begun,
-    ...ofUnmet(known.unmet ?? []),
+    ...ofUnmet(known.unmet ?? [], members),
     ...ofQuotas(known.quotasWarned),
     ...ofSessions(known.sessionCrowdedness),
     ...ofHistory(known.historyFullness),
@@ -225,8 +229,15 @@ function ofStart({ nodeId }: Judged, { text, advice }: StartDoubt): readonly Fin
   return [{ level: "error", code: "not-begun", nodeId, text: told, advice }];
 }
 
+function ofLateReport({ id, clientAddress }: MemberView): Finding {
+  const text = `Node ${id} is connected, but its report is late, so its disk and limits were not checked.`;
+  const advice = `Ask again, or ask the node itself at ${clientAddress}.`;
+  return { level: "warning", code: "late-report", nodeId: id, text, advice };
+}
+
 /** Whether too few voters would have their data even if all that are down came back. */
-function hasLostMajority({ members, voters, needed }: Judged): boolean {
+function hasLostMajority({ leaderId, members, voters, needed }: Judged): boolean {
+  if (leaderId !== null) return false;
   const lost = members.filter((one) => one.role === "voter" && WITHOUT_DATA.includes(one.reason));
   return voters - lost.length < needed;
 }
@@ -248,13 +259,14 @@ function adviceForSilent(member: MemberView, isMajorityLost: boolean): string {
 }
 
 function ofCluster(cluster: Judged): readonly Finding[] {
-  const { leaderId, voters, votersHeard, needed, members, upgrade } = cluster;
+  const { nodeId, leaderId, voters, votersHeard, needed, members, upgrade } = cluster;
   const found: Omit<Finding, "nodeId">[] = [];
-  if (votersHeard < needed) {
-    const text = `There is no majority, so writes wait: ${votersHeard} of ${voters} voters answer, and ${needed} are needed.`;
+  // A leader without a majority steps down, so a leader proves one, whatever the reports say.
+  if (leaderId === null && votersHeard < needed) {
+    const text = `There is no majority, so writes wait: node ${nodeId} hears ${votersHeard} of ${voters} voters, and ${needed} are needed.`;
     const advice = hasLostMajority(cluster)
       ? `Too many voters run without their data. If their disks are lost for good, ${RECOVER}`
-      : `Start the members that are down; then no acknowledged write is lost. If they are lost for good, ${RECOVER}`;
+      : `Start the members that are down; then no acknowledged write is lost. If they run, ask them, too: only node ${nodeId} may be cut off. If they are lost for good, ${RECOVER}`;
     found.push({ level: "error", code: "no-quorum", text, advice });
   } else if (leaderId === null) {
     const advice =
@@ -285,10 +297,13 @@ function ofCluster(cluster: Judged): readonly Finding[] {
   return found.map((finding) => ({ ...finding, nodeId: null }));
 }
 
-function ofUnmet(unmet: readonly number[]): readonly Finding[] {
+function ofUnmet(unmet: readonly number[], members: readonly MemberView[]): readonly Finding[] {
   return unmet.map((id) => {
+    const isRunning = members.some((member) => member.id === id && member.isHeard);
     const text = `Transactions, locks, leases and tokens work only after node ${id} has joined with a version that supports them.`;
-    const advice = `Start it. If it will never start: raft-kv member remove ${id}`;
+    const advice = isRunning
+      ? "It runs. If this lasts, check its version, and that the leader can reach it."
+      : `Start it. If it will never start: raft-kv member remove ${id}`;
     return { level: "warning", code: "unmet", nodeId: id, text, advice };
   });
 }
@@ -333,7 +348,9 @@ function ofBackups(note: BackupNote, wallMs: number): readonly Finding[] {
 
 /** A connection works in one direction only if just one of the two members can reach the other. */
 function linksOf(members: readonly MemberView[]): readonly Finding[] {
-  const heard = members.filter(({ isHeard, report }) => isHeard && report !== null);
+  const heard = members.filter(
+    ({ isHeard, reason, report }) => isHeard && reason === null && report !== null,
+  );
   return heard.flatMap(({ id, report }) =>
     heard
       .filter((other) => other.id !== id && report?.reaches.includes(other.id) === false)

@@ -16,6 +16,7 @@ import {
   until,
   withCluster,
 } from "../support/cluster-process.ts";
+import { between } from "../support/proxy/peer-network.ts";
 import {
   alerts,
   buildWithClock,
@@ -89,6 +90,20 @@ test("a clock that differs, and a link that is cut", async (context) => {
     cluster.start(to);
     await complains(endpoints, "clock");
     await cluster.settled(PATIENCE_MS);
+  });
+});
+
+test("Reports that are late are no lost majority", async (context) => {
+  const { standBefore, network } = networkFor(context);
+  await withCluster({ nodes: 3, standBefore, flags: STEADY_LEADER }, async (cluster) => {
+    const { nodeId: leader } = await cluster.leader();
+    // A heartbeat needs one round trip, and the first report two.
+    network.set(between([1, 2, 3], [1, 2, 3]), { kind: "slow", delayMs: 350 });
+    const found = await complains([cluster.node(leader).client], "late-report");
+    assert.deepEqual(
+      found.filter((code) => code === "no-quorum" || code === "not-heard"),
+      [],
+    );
   });
 });
 

@@ -24,12 +24,12 @@ function doctor(endpoints: readonly string[], env: NodeJS.ProcessEnv): Promise<r
   });
 }
 
-/** Waits until the doctor reports this code. */
+/** Waits until the doctor reports this code. Returns all codes of that report. */
 export async function complains(
   endpoints: readonly string[],
   code: string,
   env: NodeJS.ProcessEnv = {},
-): Promise<void> {
+): Promise<readonly string[]> {
   let found: readonly string[] = [];
   const what = `raft-kv doctor finds ${code}`;
   // Each check starts a process.
@@ -39,18 +39,22 @@ export async function complains(
       found = await doctor(endpoints, env);
       return found.includes(code) || undefined;
     });
+    return found;
   } catch (error) {
     throw new Error(`${error}, but ${found.join(", ") || "nothing"}`, { cause: error });
   }
 }
 
-async function scrape(endpoint: string): Promise<Scrape> {
-  const answer = await fetch(`http://${endpoint}/metrics`).catch(() => undefined);
-  return await answer?.text();
+/** Like Prometheus, this takes a refusal for a node that is down. */
+async function scrape(endpoint: string, token: string | undefined): Promise<Scrape> {
+  const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
+  const answer = await fetch(`http://${endpoint}/metrics`, { headers }).catch(() => undefined);
+  const text = await answer?.text();
+  return answer?.ok === true ? text : undefined;
 }
 
-export function scrapeAll({ endpoints }: Cluster): Promise<readonly Scrape[]> {
-  return Promise.all(endpoints.map(scrape));
+export function scrapeAll({ endpoints }: Cluster, token?: string): Promise<readonly Scrape[]> {
+  return Promise.all(endpoints.map((endpoint) => scrape(endpoint, token)));
 }
 
 /** Waits until the alert would fire for the nodes' current metrics. */
