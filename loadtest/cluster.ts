@@ -29,6 +29,8 @@ export interface ClusterOptions {
    * The scheme of the nodes' client addresses; "https" if `flags` set a certificate. Default: http.
    */
   readonly scheme?: "http" | "https";
+  /** For the nodes' status, if `flags` turn tokens on. */
+  readonly token?: string;
   /**
    * Places a proxy in front of a node's peer port. Resolves with the address for the other nodes.
    */
@@ -250,12 +252,15 @@ export class Cluster {
   /** Returns the node's status, or undefined if it does not answer. */
   async status(id: number): Promise<StatusResponse | undefined> {
     const answer = await this.#get(id, "/v1/status");
-    return answer && statusResponseSchema.parse(answer.body);
+    // A node refuses every token until it has applied the admin's.
+    return answer?.isOk === true ? statusResponseSchema.parse(answer.body) : undefined;
   }
 
   async #get(id: number, path: string): Promise<Answer | undefined> {
+    const { token } = this.#options;
     try {
       const response = await fetch(`${this.urlOf(id)}${path}`, {
+        headers: token === undefined ? {} : { Authorization: `Bearer ${token}` },
         signal: AbortSignal.timeout(STATUS_TIMEOUT_MS),
       });
       return { isOk: response.ok, body: await response.json() };

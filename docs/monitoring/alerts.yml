@@ -99,10 +99,13 @@ groups:
           summary: "The keys of {{ $value }} quotas take more than they should."
       - alert: RaftKvQueueStuck
         # A node that lags reports too long a wait. Workers that reduce a backlog are no problem.
+        # The sum of the unnamed queues moves with any busy one, so only the slowest one counts.
         expr: >-
           min by (job, db, queue) (raft_kv_queue_longest_wait_seconds) > 600
           unless on (job, db, queue)
-          raft_kv_queue_jobs{state="waiting"} < raft_kv_queue_jobs{state="waiting"} offset 10m
+          raft_kv_queue_jobs{state="waiting",queue!=""} < raft_kv_queue_jobs offset 10m
+          unless on (job, db, queue)
+          raft_kv_queue_longest_wait_jobs < raft_kv_queue_longest_wait_jobs offset 10m
         for: 2m
         labels: { severity: warning }
         annotations:

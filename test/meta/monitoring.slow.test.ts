@@ -127,7 +127,8 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     [`raft_kv_queue_longest_wait_seconds{${AT},db="0",queue="a"}`, "0+60x60", "0+60x60"],
     [`raft_kv_queue_jobs{${AT},db="0",queue="a",state="waiting"}`, "900-10x60", "900-10x60"],
     [`raft_kv_queue_longest_wait_seconds{${AT}}`, "5x60", "0+60x60"],
-    [`raft_kv_queue_jobs{${AT},state="waiting"}`, "3x60", "3x60"],
+    [`raft_kv_queue_jobs{${AT},state="waiting"}`, "3x60", "900-10x60"],
+    [`raft_kv_queue_longest_wait_jobs{${AT}}`, "3x60", "3x60"],
   ],
   RaftKvDeadLetters: [
     [`raft_kv_queue_last_dead_letter_timestamp_seconds{${AT}}`, "0x60", "0x60"],

@@ -5,9 +5,9 @@
 
 import { JOB_STATES, type QueueCounts } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
-import { type ByteString, databaseOf, nameOf, utf8Of } from "../../kv/index.ts";
+import { type ByteString, databaseOf, nameOf, textOfId, utf8Of } from "../../kv/index.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
-import { type ListedQueue, type QueueSource, visitQueues } from "../queue-list.ts";
+import { type ListedQueue, type QueueSource, queueViewOf, visitQueues } from "../queue-list.ts";
 import type { Figure, Labels, QueueSeries } from "./sources.ts";
 
 const NAMED_MAX = 100;
@@ -22,10 +22,11 @@ const PATIENCE_MS = { first: 2_000, later: 250 } as const;
 const ALL = { start: "", isBeyond: () => false, includes: () => true } as const;
 const NO_JOBS: QueueCounts = { waiting: 0, delayed: 0, claimed: 0, dead: 0, oldestMs: 0 };
 
-type Total = Omit<ListedQueue, "key">;
+type Total = Omit<QueueSeries, "labels">;
+type Counted = Total & ListedQueue;
 
 interface Census {
-  readonly named: readonly ListedQueue[];
+  readonly named: readonly Counted[];
   readonly others: Total;
   readonly queues: number;
   readonly keptUntilMs: number;
@@ -76,10 +77,11 @@ export class QueueCensus {
   }
 
   async #count(): Promise<void> {
-    const named: ListedQueue[] = [];
-    let others: Total = { counts: NO_JOBS, lastDeathMs: 0 };
+    const named: Counted[] = [];
+    let others: Total = { counts: NO_JOBS, lastDeathMs: 0, oldestBacklog: 0 };
     let queues = 0;
-    await visitQueues(this.#source, this.#work, ALL, (queue) => {
+    await visitQueues(this.#source, this.#work, ALL, (listed) => {
+      const queue = countedOf(this.#source, listed);
       queues += 1;
       if (named.length < NAMED_MAX) named.push(queue);
       else others = sumOf(others, queue);
@@ -90,6 +92,23 @@ export class QueueCensus {
   }
 }
 
+/**
+ * Nothing records which queue takes the dead letters of another one, so its jobs must tell. They
+ * count as deaths, and not as jobs that wait for a worker.
+ */
+function countedOf(source: QueueSource, { key, counts, lastDeathMs }: ListedQueue): Counted {
+  const queue = { key, counts, lastDeathMs, oldestBacklog: counts.waiting };
+  const view = counts.waiting + counts.claimed > 0 ? queueViewOf(source, key) : undefined;
+  if (view === undefined) return queue;
+  const newest = source.reader.withCollections.view().stream(key)?.last;
+  const hasDied = newest !== undefined && view.isDeadLetter(newest);
+  return {
+    ...queue,
+    counts: view.startsWithDeadLetter ? { ...counts, oldestMs: 0 } : counts,
+    lastDeathMs: Math.max(lastDeathMs, hasDied ? Number.parseInt(textOfId(newest), 10) : 0),
+  };
+}
+
 /** Returns undefined for a name that is long or not text. */
 function labelsOf(key: ByteString): Labels | undefined {
   const name = nameOf(key);
@@ -98,9 +117,11 @@ function labelsOf(key: ByteString): Labels | undefined {
 }
 
 function sumOf(one: Total, other: Total): Total {
-  const counts = { ...NO_JOBS, oldestMs: Math.max(one.counts.oldestMs, other.counts.oldestMs) };
+  const older = other.counts.oldestMs > one.counts.oldestMs ? other : one;
+  const counts = { ...older.counts };
   for (const state of JOB_STATES) counts[state] = one.counts[state] + other.counts[state];
-  return { counts, lastDeathMs: Math.max(one.lastDeathMs, other.lastDeathMs) };
+  const lastDeathMs = Math.max(one.lastDeathMs, other.lastDeathMs);
+  return { counts, lastDeathMs, oldestBacklog: older.oldestBacklog };
 }
 
 export const QUEUE_FIGURES: readonly Figure[] = [
@@ -119,6 +140,12 @@ export const QUEUE_FIGURES: readonly Figure[] = [
     help: "How long the oldest waiting job of each queue has been due.",
     read: ({ queues }) =>
       queues.map(({ labels, counts }) => [labels, counts.oldestMs / 1_000] as const),
+  },
+  {
+    name: "raft_kv_queue_longest_wait_jobs",
+    type: "gauge",
+    help: "Waiting jobs of the unnamed queue with the longest wait.",
+    read: ({ queues }) => queues.find(({ labels }) => labels["queue"] === undefined)?.oldestBacklog,
   },
   {
     name: "raft_kv_queue_last_dead_letter_timestamp_seconds",

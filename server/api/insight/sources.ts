@@ -33,6 +33,8 @@ export interface Sources {
 
 export interface QueueSeries extends Omit<ListedQueue, "key"> {
   readonly labels: Labels;
+  /** The waiting jobs of the one queue that has the longest wait. */
+  readonly oldestBacklog: number;
 }
 
 export type Labels = Readonly<Record<string, string>>;

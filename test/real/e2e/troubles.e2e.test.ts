@@ -22,6 +22,7 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
+import { KvClient } from "../../../clients/index.ts";
 import { tlsFetch } from "../../../clients/tls.ts";
 import { createCluster } from "../../../loadtest/cluster.ts";
 import { writeByRedis } from "../../../loadtest/redis-writes.ts";
@@ -30,10 +31,10 @@ import { RamDisk } from "../runs/chaos/ram-disk.ts";
 import { flipBit, flipBitIn } from "../runs/repair/damage.ts";
 import {
   ask,
+  type Cluster,
   clientOf,
   PATIENCE_MS,
   ROOT,
-  readOwnRecord,
   serverScript,
   until,
   untilLogged,
@@ -47,6 +48,7 @@ import {
   networkFor,
   scrapeAll,
 } from "../support/troubles/causes.ts";
+import { withScraper } from "../support/troubles/scraper.ts";
 
 const CERTIFICATES = join(ROOT, "server", "platform", "tls", "testing");
 const MIB = 1024 * 1024;
@@ -58,31 +60,32 @@ function directoryFor(context: TestContext): string {
 }
 
 test("nodes that die, stand still, or elect again and again", async () => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
-    const calm = await scrapeAll(cluster);
+  await withScraper(3, async ({ cluster, token, scrape }) => {
+    const env = { RAFT_KV_TOKEN: token };
+    const calm = await scrape();
     for (let round = 0; round < 12; round += 1) {
       cluster.process(3).signal("SIGSTOP");
       await sleep(200);
       cluster.process(3).signal("SIGCONT");
       await sleep(100);
     }
-    await alerts(cluster, calm, "RaftKvStalls");
-    const kv = clientOf(cluster);
+    await alerts(cluster, calm, "RaftKvStalls", scrape);
+    const kv = new KvClient({ endpoints: cluster.endpoints, token });
     for (let round = 0; round < 5; round += 1) await kv.members.transfer();
     await kv.close();
-    await alerts(cluster, calm, "RaftKvManyElections");
+    await alerts(cluster, calm, "RaftKvManyElections", scrape);
 
     await cluster.end(3, "SIGKILL");
-    await complains(cluster.endpoints, "not-heard");
-    await complains(cluster.endpoints, "unreachable");
-    await alerts(cluster, calm, "RaftKvNodeDown");
-    await alerts(cluster, calm, "RaftKvMemberMissing");
+    await complains(cluster.endpoints, "not-heard", env);
+    await complains(cluster.endpoints, "unreachable", env);
+    await alerts(cluster, calm, "RaftKvNodeDown", scrape);
+    await alerts(cluster, calm, "RaftKvMemberMissing", scrape);
     await cluster.end(2, "SIGKILL");
-    await complains(cluster.endpoints, "no-quorum");
-    await alerts(cluster, calm, "RaftKvNoLeader");
-    await alerts(cluster, calm, "RaftKvNotReady");
+    await complains(cluster.endpoints, "no-quorum", env);
+    await alerts(cluster, calm, "RaftKvNoLeader", scrape);
+    await alerts(cluster, calm, "RaftKvNotReady", scrape);
     await cluster.end(1, "SIGKILL");
-    await alerts(cluster, calm, "RaftKvAllDown");
+    await alerts(cluster, calm, "RaftKvAllDown", scrape);
     cluster.startAll();
     await cluster.settled(PATIENCE_MS);
   });
@@ -206,21 +209,37 @@ test("a quota that is nearly used up, and a backup that failed", async () => {
 });
 
 test("a queue that nobody works, and a dead letter", async () => {
-  await withCluster({ nodes: 1 }, async (cluster) => {
-    const calm = await scrapeAll(cluster);
-    const kv = clientOf(cluster);
-    const queue = kv.queue("mails", { maxDeliveries: 1 });
-    await queue.add("bad");
-    for (const job of await queue.receive()) await job.release({ error: "no such user" });
+  await withScraper(1, async ({ cluster, token, scrape }) => {
+    const calm = await scrape();
+    const kv = new KvClient({ endpoints: cluster.endpoints, token });
+    for (const deadLetter of ["failed", "mails:dead"]) {
+      const queue = kv.queue("mails", { maxDeliveries: 1, deadLetter });
+      await queue.add("bad");
+      const [job] = await queue.receive();
+      await job?.release({ error: "no such user" });
+      await alerts(cluster, calm, "RaftKvDeadLetters", scrape);
+      if (deadLetter === "failed") await kv.delete(deadLetter);
+    }
     await kv.close();
     // The id of this job says that it was added in 1970.
     const old = { type: "stream", add: [{ id: "1-0", fields: [["value", "old"]] }] };
     const body = JSON.stringify({ ...old, groups: [{ name: "workers", lastId: "0-0" }] });
-    const headers = { "Content-Type": "application/json" };
+    const headers = { "Content-Type": "application/json", Authorization: `Bearer ${token}` };
     const url = `${cluster.urlOf(1)}/v1/collections/forgotten`;
     assert.equal((await fetch(url, { method: "POST", headers, body })).status, 200);
-    await alerts(cluster, calm, "RaftKvQueueStuck");
-    await alerts(cluster, calm, "RaftKvDeadLetters");
+    await alerts(cluster, calm, "RaftKvQueueStuck", scrape);
+
+    // The tests without tokens hold for this one, too, since it lacks only the names of queues.
+    const [all = ""] = await scrapeAll(cluster, token);
+    const [own = ""] = await scrape();
+    const seriesIn = (text: string): readonly string[] => text.match(/^\w\S*/gmu) ?? [];
+    const lacking = seriesIn(all).filter((series) => !seriesIn(own).includes(series));
+    assert.deepEqual(
+      lacking,
+      seriesIn(all).filter((series) => series.includes("queue=")),
+    );
+    assert.ok(lacking.length > 0);
+    assert.doesNotMatch(own, /mails|forgotten/u);
   });
 });
 
@@ -433,21 +452,38 @@ test("certificates that can name an admin", async (context) => {
   });
 });
 
+/** Leaves only node 1 running, with a damaged log. */
+async function damageAlone(cluster: Cluster, kv: KvClient): Promise<void> {
+  for (let at = 0; at < 50; at += 1) await kv.put(`key/${at}`, "x".repeat(1_000));
+  // The others may have acknowledged the writes without node 1.
+  const { revision } = await kv.put("last", "x");
+  await kv.close();
+  await until({ what: "node 1 has the writes", limitMs: PATIENCE_MS }, async () => {
+    return ((await cluster.status(1))?.revision ?? 0) >= revision || undefined;
+  });
+  await cluster.endAll("SIGKILL");
+  flipBitIn(cluster.node(1).directory, "key/25");
+  cluster.start(1);
+}
+
 test("a node that repairs its log", async () => {
   await withCluster({ nodes: 3 }, async (cluster) => {
     const calm = await scrapeAll(cluster);
-    const kv = clientOf(cluster);
-    for (let at = 0; at < 50; at += 1) await kv.put(`key/${at}`, "x".repeat(1_000));
-    // The others may have acknowledged the writes without node 1.
-    const { revision } = await kv.put("last", "x");
-    await kv.close();
-    await readOwnRecord(cluster, 1, "last", revision);
-    await cluster.endAll("SIGKILL");
-    flipBitIn(cluster.node(1).directory, "key/25");
-    cluster.start(1);
+    await damageAlone(cluster, clientOf(cluster));
     await complains([cluster.node(1).client], "state");
     await alerts(cluster, calm, "RaftKvNeedsAttention");
     for (const id of [2, 3]) cluster.start(id);
     await cluster.settled(PATIENCE_MS);
+  });
+});
+
+test("A node that repairs its log raises the alert, although it cannot check tokens", async () => {
+  await withScraper(3, async ({ cluster, token, scrape }) => {
+    const calm = await scrape();
+    await damageAlone(cluster, new KvClient({ endpoints: cluster.endpoints, token }));
+    await alerts(cluster, calm, "RaftKvNeedsAttention", scrape);
+    const { body } = await ask(cluster, 1, "/metrics");
+    assert.equal(body, 'raft_kv_state{state="repairing"} 1\n');
+    assert.equal((await ask(cluster, 1, "/v1/cluster")).status, 503);
   });
 });

@@ -14,7 +14,7 @@ import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import { DEFAULT_READ } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { PlainResponse } from "../response/answer.ts";
+import { type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import type { Awaitable } from "../routing/awaitable.ts";
@@ -69,10 +69,22 @@ export class Door {
     if (this.#keyring.isOpen) return this.everybodys;
     const known = this.#known.get(request.header("authorization") ?? "");
     if (known !== undefined && this.#keyring.isCurrent(known.caller)) return noted(known, request);
-    if (!this.#keyring.isReady) return readRefusedResponse(NOT_KNOWN_YET);
+    if (!this.#keyring.isReady) return this.#withoutTokens(request);
     // The record that this node waited for may have arrived, and say that no token is needed.
     if (this.#keyring.isOpen) return this.everybodys;
     return this.#find(request) ?? this.#lookAgain(request);
+  }
+
+  /**
+   * A node that repairs its log cannot check tokens, and would seem down to Prometheus. So its
+   * metrics say what /readyz tells everybody, and nothing else.
+   */
+  #withoutTokens({ method, target }: RequestView): PlainResponse {
+    const isScrape = method === "GET" && pathOf(target) === "/metrics";
+    if (!isScrape || this.#gateway.status().state !== "repairing")
+      return readRefusedResponse(NOT_KNOWN_YET);
+    const headers = { ...plainHeaders(), "Content-Type": "text/plain; version=0.0.4" };
+    return { status: 200, headers, body: 'raft_kv_state{state="repairing"} 1\n' };
   }
 
   #find(request: RequestView): Deps | undefined {

@@ -2,7 +2,10 @@
  * The last failure of a job, from feature level 8 on. It is stored as four fields at the end of the
  * job's entry, so whatever moves, copies, exports or deletes a job does the same with its failure.
  */
+import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import { millisecondsOf, textOfId } from "../formats/stream-id.ts";
 import { packFields, unpackFields } from "../formats/stream-records.ts";
 
 export interface Failure {
@@ -25,6 +28,8 @@ export interface SplitEntry {
 export const CLAIM_EXPIRED = "the claim expired";
 
 const FAILURE_TEXTS = 8;
+/** More than the four fields take with the longest error. */
+const FAILURE_BYTES_MAX = 2_048;
 const ID = /^\d{1,20}-\d{1,20}$/u;
 const NUMBER = /^\d{1,15}$/u;
 
@@ -50,4 +55,16 @@ export function splitFailure(entry: ByteString): SplitEntry {
   const failure = { firstId, deliveries: Number(deliveries), time: Number(time), error };
   const ending = packFailure(failure);
   return entry.endsWith(ending) ? { job: entry.slice(0, -ending.length), failure } : whole;
+}
+
+/**
+ * Whether the job got this id by failing in another queue. A job that was released has failed after
+ * it got its id, and one that was moved back has failed before.
+ */
+export function isDeadLetter(id: EntryId, { bytes, from, to }: ByteRange): boolean {
+  const ending = textOf({ bytes, from: Math.max(from, to - FAILURE_BYTES_MAX), to });
+  return (
+    ending.includes(packFields(["failure:time", String(millisecondsOf(id))])) &&
+    !ending.includes(packFields(["failure:firstId", textOfId(id)]))
+  );
 }

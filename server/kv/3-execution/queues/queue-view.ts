@@ -35,6 +35,7 @@ import {
   NEW_GROUP,
 } from "../formats/stream-records.ts";
 import { SKIPPED_MAX } from "../streams/stream-sizes.ts";
+import { isDeadLetter } from "./failure.ts";
 
 type Elements = Pick<RecordStore, "count" | "find" | "nth" | "scan">;
 
@@ -63,6 +64,8 @@ export interface StoredJob {
 }
 
 const PAGE_KEYS_MAX = 256;
+/** An engine reads a whole entry to get at its end, which a scrape must not do for large ones. */
+const EXAMINED_BYTES_MAX = 1024 * 1024;
 
 export function queueGroupOf(elements: Elements, id: CollectionId): GroupState | undefined {
   const record = elements.find(groupKey(id, rangeOf(QUEUE_GROUP)));
@@ -181,6 +184,17 @@ export class QueueView {
       if (jobs === limit || skipped === SKIPPED_MAX || bytes >= bytesMax) break;
     }
     return bytes;
+  }
+
+  /** Whether the job has come here as a dead letter of another queue. */
+  isDeadLetter(id: EntryId): boolean {
+    const entry = this.#elements.find(entryKey(this.#id, id))?.valueBytes;
+    return entry !== undefined && lengthOf(entry) <= EXAMINED_BYTES_MAX && isDeadLetter(id, entry);
+  }
+
+  get startsWithDeadLetter(): boolean {
+    const oldest = oldestFirst([this.unread(), this.due()]).next().value;
+    return oldest !== undefined && this.isDeadLetter(oldest.id);
   }
 
   /** Returns 0 for a job that does not exist. */

@@ -40,13 +40,19 @@ export function silenceOf(alert: string, nodes: readonly Scrapes[]): string | un
     exp_samples: [{ labels: "{}", value: 1 }],
   };
   const tests = [{ interval: "1m", input_series: input, promql_expr_test: [expectation] }];
+  const problem = problemWithRules(tests);
+  return problem && `${problem}\n${JSON.stringify(input, undefined, 1)}`;
+}
+
+/** Runs tests in the format of `promtool test rules`. Returns the tool's output if one fails. */
+export function problemWithRules(tests: readonly object[]): string | undefined {
   const folder = mkdtempSync(join(tmpdir(), "raft-kv-alerts-"));
   try {
     const file = join(folder, "test.yml");
     // JSON is also valid YAML.
     writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: "1m", tests }));
     const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file]);
-    return status === 0 ? undefined : `${stdout}${stderr}\n${JSON.stringify(input, undefined, 1)}`;
+    return status === 0 ? undefined : `promtool: ${stdout}${stderr}`;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

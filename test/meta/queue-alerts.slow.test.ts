@@ -1,0 +1,149 @@
+/**
+ * Runs queues in virtual time, and gives Prometheus's own tool the series that a node reports of
+ * them: to a token that may read them, and to the documented one, which may read none.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeCommands } from "../../raft/index.ts";
+import type { ReplicaStatus } from "../../server/api/gateway.ts";
+import { QUEUE_FIGURES, QueueCensus } from "../../server/api/insight/queue-figures.ts";
+import type { Sources } from "../../server/api/insight/sources.ts";
+import { encodeOperation, KvStateMachine, type QueueChange } from "../../server/kv/index.ts";
+import { commandEntry, LogWriter } from "../../server/kv/testing/entries.ts";
+import { LEVEL_8 } from "../../server/kv/testing/levels.ts";
+import { ManualClock } from "../../storage/testing/manual-clock.ts";
+import { hasPromtool, problemWithRules } from "../real/support/troubles/alerts.ts";
+
+const skip = hasPromtool ? false : "needs promtool, of Debian's package prometheus";
+const MINUTES = 30;
+const CLAIM = { does: "claim", bytesMax: 1e6, visibilityMs: 1, onlyPending: false } as const;
+
+class Queues {
+  readonly #machine = new KvStateMachine({});
+  readonly clocks = { clusterTime: 0, wallTimeMs: 0 };
+  readonly #clock = Object.assign(new ManualClock(), { soon: setImmediate });
+  readonly census: QueueCensus;
+  #index = 1;
+
+  constructor() {
+    new LogWriter(this.#machine).raiseLevel(LEVEL_8);
+    const { reader } = this.#machine;
+    this.census = new QueueCensus({ reader, clocks: this.clocks }, this.#clock);
+  }
+
+  change(key: string, change: QueueChange<string>): void {
+    this.#index += 1;
+    this.clocks.clusterTime += 10;
+    this.clocks.wallTimeMs += 10;
+    const { clusterTime, wallTimeMs } = this.clocks;
+    const command = encodeOperation({ kind: "change-queue", key, change }, {});
+    const entry = commandEntry(this.#index, clusterTime, encodeCommands([command], wallTimeMs));
+    this.#machine.apply([entry], () => {});
+  }
+
+  add(key: string, jobs: number): void {
+    for (let job = 0; job < jobs; job += 1)
+      this.change(key, { does: "add", value: "j", delayMs: 0 });
+  }
+
+  /** The worker takes the jobs for longer than the test runs. */
+  work(key: string, limit: number): void {
+    const claim = { ...CLAIM, limit, hasReceipts: true, deadLetter: undefined };
+    this.change(key, { ...claim, visibilityMs: 3_600_000 });
+  }
+
+  /** A job's only delivery expires, so the next claim moves the job to `to`. */
+  fail(key: string, to: string): void {
+    this.add(key, 1);
+    const claim = { ...CLAIM, limit: 1, hasReceipts: true, deadLetter: { to, maxDeliveries: 1 } };
+    this.change(key, claim);
+    this.change(key, claim);
+  }
+}
+
+type Story = (queues: Queues, minute: number) => void;
+
+/** Returns the values of each series, minute by minute. */
+async function scrapesOf(story: Story, mayRead: boolean): Promise<ReadonlyMap<string, string[]>> {
+  const queues = new Queues();
+  const scrapes = new Map<string, string[]>();
+  for (let minute = 0; minute <= MINUTES; minute += 1) {
+    Object.assign(queues.clocks, {
+      clusterTime: 60_000 * minute + 1e3,
+      wallTimeMs: 60_000 * minute,
+    });
+    story(queues, minute);
+    const sources = { queues: await queues.census.series(() => mayRead) } as Sources;
+    for (const { name, read } of QUEUE_FIGURES) {
+      const samples = read(sources, {} as ReplicaStatus) ?? [];
+      for (const [labels, value] of typeof samples === "number"
+        ? [[{}, samples] as const]
+        : samples) {
+        const pairs = Object.entries({ ...labels, job: "raft-kv" }).map(
+          ([key, text]) => `${key}="${text}"`,
+        );
+        const values = scrapes.get(`${name}{${pairs}}`) ?? new Array(minute).fill("_");
+        scrapes.set(`${name}{${pairs}}`, [...values, String(value)]);
+      }
+    }
+  }
+  return scrapes;
+}
+
+/** What happens, and the only alert that fires at the end. */
+const STORIES: Readonly<Record<string, readonly [Story, string | undefined]>> = {
+  "a queue without workers beside a busy one": [
+    (queues, minute) => {
+      if (minute === 0) queues.add("forgotten", 5);
+      queues.work("busy", 100);
+      queues.add("busy", MINUTES - minute);
+    },
+    "RaftKvQueueStuck",
+  ],
+  "a backlog that shrinks beside a queue that gets busier": [
+    (queues, minute) => {
+      if (minute === 0) queues.add("batch", 2 * MINUTES);
+      queues.work("batch", 1);
+      queues.work("busy", 100);
+      queues.add("busy", 2 * minute);
+    },
+    undefined,
+  ],
+  "an old and a new dead letter in a queue with a custom name": [
+    (queues, minute) => [1, MINUTES - 1].includes(minute) && queues.fail("mails", "failed"),
+    "RaftKvDeadLetters",
+  ],
+  "an old dead letter in a queue with a custom name": [
+    (queues, minute) => minute === 1 && queues.fail("mails", "failed"),
+    undefined,
+  ],
+  "a dead letter that was moved back to a queue without workers": [
+    (queues, minute) => {
+      if (minute === 1) queues.fail("mails", "failed");
+      if (minute === 2) queues.change("failed", { does: "move", to: "mails", limit: 1 });
+    },
+    "RaftKvQueueStuck",
+  ],
+};
+
+test("Queues raise the right alert, whether the token may read them or not", { skip }, async () => {
+  const tests = [];
+  for (const [name, [story, alertname]] of Object.entries(STORIES)) {
+    for (const mayRead of [true, false]) {
+      const scrapes = await scrapesOf(story, mayRead);
+      assert.equal([...scrapes.keys()].join().includes("queue="), mayRead, name);
+      const expr = `group by (alertname) (ALERTS{alertstate="firing"}) # ${name}, ${mayRead}`;
+      const fired =
+        alertname === undefined ? [] : [{ labels: `{alertname="${alertname}"}`, value: 1 }];
+      tests.push({
+        interval: "1m",
+        input_series: Array.from(scrapes, ([series, values]) => ({
+          series,
+          values: values.join(" "),
+        })),
+        promql_expr_test: [{ expr, eval_time: `${MINUTES}m`, exp_samples: fired }],
+      });
+    }
+  }
+  assert.equal(problemWithRules(tests), undefined);
+});
