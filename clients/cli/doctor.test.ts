@@ -38,7 +38,7 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
 
 test("Advice for a healthy cluster is printed, but is no reason for a failure", async () => {
   const { run, cluster } = commandLine();
-  for (const advised of ["legacy-errors", "late-report"]) {
+  for (const advised of ["legacy-errors", "memory", "late-report"]) {
     cluster.fault = () => said(1, [{ ...FINDING, code: advised }]);
     const [code, output] = await run("doctor");
     assert.deepEqual([code, output.includes(FINDING.advice)], [EXIT.ok, true], advised);

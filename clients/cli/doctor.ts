@@ -15,8 +15,8 @@ import { whyUnready } from "./reading.ts";
 import { shownInLines } from "./text.ts";
 
 const TIMEOUT_MS = 2_000;
-/** A healthy cluster can have these findings, so they must not fail a health check. */
-const MERE_ADVICE: readonly string[] = ["legacy-errors", "late-report"];
+/** An upgrade or a slow network brings these findings, so they must not fail a health check. */
+const MERE_ADVICE: readonly string[] = ["legacy-errors", "memory", "late-report"];
 
 /** The answer of an endpoint; without a report if it did not answer. */
 interface Answer {

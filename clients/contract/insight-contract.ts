@@ -73,6 +73,8 @@ const reportFields = {
   refusals: optional(listOf(object({ protocol: text, reason: text }))),
   /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */
   admitsAdminsByName: optional(flag),
+  /** It keeps the limits of an earlier release, which assume more than the `bytes` that it has. */
+  memoryOverestimate: optional(object({ bytes: amount })),
 } as const;
 /** The report of a node for the others. Other versions may send more or fewer fields. */
 export interface Report extends Infer<typeof reportFields> {}

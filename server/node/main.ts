@@ -9,6 +9,7 @@ import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import type { ClientIo } from "../../clients/cli/cli.ts";
+import { actualLimits, declareBytes, usableBytes } from "../platform/memory-limits.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
 import { runProgram } from "./program/run-program.ts";
@@ -34,13 +35,8 @@ async function main(typed: readonly string[]): Promise<number> {
   const [command, ...rest] = argv;
   switch (command) {
     case "join":
-    case "server": {
-      const { loadBundle } = await import("./code-cache/load-bundle.ts");
-      const path = fileURLToPath(new URL("server-process.cjs", import.meta.url));
-      const { exports, outcome } = loadBundle<ServerProcess>(path, process.env);
-      const run = command === "join" ? exports.runJoin : exports.runServer;
-      return await run(sourcesOf(rest), outcome);
-    }
+    case "server":
+      return await serve(command, sourcesOf(rest));
     case "init": {
       const { runInit } = await import("./init.ts");
       return runInit(rest, (text) => process.stdout.write(text));
@@ -89,6 +85,25 @@ async function main(typed: readonly string[]): Promise<number> {
 }
 
 /**
+ * The limits that follow from the memory are constants of the server's modules, but only those
+ * modules can read the settings. If the settings lead to another figure, they are evaluated again.
+ */
+async function serve(command: "join" | "server", sources: OptionSources): Promise<number> {
+  const { loadBundle } = await import("./code-cache/load-bundle.ts");
+  const path = fileURLToPath(new URL("server-process.cjs", import.meta.url));
+  declareBytes(usableBytes(actualLimits()));
+  const { exports, outcome, evaluate } = loadBundle<ServerProcess>(path, process.env);
+  const run = (server: ServerProcess) =>
+    (command === "join" ? server.runJoin : server.runServer)(sources, outcome);
+  let ending = await run(exports);
+  while (typeof ending !== "number") {
+    declareBytes(ending.memoryBytes);
+    ending = await run(evaluate());
+  }
+  return ending;
+}
+
+/**
  * The HTTP parser of `fetch` is WebAssembly. V8 would optimize it after the first answer, and the
  * process would wait for that at its exit, which doubles the time of a short command.
  */
@@ -99,7 +114,14 @@ function optimizeFetchLate(): void {
 }
 
 function sourcesOf(args: readonly string[]): OptionSources {
-  return { args, environment: process.env, readFile: (path) => readFileSync(path, "utf8") };
+  // A server may read its settings twice, and the file may be a pipe.
+  const texts = new Map<string, string>();
+  const readFile = (path: string): string => {
+    const text = texts.get(path) ?? readFileSync(path, "utf8");
+    texts.set(path, text);
+    return text;
+  };
+  return { args, environment: process.env, readFile };
 }
 
 /** What the client commands have of this process and of the cluster on this machine. */

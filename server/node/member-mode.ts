@@ -7,17 +7,15 @@ import { FEATURE_LEVEL_MAX, historyLimits, type KvResult, KvStateMachine } from 
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
-import { MEMORY_BYTES, memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import type { Checkpointer, ReplicatedMachine, StateImages } from "../replica/index.ts";
 import { assembleReplica, type KvParts, type ReplicaParts } from "./assemble-replica.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
-import { floorShareFor, stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
+import { floorShareFor } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
-import type { ServerConfig } from "./settings/config.ts";
 
 /**
  * Members that know this node call it at least every half second, and a handshake takes two round
@@ -43,8 +41,7 @@ interface Served {
 }
 
 export const serve: Serve = (context, storage, { openStore, engines, image }, ends) => {
-  const { config, log } = context;
-  const stateBytesMax = stateLimit(config);
+  const { config, log, stateBytesMax } = context;
   const history = historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax));
   const machine = new KvStateMachine({ history, openStore });
   log.info({ bytes: stateBytesMax }, "limit on the state (--state-bytes-max)");
@@ -119,24 +116,6 @@ function scriptPartsOf({ channels, memory, clock, log }: NodeContext): KvParts["
     workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
     log: (text) => log.info({ text }, "a script logs a warning"),
   };
-}
-
-/** Returns the limit on the state. Nodes of the cluster on the same host share its memory. */
-function stateLimit({ stateBytesMax, members, peerListen }: ServerConfig): number {
-  if (stateBytesMax !== undefined) return stateBytesMax;
-  const own = `${peerListen.host}:`;
-  const here = members.filter(({ peerAddress }) => peerAddress.startsWith(own)).length;
-  return stateBytesFor(memoryLimits(), Math.max(1, here));
-}
-
-export function warnOfDefaultStateLimit(config: ServerConfig, log: NodeContext["log"]): void {
-  if (config.stateBytesMax !== undefined) return;
-  const stateBytesMax = stateLimit(config);
-  const nodeFlags = `${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`;
-  const suitedBytes = stateBytesForHeap(stateBytesMax, MEMORY_BYTES, nodeFlags);
-  if (suitedBytes === undefined) return;
-  const advice = `if the node has only ${MEMORY_BYTES} bytes, set --state-bytes-max ${suitedBytes}`;
-  log.warn({ stateBytesMax, advice }, "the default limit on the data ignores --max-old-space-size");
 }
 
 /** Returns 48 random bits, which are never 0 and are safe as an integer. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { historyLimits } from "../kv/index.ts";
-import { memoryLimits } from "../platform/memory.ts";
+import { actualLimits } from "../platform/memory-limits.ts";
 import {
   floorShareFor,
   STATE_BYTES_MAX,
@@ -48,5 +48,5 @@ test("only a heap that was made small is a reason to warn of the default", () =>
 });
 
 test("every limit of this process is a number of bytes", () => {
-  for (const bytes of Object.values(memoryLimits())) assert.ok(bytes > 64 * 1024 * 1024);
+  for (const bytes of Object.values(actualLimits())) assert.ok(bytes > 64 * 1024 * 1024);
 });

@@ -3,7 +3,7 @@
  * Without a limit the system would end the process, at the same entry on all nodes and again at
  * each start. The JavaScript heap sets none: records stand outside it, so a small heap only warns.
  */
-import type { MemoryLimits } from "../platform/memory.ts";
+import type { MemoryLimits } from "../platform/memory-limits.ts";
 
 /** Half of the maximum of the store, because garbage and old versions need the rest. */
 export const STATE_BYTES_MAX = 8 * 1024 ** 3;
@@ -21,7 +21,7 @@ export const STATE_SHARE = 0.3;
  * `nodes` is the number of nodes on this machine, which share its memory and that of their
  * container.
  */
-export function stateBytesFor(limits: MemoryLimits, nodes: number): number {
+export function stateBytesFor(limits: Omit<MemoryLimits, "heap">, nodes: number): number {
   const own = Math.min(limits.process, limits.machine) / nodes;
   return Math.min(Math.floor(own * STATE_SHARE), STATE_BYTES_MAX);
 }

@@ -20,6 +20,8 @@ export type Close = (done: () => void) => void;
 /** The settings and dependencies that all modes of a process share. */
 export interface NodeContext {
   readonly config: ServerConfig;
+  /** The setting, or its default for this node's memory. */
+  readonly stateBytesMax: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;

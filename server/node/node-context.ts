@@ -36,9 +36,10 @@ export function nodeContext(
   config: ServerConfig,
   directory: string,
   surroundings: Surroundings,
-  { insight, channels, memory }: Pick<NodeContext, "insight" | "channels" | "memory">,
+  parts: Pick<NodeContext, "insight" | "channels" | "memory" | "stateBytesMax">,
 ): NodeContext {
   const { log, fail, removed = () => {}, serve: own = serve, hasClientPort = true } = surroundings;
+  const { insight } = parts;
   const clock = new SystemClock(insight.timerFired);
   const { id: nodeId, clusterId, members, segmentBytes } = config;
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
@@ -68,9 +69,7 @@ export function nodeContext(
     log,
     fail,
     removed,
-    insight,
-    channels,
-    memory,
+    ...parts,
   };
 }
 

@@ -24,6 +24,7 @@ import {
   shrinkAfterStart,
 } from "./garbage.ts";
 import { distrustImage } from "./image-file.ts";
+import { planMemory } from "./memory-plan.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -35,12 +36,15 @@ import { readVersion } from "./version.ts";
 /** A second signal, or this long after the time for a hand-over, ends the process without grace. */
 const STOP_PATIENCE_MS = 6_300;
 
+/** An exit code, or the memory that the modules must be evaluated for before the node can start. */
+type Ending = number | { readonly memoryBytes: number };
+
 /** `raft-kv join`: the first argument says who this node is, and in which cluster. */
-export function runJoin(sources: OptionSources, codeCache: CacheOutcome): Promise<number> {
+export function runJoin(sources: OptionSources, codeCache: CacheOutcome): Promise<Ending> {
   return runServer({ ...sources, args: joinArguments(sources.args) }, codeCache);
 }
 
-export async function runServer(sources: OptionSources, codeCache: CacheOutcome): Promise<number> {
+export async function runServer(sources: OptionSources, codeCache: CacheOutcome): Promise<Ending> {
   if (asksForHelp(sources.args)) {
     process.stdout.write(serverHelp());
     return 0;
@@ -53,6 +57,11 @@ export async function runServer(sources: OptionSources, codeCache: CacheOutcome)
     process.stderr.write(`${error.message}\n`);
     return error.exitCode;
   }
+  const { bytes: memoryBytes } = planMemory(config);
+  return memoryBytes === MEMORY_BYTES ? await runNode(config, codeCache) : { memoryBytes };
+}
+
+async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<number> {
   const log = createLogger({
     level: config.logLevel,
     format: config.logFormat,

@@ -21,7 +21,8 @@ import { completion } from "./completion.ts";
 import { takeDataDirectory } from "./data-directory.ts";
 import { Discovering } from "./discovering.ts";
 import { withStore } from "./kept-state.ts";
-import { GRACE_MS, warnOfDefaultStateLimit } from "./member-mode.ts";
+import { GRACE_MS } from "./member-mode.ts";
+import { isNew, markAsNew, planMemory, warnOfMemory } from "./memory-plan.ts";
 import type { NodeContext } from "./mode.ts";
 import { Modes } from "./modes.ts";
 import { nodeContext, type Surroundings } from "./node-context.ts";
@@ -59,14 +60,17 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   for (const problem of config.warnings) {
     log.warn({ problem }, "a setting has another effect than given");
   }
-  warnOfDefaultStateLimit(config, log);
+  const plan = planMemory(config);
+  warnOfMemory(config, plan, log);
+  const wasNew = isNew(directory) && !config.survivor;
   const channels = new Channels(clock);
   const memory = new MemoryAccount(clock);
-  const connected = { insight, channels, memory };
+  const connected = { insight, channels, memory, stateBytesMax: plan.stateBytesMax };
   const discovering = new Discovering();
   const own = nodeContext(config, directory, { ...given, log }, connected);
   const context = calledBack(discovering.prepare(own));
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
+  if (wasNew) markAsNew(directory);
 
   const modes = new Modes(context);
   context.closeIfStartFails((done) => modes.close(done));
@@ -85,6 +89,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   insight.start({
     gateway,
     memory,
+    memoryOverestimate: plan.overestimate,
     certificateEndsAt: () => clients.certificateEndsAt,
     etcdWatches: () => clients.etcdWatches,
     connections: () => clients.connections,

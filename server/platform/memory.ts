@@ -2,40 +2,14 @@
  * The memory of this process, and the limits that follow from it (docs/design/large.md). They
  * govern what a node admits and how fast, never what an entry of the log does.
  */
-import { totalmem } from "node:os";
-import { getHeapStatistics } from "node:v8";
 import { REPLY_BYTES_MAX } from "./limits.ts";
+import { declaredBytes, reportedLimits, SMALLEST_BYTES, usableBytes } from "./memory-limits.ts";
 
 const MIB = 1024 * 1024;
-/** Less is not supported (docs/sizing.md), and lower limits would refuse ordinary commands. */
-const SMALLEST_BYTES = 512 * MIB;
 /** With so much memory, a node has all limits in full. */
 const AMPLE_BYTES = 2048 * MIB;
-/** The limit of the heap includes a young generation, which this rounds away. */
-const HEAP_STEP_BYTES = 128 * MIB;
 
-/** In bytes; infinite without a limit. */
-export interface MemoryLimits {
-  /** The limit of the container for this process. */
-  readonly process: number;
-  readonly machine: number;
-}
-
-export function memoryLimits(): MemoryLimits {
-  const constrained = process.constrainedMemory();
-  return {
-    process: constrained > 0 ? constrained : Number.POSITIVE_INFINITY,
-    machine: totalmem(),
-  };
-}
-
-/** Node.js gives the heap half of a container, so a smaller heap counts as a smaller container. */
-export function usableBytes(limits: MemoryLimits, heapBytesMax: number): number {
-  const ofHeap = 2 * HEAP_STEP_BYTES * Math.floor(heapBytesMax / HEAP_STEP_BYTES);
-  return Math.max(SMALLEST_BYTES, Math.min(limits.process, limits.machine, ofHeap));
-}
-
-export const MEMORY_BYTES = usableBytes(memoryLimits(), getHeapStatistics().heap_size_limit);
+export const MEMORY_BYTES = declaredBytes() ?? usableBytes(reportedLimits());
 
 /** Returns a limit in proportion to the memory: in full from 2 GiB on, a quarter with 512 MiB. */
 export function scaled(most: number, memoryBytes = MEMORY_BYTES): number {

@@ -65,6 +65,7 @@ test("each alert and each finding is caused on real nodes by a test", () => {
   const tests = [
     "e2e/troubles.e2e.test.ts",
     "e2e/lagging.e2e.test.ts",
+    "e2e/memory-limit.e2e.test.ts",
     "support/upgrade/there-and-back.ts",
     "../releases/releases.e2e.test.ts",
   ].map((path) => readFileSync(new URL(`../real/${path}`, import.meta.url), "utf8"));

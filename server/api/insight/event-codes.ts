@@ -50,6 +50,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["limits on the connections", "connection-limits"],
   ["a setting has another effect", "setting"],
   ["the default limit on the data ignores", "data-limit-default"],
+  ["the limits of an earlier release assume", "memory-overestimated"],
   ["opening the data directory", "data-directory"],
   ["the setting of the data directory is overridden", "data-overridden"],
   ["waiting for the lock of the data directory", "lock-awaited"],

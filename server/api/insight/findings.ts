@@ -136,6 +136,13 @@ const RULES: readonly Rule[] = [
       }
     );
   },
+  ({ id }, { memoryOverestimate, stateBytes = 0 }) =>
+    memoryOverestimate !== undefined && {
+      level: "warning",
+      code: "memory",
+      text: `Node ${id} keeps the limits of an earlier release, which assume more memory than it has, so the system may end it.`,
+      advice: `Give it more memory, or run: raft-kv server … --memory-bytes ${memoryOverestimate.bytes}. Without --state-bytes-max, that may shorten the history, and limits the state, now ${stateBytes} bytes, to 30 % of this figure.`,
+    },
   ({ id }, { openFiles = 0, openFilesMax = 1 }) =>
     openFiles > NEAR * openFilesMax && {
       level: "warning",

@@ -52,6 +52,7 @@ export interface Served extends Pick<Sources, "connections" | "memory"> {
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;
+  readonly memoryOverestimate?: Report["memoryOverestimate"];
   /** Where clients of etcd find this node. */
   readonly etcdUrl: () => string | undefined;
 }
@@ -224,7 +225,8 @@ export class Insight {
     return this.#served === undefined ? "" : JSON.stringify(this.#report(this.#served));
   }
 
-  #report({ gateway, certificateEndsAt, etcdUrl, admitsAdminsByName }: Served): Report {
+  #report(served: Served): Report {
+    const { gateway, certificateEndsAt, etcdUrl, admitsAdminsByName, memoryOverestimate } = served;
     const status = gateway.status();
     const { holdings, members, nodeId } = status;
     const { version, electionTimeoutMs, openFilesMax } = this.#options;
@@ -265,6 +267,7 @@ export class Insight {
       hasDamagedFiles: status.hasDamagedFiles,
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
+      memoryOverestimate,
     };
   }
 

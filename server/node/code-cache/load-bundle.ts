@@ -16,6 +16,8 @@ export type CacheOutcome =
 export interface LoadedBundle<Exports> {
   readonly exports: Exports;
   readonly outcome: CacheOutcome;
+  /** Evaluates the compiled bundle once more, and returns the new exports. */
+  readonly evaluate: () => Exports;
 }
 
 type OpenCache =
@@ -35,9 +37,17 @@ export function loadBundle<Exports>(
   const cache = openCache(source, environment);
   const text = `${WRAPPER}${source.toString()}\n})`;
   const script = new Script(text, { filename: path, cachedData: cache.code });
-  const module = { exports: {} };
-  script.runInThisContext()(module.exports, createRequire(path), module, path, dirname(path));
-  return { exports: module.exports as Exports, outcome: keep(script, cache) };
+  const evaluate = evaluator<Exports>(script, path);
+  return { exports: evaluate(), outcome: keep(script, cache), evaluate };
+}
+
+/** A closure in `loadBundle` would keep the source and the cache's entry in memory. */
+function evaluator<Exports>(script: Script, path: string): () => Exports {
+  return () => {
+    const module = { exports: {} };
+    script.runInThisContext()(module.exports, createRequire(path), module, path, dirname(path));
+    return module.exports as Exports;
+  };
 }
 
 function openCache(source: Uint8Array, environment: NodeJS.ProcessEnv): OpenCache {

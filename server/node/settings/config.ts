@@ -272,6 +272,11 @@ export const serverSchema = z.strictObject({
     description:
       "The limit for all keys and values, plus 256 bytes per key. Beyond it, only deletes succeed. Below 128MiB, it also shortens the history. Default: 30 % of the memory available to the node.",
   }),
+  memoryBytes: byteCount(MIB, ENGINE_BYTES_MAX).optional().meta({
+    title: "BYTES",
+    description:
+      "The node's memory, if it cannot see its limit. Default: that of its cgroups or its machine.",
+  }),
   maxConnections: integer(1, 65_536)
     .optional()
     .meta({
