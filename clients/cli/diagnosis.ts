@@ -5,6 +5,7 @@
 import type { ClientClock } from "../clock.ts";
 import { CLUSTER_HEADER } from "../contract.ts";
 import type { Fetch, FetchResponse } from "../transport/http-try.ts";
+import { proxyAdvice } from "../transport/proxy-answers.ts";
 
 const TIMEOUT_MS = 1_000;
 /** The peer port sends this header with every refusal. */
@@ -75,12 +76,15 @@ async function explain(endpoint: string, found: Found | undefined, ports: Diagno
     : (explainCertificate(endpoint, found) ?? (await explainFailure(endpoint, found.code, ports)));
 }
 
-function explainResponse(endpoint: string, { headers }: FetchResponse, text: string) {
+function explainResponse(endpoint: string, { headers, status }: FetchResponse, text: string) {
   if (headers.get(CLUSTER_HEADER) !== null) return undefined;
   if (headers.get(PEER_REFUSAL_HEADER) !== null) {
     return `${endpoint} is the peer port of a node; clients use another port`;
   }
   if (WANTS_TLS.test(text)) return speaksTls(endpoint);
+  if (status >= 502 && status <= 504) {
+    return `${endpoint} answers with status ${status}, and not as a node${proxyAdvice(status)}`;
+  }
   const server = headers.get("server");
   return `${endpoint} is not a raft-kv node${server === null ? "" : `, but ${server}`}`;
 }

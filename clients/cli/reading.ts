@@ -129,6 +129,10 @@ async function* first(limit: number, lines: AsyncIterable<string>) {
   }
 }
 
+const WATCH_BEGINS_MS = 10_000;
+const NOT_BEGUN =
+  "The watch has not begun; still trying. Check the nodes. Behind a proxy, turn off its buffering (nginx: proxy_buffering off).";
+
 export async function watch(context: Context, [typed]: readonly string[], values: Values) {
   const { client, io, isJson, signal } = context;
   if (values.key && typed === undefined) throw new UsageError("which key?");
@@ -142,11 +146,20 @@ export async function watch(context: Context, [typed]: readonly string[], values
   const limit = wholeNumber("limit", values.limit) ?? Number.POSITIVE_INFINITY;
   let count = 0;
   if (limit === 0) return EXIT.ok;
-  for await (const event of client.watch(options)) {
-    const lines = isJson ? jsonEvent(event) : eventLines(event);
-    if (lines.length > 0) await write(io.stdout, `${lines.join("\n")}\n`);
-    if (event.kind === "change") count += event.changes.length;
-    if (count >= limit) break;
+  // The client tries for ever, so it reports no error.
+  const cancelHint = context.ports.clock.after(WATCH_BEGINS_MS, () => {
+    if (!isJson) void say(io, NOT_BEGUN);
+  });
+  try {
+    for await (const event of client.watch(options)) {
+      cancelHint();
+      const lines = isJson ? jsonEvent(event) : eventLines(event);
+      if (lines.length > 0) await write(io.stdout, `${lines.join("\n")}\n`);
+      if (event.kind === "change") count += event.changes.length;
+      if (count >= limit) break;
+    }
+  } finally {
+    cancelHint();
   }
   return EXIT.ok;
 }

@@ -19,6 +19,7 @@ import {
 } from "../contract.ts";
 import { onAbort } from "./aborts.ts";
 import type { Operation } from "./operation.ts";
+import { isTooLarge, proxyAdvice } from "./proxy-answers.ts";
 import { retryAfterMs } from "./retry.ts";
 
 /** The part of the global `fetch` that is used. */
@@ -224,9 +225,10 @@ function readRefusal(response: FetchResponse, cluster: string | undefined, body:
     body,
   } as const;
   if (!errorBodySchema.accepts(body)) {
-    const message = `HTTP status ${status} without an error code that this client knows`;
-    // A node may have received the request before, whoever wrote this answer.
-    return { ...common, code: "unrecognized", message, outcome: "unknown", leader: undefined };
+    const message = `HTTP status ${status} without an error code that this client knows${proxyAdvice(status)}`;
+    // Otherwise a node may have received the request before, whoever wrote this answer.
+    const outcome = isTooLarge(status) ? "not_applied" : "unknown";
+    return { ...common, code: "unrecognized", message, outcome, leader: undefined };
   }
   const { code, message, outcome, leader } = body.error;
   if (isErrorCode(code)) return { ...common, code, message, outcome, leader };

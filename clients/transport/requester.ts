@@ -24,6 +24,7 @@ import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
 import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
 import { NodeWatch } from "./node-watch.ts";
 import type { Operation } from "./operation.ts";
+import { proxyAdvice } from "./proxy-answers.ts";
 import { backoffMs, type RetryPolicy } from "./retry.ts";
 
 export interface Request extends Repeatability {
@@ -228,7 +229,7 @@ export class Requester {
     if (this.#cluster.admits(endpoint, cluster, status !== UNAVAILABLE)) return result;
     const who =
       cluster === undefined
-        ? "a server that is not raft-kv"
+        ? `a server that is not raft-kv${proxyAdvice(status)}`
         : `a node of another cluster, ${cluster}, than ${this.#cluster.id}, which answered first: raft-kv doctor compares the addresses`;
     const message = `the answer with HTTP status ${status} comes from ${who}`;
     // A proxy may have lost the answer of a node.

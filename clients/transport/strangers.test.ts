@@ -100,6 +100,41 @@ test("a proxy that has lost its node is asked again until the deadline", async (
   assert.ok(h.clock.now() > 2_500);
 });
 
+for (const session of [true, false]) {
+  const how = session ? "in a session" : "without a session";
+  test(`A write ${how} that is too large for a proxy is not applied`, async () => {
+    for (const [status, advice] of [
+      [413, /client_max_body_size/u],
+      [414, /large_client_header_buffers/u],
+      [431, /large_client_header_buffers/u],
+    ] as const) {
+      const h = surveyedHarness({ session });
+      await h.clock.settle(h.client.put("a", "1"));
+      h.cluster.fault = ({ method }) => (method === "PUT" ? { ...PORTAL, status } : undefined);
+      const error = await h.clock.settle(rejection(h.client.put("a", "2")));
+      assert.ok(error instanceof UnexpectedResponseError);
+      assert.deepEqual([error.outcome, error.status], ["not_applied", status]);
+      assert.match(error.message, advice);
+    }
+  });
+}
+
+test("A proxy's timeout leaves a write unknown, also if the next try is too large", async () => {
+  for (const [next, advice] of [
+    [504, /proxy_read_timeout/u],
+    [413, /client_max_body_size/u],
+  ] as const) {
+    const h = surveyedHarness({ timeoutMs: 3_000 });
+    const statuses = [504];
+    h.cluster.fault = ({ method }) =>
+      method === "PUT" ? { ...PORTAL, status: statuses.pop() ?? next } : undefined;
+    const error = await h.clock.settle(rejection(h.client.put("a", "1")));
+    assert.ok(error instanceof KvClientError);
+    assert.equal(error.outcome, "unknown");
+    assert.match(error.message, advice);
+  }
+});
+
 test("a proxy is left alone for as long as it asks for when it is asked too much", async () => {
   const h = surveyedHarness();
   const headers = { "retry-after": "2" };

@@ -25,6 +25,7 @@ const USE = [
 const RUN = [
   "three-machines",
   "kubernetes",
+  "proxies",
   "sizing",
   "operations",
   "backup",

@@ -6,6 +6,7 @@ import { escaped, keyOf, shown, typed, unescaped } from "../../ui/dashboard/byte
 import { messageOf } from "../../ui/dashboard/event-stream.ts";
 import { diffOf } from "../../ui/dashboard/keys/diff.ts";
 import { laidOut } from "../../ui/dashboard/keys/json-layout.ts";
+import { proxyError } from "../../ui/dashboard/proxy.ts";
 import { keysHash, routeOf } from "../../ui/dashboard/route.ts";
 import { momentText, nearest, tableRows } from "../../ui/dashboard/trend-figures.ts";
 import { ifItFails, verdictOf } from "../../ui/dashboard/verdict.ts";
@@ -167,6 +168,12 @@ function clusterOf(voters: number, votersHeard: number, leaderId: number | null)
     lastEventId: 0,
   };
 }
+
+test("A write that a proxy has refused was not done, but one that it has lost may have been", () => {
+  const outcomes = [413, 502, 504].map((status) => proxyError(status, "PUT").outcome);
+  assert.deepEqual(outcomes, ["not_applied", "unknown", "unknown"]);
+  assert.match(proxyError(413, "PUT").message, /client_max_body_size/u);
+});
 
 test("the verdict says who may fail, and never guesses", () => {
   const world = { trend: [], events: [], heardMs: 0, isLost: false, refusal: undefined };

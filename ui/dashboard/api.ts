@@ -3,6 +3,8 @@
  * outcome of a write is never guessed.
  */
 
+import { proxyError } from "./proxy.ts";
+
 const TOKEN = "raft-kv token";
 
 export interface Answered {
@@ -52,7 +54,7 @@ export async function call(path: string, options: CallOptions = {}): Promise<Ans
       ...(body === undefined ? {} : { body }),
       ...(signal === undefined ? {} : { signal }),
     });
-    return response.ok ? { kind: "answered", response } : await refusalOf(response);
+    return response.ok ? { kind: "answered", response } : await refusalOf(response, method);
   } catch (error) {
     if (signal?.aborted !== true) return unreachable(method);
     throw error;
@@ -95,11 +97,11 @@ export function outcomeText({ outcome, message }: Refused): string {
   return outcome === "applied" ? `${message} It was written.` : `${message} Nothing was written.`;
 }
 
-async function refusalOf(response: Response): Promise<Refused> {
+async function refusalOf(response: Response, method: string): Promise<Refused> {
   const { status } = response;
   if (status === 401) signals.dispatchEvent(new Event(UNAUTHENTICATED));
   const body: unknown = await response.json().catch(() => undefined);
-  const { error, current } = Object(body);
+  const { error = proxyError(status, method), current } = Object(body);
   const {
     code = `HTTP ${status}`,
     message = "The node refused.",

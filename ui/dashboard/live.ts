@@ -61,8 +61,9 @@ export class Live {
         this.#lose(cluster.text);
         return;
       }
-      // A restarted node counts its events from the beginning.
-      const known = uptimeOf(cluster) < uptimeOf(last.cluster) ? [] : last.events;
+      // A restarted node counts its events from the beginning, and a proxy may choose another node.
+      const isSame = cluster.nodeId === last.cluster?.nodeId;
+      const known = isSame && uptimeOf(cluster) >= uptimeOf(last.cluster) ? last.events : [];
       const newest = await this.#newest(cluster, known, signal);
       if (newest instanceof Refusal) this.#lose(newest.text);
       else this.#take(cluster, newest);

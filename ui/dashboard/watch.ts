@@ -9,6 +9,7 @@ import { call } from "./api.ts";
 import { type ByteString, escaped, keyOf, shown, typed } from "./bytes.ts";
 import { after, every } from "./clock.ts";
 import { messagesOf } from "./event-stream.ts";
+import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
 import { keysHash, watchHash } from "./route.ts";
 import { type Place, streamWhileSeen } from "./seen.ts";
 import { clockTime, grouped } from "./words.ts";
@@ -17,6 +18,8 @@ const KEPT = 500;
 const DRAW_MS = 200;
 const DRAWN = 40;
 const AGAIN_MS = 1_000;
+/** A node sends its first event at once. */
+const BEGINS_MS = 5_000;
 const SHOWN_CHARACTERS = 200;
 
 interface Change {
@@ -125,6 +128,7 @@ async function follow(
   take: (changes: readonly Change[]) => void,
 ): Promise<void> {
   while (!signal.aborted) {
+    const cancelHint = after(BEGINS_MS, () => say(BUFFERED_WATCH));
     try {
       const from = place.last === "" ? "" : `&from=${place.last}`;
       const answer = await call(`v1/watch?prefix=${escaped(prefix)}${from}`, { signal });
@@ -133,16 +137,20 @@ async function follow(
         // The changes since then are no longer kept.
         if (answer.status === 410) place.last = "";
       } else if (answer.response.body !== null) {
-        say("Watching.");
+        let hasBegun = false;
         for await (const { event, id, data } of messagesOf(answer.response.body)) {
+          cancelHint();
+          if (!hasBegun) say("Watching.");
+          hasBegun = true;
           if (/^\d+$/u.test(id)) place.last = id;
           if (event === "change") take(changesOf(JSON.parse(data)));
         }
-        say("The connection was lost. Continuing after the last change.");
+        say(CUT_WATCH);
       }
     } catch {
-      if (!signal.aborted) say("The connection was lost. Continuing after the last change.");
+      if (!signal.aborted) say(CUT_WATCH);
     }
+    cancelHint();
     if (!signal.aborted) await new Promise<void>((next) => void after(AGAIN_MS, next));
   }
 }

@@ -59,7 +59,7 @@ export class SiteCheck {
       return undefined;
     }
     const message =
-      "Pages of other web sites may not write here; --allowed-origins adds exceptions.";
+      "Pages of other web sites may not write here; --allowed-origins adds exceptions. A proxy must pass on the Host header with its port (nginx: proxy_set_header Host $http_host).";
     return new RequestRefusal("FORBIDDEN", message);
   }
 }
