@@ -28,7 +28,7 @@ test("readable keys stay readable", () => {
 });
 
 test("a key whose segments a URL would drop or resolve goes into the query", () => {
-  for (const key of [".", "..", "a/../b", "./a", "a/.", "/a", "a/", "a//b", "/", "//"]) {
+  for (const key of [".", "..", "a/../b", "./a", "a/.", "/a", "a/", "a//b", "/", "//", "a\0"]) {
     assert.match(keyPath(key), /^\/v1\/kv\?key=/, key);
   }
   for (const key of ["...", ".a", "a..", "%2e%2e", "a/%2E/b", "\\..\\"]) {

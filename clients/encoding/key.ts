@@ -1,8 +1,8 @@
 /**
  * Keys in URLs. A key has any 1 to 16,384 bytes, which must arrive unchanged although programs on
  * the way may normalise paths. So every byte that is not unreserved (RFC 3986, section 2.3) is
- * percent-encoded, except the slash. If a URL would drop or resolve a segment of the key, the key
- * is sent in the query instead.
+ * percent-encoded, except the slash. If a URL would drop or resolve a segment of the key, or a
+ * proxy would refuse its zero byte, the key is sent in the query instead.
  */
 
 import { API_PREFIX, LIMITS } from "../contract.ts";
@@ -37,7 +37,7 @@ export function keyPath(key: Key): string {
   }
   const encoded = percentEncode(bytes);
   const segments = encoded.split("%2F");
-  const isFragile = segments.some((segment) => /^\.{0,2}$/.test(segment));
+  const isFragile = segments.some((segment) => /^\.{0,2}$|%00/.test(segment));
   return isFragile ? `${KV_PATH}?key=${encoded}` : `${KV_PATH}/${segments.join("/")}`;
 }
 

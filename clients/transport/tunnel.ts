@@ -1,22 +1,38 @@
-/** Sends a request whose URL is too long for nodes and proxies with that URL in its body. */
+/**
+ * Sends a request with its URL in its body, if the URL is too long for nodes and proxies, or if a
+ * proxy could change the name in its path (docs/design/long-keys.md).
+ */
 import { API_PREFIX, LIMITS, TUNNEL_PATH } from "../contract.ts";
 import type { Fetch } from "./http-try.ts";
 
 /** Leaves room for a database, and for the rest of the request line, which proxies count, too. */
 const TARGET_BYTES_MAX = LIMITS.urlBytesMax - 32;
+/**
+ * A proxy may decode `%2F`, and then drop an empty segment, resolve `.` and `..`, or turn the end
+ * of a name into an action. It may also refuse `%00`.
+ */
+const FRAGILE =
+  /^[^?]*(?:(?:[^:]\/|%2F)(?:\.{0,2}(?:\/|%2F)|\.\.?(?:\?|$))|%2F(?:ack|claim|renew)?(?:\?|$)|%00)/u;
+const NOT_FOUND = 404;
 
 /** `endpoints` are the configured ones, which may have a path. A leader's address has none. */
 export function withTunnel(fetch: Fetch, endpoints: readonly string[]): Fetch {
   return (url, init) => {
-    if (url.length <= TARGET_BYTES_MAX) return fetch(url, init);
+    if (url.length <= TARGET_BYTES_MAX && !FRAGILE.test(url)) return fetch(url, init);
     const pathAt = url.indexOf("/", url.indexOf("//") + 2);
-    if (url.length - pathAt <= TARGET_BYTES_MAX) return fetch(url, init);
     const endpoint =
       endpoints.find((one) => url.startsWith(`${one}${API_PREFIX}/`)) ?? url.slice(0, pathAt);
-    const line = `${init.method} ${url.slice(endpoint.length)}\n`;
+    const target = url.slice(endpoint.length);
+    const isLong = url.length - pathAt > TARGET_BYTES_MAX;
+    if (!isLong && !FRAGILE.test(target)) return fetch(url, init);
+    const line = `${init.method} ${target}\n`;
     const { body: own } = init;
     const body = own === null || typeof own === "string" ? line + (own ?? "") : joined(line, own);
-    return fetch(endpoint + TUNNEL_PATH, { ...init, method: "POST", body });
+    return fetch(endpoint + TUNNEL_PATH, { ...init, method: "POST", body }).then(async (answer) => {
+      if (isLong || answer.status !== NOT_FOUND) return answer;
+      const { withoutTunnel } = await import("./without-tunnel.ts");
+      return withoutTunnel(fetch, { endpoint, target, init }, answer);
+    });
   };
 }
 

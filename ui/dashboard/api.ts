@@ -33,6 +33,8 @@ export interface CallOptions {
 
 /** A longer URL is sent in a body. Nodes and proxies take 8 KiB, with the prefix of this page. */
 const URL_BYTES_MAX = 7 * 1_024;
+/** So is a name with a slash, a dot or a zero byte, which a browser or a proxy may change. */
+const FRAGILE = /^[^?]*%(?:2F|2E|00)/u;
 
 /** Also the name of the event after which the page asks for a token. */
 export const UNAUTHENTICATED = "unauthenticated";
@@ -41,7 +43,7 @@ export const signals = new EventTarget();
 /** `path` is relative to the address of this page, which may be below a prefix. */
 export async function call(path: string, options: CallOptions = {}): Promise<Answered | Refused> {
   const { method = "GET", headers = {}, body, signal } = options;
-  if (path.length > URL_BYTES_MAX) {
+  if (path.length > URL_BYTES_MAX || FRAGILE.test(path)) {
     const inner = new Blob([`${method} /${path}\n`, await new Response(body).blob()]);
     return call("v1/tunnel", { ...options, method: "POST", body: inner });
   }

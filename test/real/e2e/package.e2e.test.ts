@@ -17,7 +17,7 @@ import { snippetsOf, withoutTypes } from "../support/snippets.ts";
 /**
  * A tenth of this keeps programs working that were written for earlier releases (test/releases).
  */
-const CLIENT_BYTES_MAX = 28_200;
+const CLIENT_BYTES_MAX = 28_400;
 
 /**
  * Returns the compressed size of what a page loads at first, without the files that are imported on

@@ -15,7 +15,7 @@ export function tunnelRoutes(api: Hono<Env>): Resource {
       method: "POST",
       path: TUNNEL_PATH,
       id: "tunnel",
-      summary: "Send a request whose URL is too long: its method and URL, a line feed, its body",
+      summary: "Send a URL that is too long or must not change: method and URL, a line feed, body",
       right: "token",
       query: z.object({
         db: QUERY.db,
