@@ -103,6 +103,8 @@ export interface PutOptions extends WriteOptions {
   readonly ttl?: Duration | undefined;
   /** Deletes the key with this lease, which is a result of `kv.lease` or its id. */
   readonly lease?: { readonly id: number } | undefined;
+  /** Keeps the key's expiry or lease, which a write otherwise removes. */
+  readonly keepExpiry?: boolean | undefined;
 }
 
 /** At most one of these conditions. */
@@ -173,7 +175,10 @@ export interface Range {
 /** The new content of a key: a value, null to delete it, or undefined to leave it unchanged. */
 export type Change = Value | null | undefined;
 
-export interface UpdateOptions extends GuardedOptions, Pick<PutOptions, "type" | "ttlMs" | "ttl"> {}
+export interface UpdateOptions extends GuardedOptions, Pick<PutOptions, "type" | "ttlMs" | "ttl"> {
+  /** Keeps the expiry or the lease of an existing key. A `ttl` then applies only to a new key. */
+  readonly keepExpiry?: boolean | undefined;
+}
 
 /** To delete every key, `all` is needed, because an empty prefix is probably a mistake. */
 export interface RangeToDelete extends Range {
@@ -348,7 +353,7 @@ export interface RedriveOptions extends CallOptions {
 }
 
 export interface ListJobsOptions extends CallOptions {
-  /** The maximum number of jobs; 100 by default. Only a list of dead letters can be longer. */
+  /** The maximum number of jobs; 100 by default. A longer list is read in pages. */
   readonly limit?: number | undefined;
 }
 

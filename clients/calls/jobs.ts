@@ -19,6 +19,10 @@ export interface ListedJob<Value> extends Job<Value | string | Uint8Array> {
   readonly type: "json" | "text" | "binary";
   /** Set if the value has more than 4 KiB. Then `value` is its beginning, as text or bytes. */
   readonly wholeBytes?: number | undefined;
+  /** The time until a delayed job is due. */
+  readonly dueInMs?: number | undefined;
+  /** The time until the claim of a claimed job ends. A job from `claim` has no deadline. */
+  readonly expiresInMs?: number | undefined;
 }
 
 /** The methods reject with CLAIM_LOST once the job is gone or another worker has it. */

@@ -58,13 +58,15 @@ export async function listJobs<Value>(
 ): Promise<readonly ListedJob<Value>[]> {
   CALL.check(options);
   const jobs: ListedJob<Value>[] = [];
+  let cursor: string | undefined;
   for (;;) {
-    const left = limit - jobs.length;
     const path = jobsPath(queue, "list", [
       ["state", state],
       ["deadLetter", queue.deadLetter],
-      ["after", jobs.at(-1)?.id],
-      ["limit", decimal(state === "dead" ? Math.min(left, LIMITS.jobsMax) : left)],
+      // Nodes up to release 0.5.0 have no cursors. They continue only a list of dead letters, and
+      // refuse to continue any other.
+      state === "dead" || cursor === undefined ? ["after", jobs.at(-1)?.id] : ["cursor", cursor],
+      ["limit", decimal(Math.min(limit - jobs.length, LIMITS.jobsMax))],
     ]);
     const page = decode(jobListSchema, (await queue.caller.read({ path }, options))?.body);
     for (const { value, ...job } of page.jobs)
@@ -72,7 +74,9 @@ export async function listJobs<Value>(
         ...job,
         value: (job.type === "binary" ? fromBase64(String(value)) : value) as Value,
       });
-    if (!page.more || state !== "dead" || jobs.length >= limit) return jobs;
+    ({ cursor } = page);
+    const isOnlyPage = cursor === undefined && state !== "dead" && limit <= LIMITS.jobsMax;
+    if (!page.more || isOnlyPage || jobs.length >= limit) return jobs;
   }
 }
 

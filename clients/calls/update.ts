@@ -47,10 +47,15 @@ export async function update(
     const result =
       value === null
         ? await kv.delete(key, { ...rest, ...condition })
-        : await kv.put(key, value, { ...options, ...rest, ...condition });
+        : await kv.put(key, value, { ...optionsFor(entry, options), ...rest, ...condition });
     if (result.ok) return { done: result };
     if (result.omitted !== undefined) await requireNoCollection(caller, key, rest);
     return undefined;
   });
   return done;
+}
+
+function optionsFor(entry: Entry | undefined, options: UpdateOptions): UpdateOptions {
+  if (entry === undefined) return { ...options, keepExpiry: undefined };
+  return options.keepExpiry ? { ...options, ttl: undefined, ttlMs: undefined } : options;
 }

@@ -311,7 +311,7 @@ export const COMMANDS = {
     about:
       "Prints the numbers of waiting, delayed, claimed and dead jobs, and how long the oldest has been waiting: of one queue, or of all that the token may read.",
     options: {
-      jobs: "show the first jobs that are waiting, delayed, claimed or dead",
+      jobs: "show the jobs that are waiting, delayed, claimed or dead",
       limit: "show at most N jobs (default: 100)",
       redrive: "move the dead letters back to the queue, and print their number",
       id: "move only this dead letter back; can be repeated",

@@ -1,6 +1,6 @@
 /** The command that lists queues, counts and shows their jobs, and moves dead letters back. */
 import type { ListedJob } from "../calls/jobs.ts";
-import { JOB_STATES } from "../contract.ts";
+import { JOB_STATES, type JobState } from "../contract.ts";
 import { toBase64 } from "../encoding/request-json.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, EXIT } from "./context.ts";
@@ -9,6 +9,12 @@ import { write } from "./output.ts";
 import { shownJson } from "./text.ts";
 
 const OF_ONE_QUEUE = ["redrive", "id", "jobs", "limit", "dead-letter"] as const;
+const TIME_HEADS: Readonly<Record<JobState, readonly string[]>> = {
+  waiting: [],
+  delayed: ["DUE IN"],
+  claimed: ["ENDS IN"],
+  dead: [],
+};
 
 export async function queue(
   context: Context,
@@ -46,7 +52,7 @@ async function oneQueue(
   const state = JOB_STATES.find((each) => each === values.jobs);
   if (state !== undefined) {
     const listed = await jobs.list(state, { limit: wholeNumber("limit", values.limit), signal });
-    return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state === "dead");
+    return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state);
   }
   const figures = values.redrive
     ? { moved: await jobs.redrive({ ids: values.id, signal }) }
@@ -62,14 +68,24 @@ function jsonJob({ value, ...job }: ListedJob<unknown>): string {
   return `${jsonLine(job).slice(0, -1)},"value":${json}}`;
 }
 
-function jobsTable(jobs: readonly ListedJob<unknown>[], isDead: boolean): string {
-  const rows = jobs.map(({ id, deliveries, failure, value }) => [
+function jobsTable(jobs: readonly ListedJob<unknown>[], state: JobState): string {
+  const timeHeads = TIME_HEADS[state];
+  const rows = jobs.map(({ id, deliveries, dueInMs, expiresInMs, failure, value }) => [
     id,
-    isDead ? (failure?.deliveries ?? "-") : deliveries,
+    state === "dead" ? (failure?.deliveries ?? "-") : deliveries,
+    ...timeHeads.map(() => timeText(dueInMs ?? expiresInMs)),
     failure?.error || "-",
     valueText(value),
   ]);
-  return tableOf([["ID", "DELIVERIES", "ERROR", "VALUE"], ...rows]);
+  return tableOf([["ID", "DELIVERIES", ...timeHeads, "ERROR", "VALUE"], ...rows]);
+}
+
+/** Such as `1h59m30s`. */
+function timeText(ms: number | undefined): string {
+  if (ms === undefined) return "-";
+  const seconds = Math.ceil(ms / 1_000);
+  const text = `${Math.floor(seconds / 3_600)}h${Math.floor(seconds / 60) % 60}m${seconds % 60}s`;
+  return text.replace(/^0h(?:0m)?/u, "");
 }
 
 function valueText(value: unknown): string {

@@ -55,10 +55,16 @@ const jobListFields = {
       /** The size of a value of which `value` is only the beginning. */
       wholeBytes: optional(whole),
       deliveries: whole,
+      /** The time until a delayed job is due. */
+      dueInMs: optional(whole),
+      /** The time until a claim ends, if the claim has a receipt. */
+      expiresInMs: optional(whole),
       failure: optional(jobFailureSchema),
     }),
   ),
   more: flag,
+  /** Continues the list, if there are more jobs. */
+  cursor: optional(text),
 } as const;
 export interface JobListPage extends Infer<typeof jobListFields> {}
 export const jobListSchema = object(jobListFields);

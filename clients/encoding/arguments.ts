@@ -256,16 +256,18 @@ export const STATUS = open<StatusOptions>({ ...call, endpoint: text }, [
   ...OF_WRITES,
   ...OF_OTHERS,
 ]);
-export const PUT = open<PutOptions & AnyCondition>(
-  { ...write, type: oneOf("text", "json", "binary"), ttlMs: whole, ttl: duration, lease: object },
-  OF_OTHERS,
-);
-export const UPDATE = new OptionCheck<UpdateOptions>({
-  ...guarded,
+const stored = {
   type: oneOf("text", "json", "binary"),
   ttlMs: whole,
   ttl: duration,
-});
+  keepExpiry: flag,
+};
+export const PUT = open<PutOptions & AnyCondition>(
+  { ...write, ...stored, lease: object },
+  // A program's own option `keep` is no misspelled `keepExpiry`.
+  [...OF_OTHERS, "keep"],
+);
+export const UPDATE = new OptionCheck<UpdateOptions>({ ...guarded, ...stored });
 export const ELEMENTS = new OptionCheck<ElementsOptions>({
   ...call,
   consistency: read.consistency,

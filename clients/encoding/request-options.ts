@@ -39,11 +39,12 @@ export function writeParameters({ previous }: WriteOptions): QueryParameters {
 }
 
 export function putParameters(options: PutOptions): QueryParameters {
-  const { ttlMs, ttl, lease } = options;
+  const { ttlMs, ttl, lease, keepExpiry } = options;
   return [
     ...writeParameters(options),
     ["ttlMs", decimal(inMs(ttlMs, ttl))],
     ["lease", decimal(lease?.id)],
+    ["keepExpiry", keepExpiry ? "true" : undefined],
   ];
 }
 

@@ -194,7 +194,7 @@ export { BLANK_RECORD } from "./3-execution/limits/result-room.ts";
 export { parseInteger } from "./3-execution/numbers/integer.ts";
 export { rightsOf } from "./3-execution/operations/table.ts";
 export { type Failure, splitFailure } from "./3-execution/queues/failure.ts";
-export type { QueueView } from "./3-execution/queues/queue-view.ts";
+export type { ListPosition, QueueView } from "./3-execution/queues/queue-view.ts";
 export { lagOf } from "./3-execution/streams/stream-progress.ts";
 export { isExact } from "./3-execution/streams/stream-sizes.ts";
 export {

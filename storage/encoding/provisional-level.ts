@@ -11,7 +11,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.5.0.
   [8, 803],
   // Provisional: until its release, each change of its meaning raises the number.
-  [9, 904],
+  [9, 905],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

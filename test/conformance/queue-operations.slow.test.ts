@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { runClientCommand } from "../../clients/cli/cli.ts";
+import { JOB_STATES } from "../../clients/contract.ts";
 import { type JobState, KvClient, type Queue } from "../../clients/index.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
@@ -31,6 +32,20 @@ async function ask(method: string, path: string, body?: string) {
 
 async function names(prefix?: string): Promise<readonly unknown[]> {
   return (await kv.queues(prefix)).map(({ key }) => key);
+}
+
+async function type(line: string): Promise<string> {
+  const output = new Collected();
+  const code = await runClientCommand([...line.split(" "), "-e", "localhost:8001"], {
+    env: {},
+    stdout: output,
+    stderr: output,
+    stdin: (async function* () {})(),
+    devEndpoints: () => [],
+    run: async () => 0,
+    ports: { fetch: (url, init) => kv.fetch(url, init) },
+  });
+  return `${code} ${output.text.replaceAll(/ +/gu, " ")}`;
 }
 
 describe("a failure", () => {
@@ -157,6 +172,103 @@ test("the lists of jobs agree with the counts, and cut large values", async () =
     assert.equal((await ask("GET", `jobs/q/list?${query}`)).status, 400, query);
 });
 
+test("a delayed job says when it is due, and a claimed one when its claim ends", async () => {
+  const queue = kv.queue("q", { visibility: "3h" });
+  for (const job of ["with a receipt", "without"]) await queue.add(job);
+  await queue.add("later", { delay: "2h" });
+  await next(queue);
+  await queue.claim();
+  await kv.advance(30_000);
+  const timesOf = async (state: JobState) =>
+    (await queue.list(state)).map(({ dueInMs, expiresInMs }) => [dueInMs, expiresInMs]);
+  assert.deepEqual(await timesOf("delayed"), [[7_170_000, undefined]]);
+  assert.deepEqual(await timesOf("claimed"), [
+    [undefined, 10_770_000],
+    [undefined, undefined],
+  ]);
+  assert.match(
+    await type("queue q --jobs delayed"),
+    /DUE IN ERROR VALUE\n\S+ 0 1h59m30s - "later"/u,
+  );
+  assert.match(await type("queue q --jobs claimed"), /ENDS IN .*\n\S+ 1 2h59m30s .*\n\S+ 1 - - /u);
+});
+
+test("pages of any size show each job of a state once, in the order of one page", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  for (let round = 0; round < 4; round += 1) {
+    await queue.addMany(["dies", "overdue", "claimed", "without a receipt"]);
+    await (await next(queue)).release();
+    await next(kv.queue("q", { visibility: "1m" }));
+    await next(kv.queue("q", { visibility: "1h" }));
+    await queue.claim();
+    await kv.advance(round % 2);
+  }
+  for (let round = 0; round < 4; round += 1) {
+    await queue.add("new");
+    await queue.addMany(["due", "due"], { delay: "30s" });
+    await queue.add("delayed", { delayMs: 3_600_000 - (round % 2) });
+    await kv.advance(20_000);
+  }
+  const counts = await queue.counts();
+  assert.deepEqual([counts.waiting, counts.delayed, counts.claimed, counts.dead], [14, 6, 8, 4]);
+  for (const state of JOB_STATES) {
+    const all = (await queue.list(state)).map(({ id }) => id);
+    assert.equal(new Set(all).size, counts[state], state);
+    for (const limit of [1, 3]) {
+      const ids: string[] = [];
+      for (let place = ""; place !== "&cursor=undefined"; ) {
+        const { jobs, cursor } = await ask(
+          "GET",
+          `jobs/q/list?state=${state}&limit=${limit}${place}`,
+        );
+        assert.notEqual(jobs.length, 0, state);
+        ids.push(...jobs.map(({ id }: { id: string }) => id));
+        place = `&cursor=${cursor}`;
+      }
+      assert.deepEqual(ids, all, state);
+    }
+  }
+  for (const query of ["cursor=", "cursor=1-0", "cursor=0.0_0.0_0.0_0.0&after=1-0"])
+    assert.equal((await ask("GET", `jobs/q/list?state=dead&${query}`)).status, 400, query);
+});
+
+test("a long list continues although the last job of its page is gone", async () => {
+  const values = Array.from({ length: 250 }, (_, at) => at);
+  await kv.queue("q").addMany(values, { delay: "1h" });
+  const fetch: typeof kv.fetch = async (url, init) => {
+    const answer = await kv.fetch(url, init);
+    const { jobs } = Object(await answer.clone().json());
+    await kv.queue("q").acknowledge(jobs.at(-1).id);
+    return answer;
+  };
+  const client = new KvClient({ endpoints: "localhost:8001", fetch });
+  const listed = await client.queue("q").list("delayed", { limit: Infinity });
+  assert.deepEqual(
+    listed.map(({ value }) => value),
+    values,
+  );
+});
+
+test("a promotion wakes a worker for a delayed job, and leaves other jobs as they are", async () => {
+  const queue = kv.queue("q");
+  const id = await queue.add("first", { delay: "1h" });
+  await queue.add("second", { delay: "1h" });
+  const promote = async (name = "q") => (await ask("POST", `jobs/${name}/promote?id=${id}`)).count;
+  const waiting = queue.receive({ wait: "1m" });
+  await kv.advance(1_000);
+  assert.equal(await promote(), 1);
+  const [job = assert.fail()] = await waiting;
+  assert.deepEqual([job.id, job.deliveries], [id, 1]);
+  assert.equal(await promote(), 0);
+  await job.release({ delay: "1h" });
+  assert.equal(await promote(), 1);
+  assert.equal((await next(queue)).deliveries, 2);
+  assert.equal((await only(queue, "delayed")).value, "second");
+  assert.equal(await promote("absent"), 0);
+  assert.deepEqual(await names(), ["q"]);
+  assert.equal((await ask("POST", "jobs/q/promote")).status, 400);
+});
+
 describe("the list of queues", () => {
   test("has each queue of its database once, and no other key", async () => {
     for (const name of ["b", "a", "a:dead", "a:dead:dead", "c:dead", "gone", "replaced"])
@@ -195,19 +307,6 @@ describe("the list of queues", () => {
 });
 
 test("the command line lists queues and dead letters as text, and moves one back", async () => {
-  const type = async (line: string): Promise<string> => {
-    const output = new Collected();
-    const code = await runClientCommand([...line.split(" "), "-e", "localhost:8001"], {
-      env: {},
-      stdout: output,
-      stderr: output,
-      stdin: (async function* () {})(),
-      devEndpoints: () => [],
-      run: async () => 0,
-      ports: { fetch: (url, init) => kv.fetch(url, init) },
-    });
-    return `${code} ${output.text.replaceAll(/ +/gu, " ")}`;
-  };
   const queue = kv.queue("q", { maxDeliveries: 1 });
   await queue.add({ to: "ann" });
   await (await next(queue)).release({ error: "red\x1b[31m" });

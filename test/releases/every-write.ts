@@ -168,3 +168,9 @@ export const WRITES_OF_LEVEL_8: readonly Write[] = [
     {"op":"ack","key":"<at>jobs","receipt":"<receipt>"}]}`),
   { ...transaction('{"then":[{"op":"ack","key":"<at>jobs","receipt":"1-0.1"}]}'), status: 412 },
 ];
+
+/** Nodes up to release 0.5.0 refuse these parameters, which need no feature level. */
+export const WRITES_AFTER_0_5_0: readonly Write[] = [
+  { line: "PUT /v1/kv/<at>leased?keepExpiry", body: "2" },
+  { line: "PUT /v1/kv?key=<at>a/../b&keepExpiry", body: "2" },
+];

@@ -9,7 +9,12 @@ import { test } from "node:test";
 import { PATHS, ROUTES } from "../../server/api/http/app.ts";
 import { shapeOf, unwrapped } from "../../server/api/http/routing/schemas.ts";
 import { type Cluster, everybodyReady } from "../real/support/cluster-process.ts";
-import { WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7, WRITES_OF_LEVEL_8 } from "./every-write.ts";
+import {
+  WRITES_AFTER_0_5_0,
+  WRITES_OF_LEVEL_6,
+  WRITES_OF_LEVEL_7,
+  WRITES_OF_LEVEL_8,
+} from "./every-write.ts";
 import {
   conflictProblems,
   type Exchange,
@@ -26,7 +31,7 @@ const OLD_RELEASES = ["754346d", "8e742f3", "f29f15f"];
 /** The routes that change something, but remember no answer. */
 const WITHOUT_RETRIES = [
   ["grantLease", "revokeLease", "renewLease", "acquireLock", "renewLock", "releaseLock"],
-  ["settleRequest", "openSession", "closeSession", "claimJobs", "redriveJobs"],
+  ["settleRequest", "openSession", "closeSession", "claimJobs", "redriveJobs", "promoteJobs"],
   ["redisCommand", "redisPipeline", "redisTransaction"],
   ["createToken", "limitToken", "revokeToken", "createTicket", "setRole", "deleteRole"],
   ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
@@ -41,7 +46,8 @@ const OTHER_PARAMETERS = ["forward", "explain", "consistency", "minRevision", "i
 
 test("the writes cover every route that remembers answers, with all its parameters", () => {
   const covered = new Set<string>();
-  for (const { line } of [...WRITES_OF_LEVEL_6, ...WRITES_OF_LEVEL_7, ...WRITES_OF_LEVEL_8]) {
+  const writes = [WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7, WRITES_OF_LEVEL_8, WRITES_AFTER_0_5_0];
+  for (const { line } of writes.flat()) {
     const [method, target = ""] = line.split(" ");
     const [path, query] = target.split("?");
     // A key in the query has a route of its own in the API document.

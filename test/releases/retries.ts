@@ -4,6 +4,7 @@ import * as z from "zod";
 import { jobsSchema, sessionResponseSchema } from "../../clients/contract.ts";
 import { PATIENCE_MS, until } from "../real/support/cluster-process.ts";
 import {
+  WRITES_AFTER_0_5_0,
   WRITES_OF_LEVEL_6,
   WRITES_OF_LEVEL_7,
   WRITES_OF_LEVEL_8,
@@ -58,6 +59,10 @@ async function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> 
   });
 }
 
+async function knowsKeepExpiry(url: string): Promise<boolean> {
+  return (await send(url, { line: "PUT /v1/kv/probe?keepExpiry", body: "" })).status === 200;
+}
+
 async function prepared(url: string, line: string, body: string): Promise<unknown> {
   const answer = await send(url, { line, body });
   assert.ok(answer.status < 300, `${line}: ${answer.body}`);
@@ -83,6 +88,7 @@ export async function sendEveryWrite(url: string, prefix: string): Promise<reado
     ...WRITES_OF_LEVEL_6,
     ...((await hasLevel7(url)) ? WRITES_OF_LEVEL_7 : []),
     ...((await acceptsJob(url, "level-8?atMs=1")) ? WRITES_OF_LEVEL_8 : []),
+    ...((await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
   ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');

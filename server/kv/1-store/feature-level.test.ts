@@ -65,7 +65,7 @@ test("level 8 is refused with any other meaning than its final one", () => {
 });
 
 test("level 9 is refused with any other meaning than that of this build", () => {
-  const own = 904;
+  const own = 905;
   assert.equal(swapProvisional(LEVEL_9), own);
   checkFeatureLevel(swapProvisional(own), LEVEL_9);
   for (const stored of [own - 1, own + 1, LEVEL_9]) {

@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands } from "../../../raft/index.ts";
 import { SESSION_LIMITS } from "../../../server/kv/3-execution/sessions/sessions.ts";
-import { type KvResult, KvStateMachine } from "../../../server/kv/index.ts";
-import { COLLECTIONS_LEVEL, LEVEL_7, LEVEL_8 } from "../../../server/kv/testing/levels.ts";
+import { type KvResult, KvStateMachine, type Operation } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_7, LEVEL_8, LEVEL_9 } from "../../../server/kv/testing/levels.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
@@ -42,6 +42,19 @@ test("transactions, failures and single redrives do what the specification says"
     assert.ok(kinds.has(outcome), outcome);
 });
 
+test("promotions of jobs in any state do what the specification says", () => {
+  const kinds = new Set<string>();
+  for (let seed = 1; seed <= 2; seed += 1) compare(seed, kinds, LEVEL_9);
+  assert.ok(kinds.has("promote done"));
+});
+
+/** Returns a promotion of the jobs that a call of a queue has added, claimed or released. */
+function promotionAfter(operation: Operation<string> | undefined, answer: KvResult) {
+  if (operation?.kind !== "change-queue" || answer.kind !== "elements") return undefined;
+  const ids = answer.items.flatMap((item) => item?.name ?? []);
+  return { ...operation, change: { does: "promote", ids: [...ids, ...ids] } } as const;
+}
+
 function outcomesOf(answer: KvResult): readonly string[] {
   if (answer.kind === "refused") return [answer.reason];
   if (answer.kind !== "transaction" || answer.results === "omitted") return [];
@@ -67,13 +80,16 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     level,
   } as const;
   machine.apply([raise], () => {});
+  let promotion: Operation<string> | undefined;
   for (let index = 2; index <= REQUESTS; index += 1) {
     // Several entries have the same time, and another leader's clock may be behind.
     if (chance(random, 0.5)) time += random.below(300);
     if (chance(random, 0.5)) wallMs += random.below(60) - 10;
     const client = pickAny(random, clients) ?? assert.fail("there are clients");
-    const wish = level >= LEVEL_8 && chance(random, 0.1) ? undefined : client.draw(level);
-    const operation = wish?.operation;
+    const promoted = level >= LEVEL_9 && chance(random, 0.03) ? promotion : undefined;
+    const isOwn = promoted !== undefined || (level >= LEVEL_8 && chance(random, 0.1));
+    const wish = isOwn ? undefined : client.draw(level);
+    const operation: Operation<string> | undefined = promoted ?? wish?.operation;
     if (operation)
       kinds.add(operation.kind === "change-stream" ? operation.change.does : operation.kind);
     const intent: Intent = operation
@@ -93,6 +109,7 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     assert.equal(machine.revision, specification.revision, said);
     if (operation?.kind === "change-queue" && answer.kind === "elements" && answer.count > 0)
       kinds.add(`${operation.change.does} done`);
+    promotion = promotionAfter(operation, answer) ?? promotion;
     if (wish) wish.finish(answer);
     else for (const outcome of outcomesOf(answer)) kinds.add(outcome);
   }

@@ -94,6 +94,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   releaseLock: "?token=1",
   acknowledgeJobs: "?id=1-0",
   renewJobs: "?id=1-0",
+  promoteJobs: "?id=1-0",
   releaseJobs: "?receipt=1-0.1",
   listJobs: "?state=dead",
   watch: "?waitMs=1",

@@ -85,8 +85,16 @@ const getHeaders = cacheHeaders.extend({ "If-Match": unsupported("use If-None-Ma
 
 const deleteQuery = writeQuery.extend({ prev: QUERY.prev });
 const putQuery = deleteQuery
-  .extend({ ...TTL, lease: integer(1).optional().describe("Delete the key with this lease.") })
-  .check(atMostOne("ttl", "ttlMs", "lease"));
+  .extend({
+    ...TTL,
+    lease: integer(1).optional().describe("Delete the key with this lease."),
+    keepExpiry: flag.describe("Keep the expiry or the lease that the key has."),
+  })
+  .check(atMostOne("ttl", "ttlMs", "lease"))
+  .refine(
+    ({ keepExpiry, ttl, ttlMs, lease }) => !keepExpiry || (ttl ?? ttlMs ?? lease) === undefined,
+    "Give keepExpiry without a ttl and a lease.",
+  );
 
 const PUT = {
   method: "PUT",
@@ -257,7 +265,8 @@ function putKey(call: RouteCall<Put>, name: ByteString): Answering {
   return runWrite(call, command, { key });
 }
 
-function expiryOf({ lease, ttl, ttlMs = ttl }: Put["query"]): Expiry {
+function expiryOf({ keepExpiry, lease, ttl, ttlMs = ttl }: Put["query"]): Expiry {
+  if (keepExpiry) return { kind: "keep" };
   if (lease !== undefined) return { kind: "lease", lease };
   return ttlMs === undefined ? ENDLESS : { kind: "ttl", ttlMs };
 }

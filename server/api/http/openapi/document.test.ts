@@ -68,7 +68,7 @@ function byText(one: string, other: string): number {
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(7);
+  fixture.gateway.raiseLevel(9);
 });
 after(() => fixture.close());
 
@@ -171,6 +171,7 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "GET /v1/queues/q"],
   [200, "GET /v1/queues"],
   [200, "GET /v1/jobs/q/list?state=delayed"],
+  [200, "POST /v1/jobs/q/promote?id=1-1"],
   [200, "GET /v1/keys?delimiter=/:"],
   [200, "POST /v1/redis", "Upstash-Encoding: base64", '["GET","n"]'],
   [200, "POST /v1/redis/pipeline", "", '[["GET","n"],["GET","z"]]'],

@@ -27,6 +27,7 @@ import { answerInParts } from "../response/json-parts.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
+import { cursorOf, FIRST_POSITION } from "./job-cursor.ts";
 import { beginningOf, cutText, failureJson, valueIn } from "./jobs.ts";
 import { deadKeyOf, jobListQuery, queueListQuery, queueName } from "./queue-queries.ts";
 
@@ -35,6 +36,8 @@ type JobList = Input<ByteString, z.output<typeof jobListQuery>>;
 const SHOWN_VALUE_BYTES = 4 * 1_024;
 /** A page ends with the name or the job that exceeds this size. */
 const PAGE_BYTES = 1_024 * 1_024;
+/** A page also ends after this many jobs, most of which have another state. */
+const EXAMINED_MAX = 5_000;
 
 export const queueListRoutes = new Resource("Queues");
 
@@ -62,12 +65,15 @@ queueListRoutes.add(
     method: "GET",
     path: "/v1/jobs/:name/list",
     id: "listJobs",
-    summary: "Show the first jobs of a state, without claiming them",
+    summary: "Show the jobs of a state, without claiming them",
     right: (call) => [{ right: "read", key: keyOfList(call) }],
     param: queueName,
     query: jobListQuery,
     answers: [
-      json(described(jobListSchema, "Jobs of one state."), "Large values are cut to 4 KiB."),
+      json(
+        described(jobListSchema, "Jobs of one state."),
+        "Repeat the call with the cursor while there are more. Large values are cut to 4 KiB.",
+      ),
     ],
     errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
   },
@@ -109,28 +115,35 @@ function keyOfList(call: JobList): ByteString {
 
 function jobsPage(call: RouteCall<JobList>, used: Used): PlainResponse {
   const { gateway } = call;
-  const { state, after = ZERO_ID, limit } = call.query;
+  const { state, after = ZERO_ID, cursor, limit } = call.query;
   const queue = queueAt(gateway, keyOfList(call));
   if (queue !== undefined && isAnswer(queue)) return queue;
+  const from = cursor ?? { ...FIRST_POSITION, entries: { time: 0, id: after } };
+  const listed = state === "dead" ? queue?.entries(from) : queue?.list(state, from);
+  const position = { ...from };
   const items: string[] = [];
   let bytes = 0;
   let examined = 0;
   let isMore = false;
-  for (const id of (state === "dead" ? queue?.idsAfter(after) : queue?.idsIn(state)) ?? []) {
-    isMore = examined === limit || bytes > PAGE_BYTES;
+  for (const { index, time, id, leftMs, isSkipped } of listed ?? []) {
+    const isFull = items.length === limit || bytes > PAGE_BYTES;
+    isMore = examined === EXAMINED_MAX || (isFull && !isSkipped);
     if (isMore) break;
     examined += 1;
+    position[index] = { time, id };
     // XDEL leaves the entries of Redis clients pending.
-    const job = queue?.job(id);
+    const job = isSkipped ? undefined : queue?.job(id);
     if (job === undefined) continue;
     bytes += job.entry.length;
-    items.push(jobJson(id, job.entry, job.deliveries));
+    const times = state === "delayed" ? { dueInMs: leftMs } : { expiresInMs: leftMs };
+    items.push(jobJson(id, job.entry, { deliveries: job.deliveries, ...times }));
   }
+  const end = JSON.stringify({ more: isMore, cursor: isMore ? cursorOf(position) : undefined });
   const headers = readHeaders(gateway.reader.revision, used);
-  return answerInParts(call, [`{"jobs":[${items.join()}],"more":${isMore}}`], 0, headers);
+  return answerInParts(call, [`{"jobs":[${items.join()}],${end.slice(1)}`], 0, headers);
 }
 
-function jobJson(id: ByteString, entry: ByteString, deliveries: number): string {
+function jobJson(id: ByteString, entry: ByteString, figures: object): string {
   const { job, failure } = splitFailure(entry);
   const found = valueIn(job, SHOWN_VALUE_BYTES);
   const beginning = found instanceof Map ? beginningOf(found, SHOWN_VALUE_BYTES) : found;
@@ -141,5 +154,6 @@ function jobJson(id: ByteString, entry: ByteString, deliveries: number): string 
     type: isCut && type === "json" ? "text" : type,
   });
   const cut = isCut ? `,"wholeBytes":${wholeLength}` : "";
-  return `{"id":"${textOfId(id)}",${shown}${cut},"deliveries":${deliveries}${failureJson(failure)}}`;
+  const numbers = JSON.stringify(figures).slice(1, -1);
+  return `{"id":"${textOfId(id)}",${shown}${cut},${numbers}${failureJson(failure)}}`;
 }

@@ -32,6 +32,8 @@ import {
 } from "../request/parameters.ts";
 import { badKey, badRequest, type RequestRefusal } from "../response/refusal.ts";
 import type { Input } from "../routing/route.ts";
+import { refusing } from "../routing/schemas.ts";
+import { positionIn } from "./job-cursor.ts";
 import { cutText, RECEIPT, receiptFrom } from "./jobs.ts";
 
 const DELIVERIES_MAX = 1_000_000;
@@ -163,6 +165,9 @@ export const redriveQuery = queueQuery.extend({
   limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
   id: z.array(jobId, IDS).max(LIMITS.jobsMax).optional().describe("Only this dead letter."),
 });
+export const promoteQuery = queueQuery.extend({
+  id: z.array(jobId, IDS).max(LIMITS.jobsMax).describe("The id of a delayed job."),
+});
 export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
 
 export const jobListQuery = countsQuery
@@ -170,7 +175,13 @@ export const jobListQuery = countsQuery
     state: z.enum(JOB_STATES, `must be one of ${JOB_STATES.join(", ")}`).describe("Which jobs."),
     limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
     after: jobId.optional().describe("Only dead letters after this id."),
+    cursor: z
+      .string()
+      .transform(refusing((text) => positionIn(text) ?? badRequest("This is not a valid cursor.")))
+      .optional()
+      .describe("Continue after the page that returned this cursor."),
   })
+  .check(atMostOne("after", "cursor"))
   .refine(
     ({ state, after }) => after === undefined || state === "dead",
     "Give after only with state=dead.",

@@ -52,6 +52,7 @@ import {
   deadLetterOf,
   delayOf,
   forEachQueue,
+  promoteQuery,
   queueName,
   redriveQuery,
   refusalOfDeadKey,
@@ -302,6 +303,31 @@ queueRoutes.add(
       if (isAnswer(result)) return toResponse(result);
       if (result.count > 0 || !result.isMore) return respondJson({ count: result.count });
     }
+  },
+);
+
+queueRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/jobs/:name/promote",
+    id: "promoteJobs",
+    summary: "Make delayed jobs due now",
+    right: "command",
+    param: queueName,
+    query: promoteQuery,
+    answers: [
+      json(
+        described(jobsCountedSchema, "How many of the jobs were still delayed."),
+        "Jobs in other states stay as they are.",
+      ),
+    ],
+    errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "NO_ROOM", ...WRITING],
+  },
+  async (c) => {
+    const { gateway, param, query } = c.var;
+    const promotion = { does: "promote", ids: query.id } as const;
+    const result = await takeJobs(gateway, keyIn(query.db, param), promotion, query.forward);
+    return isAnswer(result) ? toResponse(result) : respondJson({ count: result.count });
   },
 );
 

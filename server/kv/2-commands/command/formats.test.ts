@@ -96,6 +96,15 @@ test("a failure and a move of single jobs keep their format of feature level 8",
   ]);
 });
 
+test("a promotion of jobs keeps its format of feature level 9", () => {
+  const change = { does: "promote", ids: ["0123456789abcdef"] } as const;
+  const command = encodeOperation({ kind: "change-queue", key: "q", change }, {});
+  assert.equal(
+    command.toString("hex"),
+    "0409000000000301001c00010071080100000030313233343536373839616263646566",
+  );
+});
+
 test("the fingerprint of a request keeps its format of feature level 8", () => {
   const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
   const commands = [

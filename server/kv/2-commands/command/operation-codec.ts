@@ -32,6 +32,7 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
   if (operation.kind === "change-queue") {
     const { does } = operation.change;
     if (does === "fail" || does === "move-jobs") return LEVEL_FLAGS[8];
+    if (does === "promote") return LEVEL_FLAGS[9];
   }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;

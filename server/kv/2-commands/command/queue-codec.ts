@@ -39,4 +39,5 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   move: [5, { to: KEY, limit: U32 }],
   fail: [6, { receipts, delayMs: UINT, deadLetter, error: VALUE }],
   "move-jobs": [7, { to: KEY, ids: list(U32, ID) }],
+  promote: [8, { ids: list(U32, ID) }],
 });

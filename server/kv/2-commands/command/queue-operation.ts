@@ -51,7 +51,9 @@ export type QueueChange<Text> =
       readonly error: Text;
     }
   /** From level 8 on: moves those of these jobs that exist, in any state. */
-  | { readonly does: "move-jobs"; readonly to: Text; readonly ids: readonly EntryId[] };
+  | { readonly does: "move-jobs"; readonly to: Text; readonly ids: readonly EntryId[] }
+  /** From level 9 on: those of these jobs that are still delayed become due. */
+  | { readonly does: "promote"; readonly ids: readonly EntryId[] };
 
 /**
  * The result has elements, which are named by the ids of jobs:

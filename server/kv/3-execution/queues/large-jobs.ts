@@ -39,6 +39,7 @@ function rewrittenBy(change: QueueChange<ByteRange>, queue: QueueView): readonly
     case "add":
     case "acknowledge":
     case "renew":
+    case "promote":
       return [];
   }
 }

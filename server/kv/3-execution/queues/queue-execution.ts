@@ -89,6 +89,8 @@ class QueueExecution {
         return this.#moveWaiting(change);
       case "move-jobs":
         return this.#moveJobs(change);
+      case "promote":
+        return this.#promote(change);
       case "acknowledge":
         return this.#withReceipts(change.receipts, ({ id }) => queue.delete(id));
       case "renew":
@@ -230,6 +232,18 @@ class QueueExecution {
     if (isMore && count === 0) return { kind: "refused", reason: "over-quota", at: 0 };
     this.#isChanged = count > 0;
     return { ...elementsOf(queue.stream.length, count), isMore };
+  }
+
+  #promote({ ids }: Change<"promote">): OperationResult {
+    const queue = this.#queue;
+    let count = 0;
+    for (const id of ids) {
+      if (!queue.group.isDelayed(id, this.#execution.moment.time)) continue;
+      queue.hide(id, "delayed", 0, queue.deliveriesOf(id));
+      count += 1;
+    }
+    this.#isChanged = count > 0;
+    return elementsOf(queue.stream.length, count);
   }
 
   /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */

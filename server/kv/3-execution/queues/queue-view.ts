@@ -23,6 +23,7 @@ import {
   ownedBehind,
   ownedKey,
   timedAfter,
+  timedKey,
   timedUntil,
   timeInKey,
 } from "../formats/stream-key.ts";
@@ -63,6 +64,26 @@ export interface StoredJob {
   readonly deliveries: number;
 }
 
+/** Jobs are found by their id, or by their time in the index of their state. */
+type JobIndex = "entries" | JobState;
+
+interface Mark {
+  /** In cluster time; 0 among the entries. */
+  readonly time: number;
+  readonly id: EntryId;
+}
+
+/** A list merges several indexes, so it continues behind its last job in each of them. */
+export interface ListPosition extends Readonly<Record<JobIndex, Mark>> {}
+
+export interface ListedId extends Mark {
+  readonly index: JobIndex;
+  /** The time until a delay or a claim ends. */
+  readonly leftMs?: number;
+  /** The job has another state, and only moves the position. */
+  readonly isSkipped?: boolean;
+}
+
 const PAGE_KEYS_MAX = 256;
 /** An engine reads a whole entry to get at its end, which a scrape must not do for large ones. */
 const EXAMINED_BYTES_MAX = 1024 * 1024;
@@ -101,9 +122,9 @@ export class QueueView {
   }
 
   /** The group's unread entries, by id. A series of delayed jobs yields only its first and last. */
-  *unread(): Generator<Candidate, undefined> {
+  *unread(after = this.#group.last): Generator<Candidate, undefined> {
     const { time, wallMs } = this.#now;
-    let keys = this.#keysIn(this.#entriesBehind(this.#group.last));
+    let keys = this.#keysIn(this.#entriesBehind(after));
     for (let key = keys.next().value; key !== undefined; key = keys.next().value) {
       const id = entryInKey(key);
       const isNew =
@@ -211,32 +232,60 @@ export class QueueView {
     return { entry: text, deliveries: delivery ? deliveryIn(delivery.valueBytes).count : 0 };
   }
 
-  *idsAfter(id: EntryId): Generator<EntryId> {
-    for (const key of this.#keysIn(this.#entriesBehind(id))) yield entryInKey(key);
+  /** All entries by id, as for a list of dead letters. */
+  *entries(from: ListPosition): Generator<ListedId> {
+    for (const key of this.#keysIn(this.#entriesBehind(from.entries.id)))
+      yield { index: "entries", time: 0, id: entryInKey(key) };
   }
 
   /** Waiting jobs come in the order of their delivery, and the others by their deadline. */
-  *idsIn(state: "waiting" | "delayed" | "claimed"): Generator<EntryId> {
-    if (state !== "waiting") {
-      for (const range of this.#rangesOf(state))
-        for (const key of this.#keysIn(range)) yield entryInKey(key);
-      return;
-    }
-    let skipped = 0;
-    for (const { id, kind } of oldestFirst([this.unread(), this.due()])) {
-      if (kind === "skipped") skipped += 1;
-      else yield id;
-      if (skipped === SKIPPED_MAX) return;
+  *list(state: "waiting" | "delayed" | "claimed", from: ListPosition): Generator<ListedId> {
+    if (state === "waiting") yield* this.#waiting(from);
+    else if (state === "claimed" && !this.isOrdered) yield* this.#pending(from);
+    else {
+      const { time: now } = this.#now;
+      for (const job of this.#timed(state, from, now + 1))
+        yield { index: state, time: job.since, id: job.id, leftMs: job.since - now };
+      if (state === "delayed") return;
+      for (const { since, id } of this.#timed("delivered", from, 0))
+        yield { index: "delivered", time: since, id };
     }
   }
 
-  #rangesOf(state: "delayed" | "claimed"): readonly KeyRange[] {
+  *#waiting(from: ListPosition): Generator<ListedId> {
+    const due = (state: JobState) => this.#timed(state, from, 0, this.#now.time);
+    const { last } = this.#group;
+    const unread = this.unread(from.entries.id > last ? from.entries.id : last);
+    for (const { id, since, kind, state } of oldestFirst([
+      unread,
+      due("claimed"),
+      due("delayed"),
+    ])) {
+      if (state !== undefined) yield { index: state, time: since, id };
+      else yield { index: "entries", time: 0, id, isSkipped: kind === "skipped" };
+    }
+  }
+
+  *#pending({ entries: { id: after } }: ListPosition): Generator<ListedId> {
     const { number } = this.#group;
-    const withDeadline = timedAfter(this.#id, number, state, this.#now.time);
-    if (state === "delayed") return [withDeadline];
-    return this.isOrdered
-      ? [withDeadline, timedUntil(this.#id, number, "delivered", Number.POSITIVE_INFINITY)]
-      : [deliveriesFrom(this.#id, number, ZERO_ID)];
+    const start = keyBehind(deliveryKey(this.#id, number, after));
+    for (const key of this.#keysIn({ ...deliveriesFrom(this.#id, number, ZERO_ID), start }))
+      yield { index: "entries", time: 0, id: entryInKey(key) };
+  }
+
+  /** The pending jobs behind a position whose times are from `first` to `last`. */
+  *#timed(
+    state: JobState,
+    from: ListPosition,
+    first: number,
+    last = Number.POSITIVE_INFINITY,
+  ): Generator<Candidate, undefined> {
+    const { time, id } = from[state].time < first ? { time: first, id: ZERO_ID } : from[state];
+    if (time > last) return;
+    const { number } = this.#group;
+    const start = keyBehind(timedKey(this.#id, number, state, time, id));
+    for (const key of this.#keysIn({ ...timedUntil(this.#id, number, state, last), start }))
+      yield { id: entryInKey(key), since: timeInKey(key), kind: "due", state };
   }
 
   counts(): JobCounts {

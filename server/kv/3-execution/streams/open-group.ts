@@ -212,6 +212,14 @@ export class OpenGroup {
     return delivery !== undefined && this.#jobStateOf(delivery) !== "delivered";
   }
 
+  /** Whether a job is delayed until after `time`. */
+  isDelayed(entry: EntryId, time: number): boolean {
+    const delivery = this.deliveryOf(entry);
+    return (
+      delivery !== undefined && delivery.time > time && this.#jobStateOf(delivery) === "delayed"
+    );
+  }
+
   /** Returns the revision of the claim that holds a job, if that claim got a receipt. */
   receiptOf(entry: EntryId): number | undefined {
     const delivery = this.deliveryOf(entry);

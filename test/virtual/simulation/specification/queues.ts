@@ -92,6 +92,8 @@ export class PlainQueue {
       }
       return { count: this.moved.length, items: [] };
     }
+    if (change.does === "promote")
+      return { count: change.ids.filter((id) => this.#promotes(idOf(id))).length, items: [] };
     if (change.does === "add") {
       const item = this.append(change.value);
       const id = idOf(item.name);
@@ -125,6 +127,13 @@ export class PlainQueue {
       if (items.push({ name: textOfId(id), value, score: count }) === limit) break;
     }
     return { count: items.length > 0 ? revision : 0, items };
+  }
+
+  #promotes(id: bigint): boolean {
+    const pending = this.#pending(id);
+    if (pending?.owner.name !== DELAYED || pending.time <= this.#now.time) return false;
+    this.#hide(id, DELAYED, 0, pending.count);
+    return true;
   }
 
   #use(receipt: Receipt, change: Of<"acknowledge" | "renew" | "release" | "fail">): boolean {
