@@ -15,11 +15,16 @@ export function keepingJsonText(fetch: Fetch): Fetch {
       url: response.url,
       status: response.status,
       headers: response.headers,
-      text: async () => new Records(await response.text()).withValuesQuoted(),
+      text: async () => withValuesQuoted(await response.text()),
       arrayBuffer: () => response.arrayBuffer(),
       body: bodyOf(response),
     };
   };
+}
+
+/** Replaces each JSON value of a record, a change or a job in an answer with a string. */
+export function withValuesQuoted(answer: string): string {
+  return new Records(answer).withValuesQuoted();
 }
 
 /** Exports and backups are already exact. */
@@ -61,7 +66,7 @@ class EventLines implements StreamReader {
 
 function keptLine(line: string): string {
   const isData = line.startsWith(DATA);
-  return isData ? DATA + new Records(line.slice(DATA.length)).withValuesQuoted() : line;
+  return isData ? DATA + withValuesQuoted(line.slice(DATA.length)) : line;
 }
 
 const DATA = "data: ";

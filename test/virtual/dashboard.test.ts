@@ -6,10 +6,20 @@ import { escaped, keyOf, shown, typed, unescaped } from "../../ui/dashboard/byte
 import { messageOf } from "../../ui/dashboard/event-stream.ts";
 import { diffOf } from "../../ui/dashboard/keys/diff.ts";
 import { laidOut } from "../../ui/dashboard/keys/json-layout.ts";
+import { matches, shownSearch, typedSearch } from "../../ui/dashboard/keys/search.ts";
 import { proxyError } from "../../ui/dashboard/proxy.ts";
 import { keysHash, routeOf } from "../../ui/dashboard/route.ts";
 import { momentText, nearest, tableRows } from "../../ui/dashboard/trend-figures.ts";
 import { ifItFails, verdictOf } from "../../ui/dashboard/verdict.ts";
+
+test("a star in a search stands for any bytes, and its parts do not overlap", () => {
+  const keys = ["a:b", "a::b", "a:1:b", "a:1:b:b", "a:1:bc", "a:*:b", "xa:1:b"];
+  const found = (text: string) => keys.filter((key) => matches(typedSearch(text), key));
+  assert.deepEqual(found("a:*:b"), ["a::b", "a:1:b", "a:1:b:b", "a:*:b"]);
+  assert.deepEqual(found("*b*b"), ["a:1:b:b"]);
+  assert.deepEqual(found("*\\x2A*"), ["a:*:b"]);
+  assert.deepEqual(found("a:1"), ["a:1:b", "a:1:b:b", "a:1:bc"]);
+});
 
 test("any key is shown, typed and linked without a loss", () => {
   const all = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte)).join("");
@@ -28,7 +38,11 @@ test("any key is shown, typed and linked without a loss", () => {
   for (const key of keys) {
     assert.equal(typed(shown(key)), key);
     assert.equal(unescaped(escaped(key)), key);
-    assert.deepEqual(routeOf(keysHash(key, key)), { view: "keys", prefix: key, key });
+    const search = { prefix: key, parts: [] };
+    assert.deepEqual(routeOf(keysHash(key, key)), { view: "keys", search, key });
+    const pattern = { prefix: key, parts: [key, "*"] };
+    assert.deepEqual(routeOf(keysHash(pattern, key)), { view: "keys", search: pattern, key });
+    assert.deepEqual(typedSearch(shownSearch(pattern)), pattern);
     assert.doesNotMatch(shown(key), /[\p{Cc}\u202E]/u);
   }
   assert.equal(shown("\xC3\xA9"), "é");

@@ -2,6 +2,7 @@
  * Calls the node that served this page. A refusal is a value with the error of the API, and the
  * outcome of a write is never guessed.
  */
+import { withValuesQuoted } from "../../clients/encoding/json-text.ts";
 
 import { proxyError } from "./proxy.ts";
 
@@ -75,6 +76,11 @@ export async function look(path: string, options: CallOptions = {}): Promise<Loo
   if (answer.status !== 503) return answer;
   const own = await call(`${path}&consistency=stale`, options);
   return own.kind === "answered" ? { ...own, isStale: true } : answer;
+}
+
+/** Stored JSON values stay text, since JSON.parse would round 64-bit numbers. */
+export function parseExactly<Answer>(json: string): Answer {
+  return JSON.parse(withValuesQuoted(json));
 }
 
 /** An empty token deletes the last one. */

@@ -50,6 +50,11 @@ export function shown(key: ByteString): string {
   return text.replaceAll(ESCAPED, (obeyed) => Array.from(encoder.encode(obeyed), hex).join(""));
 }
 
+/** The same for a text of the API, such as the name of a lock. */
+export function shownText(text: string): string {
+  return shown(keyOf({ key: text }));
+}
+
 /** Parses the output of `shown`. */
 export function typed(text: string): ByteString {
   return text

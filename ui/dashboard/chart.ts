@@ -27,7 +27,7 @@ interface ChartProps {
 }
 
 /** Returns 1, 2, 3, 5 or 6 times a power of ten, so that the scale seldom changes. */
-function niceMaximum(value: number): number {
+export function niceMaximum(value: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(1, value)));
   return [1, 2, 3, 5, 6, 10].map((step) => step * power).find((each) => each >= value) ?? value;
 }

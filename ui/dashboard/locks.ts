@@ -6,7 +6,7 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { LeaseState, LockState } from "../../clients/contract.ts";
 import { call, outcomeText, type Refused } from "./api.ts";
-import { escaped, keyOf } from "./bytes.ts";
+import { escaped, keyOf, shownText } from "./bytes.ts";
 import { everySeen } from "./seen.ts";
 import { type Act, sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
@@ -59,13 +59,17 @@ export function locksView(): ComponentChild {
 
 function tables({ locks, leases, more }: Held, end: (path: string) => Promise<void>) {
   const lockRows = locks.map(({ name, owner, token, expiresInMs, waiting }) =>
-    row(name, [owner, grouped(token), duration(expiresInMs), grouped(waiting)], {
-      text: "Take it away",
-      act: () => end(`v1/locks/${escaped(keyOf({ key: name }))}?token=${token}`),
-    }),
+    row(
+      shownText(name),
+      [shownText(owner), grouped(token), duration(expiresInMs), grouped(waiting)],
+      {
+        text: "Take it away",
+        act: () => end(`v1/locks/${escaped(keyOf({ key: name }))}?token=${token}`),
+      },
+    ),
   );
   const leaseRows = leases.map(({ id, ttlMs, expiresInMs }) =>
-    row(grouped(id), [duration(ttlMs), duration(expiresInMs)], {
+    row(String(id), [duration(ttlMs), duration(expiresInMs)], {
       text: "End it with its keys",
       act: () => end(`v1/leases/${id}`),
     }),

@@ -188,7 +188,7 @@ function trouble({ view }: Route, world: World, verdict: Verdict): ComponentChil
 function viewOf(route: Route, world: World, verdict: Verdict, look: () => void): ComponentChild {
   switch (route.view) {
     case "keys":
-      return h(keysView, { prefix: route.prefix, target: route.key, key: shownDatabase() });
+      return h(keysView, { search: route.search, target: route.key, key: shownDatabase() });
     case "queues":
       return route.name === ""
         ? h(queuesView, { key: shownDatabase() })

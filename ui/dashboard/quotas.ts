@@ -3,6 +3,7 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { ClusterResponse, QuotaInfo } from "../../clients/contract.ts";
 import { type CallOptions, call, outcomeText, type Refused } from "./api.ts";
+import { type ByteString, escaped, keyOf, shownText, typed } from "./bytes.ts";
 import type { World } from "./model.ts";
 import { everySeen } from "./seen.ts";
 import { sure } from "./sure.ts";
@@ -22,7 +23,11 @@ const WHEN_FULL = [
   ["volatile", "Evict keys with an expiry"],
 ] as const;
 
-type Place = Pick<QuotaInfo, "db" | "prefix">;
+interface Place {
+  readonly db: number;
+  readonly prefix: ByteString;
+}
+
 type Change = (place: Place, options: CallOptions) => Promise<void>;
 
 async function read(): Promise<readonly QuotaInfo[] | Refused> {
@@ -53,12 +58,16 @@ export function quotasView({ world }: { readonly world: World }): ComponentChild
     problem && h("p", { class: "banner", role: "alert" }, problem),
     world.cluster && cacheCard(world.cluster),
     quotas !== undefined && !("kind" in quotas) && quotaCard(quotas, change, setEdited),
-    h(quotaForm, { edited, change, key: edited && pathOf(edited) }),
+    h(quotaForm, { edited, change, key: edited && pathOf(placeOf(edited)) }),
   );
 }
 
-function pathOf({ db = 0, prefix }: Place): string {
-  return `v1/quotas?db=${db}&prefix=${encodeURIComponent(prefix)}`;
+function placeOf({ db = 0, prefix }: QuotaInfo): Place {
+  return { db, prefix: keyOf({ key: prefix }) };
+}
+
+function pathOf({ db, prefix }: Place): string {
+  return `v1/quotas?db=${db}&prefix=${escaped(prefix)}`;
 }
 
 function card(title: string, ...content: ComponentChild[]): ComponentChild {
@@ -86,17 +95,18 @@ function quotaCard(
 ): ComponentChild {
   const rows = quotas.map((quota) => {
     const { db = 0, prefix, bytes, bytesMax, keys, keysMax, evict = "", warned } = quota;
-    const name = prefix === "" ? "(all keys)" : prefix;
+    const name = prefix === "" ? "(all keys)" : shownText(prefix);
+    const whenFull = WHEN_FULL.find(([policy]) => policy === evict)?.[1] ?? evict;
     const cells = [
       String(db),
-      bytesText(bytes) + (bytesMax === undefined ? "" : ` of ${bytesText(bytesMax)}`),
-      grouped(keys) + (keysMax === undefined ? "" : ` of ${grouped(keysMax)}`),
-      WHEN_FULL.find(([policy]) => policy === evict)?.[1] ?? evict,
+      usageText(bytesText, bytes, bytesMax, quota.bytesWarn),
+      usageText(grouped, keys, keysMax, quota.keysWarn),
+      (bytesMax ?? keysMax) === undefined ? "Never full" : whenFull,
     ];
     const label = `Change: ${name}`;
     return h(
       "tr",
-      { key: pathOf(quota) },
+      { key: pathOf(placeOf(quota)) },
       h("th", { scope: "row" }, name, warned && " (beyond its warning)"),
       cells.map((cell) => h("td", {}, cell)),
       h(
@@ -104,7 +114,7 @@ function quotaCard(
         {},
         h("button", { type: "button", "aria-label": label, onClick: () => edit(quota) }, "Change"),
         " ",
-        h(sure, { text: "Remove", name, act: () => change(quota, { method: "DELETE" }) }),
+        h(sure, { text: "Remove", name, act: () => change(placeOf(quota), { method: "DELETE" }) }),
       ),
     );
   });
@@ -115,6 +125,16 @@ function quotaCard(
       ? h("p", { class: "empty" }, "There are no quotas.")
       : scrollingTable({ names, hasActs: true }, rows),
   );
+}
+
+function usageText(
+  format: (amount: number) => string,
+  used: number,
+  max: number | undefined,
+  warn: number | undefined,
+): string {
+  const limit = max === undefined ? "" : ` of ${format(max)}`;
+  return format(used) + limit + (warn === undefined ? "" : `, warns above ${format(warn)}`);
 }
 
 interface FormProps {
@@ -130,7 +150,7 @@ function quotaForm({ edited, change }: FormProps): ComponentChild {
     const limits = LIMITS.filter(([name]) => form.get(name) !== "");
     const numbers = Object.fromEntries(limits.map(([name]) => [name, Number(form.get(name))]));
     const body = JSON.stringify(evict === "" ? numbers : { ...numbers, evict });
-    const place = { db: Number(form.get("db")), prefix: String(form.get("prefix")) };
+    const place = { db: Number(form.get("db")), prefix: typed(String(form.get("prefix"))) };
     void change(place, { method: "PUT", body });
   };
   const number = (name: string, title: string, value: number | undefined, min: number) =>
@@ -148,7 +168,12 @@ function quotaForm({ edited, change }: FormProps): ComponentChild {
     h(
       "form",
       { class: "quota-form", onSubmit },
-      h("label", {}, "Prefix", h("input", { name: "prefix", defaultValue: edited?.prefix ?? "" })),
+      h(
+        "label",
+        {},
+        "Prefix",
+        h("input", { name: "prefix", defaultValue: shownText(edited?.prefix ?? "") }),
+      ),
       number("db", "Database", edited?.db ?? 0, 0),
       LIMITS.map(([name, title]) => number(name, title, edited?.[name], 1)),
       h("label", {}, "When full", h("select", { value: evict, onChange }, options)),

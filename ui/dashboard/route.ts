@@ -3,6 +3,7 @@
  * has a link, and keys never appear in the logs of servers and proxies.
  */
 import { type ByteString, escaped, unescaped } from "./bytes.ts";
+import { type Search, searchOf } from "./keys/search.ts";
 
 export type Route =
   | {
@@ -15,7 +16,7 @@ export type Route =
         | "members"
         | "backup";
     }
-  | { readonly view: "keys"; readonly prefix: ByteString; readonly key: ByteString | undefined }
+  | { readonly view: "keys"; readonly search: Search; readonly key: ByteString | undefined }
   | { readonly view: "queues"; readonly name: ByteString }
   | { readonly view: "watch"; readonly prefix: ByteString };
 
@@ -24,8 +25,10 @@ export function routeOf(hash: string): Route {
   const [view] = place.split("@");
   const prefix = unescaped(first) ?? "";
   switch (view) {
-    case "keys":
-      return { view, prefix, key: second === undefined ? undefined : unescaped(second) };
+    case "keys": {
+      const search = searchOf(first.split("*").map((part) => unescaped(part) ?? ""));
+      return { view, search, key: second === undefined ? undefined : unescaped(second) };
+    }
     case "queues":
       return { view, name: prefix };
     case "watch":
@@ -54,9 +57,14 @@ export function inDatabase(path: string): string {
   return shownDatabase() === 0 ? path : `${path}&db=${shownDatabase()}`;
 }
 
-/** The address of the list below a prefix, and optionally of one of its keys. */
-export function keysHash(prefix: ByteString, key?: ByteString, db = shownDatabase()): string {
-  const path = `#/keys${db === 0 ? "" : `@${db}`}/${escaped(prefix)}`;
+/** The address of the list for a prefix or a search, and optionally of one of its keys. */
+export function keysHash(
+  listed: ByteString | Search,
+  key?: ByteString,
+  db = shownDatabase(),
+): string {
+  const parts = typeof listed === "string" ? [listed] : [listed.prefix, ...listed.parts];
+  const path = `#/keys${db === 0 ? "" : `@${db}`}/${parts.map(escaped).join("*")}`;
   return key === undefined ? path : `${path}/${escaped(key)}`;
 }
 

@@ -5,8 +5,8 @@
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ChangeMessage } from "../../clients/contract.ts";
-import { call } from "./api.ts";
-import { type ByteString, escaped, keyOf, shown, typed } from "./bytes.ts";
+import { call, parseExactly } from "./api.ts";
+import { type ByteString, escaped, keyOf, shown, shownText, typed } from "./bytes.ts";
 import { after, every } from "./clock.ts";
 import { messagesOf } from "./event-stream.ts";
 import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
@@ -143,7 +143,7 @@ async function follow(
           if (!hasBegun) say("Watching.");
           hasBegun = true;
           if (/^\d+$/u.test(id)) place.last = id;
-          if (event === "change") take(changesOf(JSON.parse(data)));
+          if (event === "change") take(changesOf(parseExactly(data)));
         }
         say(CUT_WATCH);
       }
@@ -161,11 +161,13 @@ function changesOf({ revision, time, changes }: ChangeMessage): readonly Change[
     time,
     key: keyOf(change),
     what: change.type === "delete" && change.cause !== "write" ? change.cause : change.type,
-    value: change.type === "put" ? valueText(change.value) : "",
+    value:
+      change.type === "put" ? valueText(String(change.value), change.valueType === "binary") : "",
   }));
 }
 
-function valueText(value: unknown): string {
-  const text = typeof value === "string" ? value : JSON.stringify(value);
-  return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
+function valueText(value: string, isBase64: boolean): string {
+  // Base64 can be cut after any four characters, but text not within a pair of surrogates.
+  const start = value.slice(0, SHOWN_CHARACTERS).replace(/\p{Surrogate}$/u, "");
+  return (isBase64 ? shown(atob(start)) : shownText(start)) + (start === value ? "" : "…");
 }

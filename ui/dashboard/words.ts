@@ -28,6 +28,15 @@ export function ago(time: number): string {
   return duration(Math.max(0, wallMs() - time));
 }
 
+/** Such as "in 2 h (14:30:00)". The date is on this machine's clock. */
+export function ahead(ms: number): string {
+  const date = new Date(wallMs() + ms);
+  const text = isToday(date)
+    ? date.toLocaleTimeString("en-GB")
+    : date.toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+  return `in ${duration(ms)} (${text})`;
+}
+
 export function bytesText(bytes: number): string {
   if (bytes < 1_024) return `${bytes} B`;
   // A value that would be rounded to a thousand uses the next unit.

@@ -1,4 +1,4 @@
-/** Shows a hash, a list, a set, a sorted set or a stream, and lets the user remove elements. */
+/** Shows a hash, a list, a set, a sorted set or a stream, and lets the user change it. */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type {
@@ -13,8 +13,17 @@ import { type ByteString, shown, typed } from "../bytes.ts";
 import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
 import { bytesText, duration, grouped } from "../words.ts";
-import { bytesOf, readCounts, readPage, removeElement, type Wanted } from "./elements.ts";
+import {
+  bytesOf,
+  readCounts,
+  readPage,
+  removeElement,
+  setExpiry,
+  type Wanted,
+} from "./elements.ts";
+import { expiryForm } from "./expiry.ts";
 import { countText, expiryText, typeText } from "./facts.ts";
+import { fieldForm } from "./field-form.ts";
 import { deletion, useInSight } from "./record-view.ts";
 
 const SHOWN_CHARACTERS = 400;
@@ -27,6 +36,9 @@ const COLUMNS: Readonly<Record<CollectionType, readonly string[]>> = {
   stream: ["Id", "Fields"],
 };
 
+/** The open form: that for the expiry, or that for a field of a hash. */
+type Form = "expiry" | JsonElement | undefined;
+
 interface CollectionProps {
   readonly target: ByteString;
   /** Called after a write, so that lists are loaded again. */
@@ -37,6 +49,7 @@ export function collectionView({ target, changed }: CollectionProps): ComponentC
   const [isReverse, setReverse] = useState(false);
   const [version, setVersion] = useState(0);
   const [failure, setFailure] = useState<Refused>();
+  const [form, setForm] = useState<Form>();
   const { pages, refused, more } = usePages(target, { isReverse }, version);
   const [first] = pages;
   const card = useInSight(first !== undefined);
@@ -66,17 +79,58 @@ export function collectionView({ target, changed }: CollectionProps): ComponentC
         { class: "tabs" },
         h("button", { type: "button", onClick: again }, "Reload"),
         h("button", turn, "Last first"),
+        formButtons(first, form, setForm),
       ),
+      formView({ target, page: first, form, close: () => setForm(undefined), again }),
       first.groups?.some(({ name }) => name === "workers") && h(jobCounts, { target, version }),
       first.groups !== undefined && h(groups, { target, page: first, version }),
       elementTable(
         first,
         pages.flatMap(({ elements = [] }) => elements),
         remove,
+        setForm,
       ),
       more,
     ],
   );
+}
+
+function formButtons(
+  { type }: CollectionPage,
+  form: Form,
+  open: (form: Form) => void,
+): ComponentChild {
+  const isExpiry = form === "expiry";
+  const onClick = () => open(isExpiry ? undefined : "expiry");
+  return [
+    h("button", { type: "button", "aria-pressed": isExpiry, onClick }, "Expiry"),
+    type === "hash" && h("button", { type: "button", onClick: () => open({}) }, "Add a field"),
+  ];
+}
+
+interface FormProps {
+  readonly target: ByteString;
+  readonly page: CollectionPage;
+  readonly form: Form;
+  readonly close: () => void;
+  readonly again: () => void;
+}
+
+function formView({
+  target,
+  page: { type, revision },
+  form,
+  close,
+  again,
+}: FormProps): ComponentChild {
+  if (form === undefined || type === "json" || type === "text" || type === "binary") return false;
+  if (form !== "expiry")
+    return h(fieldForm, { target, field: form, revision, close, again, key: form });
+  const done = (): void => {
+    close();
+    again();
+  };
+  return h(expiryForm, { set: (ttl) => setExpiry(target, type, ttl), again: done });
 }
 
 /** Returns the pages so far, and a button if there is another. Late pages are ignored. */
@@ -123,6 +177,7 @@ function elementTable(
   { type }: CollectionPage,
   elements: readonly JsonElement[],
   remove: (type: CollectionType, element: JsonElement) => Promise<void>,
+  edit: (field: JsonElement) => void,
 ): ComponentChild {
   if (type === "json" || type === "text" || type === "binary") return false;
   const rows = elements.map((element) => {
@@ -139,16 +194,18 @@ function elementTable(
       act: () => remove(type, element),
       key: label,
     });
+    const onClick = () => edit(element);
+    const change = h("button", { type: "button", "aria-label": `Edit: ${label}`, onClick }, "Edit");
     return [
       ...cells,
       ...(score === undefined ? [] : [String(score)]),
       ...(pairs ? [pairs] : []),
-      button,
+      h("div", { class: "buttons" }, type === "hash" && change, button),
     ];
   });
   const hint = "Of equal items, the first one is removed.";
   return [
-    table("Elements", [...COLUMNS[type], "Remove"], rows),
+    table("Elements", [...COLUMNS[type], "Actions"], rows),
     type === "list" && h("p", { class: "hint last" }, hint),
   ];
 }
@@ -182,7 +239,7 @@ function table(
   rows: readonly (readonly ComponentChild[])[],
 ): ComponentChild {
   const heads = columns.map((text) =>
-    h("th", { scope: "col" }, h("span", { class: text === "Remove" ? "spoken" : "" }, text)),
+    h("th", { scope: "col" }, h("span", { class: text === "Actions" ? "spoken" : "" }, text)),
   );
   const body = rows.map((cells) =>
     h(

@@ -1,6 +1,7 @@
 /**
  * Changes a value or creates a key. A write is only made if the key has not changed since the user
- * began. Otherwise the new value is shown, so that nobody overwrites it unseen.
+ * began. Otherwise the new value is shown, so that nobody overwrites it unseen. The key keeps its
+ * expiry or its lease.
  */
 import { type ComponentChild, h } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
@@ -136,7 +137,7 @@ function conflict({ refused, theirs, before, mine, write, done }: ConflictProps)
     return h(
       "p",
       { class: "banner", role: "alert" },
-      "The key is gone. Nothing was written. ",
+      "The key is gone. Nothing was written. A new key has no expiry. ",
       again,
     );
   }

@@ -1,9 +1,10 @@
-/** Reads collections page by page, and removes their elements. */
+/** Reads collections page by page, and changes them. */
 import type {
   CollectionPage,
   CollectionType,
   DescriptionPage,
   JsonBytes,
+  JsonChange,
   JsonDescription,
   JsonElement,
   QueueCounts,
@@ -11,6 +12,8 @@ import type {
 import { call, idempotencyKey, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { inDatabase } from "../route.ts";
+
+const TRIMMED_MAX = 1_000;
 
 /** Returns undefined if the key does not exist, or cannot be read. */
 export async function describe(key: ByteString): Promise<JsonDescription | undefined> {
@@ -46,16 +49,72 @@ export async function readCounts(
   return answer.kind === "refused" ? answer : answer.response.json();
 }
 
-export async function removeElement(
+export function removeElement(
   key: ByteString,
   type: CollectionType,
   element: JsonElement,
 ): Promise<Refused | undefined> {
   const { id, name, value } = element;
   const remove = [type === "list" ? { value } : { id, name }];
-  const headers = { "Content-Type": "application/json", "Idempotency-Key": idempotencyKey() };
-  const body = JSON.stringify({ type, remove });
-  const answer = await call(pathOf(key), { method: "POST", headers, body });
+  return change(pathOf(key), { type, remove });
+}
+
+/** Without a revision, the hash must still exist, since a new one would lack its expiry. */
+export function setField(
+  key: ByteString,
+  name: ByteString,
+  value: ByteString,
+  revision: number | undefined,
+): Promise<Refused | undefined> {
+  const add = [{ name: { base64: btoa(name) }, value: { base64: btoa(value) } }];
+  const condition = revision === undefined ? "*" : `"${revision}"`;
+  return change(pathOf(key), { type: "hash", add }, condition);
+}
+
+export function setExpiry(
+  key: ByteString,
+  type: CollectionType,
+  ttl: string,
+): Promise<Refused | undefined> {
+  return change(`${pathOf(key)}&ttl=${encodeURIComponent(ttl)}`, { type });
+}
+
+/**
+ * Deletes the entries of a stream, and keeps its groups. A node refuses to delete many in one call,
+ * so the stream is trimmed to ever shorter lengths. The first call only learns the length.
+ */
+export async function emptyStream(
+  key: ByteString,
+  tell: (deleted: number) => void,
+): Promise<Refused | undefined> {
+  // The user may open another database meanwhile.
+  const path = pathOf(key);
+  let deleted = 0;
+  let maxLength: number | undefined;
+  for (;;) {
+    const body = JSON.stringify({ type: "stream", maxLength });
+    const answer = await call(path, { method: "POST", headers: { "If-Match": "*" }, body });
+    if (answer.kind === "refused") return answer.status === 412 ? undefined : answer;
+    const step: { readonly changed: number; readonly length: number } =
+      await answer.response.json();
+    if (step.length === 0) return undefined;
+    deleted += step.changed;
+    tell(deleted);
+    maxLength = Math.max(0, step.length - TRIMMED_MAX);
+  }
+}
+
+async function change(
+  path: string,
+  body: JsonChange,
+  condition = "*",
+): Promise<Refused | undefined> {
+  const headers = {
+    "Content-Type": "application/json",
+    "Idempotency-Key": idempotencyKey(),
+    "If-Match": condition,
+  };
+  const answer = await call(path, { method: "POST", headers, body: JSON.stringify(body) });
   return answer.kind === "refused" ? answer : undefined;
 }
 

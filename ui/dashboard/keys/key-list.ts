@@ -1,25 +1,27 @@
-/** Lists the keys below a prefix, with their number and links to other folders. */
+/** Lists the keys below a prefix or those that match a pattern, with links to other folders. */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Refused } from "../api.ts";
-import { type ByteString, shown, typed } from "../bytes.ts";
+import { type ByteString, shown } from "../bytes.ts";
+import { massDeletion } from "../mass-deletion.ts";
 import { keysHash, shownDatabase } from "../route.ts";
 import { grouped } from "../words.ts";
-import { type Asked, countOf, type Listed, NOTHING_LISTED, nextPage } from "./pages.ts";
-import { rangeDeletion } from "./range-deletion.ts";
+import { type Asked, countOf, deleteAll, type Listed, NOTHING_LISTED, nextPage } from "./pages.ts";
 import { rows } from "./rows.ts";
+import { type Search, shownSearch, typedSearch } from "./search.ts";
 
 interface ListProps {
-  readonly prefix: ByteString;
+  readonly search: Search;
   readonly selected: ByteString | undefined;
   /** Changes when the list must be loaded again. */
   readonly version: number;
 }
 
-export function keyList({ prefix, selected, version }: ListProps): ComponentChild {
+export function keyList({ search, selected, version }: ListProps): ComponentChild {
   const [isReverse, setReverse] = useState(false);
   const [deletions, setDeletions] = useState(0);
-  const asked = { prefix, isReverse };
+  const asked = { search, isReverse };
+  const text = shownSearch(search);
   const { listed, refused, loadMore } = usePages(asked, version + deletions);
   const isEmpty = listed.rows.length === 0 && listed.cursor === undefined;
   const isLoaded = listed !== NOTHING_LISTED;
@@ -27,16 +29,16 @@ export function keyList({ prefix, selected, version }: ListProps): ComponentChil
     "section",
     { class: "card keys", "aria-label": "Keys" },
     databaseLinks(listed),
-    crumbs(prefix),
-    h(jump, { prefix, key: `jump ${prefix}` }),
+    crumbs(search.prefix),
+    h(jump, { text, key: `jump ${text}` }),
     refused && h("p", { class: "banner", role: "alert" }, refused.message),
     isLoaded && isEmpty && h("p", { class: "empty" }, "No keys here."),
-    h(rows, { listed, prefix, selected, loadMore, key: `rows ${isReverse} ${prefix}` }),
+    h(rows, { listed, search, selected, loadMore, key: `rows ${isReverse} ${text}` }),
     h(foot, {
-      prefix,
+      search,
       listed,
       isReverse,
-      key: `foot ${prefix}`,
+      key: `foot ${text}`,
       turn: () => setReverse(!isReverse),
       changed: () => setDeletions(deletions + 1),
     }),
@@ -60,14 +62,14 @@ function databaseLinks({ databases }: Listed): ComponentChild {
 }
 
 /** Loads one page at a time. Pages for an earlier list are ignored. */
-function usePages({ prefix, isReverse }: Asked, version: number) {
+function usePages({ search, isReverse }: Asked, version: number) {
   const [listed, setListed] = useState(NOTHING_LISTED);
   const [refused, setRefused] = useState<Refused>();
   const loading = useRef<AbortController | undefined>(undefined);
   const load = (from: Listed): void => {
     const controller = new AbortController();
     loading.current = controller;
-    nextPage({ prefix, isReverse }, from, controller.signal).then(
+    nextPage({ search, isReverse }, from, controller.signal).then(
       (next) => {
         if (loading.current !== controller) return;
         loading.current = undefined;
@@ -85,7 +87,7 @@ function usePages({ prefix, isReverse }: Asked, version: number) {
       loading.current?.abort();
       loading.current = undefined;
     };
-  }, [prefix, isReverse, version]);
+  }, [shownSearch(search), isReverse, version]);
   const loadMore = (): void => {
     const isIdle = loading.current === undefined && refused === undefined;
     if (listed.cursor !== undefined && isIdle) load(listed);
@@ -103,12 +105,12 @@ function crumbs(prefix: ByteString): ComponentChild {
   return h("nav", { class: "crumbs", "aria-label": "Folders" }, h("ol", {}, all, links));
 }
 
-/** Lists the keys that begin with the typed text. */
-function jump({ prefix }: { readonly prefix: ByteString }): ComponentChild {
+/** Lists the keys that begin with the typed text, or match it. */
+function jump({ text }: { readonly text: string }): ComponentChild {
   const field = useRef<HTMLInputElement>(null);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    location.hash = keysHash(typed(field.current?.value ?? ""));
+    location.hash = keysHash(typedSearch(field.current?.value ?? ""));
   };
   const attributes = {
     ref: field,
@@ -116,9 +118,9 @@ function jump({ prefix }: { readonly prefix: ByteString }): ComponentChild {
     type: "search",
     autocomplete: "off",
     spellcheck: false,
-    defaultValue: shown(prefix),
-    placeholder: "Keys that begin with… ( / )",
-    "aria-label": "Keys that begin with",
+    defaultValue: text,
+    placeholder: "Prefix or a:*:b ( / )",
+    "aria-label": "Keys that begin with, or match",
   };
   return h("form", { class: "jump", onSubmit }, h("input", attributes), h("button", {}, "List"));
 }
@@ -130,7 +132,8 @@ interface FootProps extends Asked {
 }
 
 /** Keys are only counted on request, because it takes long for millions. */
-function foot({ prefix, isReverse, listed, turn, changed }: FootProps): ComponentChild {
+function foot({ search, isReverse, listed, turn, changed }: FootProps): ComponentChild {
+  const { prefix } = search;
   const [count, setCount] = useState<string>();
   const ask = (): void => {
     setCount("Counting…");
@@ -141,13 +144,29 @@ function foot({ prefix, isReverse, listed, turn, changed }: FootProps): Componen
   const more = listed.cursor === undefined ? "" : "; more load as you scroll";
   const place = `at revision ${grouped(listed.revision)}`;
   const whose = listed.isStale ? ", as this node has them" : "";
-  const loaded = `${grouped(listed.rows.length)} rows${more}, ${place}${whose}`;
+  const isPattern = search.parts.length > 0;
+  const found = isPattern ? `of ${grouped(listed.searched)} keys match` : "rows";
+  const loaded = `${grouped(listed.rows.length)} ${found}${more}, ${place}${whose}`;
   return h(
     "footer",
     {},
     h("p", { class: "note", role: "status" }, count ?? loaded),
     h("button", { type: "button", "aria-pressed": isReverse, onClick: turn }, "Last first"),
-    h("button", { type: "button", onClick: ask }, "Count"),
-    prefix !== "" && h(rangeDeletion, { prefix, changed }),
+    // The node counts and deletes by prefix, which would include keys that do not match.
+    !isPattern && h("button", { type: "button", onClick: ask }, "Count"),
+    !isPattern && prefix !== "" && folderDeletion(prefix, changed),
   );
+}
+
+function folderDeletion(prefix: ByteString, changed: () => void): ComponentChild {
+  return h(massDeletion, {
+    text: "Delete all…",
+    name: shown(prefix),
+    count: async () => {
+      const found = await countOf(prefix);
+      return typeof found === "string" ? `${found} have this prefix.` : found.message;
+    },
+    remove: (tell) => deleteAll(prefix, tell),
+    changed,
+  });
 }

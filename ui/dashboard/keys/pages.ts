@@ -1,14 +1,17 @@
 /**
  * Loads a list of keys of all types page by page, with folders between the keys. Values and
- * elements are not loaded, so large ones do not matter.
+ * elements are not loaded, so large ones do not matter. For a pattern, the page reads all keys with
+ * the pattern's prefix, and keeps those that match.
  */
 import type { DescriptionPage, JsonDescription } from "../../../clients/contract.ts";
 import { call, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { inDatabase } from "../route.ts";
 import { grouped } from "../words.ts";
+import { matches, type Search } from "./search.ts";
 
 const PAGE_ITEMS = 500;
+const SEARCHED_ITEMS = 1_000;
 
 export interface Row {
   readonly key: ByteString;
@@ -18,6 +21,8 @@ export interface Row {
 
 export interface Listed {
   readonly rows: readonly Row[];
+  /** How many keys were compared with a pattern. */
+  readonly searched: number;
   readonly revision: number;
   /** The databases that have keys. */
   readonly databases: readonly number[];
@@ -29,6 +34,7 @@ export interface Listed {
 
 export const NOTHING_LISTED: Listed = {
   rows: [],
+  searched: 0,
   revision: 0,
   databases: [],
   isStale: false,
@@ -37,31 +43,42 @@ export const NOTHING_LISTED: Listed = {
 
 /** The listed range and its direction. */
 export interface Asked {
-  readonly prefix: ByteString;
+  readonly search: Search;
   readonly isReverse: boolean;
 }
 
 /** Adds the next page, or loads the first one. */
 export async function nextPage(
-  { prefix, isReverse }: Asked,
-  { rows, cursor }: Listed,
+  { search, isReverse }: Asked,
+  { rows, searched, cursor }: Listed,
   signal: AbortSignal,
 ): Promise<Listed | Refused> {
+  const isPattern = search.parts.length > 0;
+  const limit = isPattern ? SEARCHED_ITEMS : PAGE_ITEMS;
   const place =
     cursor === undefined
-      ? `prefix=${escaped(prefix)}&delimiter=/:&reverse=${isReverse}`
+      ? `prefix=${escaped(search.prefix)}${isPattern ? "" : "&delimiter=/:"}&reverse=${isReverse}`
       : `cursor=${encodeURIComponent(cursor)}`;
-  const answer = await look(inDatabase(`v1/keys?${place}&limit=${PAGE_ITEMS}`), { signal });
+  const answer = await look(inDatabase(`v1/keys?${place}&limit=${limit}`), { signal });
   if (answer.kind === "refused") return answer;
   const { isStale } = answer;
   const page: DescriptionPage = await answer.response.json();
-  const keys = page.items.map((item) => ({ key: keyOf(item), about: item }));
+  const keys = page.items
+    .map((item) => ({ key: keyOf(item), about: item }))
+    .filter(({ key }) => matches(search, key));
   const folders = (page.prefixes ?? []).map((item) => ({ key: keyOf(item), about: undefined }));
   const sorted = [...keys, ...folders].sort((one, other) =>
     one.key < other.key === isReverse ? 1 : -1,
   );
   const { revision, databases } = page;
-  return { rows: rows.concat(sorted), revision, databases, cursor: page.cursor, isStale };
+  return {
+    rows: rows.concat(sorted),
+    searched: searched + page.items.length,
+    revision,
+    databases,
+    cursor: page.cursor,
+    isStale,
+  };
 }
 
 /**
@@ -71,11 +88,11 @@ export async function deleteAll(
   prefix: ByteString,
   tell: (deleted: number) => void,
 ): Promise<Refused | undefined> {
+  // The user may open another database meanwhile.
+  const path = inDatabase(`v1/kv?prefix=${escaped(prefix)}&collections=true`);
   let deleted = 0;
   for (;;) {
-    const answer = await call(inDatabase(`v1/kv?prefix=${escaped(prefix)}&collections=true`), {
-      method: "DELETE",
-    });
+    const answer = await call(path, { method: "DELETE" });
     if (answer.kind === "refused") return answer;
     const step: { readonly deleted: number; readonly more: boolean } = await answer.response.json();
     deleted += step.deleted;

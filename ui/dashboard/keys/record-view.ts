@@ -5,6 +5,9 @@ import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown } from "../bytes.ts";
 import { clockTime, grouped } from "../words.ts";
 import { editor } from "./editor.ts";
+import { describe } from "./elements.ts";
+import { expiryForm } from "./expiry.ts";
+import { expiryText } from "./facts.ts";
 import {
   deleteValue,
   historyOf,
@@ -15,7 +18,7 @@ import {
 } from "./record.ts";
 import { diffView, linesOf, valueView } from "./value-view.ts";
 
-const TABS = ["Value", "Edit", "History"] as const;
+const TABS = ["Value", "Edit", "Expiry", "History"] as const;
 
 interface RecordProps {
   readonly target: ByteString;
@@ -25,13 +28,16 @@ interface RecordProps {
 
 export function recordView({ target, changed }: RecordProps): ComponentChild {
   const [value, setValue] = useState<Value | Refused>();
+  const [expiry, setExpiry] = useState("");
   const [tab, setTab] = useState<(typeof TABS)[number]>("Value");
   const [version, setVersion] = useState(0);
   const card = useInSight(value !== undefined);
   useEffect(() => {
     let isWanted = true;
-    void readValue(target).then((found) => {
-      if (isWanted) setValue(found);
+    void Promise.all([readValue(target), describe(target)]).then(([found, about]) => {
+      if (!isWanted) return;
+      setValue(found);
+      setExpiry(about === undefined ? "" : expiryText(about));
     });
     return () => {
       isWanted = false;
@@ -55,7 +61,7 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
     h("header", {}, h("h2", { id: "record", class: "mono", tabIndex: 0 }, shown(target))),
     value !== undefined &&
       ("bytes" in value
-        ? facts(target, value, again)
+        ? facts(target, value, expiry, again)
         : h("p", { class: "banner", role: "alert" }, value.message)),
     h("div", { class: "tabs", role: "group", "aria-label": "Show" }, tabs),
     tabView(),
@@ -64,10 +70,25 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
   function tabView(): ComponentChild {
     if (tab === "History") return h(history, { target, value, again });
     if (value === undefined || !("bytes" in value)) return false;
+    if (tab === "Expiry") return valueExpiry(target, value, expiry !== "", again);
     return tab === "Value"
       ? h(valueView, { value, key: value.revision })
       : h(editor, { target, value, done: again, key: value.revision });
   }
+}
+
+/** The API sets an expiry only with a value, so the same bytes are written again. */
+function valueExpiry(
+  target: ByteString,
+  { bytes, type, revision }: Value,
+  hasExpiry: boolean,
+  again: () => void,
+): ComponentChild {
+  const set = async (ttl: string | null): Promise<Refused | undefined> => {
+    const written = await writeValue(target, { body: bytes, type, revision, ttl });
+    return typeof written === "number" ? undefined : written;
+  };
+  return h(expiryForm, { set, remove: hasExpiry ? () => set(null) : undefined, again });
 }
 
 /** On a phone, the card of a key is below the list, and would be out of sight. */
@@ -83,6 +104,7 @@ export function useInSight(isRead: boolean): RefObject<HTMLElement | null> {
 function facts(
   target: ByteString,
   { revision, type, isStale }: Value,
+  expiry: string,
   again: () => void,
 ): ComponentChild {
   return h(
@@ -90,6 +112,7 @@ function facts(
     { class: "meta" },
     h("span", {}, `Revision ${grouped(revision)}`),
     h("span", {}, type.split(";")[0] ?? type),
+    expiry !== "" && h("span", {}, expiry),
     isStale && h("span", {}, "As this node has it"),
     h(deletion, { target, revision, again, key: revision }),
   );

@@ -28,6 +28,8 @@ export interface Written {
   readonly type: string;
   /** The revision at which the user began; 0 if the key must not exist. */
   readonly revision: number;
+  /** A time with a unit, or null for no expiry. By default an expiry or a lease stays. */
+  readonly ttl?: string | null | undefined;
 }
 
 const BYTES = "application/octet-stream";
@@ -48,11 +50,13 @@ export async function readValue(key: ByteString, revision?: number): Promise<Val
 /** Returns the new revision. */
 export async function writeValue(
   key: ByteString,
-  { body, type, revision }: Written,
+  { body, type, revision, ttl }: Written,
 ): Promise<number | Refused> {
   const condition = revision === 0 ? { "If-None-Match": "*" } : { "If-Match": `"${revision}"` };
   const headers = { "Content-Type": type, "Idempotency-Key": idempotencyKey(), ...condition };
-  const answer = await call(pathOf(key), { method: "PUT", headers, body });
+  const expiry =
+    ttl === undefined ? "&keepExpiry" : ttl === null ? "" : `&ttl=${encodeURIComponent(ttl)}`;
+  const answer = await call(pathOf(key) + expiry, { method: "PUT", headers, body });
   if (answer.kind === "refused") return answer;
   const written: { revision: number } = await answer.response.json();
   return written.revision;

@@ -8,6 +8,7 @@ import { type ByteString, shown } from "../bytes.ts";
 import { keysHash } from "../route.ts";
 import { factsText } from "./facts.ts";
 import { folderOf, type Listed, type Row } from "./pages.ts";
+import type { Search } from "./search.ts";
 
 const ROW_PX = 34;
 const AHEAD = 30;
@@ -15,12 +16,12 @@ const PAGE = 15;
 
 interface RowsProps {
   readonly listed: Listed;
-  readonly prefix: ByteString;
+  readonly search: Search;
   readonly selected: ByteString | undefined;
   readonly loadMore: () => void;
 }
 
-export function rows({ listed, prefix, selected, loadMore }: RowsProps): ComponentChild {
+export function rows({ listed, search, selected, loadMore }: RowsProps): ComponentChild {
   const box = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
   const [active, setActive] = useState(0);
@@ -31,7 +32,7 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
     if (to >= all.length) loadMore();
   });
   const open = (row: Row | undefined): void => {
-    if (row !== undefined) location.hash = hashOf(prefix, row);
+    if (row !== undefined) location.hash = hashOf(search, row);
   };
   const move = (wanted: number): void => {
     const next = Math.max(0, Math.min(all.length - 1, wanted));
@@ -47,7 +48,7 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
     End: () => move(all.length - 1),
     Enter: () => open(all[active]),
     Backspace: () => {
-      location.hash = keysHash(folderOf(prefix.slice(0, -1)));
+      location.hash = keysHash(folderOf(search.prefix.slice(0, -1)));
     },
   };
   const option = (row: Row, at: number): ComponentChild => {
@@ -65,7 +66,7 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
       setActive(place);
       open(row);
     };
-    return h("div", { ...attributes, key: row.key, onClick }, nameAndFacts(prefix, row));
+    return h("div", { ...attributes, key: row.key, onClick }, nameAndFacts(search.prefix, row));
   };
   const height = {
     class: "height",
@@ -115,6 +116,6 @@ function nameAndFacts(prefix: ByteString, { key, about }: Row): ComponentChild {
   ];
 }
 
-function hashOf(prefix: ByteString, { key, about }: Row): string {
-  return about === undefined ? keysHash(key) : keysHash(prefix, key);
+function hashOf(search: Search, { key, about }: Row): string {
+  return about === undefined ? keysHash(key) : keysHash(search, key);
 }

@@ -8,13 +8,15 @@ import { editor } from "./editor.ts";
 import { describe } from "./elements.ts";
 import { keyList } from "./key-list.ts";
 import { recordView } from "./record-view.ts";
+import type { Search } from "./search.ts";
 
 interface KeysProps {
-  readonly prefix: ByteString;
+  readonly search: Search;
   readonly target: ByteString | undefined;
 }
 
-export function keysView({ prefix, target }: KeysProps): ComponentChild {
+export function keysView({ search, target }: KeysProps): ComponentChild {
+  const { prefix } = search;
   const [version, setVersion] = useState(0);
   const [isNew, setNew] = useState(false);
   const changed = (): void => setVersion(version + 1);
@@ -25,13 +27,15 @@ export function keysView({ prefix, target }: KeysProps): ComponentChild {
       "header",
       { class: "heading" },
       h("h1", {}, "Keys"),
-      shownDatabase() === 0 && h("a", { href: watchHash(prefix) }, "Watch these"),
+      shownDatabase() === 0 &&
+        search.parts.length === 0 &&
+        h("a", { href: watchHash(prefix) }, "Watch these"),
       h("button", { type: "button", class: "main", onClick: () => setNew(!isNew) }, "New key"),
     ),
     h(
       "div",
       { class: "browser" },
-      h(keyList, { prefix, selected: target, version }),
+      h(keyList, { search, selected: target, version }),
       h("div", { class: "beside" }, beside()),
     ),
   );
@@ -41,7 +45,7 @@ export function keysView({ prefix, target }: KeysProps): ComponentChild {
       const made = (key: ByteString): void => {
         setNew(false);
         changed();
-        location.hash = keysHash(prefix, key);
+        location.hash = keysHash(search, key);
       };
       return h(newKey, { prefix, made });
     }

@@ -1,7 +1,7 @@
 /** The calls for queues, and a hook that repeats a read while its view is open. */
 import { useEffect, useState } from "preact/hooks";
 import type { JobListPage, JobState, QueueListPage } from "../../../clients/contract.ts";
-import { call, idempotencyKey, look, type Refused } from "../api.ts";
+import { call, idempotencyKey, look, parseExactly, type Refused } from "../api.ts";
 import { type ByteString, escaped } from "../bytes.ts";
 import { shownDatabase } from "../route.ts";
 import { everySeen } from "../seen.ts";
@@ -52,10 +52,10 @@ export function readQueues(
 export function readJobs(
   { name, deadLetter }: Queue,
   state: JobState,
-  after: string | undefined,
+  cursor: string | undefined,
 ): Promise<JobListPage | Refused> {
   const limit = String(JOBS_PER_PAGE);
-  return read(pathOf(`v1/jobs/${escaped(name)}/list`, { state, deadLetter, after, limit }));
+  return read(pathOf(`v1/jobs/${escaped(name)}/list`, { state, deadLetter, cursor, limit }));
 }
 
 export async function addJob(
@@ -74,6 +74,11 @@ export async function addJob(
 
 export async function deleteJob(name: ByteString, id: string): Promise<Refused | undefined> {
   const answer = await call(pathOf(`v1/queues/${escaped(name)}/ack`, { id }), { method: "POST" });
+  return answer.kind === "refused" ? answer : undefined;
+}
+
+export async function runNow(name: ByteString, id: string): Promise<Refused | undefined> {
+  const answer = await call(pathOf(`v1/jobs/${escaped(name)}/promote`, { id }), { method: "POST" });
   return answer.kind === "refused" ? answer : undefined;
 }
 
@@ -96,7 +101,7 @@ export async function retry(
 
 async function read<Page>(path: string): Promise<Page | Refused> {
   const answer = await look(path);
-  return answer.kind === "refused" ? answer : answer.response.json();
+  return answer.kind === "refused" ? answer : parseExactly<Page>(await answer.response.text());
 }
 
 function pathOf(path: string, query: Readonly<Record<string, ByteString | undefined>>): string {

@@ -2,11 +2,14 @@
 import { type ComponentChild, h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { QueueCounts } from "../../../clients/contract.ts";
+import { niceMaximum } from "../chart.ts";
 import { duration, grouped } from "../words.ts";
 
 /** Two minutes. */
 const SAMPLES_MAX = 60;
 const HEIGHT = 30;
+/** A few jobs do not fill the chart. */
+const SCALE_MIN = 10;
 
 export function countsView({ counts }: { readonly counts: QueueCounts }): ComponentChild {
   const [backlog, setBacklog] = useState<readonly number[]>([]);
@@ -36,9 +39,9 @@ function figure(name: string, text: string, tone = ""): ComponentChild {
 function backlogChart(backlog: readonly number[]): ComponentChild {
   const [first = 0] = backlog;
   const samples = backlog.length > 1 ? backlog : [first, first];
-  const most = Math.max(...samples);
+  const most = niceMaximum(Math.max(SCALE_MIN, ...samples));
   const width = samples.length - 1;
-  const line = samples.map((count, at) => `${at} ${HEIGHT * (1 - count / Math.max(1, most))}`);
+  const line = samples.map((count, at) => `${at} ${HEIGHT * (1 - count / most)}`);
   const attributes = {
     class: "backlog",
     viewBox: `0 0 ${width} ${HEIGHT}`,
@@ -46,10 +49,13 @@ function backlogChart(backlog: readonly number[]): ComponentChild {
     role: "img",
     "aria-label": `Waiting jobs: from ${grouped(first)} to ${grouped(samples.at(-1) ?? 0)}`,
   } as const;
-  return h(
+  const plot = h(
     "svg",
     attributes,
+    h("path", { class: "grid", d: `M0 0H${width}M0 ${HEIGHT}H${width}` }),
     h("path", { class: "area", d: `M0 ${HEIGHT}L${line.join("L")}V${HEIGHT}Z` }),
     h("path", { class: "line", d: `M${line.join("L")}` }),
   );
+  const scale = h("p", { class: "scale" }, h("span", {}, grouped(most)), h("span", {}, "0"));
+  return h("div", { class: "scaled" }, scale, plot);
 }

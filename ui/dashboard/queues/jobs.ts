@@ -1,13 +1,13 @@
-/** Shows the first jobs of one state, and lets the user delete them and retry dead letters. */
+/** Shows the jobs of one state, and lets the user delete them, retry them or run them now. */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobFailure, JobListPage, JobState } from "../../../clients/contract.ts";
 import type { Refused } from "../api.ts";
 import { shown } from "../bytes.ts";
+import { pager } from "../controls.ts";
 import { sure } from "../sure.ts";
-import { ago, bytesText, grouped } from "../words.ts";
-import { deleteJob, type Queue, readJobs, retry, useLive } from "./calls.ts";
-import { pager } from "./controls.ts";
+import { ago, ahead, bytesText, grouped } from "../words.ts";
+import { deleteJob, type Queue, readJobs, retry, runNow, useLive } from "./calls.ts";
 
 type Job = JobListPage["jobs"][number];
 
@@ -28,25 +28,26 @@ export function jobsView(props: JobsProps): ComponentChild {
   const page = useLive(() => readJobs(queue, state, after), [after, version]);
   if (page === undefined) return false;
   if ("kind" in page) return h("p", { class: "banner", role: "alert" }, page.message);
-  const { jobs, more } = page;
+  const { jobs, cursor } = page;
   const items = jobs.map((job) => jobItem(job, props));
-  const note = h("p", { class: "note" }, `Only the first ${jobs.length} are shown.`);
+  const none = `No ${after === undefined && cursor === undefined ? `${state} jobs` : "jobs on this page"}.`;
   return [
-    items.length === 0
-      ? h("p", { class: "empty" }, `No ${state} jobs.`)
-      : h("ul", { class: "jobs" }, items),
-    state === "dead"
-      ? pager(after, more ? jobs.at(-1)?.id : undefined, setAfter)
-      : more && h("footer", {}, note),
+    items.length === 0 ? h("p", { class: "empty" }, none) : h("ul", { class: "jobs" }, items),
+    pager(after, cursor, setAfter),
   ];
 }
 
 function jobItem(job: Job, { queue, state, write }: JobsProps): ComponentChild {
-  const { id, failure, wholeBytes } = job;
+  const { id, failure, wholeBytes, dueInMs, expiresInMs } = job;
   const isDead = state === "dead";
   const deliveries = isDead ? failure?.deliveries : job.deliveries;
   const remove = () => write(deleteJob(isDead ? queue.deadLetter : queue.name, id));
-  const onClick = () => void write(retry(queue, 1, id));
+  const button = (text: string, act: () => Promise<Refused | undefined>) =>
+    h(
+      "button",
+      { type: "button", "aria-label": `${text}: ${id}`, onClick: () => write(act()) },
+      text,
+    );
   return h(
     "li",
     { key: id },
@@ -56,6 +57,9 @@ function jobItem(job: Job, { queue, state, write }: JobsProps): ComponentChild {
       h("b", { class: "mono" }, id),
       deliveries !== undefined &&
         h("span", {}, `${grouped(deliveries)} ${deliveries === 1 ? "delivery" : "deliveries"}`),
+      dueInMs !== undefined && h("span", {}, `due ${ahead(dueInMs)}`),
+      expiresInMs !== undefined && h("span", {}, `claim ends ${ahead(expiresInMs)}`),
+      state === "claimed" && expiresInMs === undefined && h("span", {}, "no deadline"),
       failure && failureFacts(id, failure),
       wholeBytes !== undefined && h("span", {}, `the beginning of ${bytesText(wholeBytes)}`),
     ),
@@ -64,7 +68,8 @@ function jobItem(job: Job, { queue, state, write }: JobsProps): ComponentChild {
     h(
       "div",
       { class: "filters" },
-      isDead && h("button", { type: "button", "aria-label": `Retry: ${id}`, onClick }, "Retry"),
+      isDead && button("Retry", () => retry(queue, 1, id)),
+      state === "delayed" && button("Run now", () => runNow(queue.name, id)),
       h(sure, { text: "Delete", name: id, act: remove }),
     ),
   );
@@ -78,6 +83,5 @@ function failureFacts(id: string, { firstId, time }: JobFailure): ComponentChild
 }
 
 function bodyText({ type, value }: Job): string {
-  if (type === "json") return JSON.stringify(value);
   return type === "binary" ? shown(atob(String(value))) : String(value);
 }

@@ -4,11 +4,13 @@ import { useState } from "preact/hooks";
 import type { JobState } from "../../../clients/contract.ts";
 import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
-import { readCounts } from "../keys/elements.ts";
+import { onText } from "../controls.ts";
+import { emptyStream, readCounts } from "../keys/elements.ts";
+import { massDeletion } from "../mass-deletion.ts";
 import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
-import { addJob, retry, useLive } from "./calls.ts";
-import { onText } from "./controls.ts";
+import { grouped } from "../words.ts";
+import { addJob, type Queue, retry, useLive } from "./calls.ts";
 import { countsView } from "./counts.ts";
 import { jobsView, type Write } from "./jobs.ts";
 
@@ -26,9 +28,10 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
   const [refused, setRefused] = useState<Refused>();
   const queue = { name, deadLetter: typed(deadText) || `${name}:dead` };
   const counts = useLive(() => readCounts(name, queue.deadLetter), [deadText, version]);
+  const changed = (): void => setVersion((old) => old + 1);
   const write: Write = async (writing) => {
     setRefused(await writing);
-    setVersion((old) => old + 1);
+    changed();
   };
   const dead = counts !== undefined && "dead" in counts ? counts.dead : 0;
   const tabs = STATES.map(([each, title]) => {
@@ -68,9 +71,35 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
           dead > 0 && h(sure, retryAll),
         ),
       h(jobsView, { queue, state, version, write, key: `${state} ${deadText}` }),
+      h("footer", { key: `${state === "dead"} ${deadText}` }, emptying(queue, state, changed)),
     ),
-    h(newJob, { name, added: () => setVersion((old) => old + 1) }),
+    h(newJob, { name, added: changed }),
   );
+}
+
+/** Deletes the dead letters if they are shown, and otherwise the jobs of all other states. */
+function emptying(
+  { name, deadLetter }: Queue,
+  state: JobState,
+  changed: () => void,
+): ComponentChild {
+  const isDead = state === "dead";
+  const key = isDead ? deadLetter : name;
+  const count = async (): Promise<string> => {
+    const counts = await readCounts(name, deadLetter);
+    if ("kind" in counts) return counts.message;
+    const { waiting, delayed, claimed, dead } = counts;
+    return isDead
+      ? `Dead letters: ${grouped(dead)}.`
+      : `Jobs: ${grouped(waiting)} waiting, ${grouped(delayed)} delayed and ${grouped(claimed)} claimed.`;
+  };
+  return h(massDeletion, {
+    text: isDead ? "Delete all dead letters…" : "Empty the queue…",
+    name: shown(key),
+    count,
+    remove: (tell) => emptyStream(key, tell),
+    changed,
+  });
 }
 
 interface NewJobProps {

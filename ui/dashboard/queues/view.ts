@@ -3,9 +3,9 @@ import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { QueueListPage } from "../../../clients/contract.ts";
 import { type ByteString, keyOf, shown, typed } from "../bytes.ts";
+import { onText, pager } from "../controls.ts";
 import { queuesHash, shownDatabase } from "../route.ts";
 import { readQueues, useLive } from "./calls.ts";
-import { onText, pager } from "./controls.ts";
 import { countsView } from "./counts.ts";
 
 const DATABASES = 16;

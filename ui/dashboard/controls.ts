@@ -1,4 +1,4 @@
-/** Controls that the views of queues share. */
+/** Controls that several views share. */
 import { type ComponentChild, h } from "preact";
 
 /** Returns a listener that passes on the value of its field. */
