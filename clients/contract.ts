@@ -44,6 +44,7 @@ export * from "./contract/member-contract.ts";
 export * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";
 export type { Schema } from "./contract/schema.ts";
+export { sizeBytes } from "./contract/size.ts";
 export * from "./contract/status-contract.ts";
 
 export const API_PREFIX = "/v1";

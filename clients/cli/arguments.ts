@@ -1,5 +1,7 @@
 /** Parses and checks the arguments of a client command. */
+
 import { parseArgs } from "node:util";
+import { sizeBytes } from "../contract/size.ts";
 import type { AnyCondition, GuardedOptions, ReadOptions } from "../options.ts";
 import {
   argumentsOf,
@@ -113,6 +115,13 @@ export function lockOf(
   const [, name = "", token = ""] = /^([^;]+);(\d{1,15})$/.exec(text) ?? [];
   if (name === "") throw new UsageError(`a lock must be NAME;TOKEN, not ${text}`);
   return { name: decodeURIComponent(name), token: Number(token) };
+}
+
+export function byteCount(name: string, text: string | undefined, min = 0): number | undefined {
+  if (text === undefined) return undefined;
+  const bytes = sizeBytes(text);
+  if (bytes !== undefined && bytes >= min) return bytes;
+  throw new UsageError(`${name}: a size must be like 65536, 64KiB or 2MiB, not ${text}`);
 }
 
 export function wholeNumber(name: string, text: string | undefined): number | undefined {

@@ -326,10 +326,10 @@ export const COMMANDS = {
     about:
       "Prints all quotas and how much of them is used, or changes the quota of a prefix. Writes beyond a quota are refused; deletes always succeed. With --evict, the quota is a cache, and deletes keys to make room; never streams, keys with a lease, or keys of a narrower quota without --evict. A change replaces all options of the quota. A key counts with its length, its value and 256 bytes.",
     options: {
-      "max-bytes": "refuse writes beyond this many bytes",
+      "max-bytes": "refuse writes beyond this size, such as 50MiB",
       "max-keys": "refuse writes beyond this many keys",
       evict: "make room instead of refusing: allkeys, or volatile for keys with an expiry",
-      "warn-bytes": "report it in `doctor` beyond this many bytes",
+      "warn-bytes": "report it in `doctor` beyond this size",
       "warn-keys": "report it in `doctor` beyond this many keys",
       ...DATABASE,
       off: "remove the quota",

@@ -1,6 +1,7 @@
 /** The commands for settings and quotas. */
 
 import { durationText } from "../contract/duration.ts";
+import { sizeText } from "../contract/size.ts";
 import {
   type ClusterSettings,
   EVICTION_POLICIES,
@@ -8,12 +9,11 @@ import {
   type QuotaInfo,
   type SettingsChange,
 } from "../contract.ts";
-import { UsageError, type Values, wholeNumber } from "./arguments.ts";
+import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, EXIT } from "./context.ts";
 import { intervalMs } from "./durations.ts";
 import { jsonLine } from "./format.ts";
 import { write } from "./output.ts";
-import { byteCount, byteText } from "./sizes.ts";
 import { shown } from "./text.ts";
 
 /** Prints all settings after changing those given as NAME=VALUE. */
@@ -32,9 +32,9 @@ const WRONG =
   "a setting must be like tokens=on, history=1h, answers=10m, value=2MiB or sessions=5000, or NAME=off; not";
 
 function changeOf(word: string): SettingsChange {
-  const [, name = "", value = ""] = /^([\w-]+)=(\w+)$/u.exec(word) ?? [];
+  const [, name = "", value = ""] = /^([\w-]+)=([\w.]+)$/u.exec(word) ?? [];
   const ms = () => (value === "off" ? null : intervalMs(value));
-  const bytes = () => (value === "off" ? null : byteCount(value));
+  const bytes = () => (value === "off" ? null : (byteCount(name, value, 1) ?? null));
   const count = () => (value === "off" ? null : (wholeNumber(name, value) ?? null));
   if (name === "value") return { valueBytesMax: bytes() };
   if (name === "sessions") return { sessionsMax: count() };
@@ -57,10 +57,10 @@ function linesOf(settings: ClusterSettings): readonly string[] {
     ...(historyKept === true ? ["history=kept"] : []),
     ...(historyMs === undefined ? [] : [`history=${durationText(historyMs)}`]),
     ...(answersKeptMs === undefined ? [] : [`answers=${durationText(answersKeptMs)}`]),
-    ...(valueBytesMax === undefined ? [] : [`value=${byteText(valueBytesMax)}`]),
+    ...(valueBytesMax === undefined ? [] : [`value=${sizeText(valueBytesMax)}`]),
     ...(sessionsMax === undefined ? [] : [`sessions=${sessionsMax}`]),
     ...(commandElementsMax === undefined ? [] : [`command-elements=${commandElementsMax}`]),
-    ...(commandBytesMax === undefined ? [] : [`command-bytes=${byteText(commandBytesMax)}`]),
+    ...(commandBytesMax === undefined ? [] : [`command-bytes=${sizeText(commandBytesMax)}`]),
     ...(settings.legacyErrors === true ? ["legacy-errors=on"] : []),
   ];
 }
@@ -73,9 +73,9 @@ export async function quota(
 ): Promise<number> {
   const { client, io, isJson } = context;
   const limits = {
-    bytesMax: wholeNumber("max-bytes", values["max-bytes"]),
+    bytesMax: byteCount("max-bytes", values["max-bytes"]),
     keysMax: wholeNumber("max-keys", values["max-keys"]),
-    bytesWarn: wholeNumber("warn-bytes", values["warn-bytes"]),
+    bytesWarn: byteCount("warn-bytes", values["warn-bytes"]),
     keysWarn: wholeNumber("warn-keys", values["warn-keys"]),
     evict: policyOf(values.evict),
   };

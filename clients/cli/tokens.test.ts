@@ -204,6 +204,25 @@ test("quota shows what keys take, and changes what they may", async () => {
   assert.equal((await run("quota a --max-keys 5 --off"))[0], EXIT.usage);
 });
 
+test("every size of a command takes a unit", async () => {
+  const { run, cluster } = commandLine();
+  cluster.fault = () => ({
+    status: 200,
+    body: { tokens: [SHOP], tokensRequired: false, revision: 7 },
+  });
+  for (const [command, body] of [
+    ["quota a --max-bytes 1.5GiB --warn-bytes 1KiB", '{"bytesMax":1610612736,"bytesWarn":1024}'],
+    ["token limit 3 --max-bytes 1MiB", '{"limits":{"bytesPerSecond":1048576}}'],
+    ["settings value=1.5MiB", '{"valueBytesMax":1572864}'],
+  ] as const) {
+    assert.equal((await run(command))[0], EXIT.ok, command);
+    assert.equal(cluster.seen.at(-1)?.body, body);
+  }
+  const [code, , said] = await run("quota a --max-bytes 50MB");
+  assert.equal(code, EXIT.usage);
+  assert.match(said, /max-bytes: a size must be like 65536, 64KiB or 2MiB, not 50MB/u);
+});
+
 test("a quota can evict, if it has a maximum", async () => {
   const { run, cluster } = commandLine();
   const quotas = [{ prefix: "c/", keysMax: 6, evict: "volatile", bytes: 0, keys: 0 }];

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { RIGHTS, type TokenInfo, type TokenLimits, type TokenRole } from "../contract.ts";
 import { KvClientError } from "../errors.ts";
-import { UsageError, type Values, wholeNumber } from "./arguments.ts";
+import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { tellOfMilliseconds, timeMs } from "./durations.ts";
 import { jsonLine } from "./format.ts";
@@ -51,7 +51,7 @@ export function token(
 function limitsOf(values: Values): TokenLimits | undefined {
   const limits = {
     requestsPerSecond: wholeNumber("max-requests", values["max-requests"]),
-    bytesPerSecond: wholeNumber("max-bytes", values["max-bytes"]),
+    bytesPerSecond: byteCount("max-bytes", values["max-bytes"]),
     watches: wholeNumber("max-watches", values["max-watches"]),
   };
   return Object.values(limits).some((each) => each !== undefined) ? limits : undefined;

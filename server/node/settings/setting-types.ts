@@ -3,17 +3,10 @@
  * value of a config file, and refuses with a sentence.
  */
 import * as z from "zod";
-import { A_DURATION, durationMs, durationText } from "../../../clients/contract.ts";
+import { A_DURATION, durationMs, durationText, sizeBytes } from "../../../clients/contract.ts";
 import { parseCluster, parseHostPort } from "../../platform/address.ts";
 import { parseNetworks } from "../../platform/networks.ts";
 import { parseInvitation } from "../../replica/members/invitation.ts";
-
-const BYTE_UNITS = new Map([
-  ["", 1],
-  ["KiB", 1024],
-  ["MiB", 1024 ** 2],
-  ["GiB", 1024 ** 3],
-]);
 
 export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER) {
   const range =
@@ -38,15 +31,10 @@ export function milliseconds(min: number, max: number) {
 /** `16777216` or `16MiB`. */
 export function byteCount(min: number, max: number) {
   const message = `must be a number of bytes such as 65536 or 16MiB, from ${min} to ${max}`;
+  const typed = z.string().transform((text) => sizeBytes(text) ?? Number.NaN);
   return z
-    .union([z.number(), z.string().transform(bytesOf)], { error: message })
+    .union([z.number(), typed], { error: message })
     .pipe(z.number(message).int(message).min(min, message).max(max, message));
-}
-
-function bytesOf(text: string): number {
-  const [, digits, unit = ""] = /^(\d+)\s*([KMG]iB)?$/u.exec(text) ?? [];
-  const factor = BYTE_UNITS.get(unit);
-  return digits === undefined || factor === undefined ? Number.NaN : Number(digits) * factor;
 }
 
 /** A share of a whole: 0 to below 1. */
