@@ -14,8 +14,17 @@ import {
 import type { Sink } from "../place.ts";
 import { removeLeftParts } from "./left-parts.ts";
 
-/** S3 allows at most 10,000 parts, of at least 5 MiB each. */
-const PART_BYTES = 16 * 1024 * 1024;
+/** S3 allows at most 10,000 parts, of 5 MiB to 5 GiB each. */
+const PARTS_MAX = 10_000;
+const FIRST_PART_BYTES = 16 * 1024 * 1024;
+/**
+ * The size of a backup is unknown until its end, so later parts are larger. They begin late, at
+ * 140 GiB, because a part is held in memory, and because Cloudflare R2 only takes equal parts.
+ */
+const EQUAL_PARTS = 9_000;
+const PARTS_PER_DOUBLING = 125;
+/** The last parts have 1 GiB, and all of them together 636 GiB. */
+const DOUBLINGS_MAX = 6;
 /** The metadata field with the id of the upload that created the object. */
 const MARK = "upload";
 
@@ -28,23 +37,26 @@ export class Upload implements Sink {
   readonly #client: S3Client;
   readonly #target: Target;
   readonly #mark: string = randomUUID();
-  readonly #part = Buffer.allocUnsafeSlow(PART_BYTES);
+  readonly #firstPartBytes: number;
+  #part: Buffer;
   #length = 0;
   #id: string | undefined;
   readonly #parts: CompletedPart[] = [];
 
-  constructor(client: S3Client, target: Target) {
+  constructor(client: S3Client, target: Target, firstPartBytes = FIRST_PART_BYTES) {
     this.#client = client;
     this.#target = target;
+    this.#firstPartBytes = firstPartBytes;
+    this.#part = Buffer.allocUnsafeSlow(firstPartBytes);
   }
 
   async write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
-      const taken = bytes.subarray(at, at + PART_BYTES - this.#length);
+      const taken = bytes.subarray(at, at + this.#part.length - this.#length);
       this.#part.set(taken, this.#length);
       this.#length += taken.length;
       at += taken.length;
-      if (this.#length === PART_BYTES) await this.#sendPart();
+      if (this.#length === this.#part.length) await this.#sendPart();
     }
   }
 
@@ -75,12 +87,17 @@ export class Upload implements Sink {
   }
 
   async #sendPart(): Promise<void> {
+    if (this.#parts.length === PARTS_MAX) {
+      throw new Error("the backup is too large for one object; write it to a directory");
+    }
     this.#id ??= await this.#begin();
     const part = { UploadId: this.#id, PartNumber: this.#parts.length + 1 };
     const { ETag } = await this.#client.send(
       new UploadPartCommand({ ...this.#target, ...part, ...this.#taken() }),
     );
     this.#parts.push({ PartNumber: part.PartNumber, ETag });
+    const bytes = this.#firstPartBytes * 2 ** doublingsOf(part.PartNumber + 1);
+    if (bytes > this.#part.length) this.#part = Buffer.allocUnsafeSlow(bytes);
   }
 
   async #begin(): Promise<string> {
@@ -103,4 +120,9 @@ export class Upload implements Sink {
     this.#length = 0;
     return { Body, ContentMD5: createHash("md5").update(Body).digest("base64") };
   }
+}
+
+function doublingsOf(partNumber: number): number {
+  const later = Math.max(0, partNumber - EQUAL_PARTS);
+  return Math.min(Math.ceil(later / PARTS_PER_DOUBLING), DOUBLINGS_MAX);
 }
