@@ -13,10 +13,11 @@ const PREFIXES_MAX = 1_000;
 
 const IN_TRANSACTION = fail("ERR CLIENT TRACKING cannot be part of a transaction");
 const TWO_REDIRECTS = fail("ERR A client can only redirect to a single other client");
-const NO_TARGET = fail("ERR The client ID you want redirect to does not exist");
+/** Frappe goes on without its local cache only after these words of Redis. */
+const NO_TARGET_TEXT = "ERR The client ID you want redirect to does not exist";
+const NO_TARGET = fail(NO_TARGET_TEXT);
 const OTHER_NODE = fail(
-  "ERR The client ID you want redirect to is not one of this node; " +
-    "open both connections at the same node",
+  `${NO_TARGET_TEXT}: it is not one of this node; open both connections at the same node`,
 );
 const OTHER_TOKEN = fail("NOPERM the client ID you want redirect to has another token");
 const NEEDS_BCAST = fail("ERR PREFIX option requires BCAST mode to be enabled");

@@ -120,7 +120,10 @@ test("a connection in RESP2 without a subscription gets no invalidation", async 
 test("a redirect to an unknown id or to another node is refused with its reason", async () => {
   assert.match(await send("CLIENT TRACKING ON REDIRECT 9"), /does not exist/u);
   const elsewhere = clientIdOf(2, 8);
-  assert.match(await send(`CLIENT TRACKING ON REDIRECT ${elsewhere}`), /not one of this node/u);
+  assert.match(
+    await send(`CLIENT TRACKING ON REDIRECT ${elsewhere}`),
+    /^-ERR The client ID you want redirect to does not exist: it is not one of this node/u,
+  );
   assert.equal(await send("CLIENT GETREDIR"), ":-1\r\n");
 });
 
