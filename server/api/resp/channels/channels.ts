@@ -105,7 +105,10 @@ export class Channels implements OwnChannels {
     if (subscribers === undefined) return 0;
     const push = new Push(kind, name, channel, text);
     const { size } = subscribers;
-    for (const subscriber of subscribers) subscriber.tell(push);
+    for (const subscriber of subscribers) {
+      // A pattern for events also matches channels that its token may not read (rights.ts).
+      if (kind !== "pattern" || subscriber.mayRead(channel)) subscriber.tell(push);
+    }
     return size;
   }
 

@@ -51,11 +51,6 @@ const CLASSES: Readonly<Record<string, string>> = {
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
 
-export interface EventSubscriber extends Subscriber {
-  /** A pattern may match the channels of any database, so these events are checked one by one. */
-  mayRead(key: ByteString): boolean;
-}
-
 interface Event {
   readonly key: ByteString;
   readonly name: string;
@@ -77,23 +72,27 @@ export function mayHaveEvents(name: ByteString, kind: NameKind): boolean {
 }
 
 /**
- * Returns the common beginning of all keys whose events a subscription with this name can have. If
- * it names no database, these are all keys of database 0.
+ * Returns the prefix of the keys for whose events a subscription is meant, in each database that
+ * its name fits. The prefix is empty if the name has no place for a key.
  */
-export function prefixOfEvents(name: ByteString): ByteString {
+export function prefixesOfEvents(name: ByteString): readonly ByteString[] {
   const at = BEGINNINGS.findIndex((beginning) => name.startsWith(beginning));
-  if (at === -1) return "";
-  const beginning = KEYSPACE[at];
-  const prefix = beginning === undefined ? "" : literalPrefix(name.slice(beginning.length));
-  return keyIn(at % DATABASE_COUNT, prefix);
+  if (at >= DATABASE_COUNT) return [keyIn(at - DATABASE_COUNT, "")];
+  const colon = name.indexOf(":");
+  if (colon === -1 || !name.startsWith("__key")) return [""];
+  const prefix = literalPrefix(name.slice(colon + 1));
+  if (at !== -1) return [keyIn(at, prefix)];
+  const head = name.slice(0, colon + 1);
+  const fitting = DATABASES.filter((database) => matchesKey(head, KEYSPACE[database] ?? ""));
+  return ["", ...fitting.map((database) => keyIn(database, prefix))];
 }
 
 export class Notifications {
   readonly #gateway: FeedParts["gateway"];
   readonly #feed: ChangeFeed<KeyEvents>;
   /** Each subscriber gets the events after the revision that it is mapped to. */
-  readonly #channels = new TextMap<Map<EventSubscriber, number>>();
-  readonly #patterns = new TextMap<Map<EventSubscriber, number>>();
+  readonly #channels = new TextMap<Map<Subscriber, number>>();
+  readonly #patterns = new TextMap<Map<Subscriber, number>>();
   /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
   #letters: string | undefined;
   /** The letters that each token has chosen. */
@@ -132,16 +131,16 @@ export class Notifications {
   }
 
   /** Tells of what comes behind the present revision. */
-  subscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
+  subscribe(name: ByteString, listener: Subscriber, isPatterned: boolean): void {
     const { revision } = this.#gateway.reader;
     this.#feed.follow(DATABASES);
     const names = isPatterned ? this.#patterns : this.#channels;
-    const listeners = names.get(name) ?? new Map<EventSubscriber, number>();
+    const listeners = names.get(name) ?? new Map<Subscriber, number>();
     if (!listeners.has(listener)) listeners.set(listener, revision);
     names.set(name, listeners);
   }
 
-  unsubscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
+  unsubscribe(name: ByteString, listener: Subscriber, isPatterned: boolean): void {
     const names = isPatterned ? this.#patterns : this.#channels;
     const listeners = names.get(name);
     listeners?.delete(listener);
@@ -188,13 +187,14 @@ export class Notifications {
   }
 }
 
+/** A pattern may match the channels of any key, and rights may change, so each event is checked. */
 function tellAll(
   { key, revision }: Event,
-  listeners: ReadonlyMap<EventSubscriber, number>,
+  listeners: ReadonlyMap<Subscriber, number>,
   push: Push,
 ): void {
   for (const [listener, since] of listeners) {
-    if (revision > since && (databaseOf(key) === 0 || listener.mayRead(key))) listener.tell(push);
+    if (revision > since && listener.mayRead(key)) listener.tell(push);
   }
 }
 

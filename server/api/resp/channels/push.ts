@@ -8,6 +8,8 @@ import type { NameKind } from "./names.ts";
 
 export interface Subscriber {
   tell(push: Push): void;
+  /** Whether the present rights cover this key, or this name of a channel. */
+  mayRead(name: ByteString): boolean;
 }
 
 const WORDS: Readonly<Record<NameKind, string>> = {

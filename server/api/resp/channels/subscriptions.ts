@@ -12,8 +12,8 @@ import { RESP_LIMITS } from "../limits.ts";
 import { Reply } from "../wire/reply.ts";
 import type { Channels } from "./channels.ts";
 import { NAME_KINDS, type NameKind } from "./names.ts";
-import { type EventSubscriber, mayHaveEvents, type Notifications } from "./notifications.ts";
-import type { Push } from "./push.ts";
+import { mayHaveEvents, type Notifications } from "./notifications.ts";
+import type { Push, Subscriber } from "./push.ts";
 
 export const LONG_CHANNEL = beyondLimit(
   `ERR the name of a channel has at most ${LIMITS.nameBytesMax} bytes`,
@@ -38,7 +38,7 @@ export interface SubscriptionSources {
   readonly notifications: Pick<Notifications, "choose" | "setting" | "subscribe" | "unsubscribe">;
 }
 
-export class Subscriptions implements EventSubscriber {
+export class Subscriptions implements Subscriber {
   readonly #account: Pick<Account, "mayRead">;
   readonly #sources: SubscriptionSources;
   readonly #send: (text: ByteString) => void;

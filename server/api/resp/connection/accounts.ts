@@ -19,7 +19,7 @@ import { isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
-import { channelNeeds, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
+import { mayUseChannels, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
 import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
 import { Outage, PatientStore } from "../execution/patience.ts";
@@ -304,8 +304,7 @@ export class Account {
     if (caller === EVERYBODY || caller?.isAdmin === true) return undefined;
     const name = words[0]?.toLowerCase() ?? "";
     if (caller === undefined) return BEFORE_ALL.has(name) ? undefined : NO_AUTH;
-    const needs = command.isForAll === true ? [] : channelNeeds(name, words);
-    if (!needs.every((need) => may(caller, need))) return NO_CHANNEL;
+    if (command.isForAll !== true && !mayUseChannels(caller, name, words)) return NO_CHANNEL;
     switch (name) {
       case "client":
         return ABOUT_OTHERS.has(words[1]?.toLowerCase() ?? "") ? NO_CLIENTS : undefined;

@@ -19,7 +19,6 @@ import {
 } from "../../../kv/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
-import { may } from "../../access/principal.ts";
 import {
   type Action,
   type Ask,
@@ -30,7 +29,7 @@ import {
   type Write,
 } from "../action.ts";
 import type { Outbox } from "../channels/outbox.ts";
-import { channelNeeds } from "../channels/rights.ts";
+import { mayUseChannels } from "../channels/rights.ts";
 import { type CommandTable, hasCount } from "../command-table.ts";
 import type { Command } from "../commands/command.ts";
 import { withKeysIn } from "../commands/description.ts";
@@ -212,8 +211,8 @@ export class Dispatcher {
     const action = command.compile(keyed.slice(1), this.#session);
     const caller = this.#caller;
     if (caller === EVERYBODY || caller.isAdmin) return action;
-    const channels = command.group === "pubsub" ? channelNeeds(nameOf(words), words) : [];
-    if (!channels.every((need) => may(caller, need))) return NO_CHANNEL;
+    if (command.group === "pubsub" && !mayUseChannels(caller, nameOf(words), words))
+      return NO_CHANNEL;
     return mayDo(caller, action, keyed, command) ? action : NO_KEYS;
   }
 
