@@ -269,6 +269,9 @@ export class ClientPorts {
       ...this.#limitsOf("etcd"),
       activity: insight.activity,
       certificateTokens: config.etcdCertificateTokens,
+      requestBytesMax: config.maxRequestBytes,
+      operationsMax: config.maxTxnOps,
+      valueLimit: valueLimit(modes.gateway, config.valueBytesMax),
       certificate: this.#certificate,
       members: (done) => {
         void insight.cluster().then((view) => done((view?.members ?? []).map(etcdMemberOf)));

@@ -30,6 +30,7 @@ import { Identity } from "./identity.ts";
 import { LeaderWatch } from "./leadership.ts";
 import { Methods } from "./methods.ts";
 import { Opening } from "./opening.ts";
+import type { RequestLimitOptions } from "./request-limits.ts";
 import type { RestParts } from "./rest/json-request.ts";
 import { StatusPages } from "./rest/pages.ts";
 import { serveHttp1, turnedAway } from "./rest/transports.ts";
@@ -37,7 +38,7 @@ import type { EtcdMember } from "./services/cluster.ts";
 import { type CertificateTokens, Visitors } from "./visitors.ts";
 import { EtcdWatchHub } from "./watch/watch-hub.ts";
 
-export interface EtcdServerOptions extends SiteOptions, PortLimits {
+export interface EtcdServerOptions extends SiteOptions, PortLimits, RequestLimitOptions {
   readonly gateway: NodeGateway;
   /** By default, the rights depend on the gateway's state. */
   readonly keyring?: Keyring | undefined;

@@ -13,13 +13,12 @@ export const SMALL_BYTES = 64 * KIB;
 
 export const ETCD_LIMITS = {
   keyBytesMax: LIMITS.keyBytesMax,
-  /** The size of the keys and values of one request, as etcd's default. */
+  /** The defaults of `RequestLimits`, as in etcd. */
   requestBytesMax: 1.5 * MIB,
-  /** The size of a whole message, which may have fields around them. */
-  messageBytesMax: 2 * MIB,
-  /** The number of comparisons of a transaction, and of operations in each branch. */
   operationsMax: 128,
-  /** The same for a transaction with all inner ones. */
+  /** The length of any list in a request, and so the highest `operationsMax`. */
+  listLengthMax: 10_000,
+  /** The comparisons and operations of a transaction with all inner ones. */
   nestedOperationsMax: 20_000,
   /** How many of its own puts its ranges may cover together. */
   ownKeysReadMax: 20_000,

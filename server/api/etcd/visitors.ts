@@ -14,6 +14,7 @@ import type { Principal } from "../access/principal.ts";
 import { isToken } from "../access/token.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Opening } from "./opening.ts";
+import { type RequestLimitOptions, RequestLimits } from "./request-limits.ts";
 import {
   INVALID_TOKEN,
   RIGHTS_CHANGED,
@@ -51,6 +52,10 @@ export class Visitor {
     this.#visitors = visitors;
   }
 
+  get limits(): RequestLimits {
+    return this.#visitors.limits;
+  }
+
   /** The name of the token; undefined without one. */
   get name(): string | undefined {
     return this.#caller === EVERYBODY ? undefined : this.#caller.name;
@@ -78,7 +83,7 @@ export class Visitor {
 /** The tokens that the name in a certificate can stand for. */
 export type CertificateTokens = "all" | "no-admins" | "none";
 
-export interface VisitorParts {
+export interface VisitorParts extends RequestLimitOptions {
   readonly certificateTokens?: CertificateTokens | undefined;
   readonly gateway: Gateway;
   readonly keyring: Keyring;
@@ -88,6 +93,7 @@ export interface VisitorParts {
 
 export class Visitors {
   readonly keyring: Keyring;
+  readonly limits: RequestLimits;
   readonly #longCalls: LongCalls;
   readonly #staying = new Set<(status: Status) => void>();
   readonly #gateway: Gateway;
@@ -98,7 +104,9 @@ export class Visitors {
   readonly #certificateTokens: CertificateTokens;
   readonly #known = new WeakMap<Principal, Visitor>();
 
-  constructor({ gateway, keyring, clock, opening, certificateTokens = "all" }: VisitorParts) {
+  constructor(parts: VisitorParts) {
+    const { gateway, keyring, clock, opening, certificateTokens = "all" } = parts;
+    this.limits = new RequestLimits(parts);
     this.#certificateTokens = certificateTokens;
     this.#gateway = gateway;
     this.keyring = keyring;

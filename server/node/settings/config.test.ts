@@ -459,3 +459,13 @@ test("no variable that docs/cli.md names is unknown to a node in the same shell"
   const environment = Object.fromEntries(names.map((name) => [name, "x"]));
   assert.deepEqual(load({ args: ["--id", "1"], environment }).warnings, []);
 });
+
+test("the limits of etcd's requests have etcd's names and defaults", () => {
+  const usual = load({ args: ["--id", "1"] });
+  assert.deepEqual([usual.maxRequestBytes, usual.maxTxnOps], [1_572_864, 128]);
+  const raised = load({
+    args: ["--id", "1", "--max-request-bytes", "2.5MiB"],
+    environment: { RAFT_KV_MAX_TXN_OPS: "4096" },
+  });
+  assert.deepEqual([raised.maxRequestBytes, raised.maxTxnOps], [2_621_440, 4_096]);
+});

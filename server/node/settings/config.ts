@@ -12,6 +12,7 @@ import { BlockList } from "node:net";
 import * as z from "zod";
 import { isRefusedByFetch, LIMITS } from "../../../clients/contract.ts";
 import { DEFAULT_RAFT_CONFIG, type Member } from "../../../raft/index.ts";
+import { ETCD_LIMITS } from "../../api/etcd/limits.ts";
 import {
   formatHostPort,
   type HostPort,
@@ -154,6 +155,12 @@ export const serverSchema = z.strictObject({
     description:
       "Where clients of etcd find this node. Default: the host of the address for clients, with the port of --etcd-listen.",
   }),
+  maxRequestBytes: byteCount(KIB, BUDGET_CEILING.bytesMax)
+    .default(ETCD_LIMITS.requestBytesMax)
+    .meta({ title: "BYTES", description: "The largest write of an etcd client." }),
+  maxTxnOps: integer(1, ETCD_LIMITS.listLengthMax)
+    .default(ETCD_LIMITS.operationsMax)
+    .meta({ title: "COUNT", description: "The most operations in an etcd transaction." }),
   httpFastPath: choice(["on", "off"]).default("on").meta({
     title: "MODE",
     description:

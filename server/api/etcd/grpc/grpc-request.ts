@@ -11,11 +11,12 @@ export class GrpcRequest implements Input, Responder {
   readonly form = PROTOBUF;
   readonly #stream: Stream;
   readonly #call: EtcdCall;
-  readonly #messages = new MessageReader();
+  readonly #messages: MessageReader;
   #hasHead = false;
 
   constructor(parts: CallParts, head: RequestHead, stream: Stream) {
     this.#stream = stream;
+    this.#messages = new MessageReader(parts.visitors.limits.messageBytesMax);
     this.#call = new EtcdCall(parts, this);
     this.#call.start(head);
   }

@@ -1,5 +1,4 @@
 /** Divides the bytes of a gRPC request into messages: each begins with a flag and its length. */
-import { ETCD_LIMITS } from "../limits.ts";
 import { CODES, Status } from "../status.ts";
 import { MESSAGE_HEAD_BYTES } from "../wire/form.ts";
 
@@ -11,6 +10,7 @@ const COMPRESSED = new Status(
 const NOTHING = Buffer.alloc(0);
 
 export class MessageReader {
+  readonly #bytesMax: number;
   /**
    * The beginning of an incomplete message, with room for more. It is copied, because what arrived
    * may be part of a much larger chunk, or come byte by byte.
@@ -19,6 +19,10 @@ export class MessageReader {
   #restBytes = 0;
   /** The length of the next message with its head, once that has arrived. */
   #wantedBytes = MESSAGE_HEAD_BYTES;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** The memory for an incomplete message. */
   get pendingBytes(): number {
@@ -40,7 +44,7 @@ export class MessageReader {
     while (whole.length - at >= MESSAGE_HEAD_BYTES) {
       if (whole[at] !== 0) return COMPRESSED;
       const length = whole.readUInt32BE(at + 1);
-      if (length > ETCD_LIMITS.messageBytesMax) return tooLarge(length);
+      if (length > this.#bytesMax) return tooLarge(length, this.#bytesMax);
       const end = at + MESSAGE_HEAD_BYTES + length;
       if (end > whole.length) {
         this.#wantedBytes = end - at;
@@ -65,8 +69,7 @@ export class MessageReader {
   }
 }
 
-function tooLarge(length: number): Status {
-  const { messageBytesMax } = ETCD_LIMITS;
-  const text = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`;
+function tooLarge(length: number, most: number): Status {
+  const text = `grpc: received message larger than max (${length} vs. ${most})`;
   return new Status(CODES.resourceExhausted, text);
 }

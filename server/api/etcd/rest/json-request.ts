@@ -4,7 +4,6 @@
  */
 import { type CallParts, EtcdCall, type RequestHead, type Responder } from "../call.ts";
 import type { Input } from "../http2/stream.ts";
-import { ETCD_LIMITS } from "../limits.ts";
 import { type Encoded, piecesOf } from "../method.ts";
 import { CODES, OK, REQUEST_TOO_LARGE, Status } from "../status.ts";
 import { JSON_FORM } from "../wire/form.ts";
@@ -15,8 +14,6 @@ export interface RestParts extends CallParts {
   readonly pages: Pick<StatusPages, "answer">;
 }
 
-/** Base64 is longer by a third, and names and braces are around it. */
-const BODY_BYTES_MAX = 2 * ETCD_LIMITS.messageBytesMax;
 const NOT_FOUND = new Status(CODES.notFound, "Not Found");
 const NOT_ALLOWED = new Status(CODES.unimplemented, "Method Not Allowed");
 const LINE_START = Buffer.from('{"result":');
@@ -28,6 +25,7 @@ export class JsonRequest implements Input, Responder {
   readonly #parts: RestParts;
   readonly #head: RequestHead;
   readonly #answer: HttpAnswer;
+  readonly #bytesMax: number;
   /** The body so far, with room for more, since it may come byte by byte. */
   #body = Buffer.alloc(0);
   #bytes = 0;
@@ -39,6 +37,8 @@ export class JsonRequest implements Input, Responder {
     this.#parts = parts;
     this.#head = head;
     this.#answer = answer;
+    // Base64 is longer by a third, and names and braces are around it.
+    this.#bytesMax = 2 * parts.visitors.limits.messageBytesMax;
   }
 
   get heldBytes(): number {
@@ -48,7 +48,7 @@ export class JsonRequest implements Input, Responder {
   data(bytes: Buffer): void {
     const at = this.#bytes;
     this.#bytes += bytes.length;
-    if (this.#bytes > BODY_BYTES_MAX) {
+    if (this.#bytes > this.#bytesMax) {
       this.#body = Buffer.alloc(0);
       return;
     }
@@ -74,7 +74,7 @@ export class JsonRequest implements Input, Responder {
         this,
         method.kind === "stream" ? messagesIn(body) : [body],
       );
-      this.#call.start(head, this.#bytes > BODY_BYTES_MAX ? REQUEST_TOO_LARGE : undefined);
+      this.#call.start(head, this.#bytes > this.#bytesMax ? REQUEST_TOO_LARGE : undefined);
       this.#call.finished();
       return;
     }

@@ -9,7 +9,7 @@ import { submit } from "./submit.ts";
 
 export function compact(
   identity: Identity,
-  { gateway }: Visitor,
+  visitor: Visitor,
   { revision }: CompactionRequest,
   answer: Respond<HeaderOnly>,
 ): void {
@@ -18,7 +18,7 @@ export function compact(
     answer(COMPACTED);
     return;
   }
-  submit(gateway, encodeCompactBefore(revision), (result) => {
+  submit(visitor, encodeCompactBefore(revision), (result) => {
     answer(result instanceof Status ? result : { header: identity.header() });
   });
 }

@@ -107,7 +107,7 @@ interface Change {
 
 function change(
   { identity }: WatchParts,
-  { gateway }: Visitor,
+  visitor: Visitor,
   { key, only, write }: Change,
   answer: Respond<HeaderOnly>,
 ): void {
@@ -120,7 +120,7 @@ function change(
   const compares: NestedCompare[] =
     only === undefined ? [] : [{ target: only[0], operator: "=", keys, operand: only[1] }];
   const whenMet = [write ?? deletionOf({ key, range_end: "", prev_kv: false })];
-  submit(gateway, encodeNested({ compares, whenMet, otherwise: [] }), (result) => {
+  submit(visitor, encodeNested({ compares, whenMet, otherwise: [] }), (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "nested") throw unexpected(result);
     const isLost = write !== undefined && !result.succeeded;

@@ -49,8 +49,8 @@ export function leaseMethods(parts: RangeParts): Record<string, Method> {
     LeaseGrant: unary(GRANT_REQUEST, GRANT_RESPONSE, (visitor, asked, answer) =>
       grant(identity, visitor, asked, answer),
     ),
-    LeaseRevoke: unary(LEASE, HEADER_ONLY, ({ gateway }, { ID: lease }, answer) => {
-      submit(gateway, encodeLease({ kind: "revoke", lease }), (result) => {
+    LeaseRevoke: unary(LEASE, HEADER_ONLY, (visitor, { ID: lease }, answer) => {
+      submit(visitor, encodeLease({ kind: "revoke", lease }), (result) => {
         if (result instanceof Status) return answer(result);
         if (result.kind !== "deleted") throw unexpected(result);
         // A follower answers before it has applied the command itself.
@@ -75,7 +75,7 @@ export function leaseMethods(parts: RangeParts): Record<string, Method> {
 
 export function grant(
   identity: Identity,
-  { gateway }: Pick<Visitor, "gateway">,
+  visitor: Visitor,
   { TTL: seconds, ID: lease }: GrantRequest,
   answer: Respond<GrantResponse>,
 ): void {
@@ -85,9 +85,9 @@ export function grant(
   }
   const ttlMs = Math.max(TTL_MIN, seconds) * SECOND_MS;
   const wanted = lease === 0 ? randomInt(1, DRAWN_MAX) : lease;
-  submit(gateway, encodeLease({ kind: "grant", lease: wanted, ttlMs }), (result) => {
+  submit(visitor, encodeLease({ kind: "grant", lease: wanted, ttlMs }), (result) => {
     const isTaken = lease === 0 && result === LEASE_EXISTS;
-    if (isTaken) return grant(identity, { gateway }, { TTL: seconds, ID: lease }, answer);
+    if (isTaken) return grant(identity, visitor, { TTL: seconds, ID: lease }, answer);
     if (result instanceof Status) return answer(result);
     if (result.kind !== "lease") throw unexpected(result);
     answer({ header: identity.header(), ID: result.lease, TTL: result.ttlMs / SECOND_MS });
@@ -159,7 +159,7 @@ class KeepAlive implements Inlet {
     // A lease may end after it was renewed, and its client must not see that revision here.
     const header = this.#identity.header();
     this.#renewing += 1;
-    submit(this.#visitor.gateway, encodeLease({ kind: "renew", lease: ID }), (result) => {
+    submit(this.#visitor, encodeLease({ kind: "renew", lease: ID }), (result) => {
       this.#renewing -= 1;
       if (result instanceof Status && result !== LEASE_NOT_FOUND) return this.#outlet.end(result);
       const ttlMs = !(result instanceof Status) && result.kind === "lease" ? result.ttlMs : 0;

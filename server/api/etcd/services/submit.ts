@@ -3,7 +3,6 @@
 import type { KvResult } from "../../../kv/index.ts";
 import type { Use } from "../../../platform/memory-account.ts";
 import type { Turns } from "../../../platform/memory-turns.ts";
-import type { Gateway } from "../../gateway.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import {
   REQUEST_TOO_LARGE,
@@ -12,16 +11,18 @@ import {
   statusOfWrite,
   TOO_MANY_REQUESTS,
 } from "../status.ts";
+import type { Visitor } from "../visitors.ts";
 
 type Applied = Exclude<KvResult, { kind: "refused" }>;
+type Writer = Pick<Visitor, "gateway" | "limits">;
 
 /** `done` is called once, now or later. */
 export function submit(
-  gateway: Gateway,
+  { gateway, limits }: Writer,
   command: Buffer,
   done: (result: Applied | Status) => void,
 ): void {
-  if (command.length > ETCD_LIMITS.requestBytesMax) {
+  if (command.length > limits.requestBytesMax) {
     done(REQUEST_TOO_LARGE);
     return;
   }
@@ -43,20 +44,20 @@ export function unexpected({ kind }: { readonly kind: string }): Error {
  */
 export function submitInTurn(
   turns: Turns<Use>,
-  gateway: Gateway,
+  writer: Writer,
   command: Buffer,
   done: Parameters<typeof submit>[2],
   unpacedBytesMax: number = ETCD_LIMITS.unpacedResultBytesMax,
 ): void {
   if (
     unpacedBytesMax === Infinity ||
-    gateway.reader.refusalByMemory(command, unpacedBytesMax) === undefined
+    writer.gateway.reader.refusalByMemory(command, unpacedBytesMax) === undefined
   ) {
-    submit(gateway, command, done);
+    submit(writer, command, done);
     return;
   }
   const start = (): void =>
-    submit(gateway, command, (result) => {
+    submit(writer, command, (result) => {
       done(result);
       turns.ended();
     });

@@ -13,7 +13,7 @@ import { featuresAt } from "../../../platform/features.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
-import { ETCD_LIMITS, SMALL_BYTES } from "../limits.ts";
+import { SMALL_BYTES } from "../limits.ts";
 import type { Respond } from "../method.ts";
 import {
   DUPLICATE_KEY,
@@ -33,11 +33,12 @@ import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
   { identity, memory }: RangeParts,
-  { gateway }: Visitor,
+  visitor: Visitor,
   request: TransactionRequest,
   answer: Respond<TransactionResponse>,
 ): void {
-  const transaction = refusalOf(request, ETCD_LIMITS.operationsMax) ?? transactionOf(request);
+  const { gateway, limits } = visitor;
+  const transaction = refusalOf(request, limits.operationsMax) ?? transactionOf(request);
   if (transaction instanceof Status) {
     answer(transaction);
     return;
@@ -61,7 +62,7 @@ export function transact(
     answer({ ...responseOf(request, result), header: identity.header(result.revision) });
   };
   if (!readsOnly(transaction)) {
-    submitInTurn(memory.turns, gateway, encodeNested(transaction), (result) => {
+    submitInTurn(memory.turns, visitor, encodeNested(transaction), (result) => {
       if (!(result instanceof Status) && result.kind !== "nested") throw unexpected(result);
       done(result);
     });

@@ -7,7 +7,6 @@ import {
   type NestedResult,
   typeOfBytes,
 } from "../../../kv/index.ts";
-import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
 import type { Respond } from "../method.ts";
 import { KEY_NOT_FOUND, LEASE_NOT_FOUND, Status } from "../status.ts";
@@ -26,7 +25,7 @@ import { submit, submitInTurn, unexpected } from "./submit.ts";
 
 export function put(
   identity: Identity,
-  { gateway }: Visitor,
+  visitor: Visitor,
   request: PutRequest,
   answer: Respond<PutResponse>,
 ): void {
@@ -40,9 +39,9 @@ export function put(
     answer({ header: identity.header(revision), prev_kv: previousOf(key, previous) });
   const { value, lease, prev_kv: wantPrevious, ignore_value, ignore_lease } = request;
   if (ignore_value || ignore_lease || lease !== 0) {
-    submitAlone(gateway, putOf(request), undefined, (result) => {
+    submitAlone(visitor, putOf(request), undefined, (result) => {
       // Outside of a transaction, etcd looks for the lease first.
-      const lacksLease = lease !== 0 && gateway.reader.lease(lease) === undefined;
+      const lacksLease = lease !== 0 && visitor.gateway.reader.lease(lease) === undefined;
       if (result === KEY_NOT_FOUND && lacksLease) return answer(LEASE_NOT_FOUND);
       if (result instanceof Status) return answer(result);
       if (result.kind !== "put") throw unexpected(result);
@@ -51,7 +50,7 @@ export function put(
     return;
   }
   const type = typeOfBytes(value);
-  submit(gateway, encodePut({ key, value, type, wantPrevious }), (result) => {
+  submit(visitor, encodePut({ key, value, type, wantPrevious }), (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "put") throw unexpected(result);
     done(result.revision, result.previous);
@@ -64,7 +63,7 @@ function previousOf(key: string, previous: AnsweredRecord): KeyValue | undefined
 
 export function deleteRange(
   { identity, memory }: RangeParts,
-  { gateway }: Visitor,
+  visitor: Visitor,
   request: DeleteRequest,
   answer: Respond<DeleteResponse>,
 ): void {
@@ -73,7 +72,7 @@ export function deleteRange(
     answer(refusal);
     return;
   }
-  submitAlone(gateway, deletionOf(request), request.prev_kv ? memory : undefined, (result) => {
+  submitAlone(visitor, deletionOf(request), request.prev_kv ? memory : undefined, (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "deleted") throw unexpected(result);
     const { revision, deleted, previous } = result;
@@ -87,7 +86,7 @@ export function deleteRange(
  * may return many records.
  */
 function submitAlone(
-  gateway: Gateway,
+  visitor: Visitor,
   operation: NestedOperation,
   memory: RangeParts["memory"] | undefined,
   done: (result: NestedResult | Status) => void,
@@ -99,6 +98,6 @@ function submitAlone(
     if (only === undefined) throw unexpected(result);
     done(only);
   };
-  if (memory === undefined) submit(gateway, command, ended);
-  else submitInTurn(memory.turns, gateway, command, ended);
+  if (memory === undefined) submit(visitor, command, ended);
+  else submitInTurn(memory.turns, visitor, command, ended);
 }

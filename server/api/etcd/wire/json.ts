@@ -5,11 +5,12 @@
 
 import { int64Of } from "../../../kv/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
+import { ETCD_LIMITS } from "../limits.ts";
 import { type Given, type MessageType, type NamedField, safeOf } from "./message.ts";
 import { WireError } from "./wire-error.ts";
 
 const DEPTH_MAX = 40;
-const ELEMENTS_MAX = 10_000;
+const ELEMENTS_MAX = ETCD_LIMITS.listLengthMax;
 const INTEGER = /^-?\d{1,20}$/u;
 const INT64_MAX = 2n ** 63n;
 const BASE64 = /^[\w+/-]*={0,2}$/u;

@@ -9,6 +9,7 @@
 
 import { type Int64, int64Of } from "../../../kv/index.ts";
 import { progressed } from "../../../platform/progress.ts";
+import { ETCD_LIMITS } from "../limits.ts";
 import { type Given, type MessageType, type NamedField, safeOf } from "./message.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -25,7 +26,7 @@ const SAFE_VARINT_BYTES = 7;
 
 /** A transaction may contain others, two parts for each level. */
 const DEPTH_MAX = 40;
-const ELEMENTS_MAX = 10_000;
+const ELEMENTS_MAX = ETCD_LIMITS.listLengthMax;
 /** An empty part takes two bytes here, and a hundred times as much once it was read. */
 const PARTS_MAX = 100_000;
 

@@ -174,3 +174,16 @@ for (const [keys, valueBytes, keysPerTurnMax] of [
     assert.ok(most > 0 && most <= keysPerTurnMax, `${most} keys in one turn`);
   });
 }
+
+test("a value above etcd's usual limit is restored into any store, and survives a snapshot", async () => {
+  const bytes = 9 * 1024 * 1024;
+  const file = snapshotOf(1, bytes);
+  const { machine } = await load(file);
+  const other = await load(file, (sum, ends) => new EngineStore(new SkipListEngine(), sum, ends));
+  const copy = new KvStateMachine();
+  const restore = copy.beginRestore();
+  for (const chunk of other.machine.capture().chunks()) restore.chunk(chunk);
+  restore.end();
+  assert.deepEqual(copy.hash, machine.hash);
+  assert.ok(copy.reader.get("key0")?.value === "v".repeat(bytes));
+});

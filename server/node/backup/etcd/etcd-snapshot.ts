@@ -36,10 +36,13 @@ import {
   typeOfBytes,
 } from "../../../kv/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
+import { BUDGET_CEILING } from "../../../platform/limits.ts";
 import { BoltFile, type Bytes } from "./bolt-file.ts";
 
 const LEASE = message({ id: id(1), seconds: int(2) });
 const REVISION_BYTES = 17;
+/** The largest value that any setting allows. A lower limit only refuses new values. */
+const VALUE_BYTES_MAX = BUDGET_CEILING.bytesMax;
 /** etcd raises a shorter time of a lease to this. */
 const LEASE_SECONDS_MIN = 2;
 const BYTES_PER_STEP = 1024 * 1024;
@@ -173,8 +176,7 @@ async function loadKeys(
     last = revision;
     const { key, value, version, lease, create_revision } = decodeProtobuf(KEY_VALUE, stored);
     const isDeletion = place.length > REVISION_BYTES;
-    const fits =
-      key.length <= ETCD_LIMITS.keyBytesMax && value.length <= ETCD_LIMITS.requestBytesMax;
+    const fits = key.length <= ETCD_LIMITS.keyBytesMax && value.length <= VALUE_BYTES_MAX;
     if (fits || isDeletion) tooLarge.delete(key);
     else tooLarge.add(key);
     if (!fits) return;
@@ -218,13 +220,13 @@ async function loadKeys(
 }
 
 function aboutTooLarge(keys: readonly ByteString[]): string {
-  const { keyBytesMax, requestBytesMax } = ETCD_LIMITS;
+  const { keyBytesMax } = ETCD_LIMITS;
   const names = keys
     .slice(0, NAMED_MAX)
     .map((key) => JSON.stringify(key.slice(0, SHOWN_CHARACTERS)));
   const more = keys.length > NAMED_MAX ? ` and ${keys.length - NAMED_MAX} more` : "";
   return (
-    `a key has at most ${keyBytesMax} bytes here, and a value ${requestBytesMax}; ` +
+    `a key has at most ${keyBytesMax} bytes here, and a value ${VALUE_BYTES_MAX}; ` +
     `delete ${names.join(", ")}${more} in etcd, and save again`
   );
 }
