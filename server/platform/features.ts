@@ -93,6 +93,8 @@ const FIRST_LEVELS = {
   hasRepeatedClaims: 9,
   /** A Redis write whose condition fails returns the record only if the command asks for it. */
   hasBareFailures: 9,
+  /** A consumer of a stream remembers when it last got an entry, beside when it last asked. */
+  hasActiveTimes: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

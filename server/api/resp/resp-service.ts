@@ -27,6 +27,7 @@ import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
 import type { Traffic } from "./connection/traffic.ts";
+import { hasLegacyReplies } from "./execution/legacy-errors.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
 import { budgetOf } from "./level-rules.ts";
 import { RESP_LIMITS } from "./limits.ts";
@@ -130,6 +131,7 @@ export class RespService {
       clocks: gateway.clocks,
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
+      hasLegacyReplies: () => hasLegacyReplies(gateway.reader),
       get clients() {
         return clients();
       },

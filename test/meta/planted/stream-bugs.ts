@@ -12,8 +12,8 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/streams/group-operations.ts",
-        find: "if (!isForgotten) for (const { name } of items)",
-        replace: "if (isForgotten) for (const { name } of items)",
+        find: "if (!isForgotten && items.length > 0)",
+        replace: "if (isForgotten && items.length > 0)",
       },
     ],
     finders: [STREAMS],
@@ -56,8 +56,8 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/streams/stream-operations.ts",
-        find: "new GroupOperations(stream, this.#allowance, now.time)",
-        replace: "new GroupOperations(stream, this.#allowance, now.wallMs)",
+        find: "new GroupOperations(stream, this.#allowance, now.time,",
+        replace: "new GroupOperations(stream, this.#allowance, now.wallMs,",
       },
     ],
     finders: [simulation()],

@@ -277,7 +277,8 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
   sessionsMax: "100,000 if omitted.",
   commandElementsMax: "200,000 if omitted.",
   commandBytesMax: "32 MiB if omitted.",
-  legacyErrors: "For Redis clients, an unknown outcome and passing refusals begin with ERR.",
+  legacyErrors:
+    "For Redis clients, an unknown outcome and passing refusals begin with ERR, and XINFO lacks the fields of Redis 7.2.",
 });
 
 described(quorumSchema, "The number of voters, and how many are needed.", {

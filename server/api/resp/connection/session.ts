@@ -59,6 +59,8 @@ export interface NodeView extends NodeLimits {
   /** The number of followers that have everything that is applied here. */
   readonly replicas: number;
   readonly version: string;
+  /** See execution/legacy-errors.ts. */
+  readonly hasLegacyReplies: () => boolean;
   /** The limits of commands that have no budget, such as the parts of a large removal. */
   readonly commandLimits: CommandLimits;
   /** The limit for a value that a client sends. */

@@ -48,6 +48,7 @@ import type { Session } from "../connection/session.ts";
 import { answerWrite } from "../execution/blocks.ts";
 import { type Asking, nextOf } from "../execution/deriving.ts";
 import { answerAsked, keysOfRecords, shownOf } from "../execution/found.ts";
+import { hasLegacyReplies } from "../execution/legacy-errors.ts";
 import { inRanges } from "../execution/ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
@@ -142,7 +143,8 @@ export class Dispatcher {
     const nodeLimits = { featureLevel, budget: budgetOf(draft), limits };
     this.#rules = rulesAt(featureLevel);
     this.#limitsStored = featuresAt(featureLevel).hasCarriedValueLimit;
-    this.#session = scriptSession(clocks, nodeLimits, outbox, database, draft.limits);
+    const isLegacy = (): boolean => hasLegacyReplies({ featureLevel, system: draft.system });
+    this.#session = scriptSession(clocks, nodeLimits, outbox, database, draft.limits, isLegacy);
   }
 
   /** A SELECT within `work` has no effect afterwards. */

@@ -28,6 +28,7 @@ export function scriptSession(
   channels: PublishChannels,
   database: ChosenDatabase,
   commandLimits: CommandLimits,
+  hasLegacyReplies = (): boolean => false,
 ): Session {
   return {
     reply: new Reply(),
@@ -38,6 +39,7 @@ export function scriptSession(
       clocks,
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
+      hasLegacyReplies,
       featureLevel,
       commandLimits,
       limits,

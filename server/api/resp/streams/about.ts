@@ -36,6 +36,8 @@ import { bulkId, LAST_ID, ZERO_ID } from "./ids.ts";
 const ENTRIES_PER_NODE = 100;
 /** The number of entries that FULL shows without a COUNT. */
 const FULL_COUNT = 10;
+/** The time of a consumer that never got an entry. */
+const NEVER = -1;
 
 type Pair = readonly [name: string, answer: (reply: Reply) => Rest];
 
@@ -148,9 +150,10 @@ function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
         return yield* collect(itemsOf(yield* read(reads(key, part))));
       }
       const offsetMs = node.clockOffset.between(node.clocks);
+      const isLegacy = node.hasLegacyReplies();
       const groups: (readonly Pair[])[] = [];
       for (const group of yield* parts({ part: "groups" })) {
-        groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs }));
+        groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs, isLegacy }));
       }
       const first = yield* collect(itemsOf(entries));
       const pairs: readonly Pair[] = [
@@ -169,11 +172,12 @@ interface Whole {
   readonly limit: number;
   /** From cluster time to the wall clock. */
   readonly offsetMs: number;
+  readonly isLegacy: boolean;
 }
 
 function* wholeGroup(
   { name, value }: Element,
-  { stream, parts, limit, offsetMs }: Whole,
+  { stream, parts, limit, offsetMs, isLegacy }: Whole,
 ): Steps<readonly Pair[]> {
   const all = { first: ZERO_ID, last: LAST_ID, reverse: false, until: Number.MAX_SAFE_INTEGER };
   function* pending(consumer: ByteString | undefined): Steps<Pair> {
@@ -193,11 +197,14 @@ function* wholeGroup(
   const consumers: (readonly Pair[])[] = [];
   for (const one of yield* parts({ part: "consumers", group: name })) {
     const consumer = consumerIn(rangeOf(one.value));
+    const activeMs = consumer.active === undefined ? NEVER : consumer.active + offsetMs;
     consumers.push([
       ["name", (to) => to.bulk(one.name)],
       count("seen-time", consumer.seen + offsetMs),
       count("pel-count", consumer.pending),
       yield* pending(one.name),
+      // Redis has this field in the middle, where it would move fields that programs read by place.
+      ...(isLegacy ? [] : [count("active-time", activeMs)]),
     ]);
   }
   const group = groupIn(rangeOf(value));
@@ -265,13 +272,16 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
     refusals: { ...NO_SUCH_KEY, "no-such-group": errorOf(error) },
     answer: ofAll(function* answer([found], reply): Steps {
       const items = yield* collect(itemsOf(found));
+      const isLegacy = node.hasLegacyReplies();
+      const since = (time: number): number => Math.max(0, node.clocks.clusterTime - time);
       reply.list(items.length);
       for (const { name, value } of items) {
-        const { pending, seen } = consumerIn(rangeOf(value));
+        const { pending, seen, active } = consumerIn(rangeOf(value));
         const pairs: readonly Pair[] = [
           ["name", (to) => to.bulk(name)],
           count("pending", pending),
-          count("idle", Math.max(0, node.clocks.clusterTime - seen)),
+          count("idle", since(seen)),
+          ...(isLegacy ? [] : [count("inactive", active === undefined ? NEVER : since(active))]),
         ];
         yield* answerPairs(pairs, reply);
         yield 0;

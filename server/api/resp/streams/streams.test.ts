@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PausableReader } from "../../../kv/4-read-only/reader/pausable-reader.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
+import { COLLECTIONS_LEVEL, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -54,6 +54,75 @@ test("XINFO STREAM FULL shows the pending entries of groups and consumers", asyn
     `pel-count :2 pending 1-1 ann ${now} :1 ` +
       `consumers name ann seen-time ${now} pel-count :2 pending 1-1 ${now} :1`,
   );
+});
+
+/** Returns a client of a cluster that has had these levels, with a stream `s` and a group `g`. */
+async function withGroup(...levels: readonly number[]): Promise<Talker> {
+  const client = new Talker();
+  for (const level of levels) client.gateway.raiseLevel(level);
+  await ask(client, "XGROUP CREATE s g 0 MKSTREAM");
+  return client;
+}
+
+async function wordsOf(client: Talker, command: string): Promise<string> {
+  const lines = (await ask(client, command)).split("\r\n");
+  return lines.filter((line) => !/^(?:[$*]|$)/u.test(line)).join(" ");
+}
+
+test("a consumer is inactive since it last got a pending entry, and idle since it asked", async () => {
+  const client = await withGroup(LEVEL_9);
+  const { clocks } = client.gateway;
+  for (const id of ["1", "2", "3"]) await ask(client, `XADD s ${id} f v`);
+  for (const [command, times] of [
+    ["XGROUP CREATECONSUMER s g ann", "idle :0 inactive :-1"],
+    ["XREADGROUP GROUP g ann COUNT 1 NOACK STREAMS s >", "idle :0 inactive :-1"],
+    ["XREADGROUP GROUP g ann STREAMS s >", "idle :0 inactive :0"],
+    ["XREADGROUP GROUP g ann STREAMS s >", "idle :0 inactive :10"],
+    ["XREADGROUP GROUP g ann STREAMS s 0", "idle :0 inactive :20"],
+    ["XACK s g 2", "idle :10 inactive :30"],
+    ["XCLAIM s g ann 0 3", "idle :0 inactive :0"],
+    ["XAUTOCLAIM s g ann 0 0", "idle :0 inactive :0"],
+  ] as const) {
+    Object.assign(clocks, {
+      clusterTime: clocks.clusterTime + 10,
+      wallTimeMs: clocks.wallTimeMs + 10,
+    });
+    await ask(client, command);
+    assert.equal(
+      (await wordsOf(client, "XINFO CONSUMERS s g")).replace(/.*(?=idle)/u, ""),
+      times,
+      command,
+    );
+  }
+  assert.ok(
+    (await wordsOf(client, "XINFO STREAM s FULL")).endsWith(` active-time :${clocks.wallTimeMs}`),
+  );
+});
+
+for (const levels of [[LEVEL_8], [LEVEL_8, LEVEL_9], [LEVEL_9]]) {
+  test(`only a new cluster has the fields of Redis 7.2 at once: levels ${levels}`, async () => {
+    const client = await withGroup(...levels);
+    await ask(client, "XGROUP CREATECONSUMER s g ann");
+    for (const command of ["XINFO CONSUMERS s g", "XINFO STREAM s FULL"]) {
+      for (const sent of [command, `EVAL return(redis.call(unpack(ARGV))) 0 ${command}`]) {
+        const words = await wordsOf(client, sent);
+        assert.match(words, /name ann/u);
+        assert.equal(/active\S* :-1$/u.test(words), levels[0] === LEVEL_9, sent);
+      }
+    }
+  });
+}
+
+test("deleting a group frees the active times of its consumers", async () => {
+  const client = await withGroup(LEVEL_9);
+  await ask(client, "XADD s 1 f v");
+  const before = await ask(client, "MEMORY USAGE s");
+  await ask(client, "XGROUP CREATE s h 0");
+  for (const name of ["ann", "bob", "eve"]) await ask(client, `XGROUP CREATECONSUMER s h ${name}`);
+  await ask(client, "XREADGROUP GROUP h ann STREAMS s >");
+  await ask(client, "XGROUP DELCONSUMER s h bob");
+  await ask(client, "XGROUP DESTROY s h");
+  assert.equal(await ask(client, "MEMORY USAGE s"), before);
 });
 
 test("everybody who waits for a stream gets what comes", async () => {

@@ -17,9 +17,11 @@ import { Accounts } from "../connection/accounts.ts";
 import { Connection } from "../connection/connection.ts";
 import { FirstLevelWait } from "../connection/opening.ts";
 import type { ClientInfo } from "../connection/session.ts";
+import { hasLegacyReplies } from "../execution/legacy-errors.ts";
 import { ClockOffset } from "../keys/clock-offset.ts";
 import { budgetOf } from "../level-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import { REDIS_VERSION } from "../version.ts";
 import { respLimitsWith } from "./limits.ts";
 
 export class Talker {
@@ -109,7 +111,8 @@ export class Talker {
         get valueBytesMax() {
           return valueBytesMax();
         },
-        version: "7.0.15",
+        version: REDIS_VERSION,
+        hasLegacyReplies: () => hasLegacyReplies(gateway.reader),
         get featureLevel() {
           return gateway.reader.featureLevel;
         },

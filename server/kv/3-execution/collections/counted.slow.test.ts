@@ -14,6 +14,7 @@ import type { Step } from "../../2-commands/command/operation.ts";
 import { encodeOperation, encodeRun } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
+import { LEVEL_9 } from "../../testing/levels.ts";
 import { LEFTOVERS, rangeBehind, rangeOfCollection } from "../formats/element-key.ts";
 import { type Head, headIn } from "../formats/head.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
@@ -37,7 +38,7 @@ function newMachine() {
         return store;
       },
     });
-  const machine = new KvStateMachine({ featureLevelMax: 7, openStore: open });
+  const machine = new KvStateMachine({ featureLevelMax: LEVEL_9, openStore: open });
   const [heads, elements] = opened;
   assert(heads !== undefined && elements !== undefined);
   return { machine, heads, elements };
@@ -84,7 +85,7 @@ test("the counts in each head match its elements, and no orphaned elements remai
     const model = new ModelledCollections(random);
     const { machine, heads, elements } = newMachine();
     const log = new LogWriter(machine);
-    log.raiseLevel(5);
+    log.raiseLevel(seed % 2 === 0 ? 5 : LEVEL_9);
     const onStream = (): ReturnType<typeof drawOnStream> => drawOnStream(random);
     const draws = [() => drawOnList(random), onStream, onStream, () => model.draw()];
     for (let entry = 0; entry < 150; entry += 1) {

@@ -36,8 +36,8 @@ export interface GroupState {
   readonly pending: number;
   readonly consumers: number;
   readonly consumersMade: number;
-  /** The size of the names of its consumers. */
-  readonly nameBytes: number;
+  /** Half the size of the parts that vary in its consumers' records: see `variableBytesOf`. */
+  readonly variableBytes: number;
   /** Only in the group of a queue, from feature level 7 on. */
   readonly order?: TimeOrder;
 }
@@ -56,13 +56,18 @@ export const NEW_GROUP: GroupState = {
   pending: 0,
   consumers: 0,
   consumersMade: 0,
-  nameBytes: 0,
+  variableBytes: 0,
 };
 
 export interface ConsumerState {
   readonly number: number;
-  /** In cluster time. */
+  /** When it last asked for entries, in cluster time. */
   readonly seen: number;
+  /**
+   * When it last got a pending entry; undefined for never. It is stored only if it differs from
+   * `seen`, which it never does below feature level 9.
+   */
+  readonly active: number | undefined;
   readonly pending: number;
 }
 
@@ -126,7 +131,7 @@ export function groupToBytes(group: GroupState): Buffer {
   at = bytes.writeUInt32BE(group.number, at);
   at = bytes.writeUInt32BE(group.consumers, at);
   at = bytes.writeUInt32BE(group.consumersMade, at);
-  bytes.writeUInt32BE(group.nameBytes, at);
+  bytes.writeUInt32BE(group.variableBytes, at);
   if (group.order === undefined) return bytes;
   const { upTo, records } = group.order;
   return Buffer.concat([bytes, numberToBytes(records), Buffer.from(upTo, "latin1")]);
@@ -142,7 +147,7 @@ export function groupIn({ bytes, from, to }: ByteRange): GroupState {
     number: bytes.readUInt32BE(rest),
     consumers: bytes.readUInt32BE(rest + ORDINAL_BYTES),
     consumersMade: bytes.readUInt32BE(rest + 2 * ORDINAL_BYTES),
-    nameBytes: bytes.readUInt32BE(rest + 3 * ORDINAL_BYTES),
+    variableBytes: bytes.readUInt32BE(rest + 3 * ORDINAL_BYTES),
   };
   const at = from + GROUP_BYTES;
   if (at === to) return group;
@@ -160,14 +165,25 @@ export function numberIn({ bytes, from }: ByteRange): number {
   return bytes.readUIntBE(from, NUMBER_BYTES);
 }
 
-export function consumerToBytes({ number, seen, pending }: ConsumerState): Buffer {
-  return threeNumbers(number, seen, pending);
+export function consumerToBytes({ number, seen, active, pending }: ConsumerState): Buffer {
+  const bytes = threeNumbers(number, seen, pending);
+  if (active === seen) return bytes;
+  return Buffer.concat([bytes, numberToBytes(active === undefined ? UNKNOWN : atMost(active))]);
 }
 
-export function consumerIn({ bytes, from }: ByteRange): ConsumerState {
+/** A consumer's name is in both of its records, and its active time in one of them, or in none. */
+export function variableBytesOf(name: ByteRange, { seen, active }: ConsumerState): number {
+  return name.to - name.from + (active === seen ? 0 : NUMBER_BYTES / 2);
+}
+
+export function consumerIn({ bytes, from, to }: ByteRange): ConsumerState {
+  const seen = bytes.readUIntBE(from + ORDINAL_BYTES, NUMBER_BYTES);
+  const at = from + CONSUMER_BYTES;
+  const active = at === to ? seen : bytes.readUIntBE(at, NUMBER_BYTES);
   return {
     number: bytes.readUInt32BE(from),
-    seen: bytes.readUIntBE(from + ORDINAL_BYTES, NUMBER_BYTES),
+    seen,
+    active: active === UNKNOWN ? undefined : active,
     pending: bytes.readUIntBE(from + ORDINAL_BYTES + NUMBER_BYTES, NUMBER_BYTES),
   };
 }

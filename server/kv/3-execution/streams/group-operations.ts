@@ -4,6 +4,7 @@
  */
 
 import { type ClusterTime, unreachable } from "../../../../raft/index.ts";
+import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { EntryId, StreamChange } from "../../2-commands/command/stream-operation.ts";
@@ -36,11 +37,13 @@ export class GroupOperations {
   readonly #allowance: Allowance;
   /** In cluster time. */
   readonly #now: ClusterTime;
+  readonly #features: Features;
 
-  constructor(stream: OpenStream, allowance: Allowance, now: ClusterTime) {
+  constructor(stream: OpenStream, allowance: Allowance, now: ClusterTime, features: Features) {
     this.#stream = stream;
     this.#allowance = allowance;
     this.#now = now;
+    this.#features = features;
   }
 
   do(change: OnGroup): Executed {
@@ -68,7 +71,7 @@ export class GroupOperations {
         return this.#changed(1);
       case "create-consumer": {
         const isNew = group.findMember(change.consumer) === undefined;
-        if (isNew) group.member(change.consumer, this.#now);
+        if (isNew) this.#asking(group, change.consumer);
         return this.#changed(isNew ? 1 : 0);
       }
       case "delete-consumer":
@@ -105,6 +108,12 @@ export class GroupOperations {
     return this.#stream.state.last;
   }
 
+  /** Returns a consumer that may get no new pending entry. */
+  #asking(group: OpenGroup, name: ByteRange): Member {
+    if (this.#features.hasActiveTimes) return group.seenMember(name, this.#now);
+    return group.member(name, this.#now);
+  }
+
   #changed(count: number): Executed {
     return done(count > 0, elementsOf(this.#stream.length, count));
   }
@@ -137,7 +146,7 @@ export class GroupOperations {
 
   #deliver(group: OpenGroup, { consumer, limit, isForgotten }: Change<"deliver">): Executed {
     const stream = this.#stream;
-    const member = group.member(consumer, this.#now);
+    const member = this.#asking(group, consumer);
     const entries = rangeOfCollection(stream.id, "name");
     const start = keyBehind(entryKey(stream.id, group.state.last));
     const most = Math.min(limit, this.#deliverable);
@@ -154,13 +163,16 @@ export class GroupOperations {
       });
     }
     group.advance(read);
-    if (!isForgotten) for (const { name } of items) group.give(name, member, this.#now, 1);
+    if (!isForgotten && items.length > 0) {
+      member.state.active = this.#now;
+      for (const { name } of items) group.give(name, member, this.#now, 1);
+    }
     this.#allowance.elements -= items.length * ELEMENTS_PER_DELIVERY;
     return done(true, elementsOf(stream.length, items.length, items));
   }
 
   #deliverAgain(group: OpenGroup, { consumer, after, limit }: Change<"deliver-again">): Executed {
-    const member = group.member(consumer, this.#now);
+    const member = this.#asking(group, consumer);
     const most = Math.min(limit, this.#deliverable);
     const items: Element[] = [];
     for (const id of this.#ownedBy(group, member, after, most)) {

@@ -34,6 +34,7 @@ import {
   groupToBytes,
   numberIn,
   numberToBytes,
+  variableBytesOf,
 } from "../formats/stream-records.ts";
 import type { OpenStream } from "./open-stream.ts";
 import { readWith } from "./stream-progress.ts";
@@ -47,6 +48,8 @@ export interface Member {
   readonly name: ByteRange;
   readonly jobState: JobState;
   readonly state: Changing<ConsumerState>;
+  /** Its share of the group's `variableBytes`. */
+  countedBytes: number;
 }
 
 export class OpenGroup {
@@ -66,39 +69,40 @@ export class OpenGroup {
     const record = this.#stream.find(consumerKey(this.#stream.id, this.state.number, name));
     if (record === undefined) return undefined;
     const state = consumerIn(record.valueBytes);
-    return this.#kept(name, state);
+    return this.#kept(name, state, variableBytesOf(name, state));
+  }
+
+  /** Like `seenMember`, for a consumer that gets an entry. */
+  member(name: ByteRange, now: number): Member {
+    const member = this.seenMember(name, now);
+    member.state.active = now;
+    return member;
   }
 
   /** Creates the consumer if there is none with this name. To be called once for a name. */
-  member(name: ByteRange, now: number): Member {
+  seenMember(name: ByteRange, now: number): Member {
     const found = this.findMember(name);
     if (found !== undefined) {
       found.state.seen = now;
       return found;
     }
     const { id } = this.#stream;
-    const { consumersMade, consumers, nameBytes, number: group } = this.state;
+    const { consumersMade, consumers, number: group } = this.state;
     const number = consumersMade + 1;
-    const length = name.to - name.from;
-    this.state = {
-      ...this.state,
-      consumersMade: number,
-      consumers: consumers + 1,
-      nameBytes: nameBytes + length,
-    };
+    this.state = { ...this.state, consumersMade: number, consumers: consumers + 1 };
     this.#stream.put(consumerNameKey(id, group, number), name);
-    return this.#kept(name, { number, seen: now, pending: 0 });
+    return this.#kept(name, { number, seen: now, active: undefined, pending: 0 }, 0);
   }
 
   /** The consumer's pending entries must have been released. */
-  removeMember({ name, state: { number } }: Member): void {
+  removeMember({ name, state: { number }, countedBytes }: Member): void {
     const { id } = this.#stream;
-    const { number: group, consumers, nameBytes } = this.state;
+    const { number: group, consumers, variableBytes } = this.state;
     this.#stream.remove(consumerKey(id, group, name));
     this.#stream.remove(consumerNameKey(id, group, number));
     this.#members.delete(number);
-    const rest = nameBytes - (name.to - name.from);
-    this.state = { ...this.state, consumers: consumers - 1, nameBytes: rest };
+    const rest = variableBytes - countedBytes;
+    this.state = { ...this.state, consumers: consumers - 1, variableBytes: rest };
   }
 
   deliveryOf(entry: EntryId): Delivery | undefined {
@@ -151,7 +155,11 @@ export class OpenGroup {
 
   save(): void {
     const { id } = this.#stream;
-    for (const { name, state } of this.#members.values()) {
+    for (const member of this.#members.values()) {
+      const { name, state } = member;
+      const bytes = variableBytesOf(name, state);
+      this.state.variableBytes += bytes - member.countedBytes;
+      member.countedBytes = bytes;
       const key = consumerKey(id, this.state.number, name);
       this.#stream.put(key, wholeOf(consumerToBytes(state)));
     }
@@ -161,12 +169,12 @@ export class OpenGroup {
   /** Removes the group. Later log entries remove its consumers and pending entries. */
   drop(): void {
     const { id, state } = this.#stream;
-    const { number, pending, consumers, nameBytes } = this.state;
+    const { number, pending, consumers, variableBytes } = this.state;
     this.#stream.remove(groupKey(id, this.#name));
     this.#stream.state = { ...state, groups: state.groups - 1 };
     const count = 2 * (pending + consumers);
     if (count === 0) return;
-    const bytes = pending * DELIVERED_BYTES + consumers * MEMBER_BYTES + 2 * nameBytes;
+    const bytes = pending * DELIVERED_BYTES + consumers * MEMBER_BYTES + 2 * variableBytes;
     const timed = this.state.order?.records ?? 0;
     this.#stream.leave(workOf(id, number), count + timed, bytes + timed * TIMED_BYTES);
   }
@@ -269,11 +277,12 @@ export class OpenGroup {
     return member;
   }
 
-  #kept(name: ByteRange, state: ConsumerState): Member {
+  #kept(name: ByteRange, state: ConsumerState, countedBytes: number): Member {
     const member = this.#members.get(state.number) ?? {
       name,
       jobState: jobStateOf(textOf(name)),
       state,
+      countedBytes,
     };
     this.#members.set(state.number, member);
     return member;

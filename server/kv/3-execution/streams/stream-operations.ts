@@ -4,6 +4,7 @@
  * on the size of the stream.
  */
 
+import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, pooledCopyOf } from "../../1-store/bytes/byte-range.ts";
 import type {
   ChangeStreamOperation,
@@ -26,6 +27,7 @@ import { OpenStream } from "./open-stream.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
+type Keys = KeyStores & { readonly features: Features };
 type Adding = Extract<StreamChange<ByteRange>, { readonly does: "add" }>;
 type SettingLast = Extract<StreamChange<ByteRange>, { readonly does: "set-last" }>;
 
@@ -33,12 +35,12 @@ type SettingLast = Extract<StreamChange<ByteRange>, { readonly does: "set-last" 
 const REMOVED_IN_SCRIPT = 10;
 
 export class StreamOperations {
-  readonly #keys: KeyStores;
+  readonly #keys: Keys;
   readonly #shared: Allowance;
   /** The allowance of the current operation: `#shared`, or a fresh one for a script. */
   #allowance: Allowance;
 
-  constructor(keys: KeyStores, allowance: Allowance) {
+  constructor(keys: Keys, allowance: Allowance) {
     this.#keys = keys;
     this.#shared = allowance;
     this.#allowance = allowance;
@@ -123,7 +125,9 @@ export class StreamOperations {
       case "set-last":
         return setLast(stream, change);
       default:
-        return new GroupOperations(stream, this.#allowance, now.time).do(change);
+        return new GroupOperations(stream, this.#allowance, now.time, this.#keys.features).do(
+          change,
+        );
     }
   }
 

@@ -32,6 +32,7 @@ import type { Moment } from "../../3-execution/limits/moment.ts";
 import { withRoom } from "../../3-execution/limits/result-room.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import { namedBy } from "../../3-execution/operations/table.ts";
+import type { SystemReader } from "../../3-execution/system/system-space.ts";
 import { Usage } from "../../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { namedIn } from "../dry-run/bounds.ts";
@@ -129,6 +130,11 @@ export class Draft {
   /** See `KvReader`. */
   get budget(): CommandBudget | undefined {
     return this.meter.budget;
+  }
+
+  /** See `KvReader`. */
+  get system(): SystemReader {
+    return this.executor.system;
   }
 
   /** Sets or removes a lower limit on the strings that the next steps grow. */

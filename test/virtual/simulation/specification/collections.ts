@@ -158,11 +158,16 @@ export class PlainCollections {
     }
   }
 
-  doOnStream(operation: StreamOperation<string>, revision: number, now: StreamTime): Result {
+  doOnStream(
+    operation: StreamOperation<string>,
+    revision: number,
+    now: StreamTime,
+    level: number,
+  ): Result {
     const found = this.#all.get(operation.key);
     if (found !== undefined && found.stream === undefined) return refused("wrong-type");
     return operation.kind === "change-stream"
-      ? this.#changeStream(operation, found, revision, operation.at ?? now)
+      ? this.#changeStream(operation, found, revision, operation.at ?? now, level)
       : readStream(operation, found);
   }
 
@@ -216,6 +221,7 @@ export class PlainCollections {
     found: Collection | undefined,
     revision: number,
     now: StreamTime,
+    level: number,
   ): Result {
     const isCreating =
       (change.does === "add" && !change.onlyExisting) ||
@@ -225,7 +231,7 @@ export class PlainCollections {
       return isFine ? elementsResult(0, []) : refused("no-such-key");
     }
     const stream = found?.stream ?? new PlainStream();
-    const done = stream.do(change, now);
+    const done = stream.do(change, now, level);
     if (typeof done === "string") return refused(done);
     const elements = stream.items;
     if (done.isChanged) {

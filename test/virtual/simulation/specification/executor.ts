@@ -253,7 +253,7 @@ export class PlainExecutor {
         return this.#collections.doOnQueue(operation, revision, stamp);
       case "change-stream":
       case "read-stream":
-        return this.#collections.doOnStream(operation, revision, stamp);
+        return this.#collections.doOnStream(operation, revision, stamp, stamp.level);
       default:
         return unreachable(operation);
     }

@@ -11,6 +11,7 @@ import type {
   Trim,
 } from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_9 } from "../../../../server/kv/testing/levels.ts";
 
 type Change = StreamChange<string>;
 type OnGroup = Extract<Change, { readonly group: string }>;
@@ -30,6 +31,8 @@ interface Consumer {
   /** Its place among all consumers that the group ever had, from 1. */
   readonly number: number;
   seenAt: number;
+  /** When it last got a pending entry; undefined for never. */
+  activeAt: number | undefined;
 }
 
 /** An entry that was delivered and not acknowledged. */
@@ -73,6 +76,7 @@ const GONE = 1;
 const GOES_ON = 2;
 /** XAUTOCLAIM looks at so many entries for each one that it may return. */
 const ATTEMPTS = 10;
+const NEVER = 2 ** 48 - 1;
 
 export function idOf(text: string): Id {
   return BigInt(`0x${Buffer.from(text, "latin1").toString("hex")}`);
@@ -87,6 +91,8 @@ export class PlainStream {
   /** The highest id so far, also of entries that are gone. */
   #last: Id = 0n;
   readonly #groups = new Map<string, Group>();
+  /** Below level 9, a consumer counts as active whenever it asks. */
+  #isAskingActive = true;
 
   get items(): readonly Item[] {
     return this.#entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 }));
@@ -111,7 +117,8 @@ export class PlainStream {
   }
 
   /** Returns why nothing is done, or what was. */
-  do(change: Change, now: StreamTime): Done | Reason {
+  do(change: Change, now: StreamTime, level = 0): Done | Reason {
+    this.#isAskingActive = level < LEVEL_9;
     const done = this.#execute(change, now);
     this.releaseDeleted();
     return done;
@@ -206,7 +213,7 @@ export class PlainStream {
         return counted(1);
       case "create-consumer": {
         const isNew = group.consumers.every(({ name }) => name !== change.consumer);
-        if (isNew) consumerIn(group, change.consumer, now);
+        if (isNew) consumerIn(group, change.consumer, now, this.#isAskingActive);
         return counted(isNew ? 1 : 0);
       }
       case "delete-consumer": {
@@ -246,7 +253,7 @@ export class PlainStream {
   }
 
   #deliver(group: Group, change: Of<"deliver">, now: number): Done {
-    const owner = consumerIn(group, change.consumer, now);
+    const owner = consumerIn(group, change.consumer, now, this.#isAskingActive);
     const entries: Entry[] = [];
     for (const { id, value } of this.#entries.filter((entry) => entry.id > group.last)) {
       if (entries.length === change.limit) break;
@@ -254,13 +261,15 @@ export class PlainStream {
       group.last = id;
       if (isSkipped) continue;
       entries.push({ id, value });
-      if (!change.isForgotten) give(group, { id, owner, time: now, count: 1 });
+      if (change.isForgotten) continue;
+      owner.activeAt = now;
+      give(group, { id, owner, time: now, count: 1 });
     }
     return listed(entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 })));
   }
 
   #deliverAgain(group: Group, change: Of<"deliver-again">, now: number): Done {
-    const owner = consumerIn(group, change.consumer, now);
+    const owner = consumerIn(group, change.consumer, now, this.#isAskingActive);
     const own = group.pending.filter((one) => one.owner === owner && one.id > idOf(change.after));
     return listed(
       own.slice(0, change.limit).map(({ id, count }) => {
@@ -331,7 +340,9 @@ export class PlainStream {
       const byName = [...group.consumers].sort((a, b) => (a.name < b.name ? -1 : 1));
       return byName.map((one) => {
         const count = group.pending.filter(({ owner }) => owner === one).length;
-        return { name: one.name, value: numbers(one.number, one.seenAt, count), score: 0 };
+        const { name, number, seenAt, activeAt } = one;
+        const active = activeAt === seenAt ? "" : numbers(0, 0, activeAt ?? NEVER).slice(-6);
+        return { name, value: numbers(number, seenAt, count) + active, score: 0 };
       });
     }
     const { consumer, first, last, reverse, limit, until } = part;
@@ -351,14 +362,16 @@ export class PlainStream {
 }
 
 /** Returns the consumer, which is created if there is none, and was seen now. */
-export function consumerIn(group: Group, name: string, now: number): Consumer {
+export function consumerIn(group: Group, name: string, now: number, isActive = true): Consumer {
   const known = group.consumers.find((one) => one.name === name);
   if (known !== undefined) {
     known.seenAt = now;
+    if (isActive) known.activeAt = now;
     return known;
   }
   group.consumersMade += 1;
-  const created = { name, number: group.consumersMade, seenAt: now };
+  const activeAt = isActive ? now : undefined;
+  const created = { name, number: group.consumersMade, seenAt: now, activeAt };
   group.consumers = [...group.consumers, created];
   return created;
 }
