@@ -56,6 +56,17 @@ need_etcd() {
   [ -n "${ETCD:-}" ] || from_go etcd go.etcd.io/etcd/server/v3 go.etcd.io/etcd/server/v3 v3.6.17
 }
 
+# Replies are compared with those of the version that nodes report, whichever the machine has.
+need_redis() {
+  local version=7.2.11
+  local home="$TOOLS/redis-server-$version"
+  if [ ! -x "$home/bin/redis-server" ]; then
+    has micromamba || skip "there is no micromamba to install Redis $version"
+    micromamba create --quiet --yes --prefix "$home" --channel conda-forge "redis-server=$version"
+  fi
+  export PATH="$home/bin:$PATH"
+}
+
 # What the tests and long runs call beside Node.js.
 need_programs() {
   local programs=(curl:curl ip:iproute2 unshare:util-linux mount:mount script:bsdutils

@@ -5,6 +5,7 @@ stage_redis() { compare_with_redis 101 3; }
 # compare_with_redis FROM SEEDS: every kind of comparison with these seeds.
 compare_with_redis() {
   local seeds=(--from "$1" --seeds "$2") type
+  need_redis
   long redis "${seeds[@]}" --together 8
   long redis "${seeds[@]}" --scripts
   long redis "${seeds[@]}" --limits

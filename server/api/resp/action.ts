@@ -59,6 +59,8 @@ export type Action =
       readonly keys: readonly ByteString[];
       /** Only the existence of the keys matters, so values may be empty. */
       readonly keysOnly?: boolean;
+      /** The read counts for eviction even after CLIENT NO-TOUCH. */
+      readonly isTouch?: boolean;
       /** Reads these parts of the only key. Each gives a record, whose value is the part. */
       readonly parts?: readonly ValuePart[];
       /** The reply is short, although the command may read a large value. */

@@ -1,6 +1,6 @@
 /**
- * Compares this store's replies with those of redis-server 7.0.15 to the same commands, which were
- * recorded byte for byte (testdata/).
+ * Compares this store's replies with those of redis-server to the same commands, which were
+ * recorded byte for byte (testdata/). The replies of 7.0 stay, and 7.2 only adds to them.
  */
 
 import assert from "node:assert/strict";
@@ -19,6 +19,7 @@ const OTHERWISE: ReadonlyMap<string, string> = new Map([
   ['["OBJECT","ENCODING","app"]', "$6\r\nembstr\r\n"],
   // All writes are on other nodes before they are answered.
   ['["WAIT","0","0"]', ":2\r\n"],
+  ['["WAITAOF","0","0","0"]', "*2\r\n:1\r\n:2\r\n"],
   // A client gets its own messages after the reply, so that none can be within one.
   [
     '["PUBLISH","news","own"]',
@@ -39,6 +40,7 @@ const TRANSCRIPTS: readonly Transcript[] = [
   { name: "streams-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
   { name: "derived-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
   { name: "scripts-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
+  { name: "added-7.2.11.txt", featureLevel: COLLECTIONS_LEVEL },
 ];
 
 async function differencesIn(

@@ -13,6 +13,7 @@ import { scriptSession } from "../../../server/api/resp/scripts/script-session.t
 import { DEFAULT_BUDGET, FIXED_LIMITS } from "../../../server/kv/index.ts";
 import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
+import { hasNewerOption, maySetLowId } from "../../real/support/redis/compare.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
 import {
   Drawing,
@@ -123,6 +124,7 @@ export class RandomClient extends Drawing {
     if (NEVER.test(name) || words.some((word) => TIMED_OPTIONS.has(word))) return false;
     // A consumer that gets no entry exists here, as since Redis 7.2 (docs/redis.md).
     if (words.includes("CONSUMERS") || words.includes("CREATECONSUMER")) return false;
+    if (hasNewerOption(words) || maySetLowId(words)) return false;
     // GT and LT compare two deadlines.
     if (name.endsWith("EXPIRE") && options.length > 0) return false;
     const hasFixedKey = name.endsWith("INCRBYFLOAT") || words.includes("equal scores");

@@ -13,6 +13,7 @@ export const BAD_NAME = fail(
 
 /** The other subcommands would show keys, or reach the clients of the Redis port. */
 const AT_SENTINEL = /^(?:id|getname|setname|setinfo|info|reply|no-evict|no-touch)$/iu;
+const ON_OR_OFF = /^(?:on|off)$/iu;
 
 function describe(client: ClientInfo, nowMs: number): string {
   const age = Math.floor((nowMs - client.sinceMs) / 1_000);
@@ -137,6 +138,14 @@ function setReplies([mode = "", ...rest]: readonly ByteString[], session: Sessio
   };
 }
 
+function setNoTouch([word = ""]: readonly ByteString[], { account }: Session): Action {
+  if (!ON_OR_OFF.test(word)) return SYNTAX_ERROR;
+  return now((reply) => {
+    account.touchesKeys = word.toLowerCase() === "off";
+    reply.ok();
+  });
+}
+
 export function client([what = "", ...rest]: readonly ByteString[], session: Session): Action {
   const { client: self, node } = session;
   const nowMs = node.clocks.wallTimeMs;
@@ -173,10 +182,11 @@ export function client([what = "", ...rest]: readonly ByteString[], session: Ses
       return kill(rest, session);
     case "REPLY":
       return setReplies(rest, session);
-    // These options have no effect, since nothing is evicted here.
+    // This option has no effect: any slow client may be shed.
     case "NO-EVICT":
+      return ON_OR_OFF.test(rest[0] ?? "") ? OK : SYNTAX_ERROR;
     case "NO-TOUCH":
-      return /^(?:on|off)$/iu.test(rest[0] ?? "") ? OK : SYNTAX_ERROR;
+      return setNoTouch(rest, session);
     default:
       return unknownPart("CLIENT", what);
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
+import { encodeSystemWrite, quotaToName, quotaToValue } from "../../../kv/index.ts";
+import { LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 function start(): Talker {
@@ -162,4 +163,24 @@ test("values that are too long for each other are not compared", async () => {
   await talker.command("SET", "b", "xy".repeat(300));
   assert.equal(await talker.command("LCS", "a", "b", "LEN"), ":300\r\n");
   assert.match(await talker.command("LCS", "a", "a"), /^-ERR the values are too long/u);
+});
+
+test("after CLIENT NO-TOUCH ON, only TOUCH counts as a read of a cache", async () => {
+  const client = new Talker();
+  const { gateway } = client;
+  gateway.raiseLevel(LEVEL_8);
+  const value = quotaToValue({ keysMax: 10, evict: "allkeys" });
+  const changes = [{ name: quotaToName(""), value, ttlMs: 0 }];
+  await new Promise((done) =>
+    gateway.submit(encodeSystemWrite({ compares: [], changes }), true, done),
+  );
+  await client.say("SET a 1\r\nHSET h f 1\r\n");
+  const readsAfter = async (command: string): Promise<number> => {
+    const before = gateway.reader.cache.hits;
+    await client.say(`${command}\r\nGET a\r\nMGET a a\r\nHGET h f\r\nHGETALL h\r\nTOUCH a\r\n`);
+    return gateway.reader.cache.hits - before;
+  };
+  assert.equal(await readsAfter("CLIENT NO-TOUCH ON"), 1);
+  assert.equal(await readsAfter("CLIENT NO-TOUCH OFF"), 6);
+  assert.equal(await readsAfter("CLIENT NO-TOUCH ON\r\nRESET"), 6);
 });

@@ -42,7 +42,7 @@ export function answerDeleted(result: StepResult, reply: Reply): void {
   reply.integer(deleted);
 }
 
-function countExisting(keys: readonly ByteString[]): Action {
+function countExisting(keys: readonly ByteString[]): Extract<Action, { kind: "read" }> {
   return {
     kind: "read",
     keys,
@@ -219,7 +219,7 @@ export const KEY_COMMANDS: Commands = {
     arity: -2,
     flags: ["readonly", "fast"],
     summary: "Counts those of the keys that exist, as EXISTS does.",
-    compile: countExisting,
+    compile: (keys) => ({ ...countExisting(keys), isTouch: true }),
   },
   type: {
     ...ending1,

@@ -66,13 +66,30 @@ function evictionAdvice(words: readonly ByteString[], database: number): string 
 }
 
 function wait([count, timeout]: readonly ByteString[], { node }: Session): Action {
-  const wanted = safeInteger(count);
-  const patience = safeInteger(timeout);
-  if (wanted === undefined) return fail("ERR value is not an integer or out of range");
-  if (patience === undefined) return fail("ERR timeout is not an integer or out of range");
-  if (patience < 0) return fail("ERR timeout is negative");
+  if (safeInteger(count) === undefined) return NOT_AN_INTEGER;
   // Every acknowledged write is already on the disks of a majority.
-  return now((reply) => reply.integer(node.replicas));
+  return refusalOfTimeout(timeout) ?? now((reply) => reply.integer(node.replicas));
+}
+
+/** The local disk is that of the leader, which has each write before it is acknowledged. */
+function waitForDisks([local, count, timeout]: readonly ByteString[], { node }: Session): Action {
+  const locals = integer(local ?? "");
+  if (locals === undefined) return NOT_AN_INTEGER;
+  if (locals < 0 || locals > 1)
+    return fail("ERR value is out of range, value must between 0 and 1");
+  if ((integer(count ?? "") ?? -1) < 0) return fail("ERR value is out of range, must be positive");
+  const answer = now((reply) => {
+    reply.list(2);
+    reply.integer(1);
+    reply.integer(node.replicas);
+  });
+  return refusalOfTimeout(timeout) ?? answer;
+}
+
+function refusalOfTimeout(word: ByteString | undefined): Action | undefined {
+  const timeoutMs = safeInteger(word);
+  if (timeoutMs === undefined) return fail("ERR timeout is not an integer or out of range");
+  return timeoutMs < 0 ? fail("ERR timeout is negative") : undefined;
 }
 
 function describeCommand(name: string, command: Command, reply: Reply): void {
@@ -204,6 +221,24 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
 
 const server = { group: "server", keys: [0, 0, 0], flags: ["loading", "stale"] } as const;
 
+const WAIT_COMMANDS: Commands = {
+  wait: {
+    ...server,
+    group: "generic",
+    arity: 3,
+    summary: "Returns how many other nodes have all writes of this connection.",
+    compile: wait,
+  },
+  waitaof: {
+    ...server,
+    group: "generic",
+    flags: ["noscript", "loading", "stale"],
+    arity: 4,
+    summary: "Returns 1 for the leader's disk, and how many other disks have all writes.",
+    compile: waitForDisks,
+  },
+};
+
 export function serverCommands(all: AllCommands): Commands {
   return {
     command: {
@@ -259,12 +294,6 @@ export function serverCommands(all: AllCommands): Commands {
           reply.bulks([String(Math.floor(ms / 1_000)), String((ms % 1_000) * 1_000)]);
         }),
     },
-    wait: {
-      ...server,
-      group: "generic",
-      arity: 3,
-      summary: "Returns how many other nodes have all writes of this connection.",
-      compile: wait,
-    },
+    ...WAIT_COMMANDS,
   };
 }

@@ -110,14 +110,24 @@ function addTo([key = "", word, name = ""]: readonly ByteString[]): Action {
 }
 
 function rankOf(reverse: boolean) {
-  return ([key = "", name = ""]: readonly ByteString[]): Action => ({
-    kind: "ask",
-    operations: [{ kind: "rank", of, key, name, reverse }],
-    answer: ([found], reply) => {
-      if (found?.kind !== "elements" || found.items.length === 0) reply.none();
-      else reply.integer(found.count);
-    },
-  });
+  return ([key = "", name = "", option, ...more]: readonly ByteString[]): Action => {
+    if (more.length > 0) {
+      return fail(`ERR wrong number of arguments for '${reverse ? "zrevrank" : "zrank"}' command`);
+    }
+    const withScore = option !== undefined;
+    if (withScore && option.toUpperCase() !== "WITHSCORE") return SYNTAX_ERROR;
+    return {
+      kind: "ask",
+      operations: [{ kind: "rank", of, key, name, reverse }],
+      answer: ([found], reply) => {
+        const { count = 0, items: [item] = [] } = found?.kind === "elements" ? found : {};
+        if (item === undefined) return withScore ? reply.noList() : reply.none();
+        if (withScore) reply.list(2);
+        reply.integer(count);
+        if (withScore) reply.double(item.score);
+      },
+    };
+  };
 }
 
 const OUT_OF_RANGE = fail("ERR value is out of range, must be positive");
@@ -210,13 +220,13 @@ export const SORTED_SET_COMMANDS: Commands = {
   },
   zrank: {
     ...readingFast,
-    arity: 3,
+    arity: -3,
     summary: "Returns how many members have a lower score.",
     compile: rankOf(false),
   },
   zrevrank: {
     ...readingFast,
-    arity: 3,
+    arity: -3,
     summary: "Returns how many members have a higher score.",
     compile: rankOf(true),
   },

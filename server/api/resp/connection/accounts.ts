@@ -90,7 +90,12 @@ export class Accounts {
   }
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
-  runsOf(caller: Caller | undefined, memory: RequestMemory, hasGone: () => boolean): Runs {
+  runsOf(
+    caller: Caller | undefined,
+    memory: RequestMemory,
+    hasGone: () => boolean,
+    touchesKeys: () => boolean,
+  ): Runs {
     const { clock, workClock, waiting, written, limits, valueBytesMax } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.outage, hasGone);
     return new Runs({
@@ -104,6 +109,7 @@ export class Accounts {
       largeReads: new LargeReads(this.parts, memory),
       memory,
       hasGone,
+      touchesKeys,
       lookups: this.lookups,
     });
   }
@@ -120,6 +126,8 @@ export class Accounts {
 
 /** The account of one connection. */
 export class Account {
+  /** Whether reads count for eviction, which CLIENT NO-TOUCH turns off. */
+  touchesKeys = true;
   readonly #accounts: Accounts;
   readonly #memory: RequestMemory;
   readonly #address: string;
@@ -205,7 +213,12 @@ export class Account {
   get runs(): Runs {
     const caller = this.#caller;
     if (this.#runs === undefined || this.#runs.caller !== caller) {
-      const runs = this.#accounts.runsOf(caller, this.#memory, () => this.#hasGone);
+      const runs = this.#accounts.runsOf(
+        caller,
+        this.#memory,
+        () => this.#hasGone,
+        () => this.touchesKeys,
+      );
       this.#runs = { caller, runs };
     }
     return this.#runs.runs;

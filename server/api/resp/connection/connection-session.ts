@@ -67,6 +67,7 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
       session.subscriptions.clear();
       session.setTracking(undefined);
       account.leave();
+      account.touchesKeys = true;
       reply.protocol = 2;
       client.name = "";
       setReplies("on");

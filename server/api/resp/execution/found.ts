@@ -104,7 +104,12 @@ export function answerAsked(ask: Ask, result: TransactionDone | Refused, reply: 
 }
 
 /** Answers a read of one named element, or of a count, and returns false for any other. */
-export function answerShort(reader: KvReader, ask: Ask, reply: Reply, limits: RespLimits): boolean {
+export function answerShort(
+  reader: KvReader,
+  ask: Ask,
+  reply: Reply,
+  { limits, touchesKeys }: { readonly limits: RespLimits; readonly touchesKeys: () => boolean },
+): boolean {
   const [operation] = ask.operations;
   if (operation?.kind !== "elements" || ask.operations.length > 1) return false;
   const { pick, shows } = operation;
@@ -112,7 +117,7 @@ export function answerShort(reader: KvReader, ask: Ask, reply: Reply, limits: Re
   const read = inRanges(operation);
   const found = reader.withCollections.pausable(limits).readOne(read);
   const { key } = operation;
-  if (reader.evicts && typeof key === "string") {
+  if (reader.evicts && typeof key === "string" && touchesKeys()) {
     reader.noteRead(key, reader.withCollections.get(key) !== undefined);
   }
   if (found !== undefined) finish(ask.answer([found], reply));

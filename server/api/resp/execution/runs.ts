@@ -104,6 +104,7 @@ interface RunParts extends TakeParts, DerivingParts {
   readonly store: PatientStore;
   readonly lookups: { hits: number; misses: number };
   readonly written: WrittenKeys | undefined;
+  readonly touchesKeys: () => boolean;
 }
 
 export class Runs {
@@ -301,22 +302,22 @@ export class Runs {
 
   /** The most frequent commands have one key, one element or none, and are spared the steps. */
   #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
-    if (action.kind === "ask")
-      return answerShort(this.#store.reader, action, reply, this.#parts.limits);
+    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply, this.#parts);
     if (action.kind === "now") action.answer(reply);
     if (action.kind !== "read" || (action.parts ?? action.keys).length !== 1)
       return action.kind === "now";
     const { reader, clocks } = this.#store;
     const key = action.keys[0] ?? "";
     const shown = findOne(reader.withCollections, key, action);
-    this.#count(reader, key, shown);
+    this.#count(reader, key, shown, action.isTouch);
     if (shown === "wrong-type") reply.error(WRONG_TYPE);
     else finish(action.answer([shown], reply, clocks));
     return true;
   }
 
-  #count(reader: KvReader, key: ByteString, record: unknown): void {
-    reader.noteRead(key, record !== undefined);
+  #count(reader: KvReader, key: ByteString, record: unknown, isTouch = false): void {
+    if (reader.evicts && (isTouch || this.#parts.touchesKeys()))
+      reader.noteRead(key, record !== undefined);
     if (record === undefined) this.#parts.lookups.misses += 1;
     else this.#parts.lookups.hits += 1;
   }
@@ -330,7 +331,8 @@ export class Runs {
         const found = yield* find(reader, action, this.#parts.limits);
         if (typeof found === "string") return reply.error(found);
         const present = this.#store.reader;
-        for (const [at, key] of action.keys.entries()) this.#count(present, key, found[at]);
+        for (const [at, key] of action.keys.entries())
+          this.#count(present, key, found[at], action.isTouch);
         yield* action.answer(found, reply, this.#store.clocks) ?? [];
         return;
       }

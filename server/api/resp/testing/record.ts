@@ -2,23 +2,19 @@
 /**
  * Records the replies of a redis-server to the commands of the transcripts:
  *
- *     server/api/resp/testing/record.ts [NAME...]
+ *     server/api/resp/testing/record.ts FILE...
  *
- * A new command in the transcript is a line without a reply. This needs `redis-server`, and prints
- * its version.
+ * A new command in the transcript is a line without a reply. This needs a `redis-server` of the
+ * version in the names of the files, and prints its version.
  */
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { encode } from "./talker.ts";
 
-const ALL = ["redis", "collections", "streams", "scripts", "derived"];
-const TRANSCRIPTS = (process.argv.length > 2 ? process.argv.slice(2) : ALL).map((name) =>
-  fileURLToPath(new URL(`../testdata/${name}-7.0.15.txt`, import.meta.url)),
-);
+const TRANSCRIPTS = process.argv.slice(2);
 /** Redis answers much faster, so a reply is complete after this time without data. */
 const QUIET_MS = 30;
 

@@ -6,7 +6,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../../server/kv/testing/levels.ts";
+import {
+  COLLECTIONS_LEVEL,
+  LEVEL_6,
+  LEVEL_8,
+  LEVEL_9,
+} from "../../../../server/kv/testing/levels.ts";
 import { COLLECTION_DRAWS } from "./random-collections.ts";
 import { Drawing, drawCommand, type Family, KEYS, LONG_KEYS } from "./random-commands.ts";
 import { DERIVED } from "./random-derived.ts";
@@ -35,8 +40,9 @@ const NOT_IN_SCRIPTS = new Set([
   "SCAN",
   "DBSIZE",
 ]);
-/** Redis 7.0 refuses most of these in scripts. */
-const WAITING = /^(?:B[LRZ]|XREAD .*BLOCK)/u;
+/** Redis refuses the first in scripts (docs/redis.md), and Redis 7.0 most of the others, too. */
+const BLOCKING_READ = /^XREAD .*BLOCK/u;
+const BLOCKING_POP = /^B[LRZ]/u;
 const IN_ANY_ORDER = new Set([
   "KEYS",
   "SCAN",
@@ -102,14 +108,16 @@ export async function compareReplies(
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
   const talker = new Talker();
-  // Odd seeds run at level 6, or with long keys or large values at level 8, and even ones at the
-  // first level that has the commands.
+  // Odd seeds run at level 6, or with long keys or large values at level 8, or with the active
+  // times of consumers at level 9. Even ones run at the first level that has the commands.
   const firstLevel = family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL;
   const level = seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel;
   const hasLongKeys = seed % 4 === 3;
   const keys = hasLongKeys ? LONG_KEYS : KEYS;
   const hasLargeValues = seed % 8 === 5 && family === undefined;
-  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : level);
+  const hasActiveTimes = seed % 4 === 1 && family === "streams";
+  const usualLevel = hasActiveTimes ? LEVEL_9 : level;
+  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : usualLevel);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
@@ -125,13 +133,16 @@ export async function compareReplies(
     // Both refuse to compare values of this length, each in its own words.
     if (hasLargeValues && drawn[0] === "LCS") return [];
     if (inScripts && NOT_IN_SCRIPTS.has(drawn[0] ?? "")) return [];
-    if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];
+    if (inScripts && BLOCKING_READ.test(drawn.join(" "))) return [];
+    if (isOld && (hasNewerOption(drawn) || (inScripts && BLOCKING_POP.test(drawn.join(" ")))))
+      return [];
+    if (!isOld && (isLowestIndex(drawn) || maySetLowId(drawn))) return [];
     const words = inScripts ? drawScript(drawing, drawn) : drawn;
     const [name = ""] = words;
     if (isOpen && NOT_IN_MULTI.has(name)) return [];
     if (name === "MULTI") isOpen = true;
     else if (name === "EXEC" || name === "DISCARD") isOpen = false;
-    return isOld && drawn[0] === "XREADGROUP" ? [consumerFor(drawn), words] : [words];
+    return [...consumerFor(drawn, isOld), words];
   };
   for (let left = count; left > 0; ) {
     const now = await passTime(talker);
@@ -179,9 +190,25 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
   return replies;
 }
 
-/** Redis 7.0 would create the consumer only with its first entry (docs/redis.md). */
-function consumerFor([, , group = "", consumer = "", ...rest]: Words): Words {
-  return ["XGROUP", "CREATECONSUMER", rest[rest.indexOf("STREAMS") + 1] ?? "a", group, consumer];
+/**
+ * Creates the consumer beforehand if only one side would create it without an entry: this store for
+ * XREADGROUP beside Redis 7.0, and a later Redis for a claim (docs/redis.md).
+ */
+function consumerFor(words: Words, isOld: boolean): readonly Words[] {
+  const [name = "", first = "", group = "", consumer = "", ...rest] = words;
+  if (isOld ? name !== "XREADGROUP" : !/^X(?:AUTO)?CLAIM$/u.test(name)) return [];
+  const key = isOld ? (rest[rest.indexOf("STREAMS") + 1] ?? "a") : first;
+  return key === "" ? [] : [["XGROUP", "CREATECONSUMER", key, group, consumer]];
+}
+
+/** Redis 7.0 has no WITHSCORE. */
+export function hasNewerOption(words: Words): boolean {
+  return /^Z(?:REV)?RANK$/u.test(words[0] ?? "") && words.length > 3;
+}
+
+/** Since 7.2, XSETID refuses an id below a deleted one (docs/redis.md). Those end at 20. */
+export function maySetLowId([name, _key, id = ""]: Words): boolean {
+  return name === "XSETID" && Number.parseInt(id, 10) < 20;
 }
 
 /** Redis 8 takes the lowest 64-bit number for a place in the list (docs/redis.md). */
@@ -242,7 +269,11 @@ export function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): b
     const difference = Number(theirs.slice(1)) - Number(ours.slice(1));
     if (theirs[0] === ours[0] && Math.abs(difference) <= apart) return true;
   }
-  if (name.startsWith("X")) return isDeepStrictEqual(comparable(theirs), comparable(ours));
+  if (name.startsWith("X")) {
+    const [one = [], other = []] = [theirs, ours].map(neverActiveIn);
+    if (one.length > 0 && other.length > 0 && !isDeepStrictEqual(one, other)) return false;
+    return isDeepStrictEqual(comparable(theirs), comparable(ours));
+  }
   const both = isOfCollections(name) ? [theirs, ours].map(withScores) : [theirs, ours];
   const [one, other] = IN_ANY_ORDER.has(name) ? both.map(sorted) : both;
   return isDeepStrictEqual(one, other);
@@ -270,8 +301,13 @@ const OWN_NUMBERS: ReadonlySet<unknown> = new Set([
   "$radix-tree-nodes",
 ]);
 
-/** Fields of XINFO that came after Redis 7.0 (docs/redis.md). */
+/** Fields of XINFO that one side may lack. */
 const NEWER_FIELD = /^\$(?:inactive$|idmp-|[ip]ids-)/u;
+
+/** For each consumer with the field `inactive`, whether that says "never". */
+function neverActiveIn(reply: Parsed): readonly boolean[] {
+  return Array.from(String(reply).matchAll(/\$inactive,:(-?)/gu), ([, sign]) => sign === "-");
+}
 
 /** Leaves out numbers of streams that need not be equal. */
 function comparable(whole: Parsed): Parsed {

@@ -331,6 +331,10 @@ const minOrMax: Draw = (draw) => [
   ...draw.one([NOTHING, ["COUNT", number(draw)], ["x"]]),
 ];
 const member: Draw = (draw) => [draw.key, draw.one(MEMBERS)];
+const ranked: Draw = (draw) => [
+  ...member(draw),
+  ...draw.one([NOTHING, NOTHING, ["WITHSCORE"], rarely(draw, ["withscore"], ["x"])]),
+];
 const differing: Draw = (draw) => [...counted(draw), ...withScores(draw)];
 
 const scored: Draw = (draw) => [
@@ -379,7 +383,7 @@ const SORTED_SETS: Readonly<Record<string, Draw>> = {
     draw.key,
     ...draw.one([() => [draw.key, ...range(draw)], () => rangeOfNames(draw)])(),
   ],
-  zrank: member,
+  zrank: ranked,
   zrem: members,
   zremrangebylex: (draw) => [EQUAL, ...byName(draw)],
   zremrangebyrank: ranks,
@@ -391,7 +395,7 @@ const SORTED_SETS: Readonly<Record<string, Draw>> = {
     ...byScore(draw),
     ...draw.shuffled([limit(draw), withScores(draw)]),
   ],
-  zrevrank: member,
+  zrevrank: ranked,
   zscan: scan,
   zscore: member,
   zunion: (draw) => combined(draw, false),
