@@ -9,8 +9,27 @@ import { WATCH_RESPONSE } from "../wire/watch-messages.ts";
 import { bytesOfEvents, type Event } from "./event.ts";
 import type { Response } from "./shared-message.ts";
 
+/**
+ * Divides a long response into one for each revision, and those into fragments. Fragments of
+ * several revisions could have no true header: Go's client gives them all that of the first.
+ */
+export function partsOf(response: Response): readonly Response[] {
+  const { header, events = [] } = response;
+  if (bytesOfEvents(events) <= ETCD_LIMITS.requestBytesMax) return [response];
+  const parts: Response[] = [];
+  let from = 0;
+  for (const [at, { kv }] of events.entries()) {
+    const revision = kv?.mod_revision ?? 0;
+    if (events[at + 1]?.kv?.mod_revision === revision) continue;
+    const own = { header: { ...header, revision }, events: events.slice(from, at + 1) };
+    parts.push(...fragmentsOf({ ...response, ...own }));
+    from = at + 1;
+  }
+  return parts;
+}
+
 /** Divides a response so that each message is short, unless a single event is long. */
-export function fragmentsOf(response: Response): readonly Response[] {
+function fragmentsOf(response: Response): readonly Response[] {
   const { events = [] } = response;
   const fragments: Response[] = [];
   let from = 0;

@@ -6,8 +6,9 @@
  * A revision is one message, so all its events are in memory together. Large ones wait in the
  * history until the account of memory has room, and only one watch at a time encodes them there.
  *
- * Invariant: a stream is told of its progress only when none of its watches is behind, so that no
- * event follows with an earlier revision.
+ * Invariant: no event of a watch follows a header with its revision or a later one, except within
+ * the fragments of one revision. Clients resume behind the header, so they would skip that event.
+ * So a stream is told of its progress only when none of its watches is behind.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { KvReader } from "../../../kv/index.ts";
@@ -225,8 +226,7 @@ export class EtcdWatchHub {
       this.#fallBehind(watch);
       return;
     }
-    const events = watch.take();
-    watch.stream.tell(watch, events, events.at(-1)?.kv?.mod_revision ?? 0);
+    watch.stream.tell(watch, watch.take());
   }
 
   /** Whether a message that watches share may grow by another event. */
@@ -318,14 +318,16 @@ export class EtcdWatchHub {
         if (oldest === undefined) watch.endRevision();
       },
     });
-    if (watch.hasEvents) watch.stream.tell(watch, watch.take(), reader.revision);
+    const isAtEnd = place.behind === undefined && place.revision >= reader.revision;
+    const known = isAtEnd && oldest === undefined ? reader.revision : undefined;
+    if (watch.hasEvents) watch.stream.tell(watch, watch.take(), known);
     if (oldest !== undefined) watch.stream.compacted(watch, oldest);
     // The account may also have shed the connection.
     if (!this.#watches.has(watch)) return undefined;
     watch.next = Math.max(watch.next, place.revision + 1);
     const events = watch.isLarge ? watch.takeOpen() : [];
     if (events.length > 0) watch.stream.prepare(watch, events, place.revision + 1);
-    if (place.behind !== undefined || place.revision < reader.revision) {
+    if (!isAtEnd) {
       if (!watch.stream.isFull) return place;
       watch.drop();
       return undefined;

@@ -10,7 +10,7 @@ import type { Form } from "../wire/form.ts";
 import { WATCH_REQUEST, type WatchCreate } from "../wire/watch-messages.ts";
 import type { Event } from "./event.ts";
 import { interestIn } from "./interest.ts";
-import { fragmentsOf, LongResponse } from "./long-response.ts";
+import { LongResponse, partsOf } from "./long-response.ts";
 import type { Response } from "./shared-message.ts";
 import { Watch } from "./watch.ts";
 import type { EtcdWatchHub } from "./watch-hub.ts";
@@ -166,16 +166,20 @@ export class WatchStream implements Inlet {
 
   // ---- To the client ----------------------------------------------------------------------------
 
-  /** Without events, the message only says how far the watch is. */
-  tell(watch: Watch, events: readonly Event[], revision: number): void {
+  /**
+   * Sends events, or only says how far the watch is. With `known`, the watch lacks nothing up to
+   * that revision. Otherwise the header is that of the last event.
+   */
+  tell(watch: Watch, events: readonly Event[], known?: number): void {
     watch.isQuiet = false;
-    watch.toldRevision = events.at(-1)?.kv?.mod_revision ?? revision;
-    const response = { header: this.#parts.identity.header(revision), watch_id: watch.id, events };
+    watch.toldRevision = events.at(-1)?.kv?.mod_revision ?? known ?? watch.toldRevision;
+    const header = this.#parts.identity.header(known ?? watch.toldRevision);
+    const response = { header, watch_id: watch.id, events };
     const { begun } = watch;
     watch.begun = undefined;
     if (begun !== undefined) for (const message of begun.end(events)) this.#write(message);
     else if (!watch.wishes.fragment || events.length <= 1) this.#send(response);
-    else for (const fragment of fragmentsOf(response)) this.#send(fragment);
+    else for (const part of partsOf(response)) this.#send(part);
   }
 
   /** Encodes the first events of a large revision. `tell` sends them with the others. */
