@@ -95,6 +95,8 @@ const FIRST_LEVELS = {
   hasBareFailures: 9,
   /** A consumer of a stream remembers when it last got an entry, beside when it last asked. */
   hasActiveTimes: 9,
+  /** A group that reads on behind a trim counts the trimmed entries as read. */
+  hasTrimmedAsRead: 9,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

@@ -221,7 +221,7 @@ function firstDifference(
 }
 
 /** Redis versions differ in these counts of XINFO, which follow from the data (docs/redis.md). */
-const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$lag"]);
+const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$entries-read", "$lag"]);
 
 function comparable(reply: Parsed): Parsed {
   if (typeof reply === "string") return reply;

@@ -113,6 +113,29 @@ for (const levels of [[LEVEL_8], [LEVEL_8, LEVEL_9], [LEVEL_9]]) {
   });
 }
 
+test("the lag of a group leaves out entries that were trimmed before it read them", async () => {
+  const client = await withGroup(COLLECTIONS_LEVEL);
+  for (const id of ["1", "2", "3", "4", "5"]) await ask(client, `XADD s ${id} f v`);
+  await ask(client, "XREADGROUP GROUP g ann COUNT 1 STREAMS s >");
+  for (const length of [4, 2, 0]) {
+    await ask(client, `XTRIM s MAXLEN ${length}`);
+    assert.match(await wordsOf(client, "XINFO GROUPS s"), new RegExp(` lag :${length}$`, "u"));
+  }
+});
+
+test("from level 9 on, a group that reads on behind a trim has a true lag again", async () => {
+  for (const [level, counts] of [
+    [LEVEL_8, "entries-read :2 lag :3"],
+    [LEVEL_9, "entries-read :4 lag :1"],
+  ] as const) {
+    const client = await withGroup(level);
+    for (const id of ["1", "2", "3", "4", "5"]) await ask(client, `XADD s ${id} f v`);
+    const readOne = "XREADGROUP GROUP g ann COUNT 1 STREAMS s >";
+    for (const command of [readOne, "XTRIM s MAXLEN 2", readOne]) await ask(client, command);
+    assert.match(await wordsOf(client, "XINFO GROUPS s"), new RegExp(`${counts}$`, "u"));
+  }
+});
+
 test("deleting a group frees the active times of its consumers", async () => {
   const client = await withGroup(LEVEL_9);
   await ask(client, "XADD s 1 f v");

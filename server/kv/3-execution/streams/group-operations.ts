@@ -162,7 +162,7 @@ export class GroupOperations {
         return items.push(item) < most;
       });
     }
-    group.advance(read);
+    group.advance(read, 0, this.#features.hasTrimmedAsRead);
     if (!isForgotten && items.length > 0) {
       member.state.active = this.#now;
       for (const { name } of items) group.give(name, member, this.#now, 1);

@@ -37,7 +37,7 @@ import {
   variableBytesOf,
 } from "../formats/stream-records.ts";
 import type { OpenStream } from "./open-stream.ts";
-import { readWith } from "./stream-progress.ts";
+import { isBeforeAll, readWith } from "./stream-progress.ts";
 
 const NOTHING = wholeOf(Buffer.alloc(0));
 
@@ -110,14 +110,19 @@ export class OpenGroup {
     return record === undefined ? undefined : deliveryIn(record.valueBytes);
   }
 
-  /** Records that the group has read these entries, and `skipped` others between them. */
-  advance(entries: readonly EntryId[], skipped = 0): void {
+  /**
+   * Records that the group has read these entries, and `skipped` others between them. With
+   * `countsTrimmed`, it has also passed the entries that were trimmed before it got to them.
+   */
+  advance(entries: readonly EntryId[], skipped = 0, countsTrimmed = false): void {
     const last = entries.at(-1);
     if (last === undefined) return;
     const { elements, id, length, state } = this.#stream;
     const oldest = length === 0 ? undefined : elements.nth(rangeOfCollection(id, "name"), 0);
     const stream = { ...state, length, first: oldest ? entryInKey(oldest.key) : ZERO_ID };
-    const read = entries.reduce((sum, entry) => readWith(stream, sum, entry), this.state.read);
+    const isBehind = countsTrimmed && isBeforeAll(stream, this.state.last);
+    const before = isBehind ? state.added - length : this.state.read;
+    const read = entries.reduce((sum, entry) => readWith(stream, sum, entry), before);
     this.state.read =
       read === undefined || skipped === 0 ? read : Math.min(read + skipped, state.added);
     this.state.last = last;

@@ -18,6 +18,11 @@ function hasGaps({ length, deleted }: Progressing, id: EntryId): boolean {
   return length > 0 && deleted !== ZERO_ID && id <= deleted;
 }
 
+/** Whether all entries follow this id, without a gap between them. */
+export function isBeforeAll({ length, first, deleted }: Progressing, id: EntryId): boolean {
+  return length === 0 || (id < first && deleted < first);
+}
+
 /** Returns how many entries were ever added up to this id; undefined if that is unknown. */
 function readUpTo(stream: Progressing, id: EntryId): number | undefined {
   const { added, length, last, first, deleted } = stream;
@@ -45,7 +50,8 @@ export function lagOf(
   stream: Progressing,
   { read, last }: Pick<GroupState, "last" | "read">,
 ): number | undefined {
-  if (stream.added === 0) return 0;
+  // The counter of the group knows nothing of entries that were trimmed.
+  if (isBeforeAll(stream, last)) return stream.length;
   const known = read !== undefined && !hasGaps(stream, last) ? read : readUpTo(stream, last);
   return known === undefined ? undefined : stream.added - known;
 }

@@ -115,12 +115,12 @@ export async function compareReplies(
   const hasLongKeys = seed % 4 === 3;
   const keys = hasLongKeys ? LONG_KEYS : KEYS;
   const hasLargeValues = seed % 8 === 5 && family === undefined;
-  const hasActiveTimes = seed % 4 === 1 && family === "streams";
-  const usualLevel = hasActiveTimes ? LEVEL_9 : level;
-  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : usualLevel);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
+  const hasActiveTimes = seed % 4 === 1 && family === "streams" && !isOld;
+  const usualLevel = hasActiveTimes ? LEVEL_9 : level;
+  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : usualLevel);
   const protocol = String(2 + random.below(2));
   await redis.ask(["HELLO", protocol]);
   await talker.command("HELLO", protocol);
@@ -160,7 +160,7 @@ export async function compareReplies(
       const [name] = words;
       const reply = theirs[at] ?? "";
       const asked = name === "EXEC" ? [words, ...queued] : [words];
-      differences.push(...differencesIn(asked, reply, ours[at] ?? ""));
+      differences.push(...differencesIn(asked, ...withSameCounts(reply, ours[at] ?? "", isOld)));
       if (reply === "+QUEUED") queued.push(words);
       else if (name === "EXEC" || name === "DISCARD") queued.length = 0;
     }
@@ -199,6 +199,24 @@ function consumerFor(words: Words, isOld: boolean): readonly Words[] {
   if (isOld ? name !== "XREADGROUP" : !/^X(?:AUTO)?CLAIM$/u.test(name)) return [];
   const key = isOld ? (rest[rest.indexOf("STREAMS") + 1] ?? "a") : first;
   return key === "" ? [] : [["XGROUP", "CREATECONSUMER", key, group, consumer]];
+}
+
+/**
+ * Leaves out the counts of groups that may differ after removals (docs/redis.md). Redis 7.0 checks
+ * `entries-read`, and a later one checks the lag wherever `entries-read` is equal.
+ */
+function withSameCounts(theirs: Parsed, ours: Parsed, isOld: boolean): readonly [Parsed, Parsed] {
+  const [one, other] = [theirs, ours].map((reply) =>
+    String(reply).match(/(?<=\$entries-read,)[^,]+/gu),
+  );
+  if (one === null) return [theirs, ours];
+  const unequal = isDeepStrictEqual(one, other) ? [] : ["$entries-read", "$lag"];
+  const fields: readonly unknown[] = isOld ? ["$lag"] : unequal;
+  const without = (reply: Parsed): Parsed =>
+    typeof reply === "string"
+      ? reply
+      : reply.map((each, at) => (fields.includes(reply[at - 1]) ? "" : without(each)));
+  return [without(theirs), without(ours)];
 }
 
 /** Redis 7.0 has no WITHSCORE. */
