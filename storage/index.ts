@@ -5,7 +5,6 @@ export { assignDirectory, assignedCluster } from "./directory/assignment.ts";
 export { type DirectoryLock, lockDirectory } from "./directory/directory-lock.ts";
 export { fillDirectory, foundingIndexOf, isNodeData } from "./directory/fill-directory.ts";
 export { findIdentity, isOfCluster, isUnassigned } from "./directory/identity-file.ts";
-export { processExists } from "./directory/lock-owner.ts";
 export { type Founder, findRecall, type Recall, recallDirectory } from "./directory/recall.ts";
 export { hasRestoreMark } from "./directory/restore-mark.ts";
 export { setAside } from "./directory/set-aside.ts";

@@ -128,7 +128,7 @@ function startTimeOf(pid: number): string | undefined {
   }
 }
 
-export function processExists(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

@@ -5,10 +5,8 @@
  *
  * Every client command reads the file, so this module must load quickly.
  */
-
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { processExists } from "../../../storage/index.ts";
 
 export interface ControlFile {
   readonly pid: number;
@@ -34,7 +32,7 @@ export function removeControlFile(dataDirectory: string): void {
 export function readControlFile(dataDirectory: string): ControlFile | undefined {
   try {
     const content: unknown = JSON.parse(readFileSync(controlPath(dataDirectory), "utf8"));
-    return isControlFile(content) && processExists(content.pid) ? content : undefined;
+    return isControlFile(content) && isAlive(content.pid) ? content : undefined;
   } catch {
     // The file is missing, incomplete, or belongs to another user.
     return undefined;
@@ -51,4 +49,13 @@ function isControlFile(content: unknown): content is ControlFile {
   const isReachable = typeof pid === "number" && typeof port === "number";
   const isOurs = typeof secret === "string" && Array.isArray(endpoints);
   return isReachable && isOurs && endpoints.every((endpoint) => typeof endpoint === "string");
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return error instanceof Error && "code" in error && error.code === "EPERM";
+  }
 }
