@@ -53,7 +53,8 @@ export class Change {
   /** The size of the keys and values that the event would copy. */
   bytesWith(withPrevious: boolean): number {
     const change = this.#change;
-    const previous = withPrevious ? lengthOfValue(change.previous) : 0;
+    const hasPrevious = withPrevious && change.previous !== undefined;
+    const previous = hasPrevious ? this.key.length + lengthOfValue(change.previous) : 0;
     return this.key.length + previous + (change.kind === "put" ? lengthOfValue(change.record) : 0);
   }
 

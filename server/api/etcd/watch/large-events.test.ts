@@ -111,6 +111,18 @@ test("a revision that no connection can hold ends only the watches that need all
   });
 });
 
+test("a watch that has caught up gets no revision that its connection cannot hold", (t) => {
+  const { connectionBytesMax } = ETCD_LIMITS;
+  Object.assign(ETCD_LIMITS, { connectionBytesMax: 500_000 });
+  t.after(() => Object.assign(ETCD_LIMITS, { connectionBytesMax }));
+  return withAccount(async (port) => {
+    const all = await watch(port, "a", "z");
+    await put(port, "abc");
+    const [ended] = await all.take(WATCH_RESPONSE, 1);
+    assert.equal(ended?.compact_revision, port.gateway.reader.revision + 1);
+  });
+});
+
 test("a large event and a large read wait for room, and a small event does not", () =>
   withAccount(async (port, memory) => {
     const large = await watch(port, "a");

@@ -200,6 +200,7 @@ export class EtcdWatchHub {
           const eventBytes = change.bytesWith(watch.wishes.previous);
           if (
             this.#fits(this.#openBytes, eventBytes) &&
+            watch.stream.canHold(watch.openBytes + eventBytes) &&
             this.#hasRoom(this.#openBytes + eventBytes)
           ) {
             sharedBytes = Math.max(sharedBytes, eventBytes);
