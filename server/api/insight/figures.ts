@@ -101,8 +101,10 @@ const REQUESTS: readonly Figure[] = [
     name: "raft_kv_writes_overloaded_total",
     type: "counter",
     help: "Writes that this node has refused as overloaded, by cause.",
-    read: ({ gateway }) =>
-      OVERLOADS.map((cause) => [{ cause }, gateway.status().overloads?.[cause] ?? 0]),
+    read: ({ gateway }) => {
+      const { overloads = {} } = gateway.status();
+      return OVERLOADS.map((cause) => [{ cause }, overloads[cause] ?? 0]);
+    },
   },
   {
     name: "raft_kv_clients_refused_total",

@@ -1,6 +1,6 @@
 /** Large events and reads of etcd's clients, within the account of memory. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { encodeTransaction } from "../../../kv/index.ts";
 import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { SystemClock } from "../../../platform/clock.ts";
@@ -36,6 +36,12 @@ function withAccount(use: (port: EtcdPort, memory: MemoryAccount) => Promise<voi
     return use(port, memory);
   };
   return withPort(raised, { memory });
+}
+
+function limitConnections(context: TestContext, bytes: number): void {
+  const { connectionBytesMax } = ETCD_LIMITS;
+  Object.assign(ETCD_LIMITS, { connectionBytesMax: bytes });
+  context.after(() => Object.assign(ETCD_LIMITS, { connectionBytesMax }));
 }
 
 /** Writes the keys at one revision. */
@@ -90,9 +96,7 @@ test("a revision that is larger than the account arrives whole, or in fragments"
   }));
 
 test("a revision that no connection can hold ends only the watches that need all of it", (t) => {
-  const { connectionBytesMax } = ETCD_LIMITS;
-  Object.assign(ETCD_LIMITS, { connectionBytesMax: 1_200_000 });
-  t.after(() => Object.assign(ETCD_LIMITS, { connectionBytesMax }));
+  limitConnections(t, 1_200_000);
   return withAccount(async (port) => {
     const all = await watch(port, "a", "z");
     const last = await watch(port, "d", "z");
@@ -112,9 +116,7 @@ test("a revision that no connection can hold ends only the watches that need all
 });
 
 test("a watch that has caught up gets no revision that its connection cannot hold", (t) => {
-  const { connectionBytesMax } = ETCD_LIMITS;
-  Object.assign(ETCD_LIMITS, { connectionBytesMax: 500_000 });
-  t.after(() => Object.assign(ETCD_LIMITS, { connectionBytesMax }));
+  limitConnections(t, 500_000);
   return withAccount(async (port) => {
     const all = await watch(port, "a", "z");
     await put(port, "abc");
