@@ -181,6 +181,10 @@ function keepLibrary() {
     if (kept.has(path) || path.startsWith("clients/")) continue;
     const text = readFileSync(join(next, path), "utf8");
     kept.set(path, text);
+    const [, needed] = /^(?:im|ex)port .* from "(?!\.|node:)([^"]+)"/mu.exec(text) ?? [];
+    if (needed !== undefined && path.endsWith(".js")) {
+      throw new Error(`${path} imports ${needed}, which is not installed with this package`);
+    }
     for (const [, name] of text.matchAll(/(?:from |import\()"(\.[^"]+)"/gu)) {
       const target = posix.join(posix.dirname(path), name);
       wanted.push(path.endsWith(".d.ts") ? target.replace(/\.ts$/u, ".d.ts") : target);

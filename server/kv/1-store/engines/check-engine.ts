@@ -2,9 +2,7 @@
  * Tests an engine with random calls, and compares each answer with that of a plain list. Throws at
  * the first difference, with the seed that repeats it.
  */
-
 import { isDeepStrictEqual } from "node:util";
-import { bytesOf, textOf } from "./durable/layer.ts";
 import type { Engine, EngineRange, OpenEngine } from "./engine.ts";
 
 export interface CheckOptions {
@@ -150,4 +148,13 @@ function requireSame(what: string, found: unknown, expected: unknown): void {
 function shortened(text: string | undefined): string {
   if (text === undefined) return "nothing";
   return text.length > 300 ? `${text.slice(0, 300)} ...` : text;
+}
+
+/** Not those of durable/layer.ts: this module is published without the packages of that one. */
+function bytesOf(text: string): Uint8Array {
+  return Buffer.from(text, "latin1");
+}
+
+function textOf({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString("latin1");
 }
