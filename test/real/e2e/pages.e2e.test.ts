@@ -143,7 +143,7 @@ test("sizing.md and redis.md: each application gets a token and a quota", { skip
   const shown = await type("raft-kv token list; raft-kv quota");
   assert.match(shown, /^1\tshop\tread,write:shop\/.*200 requests.*\n2\tcache\tread,write@1:/u);
   assert.match(shown, /^shop\/\t0\/500000000 bytes/mu);
-  assert.match(shown, /0\/100000000 bytes/u);
+  assert.match(shown, /0\/104857600 bytes/u);
 });
 
 test("client.md: each program has the effect that the page describes", { skip }, async () => {
