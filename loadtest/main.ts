@@ -16,6 +16,7 @@ const BENCH = comparison(
   COMPARED,
   "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
+    "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
     "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
     "npm run bench -- restart measures starts with a million keys, beside Redis.\n\n" +
@@ -32,6 +33,7 @@ const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./large.ts")],
   million: ["a million keys under writes: memory, log, starts", () => import("./million.ts")],
   restart: ["starts with many keys, beside Redis", () => import("./restart/restart.ts")],
+  sizes: ["values of every size, beside etcd and Redis", () => import("./sizes/sizes.ts")],
   "--beyond-memory": ["four times the data that memory holds", () => import("./beyond-memory.ts")],
 };
 
@@ -60,8 +62,7 @@ async function main(args: readonly string[]): Promise<number | undefined> {
           "micro",
           rest.filter((each) => each !== "--micro"),
         );
-      if (["footprint", "goals", "large", "million", "restart"].includes(rest[0] ?? ""))
-        return await main(rest);
+      if (Object.hasOwn(OTHERS, rest[0] ?? "")) return await main(rest);
       return await BENCH.start(
         { command: "npm run bench --", about: "this store beside others" },
         rest,

@@ -27,7 +27,10 @@ stage_http_answers() {
   long http-answers --seed 1 --requests 5000 --beside "$(script_of $LAST_RELEASE)"
 }
 
-stage_loadtest() { npm run loadtest -- --quick; }
+stage_loadtest() {
+  npm run loadtest -- --quick
+  npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
+}
 
 # The last release and this build take turns, so a busy machine slows both. Only a load that is a
 # quarter slower in each of five pairs fails.

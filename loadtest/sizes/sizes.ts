@@ -1,0 +1,191 @@
+/**
+ * Measures writes and reads of values from 1 KiB to 30 MiB, beside etcd, Redis and another build.
+ * The nodes run as they are shipped, without a flag for Node.js.
+ */
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { PLACE_OPTIONS } from "../bench.ts";
+import { createCluster } from "../cluster.ts";
+import { cpuMicrosOf } from "../cpu-time.ts";
+import { medianOf, spreadOf, spreadText } from "../figures.ts";
+import { machineLine } from "../machine.ts";
+import { amount, count, countOf, list, oneOf, onOff, program } from "../options.ts";
+import { startEtcd, startRedis } from "../peers.ts";
+import { type Places, SERVER, type System, systemOf, whyMissing } from "../systems.ts";
+import { type Connection, PROTOCOLS } from "./connections.ts";
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const SIZES_KIB = [1, 10, 100, 1024, 30 * 1024];
+const CLIENTS = [1, 16];
+const VIAS = ["redis", "grpc"] as const;
+const CALLS = ["write", "read"] as const;
+/** etcd refuses a larger request. */
+const ETCD_BYTES_MAX = 1.5 * MIB;
+/** More clients with the largest values would be refused as overloaded. */
+const UNDER_WAY_BYTES_MAX = 128 * MIB;
+/** Each value begins one byte further in the same random text. */
+const SHIFTS = MIB;
+/** Followers and snapshots end their work for a load after its last reply. */
+const SETTLE_MS = 300;
+const START_LIMIT_MS = 60_000;
+
+interface Load {
+  readonly via: (typeof VIAS)[number];
+  readonly call: (typeof CALLS)[number];
+  readonly clients: number;
+  readonly valueBytes: number;
+  readonly seconds: number;
+  readonly nextValue: () => Buffer;
+}
+
+interface Figures {
+  readonly mibPerSecond: number;
+  readonly cpuMsPerMib: number | undefined;
+}
+
+type Systems = ReadonlyMap<string, System>;
+
+export const RUN = program({
+  details:
+    "Prints MiB a second, the CPU time of all servers for each MiB, and both for this build as a " +
+    "multiple of each other system. Redis has one replica, which it does not wait for. Takes " +
+    "about twenty minutes.",
+  options: {
+    kib: list(`the sizes of values (${SIZES_KIB.join()})`, countOf),
+    clients: list(`connections at once (${CLIENTS.join()}); fewer for the largest values`, countOf),
+    via: list(`the protocols (${VIAS.join()})`, oneOf(VIAS)),
+    calls: list(`what is measured (${CALLS.join()})`, oneOf(CALLS)),
+    binary: onOff("random bytes instead of text"),
+    rounds: count("rounds, after one that warms up", 3),
+    seconds: amount("of each system in a round", 2),
+    ...PLACE_OPTIONS,
+  },
+  run: async (given) => {
+    const { kib = SIZES_KIB, via: vias = VIAS, calls = CALLS, rounds, seconds } = given;
+    const places = { etcd: given.etcd, build: given.beside, store: undefined };
+    console.log(machineLine());
+    for (const valueBytes of kib.map((size) => size * KIB)) {
+      const nextValue = valuesOf(valueBytes, given.binary);
+      const most = Math.floor(UNDER_WAY_BYTES_MAX / valueBytes);
+      for (const via of vias.filter((one) => one === "redis" || valueBytes <= ETCD_BYTES_MAX)) {
+        // etcd keeps every version, so each size starts with new systems.
+        await withSystems(via, places, async (systems) => {
+          for (const clients of (given.clients ?? CLIENTS).map((one) => Math.min(one, most))) {
+            for (const call of calls) {
+              await compare(
+                systems,
+                { via, call, clients, valueBytes, seconds, nextValue },
+                rounds,
+              );
+            }
+          }
+        });
+      }
+    }
+    return 0;
+  },
+});
+
+function valuesOf(valueBytes: number, isBinary: boolean): () => Buffer {
+  const random = randomBytes(valueBytes + SHIFTS);
+  const text = isBinary ? random : Buffer.from(random.toString("base64"));
+  let at = 0;
+  return () => {
+    at = (at + 1) % SHIFTS;
+    return text.subarray(at, at + valueBytes);
+  };
+}
+
+async function withSystems(
+  via: Load["via"],
+  places: Places,
+  use: (systems: Systems) => Promise<void>,
+): Promise<void> {
+  const systems = new Map<string, System>();
+  const kind = via === "redis" ? "redis" : "etcd";
+  const missing = whyMissing({ kind }, places);
+  try {
+    systems.set("raft-kv", await startBuild(SERVER));
+    if (places.build !== undefined) systems.set("other build", await startBuild(places.build));
+    if (missing !== undefined) console.log(`\nWithout ${kind}: ${missing}.`);
+    else if (kind === "etcd") systems.set("etcd", await startEtcd(places.etcd));
+    else systems.set("Redis", await startRedis({ hasReplica: true }));
+    await use(systems);
+  } finally {
+    for (const system of systems.values()) system.end();
+  }
+}
+
+async function startBuild(script: string): Promise<System> {
+  const cluster = await createCluster({ script, nodes: 3, etcd: true, nodeFlags: [] });
+  cluster.startAll();
+  await cluster.settled(START_LIMIT_MS);
+  return systemOf(cluster);
+}
+
+/** The systems take turns, so that other work on the machine affects all of them alike. */
+async function compare(systems: Systems, load: Load, rounds: number): Promise<void> {
+  const rows = [...systems].map(([name, system]) => ({ name, system, all: [] as Figures[] }));
+  for (let round = 0; round <= rounds; round += 1) {
+    for (const { system, all } of rows) {
+      const figures = await measure(system, load);
+      if (round > 0) all.push(figures);
+    }
+  }
+  const { via, call, clients, valueBytes } = load;
+  console.log(`\n${call} of ${valueBytes / KIB} KiB by ${via}, ${clients} at once`);
+  console.log(lineOf(["", "MiB/s", "CPU ms/MiB", "raft-kv's rate", "raft-kv's CPU"]));
+  const ours = rows[0]?.all ?? [];
+  const fields = ["mibPerSecond", "cpuMsPerMib"] as const;
+  for (const { name, all } of rows) {
+    const medians = fields.map((field) => medianOf(all.map((one) => one[field]))?.toFixed(1) ?? "");
+    const ratios = fields.map((field) => {
+      const spread = spreadOf(all.map((one, at) => quotient(ours[at]?.[field], one[field])));
+      return all === ours || spread === undefined ? "" : spreadText(spread);
+    });
+    console.log(lineOf([name, ...medians, ...ratios]));
+  }
+}
+
+function quotient(value: number | undefined, other: number | undefined): number | undefined {
+  return value === undefined || !other ? undefined : value / other;
+}
+
+function lineOf([name = "", ...cells]: readonly string[]): string {
+  const padded = cells.map((cell, at) => cell.padStart(at < 2 ? 12 : 24));
+  return `${name.padEnd(12)}${padded.join("")}`.trimEnd();
+}
+
+/** Each client has a key of its own, and waits for each reply. */
+async function measure(system: System, load: Load): Promise<Figures> {
+  const { via, call, clients, valueBytes, seconds, nextValue } = load;
+  const address = await system.address(via);
+  const connections: Connection[] = [];
+  try {
+    while (connections.length < clients) connections.push(await PROTOCOLS[via](address));
+    if (call === "read") {
+      for (const [at, one] of connections.entries()) await one.write(`size/${at}`, nextValue());
+      await sleep(SETTLE_MS);
+    }
+    const beforeMicros = cpuMicrosOf(system.pids());
+    const beganMs = performance.now();
+    let mib = 0;
+    const repeat = async (connection: Connection, at: number): Promise<void> => {
+      do {
+        if (call === "read") await connection.read(`size/${at}`, valueBytes);
+        else await connection.write(`size/${at}`, nextValue());
+        mib += valueBytes / MIB;
+      } while (performance.now() - beganMs < seconds * 1_000);
+    };
+    await Promise.all(connections.map(repeat));
+    const mibPerSecond = mib / ((performance.now() - beganMs) / 1_000);
+    await sleep(SETTLE_MS);
+    const afterMicros = cpuMicrosOf(system.pids());
+    const isKnown = beforeMicros !== undefined && afterMicros !== undefined;
+    const cpuMsPerMib = isKnown ? (afterMicros - beforeMicros) / 1_000 / mib : undefined;
+    return { mibPerSecond, cpuMsPerMib };
+  } finally {
+    for (const connection of connections) connection.close();
+  }
+}
