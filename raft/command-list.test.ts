@@ -61,3 +61,14 @@ test("a list that is cut off or goes on is no list", () => {
     assert.throws(() => commandsIn(damaged), /ends where its entry does/u);
   }
 });
+
+test("a list writes every byte of the memory that its host gives it", () => {
+  const used = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0xff);
+  const commands = [Uint8Array.of(1, 2), new Uint8Array()];
+  for (const leasesEndBy of [undefined, 5]) {
+    for (const trailer of [undefined, Uint8Array.of(9)]) {
+      const given = [commands, WALL_MS, leasesEndBy, trailer] as const;
+      assert.deepEqual(encodeCommands(...given, used), encodeCommands(...given));
+    }
+  }
+});

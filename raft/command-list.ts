@@ -31,18 +31,21 @@ const LENGTH_BYTES = 4;
 /** The largest number that the count field can hold. */
 const COUNT_MAX = 0xffff;
 
+/** The memory from `allocate` need not be cleared. */
 export function encodeCommands(
   commands: readonly Uint8Array[],
   wallMs: number,
   leasesEndBy?: ClusterTime,
   trailer?: Uint8Array,
+  allocate?: (bytes: number) => Uint8Array,
 ): Uint8Array {
   assert(commands.length <= COUNT_MAX, "a list of commands is short");
   let at = leasesEndBy === undefined ? HEADER_BYTES : HEADER_BYTES + TIME_BYTES;
   let bytes = trailer === undefined ? at : at + trailer.length + LENGTH_BYTES;
   for (const command of commands) bytes += LENGTH_BYTES + command.length;
-  const data = new Uint8Array(bytes);
+  const data = allocate?.(bytes) ?? new Uint8Array(bytes);
   data[0] = LIST;
+  data[FLAGS_AT] = 0;
   data[COUNT_AT] = commands.length;
   data[COUNT_AT + 1] = commands.length >>> 8;
   const view = new DataView(data.buffer, data.byteOffset);

@@ -21,6 +21,7 @@ export {
   multiplyChecksum,
 } from "./encoding/checksum.ts";
 export {
+  allocatePayload,
   decodeEntry,
   ENTRY_HEADER_BYTES,
   encodedEntryBytes,

@@ -9,8 +9,10 @@ import { viewOf } from "./bytes.ts";
 import { type Int64, setInt64 } from "./int64.ts";
 
 const INITIAL_BYTES = 256;
-/** A buffer that grew beyond this size is not kept. */
-const KEPT_BYTES_MAX = 1024 * 1024;
+/** A buffer that grew beyond this size is not kept. One for a part of a long command is. */
+const KEPT_BYTES_MAX = 1.25 * 1024 * 1024;
+/** A long field is usually followed by short ones, for which the buffer must not double. */
+const SPARE_BYTES = 4096;
 const TWO_TO_32 = 0x1_0000_0000;
 
 export class ByteWriter {
@@ -142,7 +144,8 @@ export class ByteWriter {
     const at = this.#length;
     const needed = at + count;
     if (needed > this.#buffer.length) {
-      const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.#buffer.length * 2));
+      const spare = count > SPARE_BYTES ? SPARE_BYTES : 0;
+      const grown = Buffer.allocUnsafeSlow(Math.max(needed + spare, this.#buffer.length * 2));
       this.#buffer.copy(grown, 0, 0, at);
       this.#replace(grown);
     }

@@ -5,6 +5,7 @@ import { UnsupportedFormatError } from "../errors.ts";
 import { putUint32 } from "./bytes.ts";
 import { checksum } from "./checksum.ts";
 import {
+  allocatePayload,
   decodeEntry,
   decodeEntryHeader,
   ENTRY_HEADER_BYTES,
@@ -42,6 +43,16 @@ test("every type of entry survives the way there and back", () => {
     assert.deepEqual(previousOf(bytes), PREVIOUS);
     assert.equal(encodedEntryBytes(bytes, 0), bytes.length);
   }
+});
+
+test("a long payload is encoded in place, with the same bytes, and for one entry only", () => {
+  const place = { type: "command", group: 0, term: 8, index: 12, time: 1 } as const;
+  const data = allocatePayload(20_000).fill(7);
+  const bytes = encodeEntry({ ...place, data }, PREVIOUS);
+  assert.equal(bytes.buffer, data.buffer);
+  const later = encodeEntry({ ...place, index: 13, data }, PREVIOUS);
+  assert.deepEqual(bytes, encodeEntry({ ...place, data: data.slice() }, PREVIOUS));
+  assert.equal(decodeEntry(later).index, 13);
 });
 
 test("an entry is encoded once and its bytes are shared", () => {

@@ -56,11 +56,26 @@ export interface EntryHeader extends EntryId {
   readonly checksum: number;
 }
 
+/** Copying a shorter payload costs less than remembering its room. */
+const IN_PLACE_BYTES_MIN = 16 * 1024;
+/** For each payload from `allocatePayload`, its memory with the room for a header. */
+const unencoded = new WeakMap<Uint8Array, Buffer>();
+
+/** Returns memory for the data of a command entry, which `encodeEntry` then need not copy. */
+export function allocatePayload(bytes: number): Uint8Array {
+  if (bytes < IN_PLACE_BYTES_MIN) return new Uint8Array(bytes);
+  const whole = Buffer.allocUnsafeSlow(ENTRY_HEADER_BYTES + bytes);
+  const payload = new Uint8Array(whole.buffer, ENTRY_HEADER_BYTES, bytes);
+  unencoded.set(payload, whole);
+  return payload;
+}
+
 /** Fills `entry.encoded` at the first call and returns the same bytes from then on. */
 export function encodeEntry(entry: Entry, previous: PreviousEntry): Uint8Array {
   if (entry.encoded !== undefined) return entry.encoded;
   const payload = entryPayload(entry);
-  const bytes = Buffer.allocUnsafe(ENTRY_HEADER_BYTES + payload.length);
+  const whole = payload.length < IN_PLACE_BYTES_MIN ? undefined : unencoded.get(payload);
+  const bytes = whole ?? Buffer.allocUnsafe(ENTRY_HEADER_BYTES + payload.length);
   bytes[0] = ENTRY_FORMAT_VERSION;
   bytes[1] = typeCode(entry);
   bytes[2] = 0;
@@ -74,7 +89,9 @@ export function encodeEntry(entry: Entry, previous: PreviousEntry): Uint8Array {
   putUint32(bytes, 44, payload.length);
   putUint32(bytes, 48, checksum(payload));
   putUint32(bytes, HEADER_CHECKSUM_AT, checksumOfFirst(bytes, HEADER_CHECKSUM_AT));
-  bytes.set(payload, ENTRY_HEADER_BYTES);
+  // Another entry with the same payload must not write over this header.
+  if (whole === undefined) bytes.set(payload, ENTRY_HEADER_BYTES);
+  else unencoded.delete(payload);
   entry.encoded = bytes;
   return bytes;
 }

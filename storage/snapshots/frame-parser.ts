@@ -4,14 +4,10 @@
  * meaning of a description depends on the kind of file.
  */
 import { asBuffer, getUint32 } from "../encoding/bytes.ts";
-import {
-  checksum,
-  checksumFactor,
-  checksumOfFirst,
-  multiplyChecksum,
-} from "../encoding/checksum.ts";
+import { checksum, checksumOfFirst } from "../encoding/checksum.ts";
 import { CorruptionError, MalformedError } from "../errors.ts";
 import {
+  checksumWithFrame,
   decodeFooter,
   FRAME_BROKEN_OFF,
   FRAME_BYTES_MAX,
@@ -144,9 +140,7 @@ export class FrameParser<Description> {
       throw error;
     }
     this.#frames += 1;
-    const withHeader = checksum(frame.subarray(0, FRAME_HEADER_BYTES), this.#checksum);
-    this.#checksum =
-      (multiplyChecksum(withHeader, checksumFactor(payload.length)) ^ ofPayload) >>> 0;
+    this.#checksum = checksumWithFrame(this.#checksum, frame);
     this.#offset += frame.length;
   }
 

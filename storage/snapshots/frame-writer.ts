@@ -2,8 +2,8 @@
  * Creates the frames of one file (snapshot-codec.ts) in their order, and computes the checksums for
  * its footer. The caller writes each frame right after the previous one.
  */
-import { checksum } from "../encoding/checksum.ts";
 import {
+  checksumWithFrame,
   encodeFooter,
   encodeFrame,
   FRAME_BROKEN_OFF,
@@ -39,7 +39,7 @@ export class FrameWriter {
   #frame(kind: number, payload: Uint8Array): Buffer {
     const frame = encodeFrame(kind, this.#frames, payload);
     this.#frames += 1;
-    this.#checksum = checksum(frame, this.#checksum);
+    this.#checksum = checksumWithFrame(this.#checksum, frame);
     return frame;
   }
 }

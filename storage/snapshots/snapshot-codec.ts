@@ -13,8 +13,13 @@ import { assert } from "../../raft/index.ts";
 import type { Identity, SnapshotDescription } from "../contract.ts";
 import { ByteReader } from "../encoding/byte-reader.ts";
 import { ByteWriter } from "../encoding/byte-writer.ts";
-import { putUint32 } from "../encoding/bytes.ts";
-import { checksum, checksumOfFirst } from "../encoding/checksum.ts";
+import { getUint32, putUint32 } from "../encoding/bytes.ts";
+import {
+  checksum,
+  checksumFactor,
+  checksumOfFirst,
+  multiplyChecksum,
+} from "../encoding/checksum.ts";
 import { readConfiguration, writeConfiguration } from "../encoding/configuration-codec.ts";
 import { MalformedError, UnsupportedFormatError } from "../errors.ts";
 
@@ -53,6 +58,13 @@ export function encodeFrame(kind: number, number: number, payload: Uint8Array): 
   putUint32(frame, 16, checksumOfFirst(frame, 16));
   frame.set(payload, FRAME_HEADER_BYTES);
   return frame;
+}
+
+/** Continues the checksum of a file. The header has that of the payload, which saves a pass. */
+export function checksumWithFrame(before: number, frame: Buffer): number {
+  const withHeader = checksum(frame.subarray(0, FRAME_HEADER_BYTES), before);
+  const factor = checksumFactor(frame.length - FRAME_HEADER_BYTES);
+  return (multiplyChecksum(withHeader, factor) ^ getUint32(frame, 12)) >>> 0;
 }
 
 export function encodeDescription(description: SnapshotDescription, writer: Identity): Buffer {

@@ -13,7 +13,7 @@ import {
   type RaftNode,
   type Term,
 } from "../../../raft/index.ts";
-import type { Storage } from "../../../storage/index.ts";
+import { allocatePayload, type Storage } from "../../../storage/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { LongWork } from "../long-work/long-work.ts";
@@ -197,7 +197,8 @@ export class Proposer<Result> {
         }
       }
     }
-    return encodeCommands(commands, wallClock(), grace.leasesEndBy, origins.take());
+    const { leasesEndBy } = grace;
+    return encodeCommands(commands, wallClock(), leasesEndBy, origins.take(), allocatePayload);
   }
 
   /** The storage gets the entries of this turn before other input arrives. */

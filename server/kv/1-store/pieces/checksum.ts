@@ -47,9 +47,15 @@ export function crcOf({ bytes, from, to }: ByteRange): number {
   return crc | 0;
 }
 
+/** The pieces of a text have one length, whose factor takes longer to compute than their CRC. */
+let last = { length: 0, factor: checksumFactor(0) };
+
 export function checksumOfPiece(piece: Buffer): Checksum {
   const encoded = inUtf8(piece);
-  return { crc: crc32(encoded) | 0, factor: checksumFactor(encoded.length) };
+  if (encoded.length !== last.length) {
+    last = { length: encoded.length, factor: checksumFactor(encoded.length) };
+  }
+  return { crc: crc32(encoded) | 0, factor: last.factor };
 }
 
 export function joinChecksums(parts: readonly { readonly checksum: Checksum }[]): Checksum {

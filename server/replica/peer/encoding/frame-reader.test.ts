@@ -71,6 +71,22 @@ test("a length beyond the limit is refused at once, and nothing is allocated for
   assert.throws(() => other.next(), PeerProtocolError);
 });
 
+test("a frame in many chunks takes new memory only once", (context) => {
+  const bytes = frames([1_000_000]);
+  const allocations = context.mock.method(Buffer, "allocUnsafeSlow");
+  const reader = new FrameReader(FRAMES);
+  let frame: Buffer | undefined;
+  for (let at = 0; at < bytes.length; at += 65_536) {
+    reader.push(bytes.subarray(at, at + 65_536));
+    frame = reader.next();
+  }
+  assert.equal(frame?.length, 1_000_006);
+  assert.deepEqual(
+    allocations.mock.calls.map((call) => call.arguments),
+    [[bytes.length]],
+  );
+});
+
 test("a claimed length costs no more memory than what has arrived", () => {
   const bytes = Buffer.alloc(9);
   bytes.writeUInt32LE(FRAME_BYTES_MAX - 4, 0);

@@ -3,8 +3,8 @@
  * frames: the same class finds sealed records in a stream, and messages in the records.
  *
  * Invariants: `push` is called only after `next` returned undefined. A frame that is complete
- * within one chunk is not copied. The memory in use is at most twice the received part of a frame,
- * whatever its length field says.
+ * within one chunk is not copied, and any other frame once, when its end has arrived. So the length
+ * field reserves no memory. The caller must not change a chunk.
  */
 import { assert } from "../../../../raft/index.ts";
 import { PeerProtocolError } from "../errors.ts";
@@ -20,13 +20,15 @@ export interface Framing {
 }
 
 const EMPTY = Buffer.alloc(0);
+/** Short parts of a frame are joined, since each part takes memory besides its bytes. */
+const JOINED_BYTES_MAX = 1024;
 
 export class FrameReader {
   readonly #framing: Framing;
   #chunk: Buffer = EMPTY;
   #offset = 0;
-  /** The first part of a frame that has not arrived completely. */
-  #partial: Buffer = EMPTY;
+  /** The parts of a frame that has not arrived completely. */
+  #partial: Buffer[] = [];
   #partialBytes = 0;
 
   constructor(framing: Framing) {
@@ -66,15 +68,20 @@ export class FrameReader {
   }
 
   #resume(): Buffer | undefined {
-    if (this.#partialBytes < this.#framing.prefixBytes) {
-      this.#take(this.#framing.prefixBytes);
-      if (this.#partialBytes < this.#framing.prefixBytes) return this.#exhausted();
+    const { prefixBytes } = this.#framing;
+    if (this.#partialBytes < prefixBytes) {
+      this.#take(prefixBytes);
+      if (this.#partialBytes < prefixBytes) return this.#exhausted();
     }
-    const frameBytes = this.#frameBytesAt(this.#partial, 0);
+    // The prefix is short, so the first part has all of it.
+    const frameBytes = this.#frameBytesAt(this.#partial[0] ?? EMPTY, 0);
     this.#take(frameBytes);
     if (this.#partialBytes < frameBytes) return this.#exhausted();
-    const frame = this.#partial.subarray(0, frameBytes);
-    this.#partial = EMPTY;
+    // A frame of its own memory keeps no other data alive.
+    const frame = Buffer.allocUnsafeSlow(frameBytes);
+    let at = 0;
+    for (const part of this.#partial) at += part.copy(frame, at);
+    this.#partial = [];
     this.#partialBytes = 0;
     return this.#framing.open(frame);
   }
@@ -88,15 +95,11 @@ export class FrameReader {
   #take(frameBytes: number): void {
     const available = this.#chunk.length - this.#offset;
     const taken = Math.min(available, frameBytes - this.#partialBytes);
-    const needed = this.#partialBytes + taken;
-    if (needed > this.#partial.length) {
-      const capacity = Math.min(frameBytes, Math.max(needed, this.#partial.length * 2));
-      const grown = Buffer.allocUnsafeSlow(capacity);
-      this.#partial.copy(grown, 0, 0, this.#partialBytes);
-      this.#partial = grown;
-    }
-    this.#chunk.copy(this.#partial, this.#partialBytes, this.#offset, this.#offset + taken);
-    this.#partialBytes = needed;
+    const part = this.#chunk.subarray(this.#offset, this.#offset + taken);
+    const last = this.#partial.at(-1);
+    if (last === undefined || last.length + taken > JOINED_BYTES_MAX) this.#partial.push(part);
+    else this.#partial[this.#partial.length - 1] = Buffer.concat([last, part]);
+    this.#partialBytes += taken;
     this.#offset += taken;
   }
 

@@ -99,9 +99,10 @@ test("A connection stays while a large frame arrives in front of its keep-alives
   const frame = Buffer.alloc(8 * 1024 * 1024);
   frame.writeUInt32LE(frame.length - RECORD_PREFIX_BYTES - 4, RECORD_PREFIX_BYTES);
   carrier.send(frame);
-  for (const record of queued.splice(0, 2 * TICKS_OF_THE_OTHER_END)) {
+  for (let ticks = 0; ticks < 2 * TICKS_OF_THE_OTHER_END; ticks += 1) {
     carrier.tick();
-    listeners[1]?.data(record);
+    // The prefix and the contents of one record.
+    listeners[1]?.data(Buffer.concat(queued.splice(0, 2)));
     assert.equal(carrier.isAwaiting, false);
   }
 });

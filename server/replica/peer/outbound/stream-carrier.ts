@@ -74,7 +74,7 @@ export class StreamCarrier implements Carrier {
     this.#isUsed = true;
     const frames = bytes.subarray(CARRIER_PREFIX_BYTES);
     if (frames.length <= RECORD_BYTES_MAX) this.#write(bytes);
-    else for (const record of this.#sealer.sealedCopies(frames)) this.#stream.write(record);
+    else for (const part of this.#sealer.sealAll(frames)) this.#stream.write(part);
     return this.#stream.queuedBytes === 0;
   }
 

@@ -58,18 +58,20 @@ export class RecordSealer {
   /** Writes the prefix into the space at the start of `record`. */
   seal(record: Buffer): void {
     record.writeUInt32LE(record.length - RECORD_PREFIX_BYTES, 0);
-    record.set(this.#tags.next(record), LENGTH_BYTES);
+    record.set(this.#tags.next(record.subarray(RECORD_PREFIX_BYTES)), LENGTH_BYTES);
   }
 
-  /** Copies contents of any size into as many records as necessary. */
-  *sealedCopies(contents: Buffer): Generator<Buffer, void, undefined> {
+  /** Returns as many records as the contents need, each as its prefix and a view of them. */
+  sealAll(contents: Buffer): readonly Buffer[] {
+    const parts: Buffer[] = [];
     for (let start = 0; start < contents.length; start += RECORD_BYTES_MAX) {
       const piece = contents.subarray(start, start + RECORD_BYTES_MAX);
-      const record = Buffer.allocUnsafe(RECORD_PREFIX_BYTES + piece.length);
-      piece.copy(record, RECORD_PREFIX_BYTES);
-      this.seal(record);
-      yield record;
+      const prefix = Buffer.allocUnsafe(RECORD_PREFIX_BYTES);
+      prefix.writeUInt32LE(piece.length, 0);
+      prefix.set(this.#tags.next(piece), LENGTH_BYTES);
+      parts.push(prefix, piece);
     }
+    return parts;
   }
 }
 
@@ -90,10 +92,11 @@ export class RecordOpener implements Framing {
 
   open(record: Buffer): Buffer {
     const received = record.subarray(LENGTH_BYTES, RECORD_PREFIX_BYTES);
-    if (!timingSafeEqual(this.#tags.next(record), received)) {
+    const contents = record.subarray(RECORD_PREFIX_BYTES);
+    if (!timingSafeEqual(this.#tags.next(contents), received)) {
       throw new PeerProtocolError("a record does not match its seal");
     }
-    return record.subarray(RECORD_PREFIX_BYTES);
+    return contents;
   }
 }
 
@@ -111,10 +114,10 @@ class RecordTags {
     this.#key = key;
   }
 
-  next(record: Buffer): Buffer {
+  next(contents: Buffer): Buffer {
     const mac = this.#prepared.pop() ?? new Mac(this.#key, this.#count);
     this.#count += 1;
-    return mac.add(record.subarray(RECORD_PREFIX_BYTES)).finish();
+    return mac.add(contents).finish();
   }
 
   /** Creates the next ciphers if none is left. A stream that was hardly used gets few. */
