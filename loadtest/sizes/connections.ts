@@ -91,7 +91,7 @@ async function openGrpc(address: string): Promise<Connection> {
   };
 }
 
-/** A field of protobuf with bytes: its number and type, its length in groups of 7 bits, and them. */
+/** A field of protobuf: its number and type, its length in groups of 7 bits, and the bytes. */
 function field(number: number, bytes: Buffer): readonly Buffer[] {
   const head = [(number << 3) | 2];
   let rest = bytes.length;

@@ -19,7 +19,8 @@ import {
   allocatedBytes,
   collectGarbage,
   collectNearLimit,
-  letHeapDouble,
+  HEAP,
+  letHeapGrow,
   preferMemory,
   shrinkAfterStart,
 } from "./garbage.ts";
@@ -86,9 +87,10 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
   });
   try {
     const server = await startNode(config, { log, version: readVersion(), fail, removed: end });
-    letHeapDouble(MEMORY_BYTES);
+    const clock = new SystemClock();
+    const stopGrowing = letHeapGrow({ clock, memoryBytes: MEMORY_BYTES, ...HEAP });
     const stopCollecting = collectNearLimit({
-      clock: new SystemClock(),
+      clock,
       memoryBytes: MEMORY_BYTES,
       residentBytes: process.memoryUsage.rss,
       allocatedBytes,
@@ -96,7 +98,7 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
       collect: collectGarbage,
     });
     const stopShrinking = shrinkAfterStart({
-      clock: new SystemClock(),
+      clock,
       activeMs: () => performance.eventLoopUtilization().active,
       preferMemory,
     });
@@ -104,6 +106,7 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
     // would hear of it only afterwards, and a start may be cut short anywhere.
     await Promise.race([stopSignal(log), removed]);
     stopShrinking();
+    stopGrowing();
     const handOverMs = LEAVING_ELECTION_TIMEOUTS * config.electionTimeoutMs;
     await stopServer(server, handOverMs + STOP_PATIENCE_MS, log);
     stopCollecting();
