@@ -135,6 +135,8 @@ export interface SnapshotPolicy {
   /** A snapshot may be due after this many commands or bytes: see snapshot-due.ts. */
   readonly everyEntries: number;
   readonly everyBytes: number;
+  /** Replaces `everyBytes` while the commands are large and the disk has ample room. */
+  readonly everyLargeBytes?: number | undefined;
   /**
    * A snapshot is also due if the log has more small segments than this. Each start begins a new
    * one.

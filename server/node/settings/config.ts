@@ -27,6 +27,7 @@ import {
   SLOW_MS,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
+import { scaled } from "../../platform/memory.ts";
 import type { CertificateFiles } from "../../platform/tls/certificate.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
@@ -74,6 +75,9 @@ const GIB = 1024 * MIB;
 const SMALL_SEGMENTS_MAX = 32;
 /** Log that is held for followers on their way to the present, beyond its usual tail. */
 const HELD_BYTES_MAX = 256 * MIB;
+const SNAPSHOT_EVERY_BYTES = 64 * MIB;
+/** A start replays so much within a second. With 512 MiB of memory, it is the usual size. */
+const EVERY_LARGE_BYTES = scaled(4 * SNAPSHOT_EVERY_BYTES);
 const CLIENT_PORT_BASE = 8000;
 const PEER_PORT_BASE = 9000;
 /** Above this there is no default port. */
@@ -245,11 +249,11 @@ export const serverSchema = z.strictObject({
       "Take a snapshot after about this many writes. A large state is saved less often; docs/design/disk.md has the exact rules.",
   }),
   snapshotEveryBytes: byteCount(KIB, 64 * GIB)
-    .default(64 * MIB)
+    .default(SNAPSHOT_EVERY_BYTES)
     .meta({
       title: "BYTES",
       description:
-        "Also take a snapshot after this many bytes of log, if they are at least half the size of the last snapshot.",
+        "Also take a snapshot after this much log, if that is half the last snapshot or more. Large writes and ample disk quadruple the default.",
     }),
   logTailEntries: integer(0).default(5000).meta({
     title: "COUNT",
@@ -348,6 +352,7 @@ export interface ServerConfig extends ServerOptions, SecretPlace {
   readonly snapshots: {
     readonly everyEntries: number;
     readonly everyBytes: number;
+    readonly everyLargeBytes: number | undefined;
     readonly smallSegmentsMax: number;
     readonly retainedEntries: number;
     readonly heldBytesMax: number;
@@ -454,6 +459,8 @@ function settle(
     snapshots: {
       everyEntries: options.snapshotEveryEntries,
       everyBytes: options.snapshotEveryBytes,
+      everyLargeBytes:
+        options.snapshotEveryBytes === SNAPSHOT_EVERY_BYTES ? EVERY_LARGE_BYTES : undefined,
       smallSegmentsMax: SMALL_SEGMENTS_MAX,
       retainedEntries: options.logTailEntries,
       heldBytesMax: HELD_BYTES_MAX,

@@ -6,6 +6,7 @@ const MIB = 1024 * 1024;
 const POLICY = {
   everyEntries: 5_000,
   everyBytes: 64 * MIB,
+  everyLargeBytes: 256 * MIB,
   smallSegmentsMax: 32,
   retainedEntries: 5_000,
   heldBytesMax: 256 * MIB,
@@ -18,6 +19,9 @@ const REPLAYED = { commands: 240_000, entryBytes: 20 * MIB, logBytes: 40 * MIB }
 const SHORT = { commands: 9_000, entryBytes: 9 * MIB, logBytes: 9 * MIB, snapshotBytes: MIB };
 
 const LARGE = { commands: 100_000, snapshotBytes: 512 * MIB };
+
+const OF_VALUES = { commands: 100, logBytes: 255 * MIB, snapshotBytes: 100 * MIB };
+const AMPLE = { ...OF_VALUES, entryBytes: 255 * MIB, freeDiskBytes: 8 * 356 * MIB };
 
 type Case = Omit<Growth, keyof typeof NEVER> & Partial<Growth>;
 
@@ -97,6 +101,14 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     "many pages beside a large one that is kept",
     { ...LARGE, entryBytes: 50 * MIB, logBytes: 2048 * MIB, isKept: true },
     "a long log",
+  ],
+  ["255 MiB of large writes on an ample disk", AMPLE, undefined],
+  ["256 MiB of them", { ...AMPLE, entryBytes: 256 * MIB }, "many bytes"],
+  ["255 MiB on a smaller disk", { ...AMPLE, freeDiskBytes: 2_800 * MIB }, "many bytes"],
+  [
+    "255 MiB of small writes",
+    { ...AMPLE, commands: 70_000, snapshotBytes: 130 * MIB, freeDiskBytes: 1e12 },
+    "many bytes",
   ],
   ["nothing", { commands: 0, entryBytes: 0, logBytes: 0, snapshotBytes: 0 }, undefined],
 ];

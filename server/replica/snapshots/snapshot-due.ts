@@ -30,6 +30,8 @@ export interface Growth {
   readonly isKept: boolean;
   /** Whether a lagging follower waits for a snapshot. */
   readonly isWanted?: boolean;
+  /** The free space of the disk, if it is known. */
+  readonly freeDiskBytes?: number;
 }
 
 type Writes = Pick<Growth, "commands" | "entryBytes">;
@@ -75,6 +77,23 @@ export function isSeldom({ elapsedMs, savingMs }: Pick<Growth, "elapsedMs" | "sa
   return elapsedMs >= ELAPSED_PER_SAVING * savingMs;
 }
 
+/** From this average size on, a start replays the bytes of commands quickly. */
+const LARGE_COMMAND_BYTES = 4 * 1024;
+/** A disk is ample if it has room for so many of the longer logs, and a snapshot for each. */
+const AMPLE_TIMES = 8;
+
+export function areLarge({ commands, entryBytes }: Writes): boolean {
+  return commands > 0 && entryBytes >= commands * LARGE_COMMAND_BYTES;
+}
+
+/** Large writes fill the history, so each snapshot would write about as much as the log did. */
+function bytesBetweenSnapshots(growth: Growth, policy: SnapshotPolicy): number {
+  const { everyBytes, everyLargeBytes = everyBytes } = policy;
+  const { freeDiskBytes = 0, snapshotBytes } = growth;
+  const isAmple = freeDiskBytes >= AMPLE_TIMES * (everyLargeBytes + snapshotBytes);
+  return isAmple && areLarge(growth) ? everyLargeBytes : everyBytes;
+}
+
 const RULES: readonly Rule[] = [
   {
     reason: "many entries",
@@ -83,7 +102,7 @@ const RULES: readonly Rule[] = [
   },
   {
     reason: "many bytes",
-    isTriggered: ({ entryBytes }, { everyBytes }) => entryBytes >= everyBytes,
+    isTriggered: (growth, policy) => growth.entryBytes >= bytesBetweenSnapshots(growth, policy),
     isWorthIt: ({ entryBytes, snapshotBytes }) => entryBytes >= 0.5 * snapshotBytes,
   },
   {

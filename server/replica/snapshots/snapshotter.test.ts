@@ -75,6 +75,7 @@ function setUp(
   const policy = {
     everyEntries,
     everyBytes: 1e9,
+    everyLargeBytes: 4e9,
     smallSegmentsMax: 32,
     retainedEntries: 100,
     heldBytesMax: 1e9,
@@ -133,6 +134,19 @@ test("a snapshot is due when enough was applied", () => {
   assert.equal(isDue(snapshotter, true), false);
   snapshotter.applied([ENTRY]);
   assert.equal(isDue(snapshotter, true), true);
+});
+
+test("large writes postpone a snapshot only while the disk is known to have ample room", () => {
+  const large = { ...ENTRY, encoded: new Uint8Array(1e6) };
+  for (const [freeBytes, isExpected] of [
+    [1e12, false],
+    [1e10, true],
+  ] as const) {
+    const { fileSystem, snapshotter } = setUp(1e6);
+    fileSystem.freeBytes = (_path, done) => done(freeBytes);
+    snapshotter.applied(Array.from({ length: 1_001 }, () => large));
+    assert.equal(isDue(snapshotter, true), isExpected);
+  }
 });
 
 test("long commands wait while they take more than half of the time of a snapshot", () => {

@@ -21,7 +21,7 @@ import {
 import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
 import { retention } from "./log-retention.ts";
 import { RetryPause } from "./retry-pause.ts";
-import { type Growth, isStarved, replayMs, snapshotReason } from "./snapshot-due.ts";
+import { areLarge, type Growth, isStarved, replayMs, snapshotReason } from "./snapshot-due.ts";
 import { WritePace } from "./write-pace.ts";
 
 interface Deps<Result> {
@@ -78,6 +78,9 @@ export class Snapshotter<Result> {
   #isWanted = false;
   #taking: Taking | undefined;
   #workMs = 0;
+  #freeDiskBytes = 0;
+  /** The size of the written log at which the disk's free space is read again. */
+  #measuresAtBytes = 0;
   #isInstalling = false;
   #received: ReceivedSnapshot | undefined;
 
@@ -144,7 +147,20 @@ export class Snapshotter<Result> {
       commands: applied.commands - before,
       entryBytes: applied.bytes - bytesBefore,
     });
+    if (applied.bytes >= this.#deps.policy.everyBytes / 2) this.#measureDisk();
     return commands;
+  }
+
+  #measureDisk(): void {
+    const { storage, policy } = this.#deps;
+    const { commands, bytes: entryBytes } = this.#since.applied;
+    if (policy.everyLargeBytes === undefined || !areLarge({ commands, entryBytes })) return;
+    const { bytesWritten } = storage.statistics;
+    if (bytesWritten < this.#measuresAtBytes) return;
+    this.#measuresAtBytes = bytesWritten + policy.everyBytes / 8;
+    storage.freeBytes((bytes) => {
+      this.#freeDiskBytes = bytes;
+    });
   }
 
   /** A lagging follower needs a newer snapshot (catch-up.ts). It asks again if necessary. */
@@ -194,6 +210,7 @@ export class Snapshotter<Result> {
       savingMs: this.#lastTookMs,
       isKept,
       isWanted: this.#isWanted,
+      freeDiskBytes: this.#freeDiskBytes,
     };
   }
 
