@@ -3,6 +3,7 @@
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../platform/limits.ts";
+import type { ByteRange } from "../1-store/bytes/byte-range.ts";
 import { type Command, decodeCommand, isTooEarly } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
@@ -55,8 +56,10 @@ export class Commands {
     return work + Math.floor(this.#state.executor.spentBytes / BYTES_PER_WORK);
   }
 
-  apply(data: Uint8Array, entry: CommandEntry): KvResult {
-    const command = decodeCommand(data);
+  /** `value` replaces that of a put, whose bytes it has. */
+  apply(data: Uint8Array, entry: CommandEntry, value?: ByteRange): KvResult {
+    const decoded = decodeCommand(data);
+    const command = value !== undefined && decoded.kind === "put" ? { ...decoded, value } : decoded;
     if (isTooEarly(command, this.#state.featureLevel)) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
     if (this.#budgeted.mustDefer(command, entry.time)) return NEEDS_LONG_ENTRY;
@@ -80,11 +83,12 @@ export class Commands {
   }
 
   #applyPart(part: Part, entry: CommandEntry): KvResult {
-    if (!this.#state.executor.features.hasLongCommands || this.#budgeted.isLong) return MALFORMED;
-    const command = stage(this.#state.executor.collections, part);
-    if (command === undefined) return isLastPart(part) ? MALFORMED : STAGED;
+    const { features, collections } = this.#state.executor;
+    if (!features.hasLongCommands || this.#budgeted.isLong) return MALFORMED;
+    const whole = stage(collections, part, features.hasLargeValues);
+    if (whole === undefined) return isLastPart(part) ? MALFORMED : STAGED;
     this.#budgeted.isLong = true;
-    const result = this.apply(command, entry);
+    const result = this.apply(whole.command, entry, whole.value);
     this.#budgeted.isLong = false;
     return result;
   }

@@ -66,7 +66,7 @@ export class LongRules {
     return hasBlanks(result);
   }
 
-  partsOf(command: Uint8Array): readonly Uint8Array[] {
+  partsOf(command: Uint8Array): Iterable<Uint8Array> {
     return partsOf(command);
   }
 

@@ -14,24 +14,24 @@ import { type ByteRange, copyOf, copyRange, lengthOf } from "../1-store/bytes/by
 import { decodePart, encodePart, type Part } from "../2-commands/command/wide-command.ts";
 import type { Collections } from "../3-execution/collections/collections.ts";
 import { STAGED, stagedKey } from "../3-execution/formats/element-key.ts";
+import { type Assembled, Assembly } from "./assembly.ts";
 
 const PART_BYTES = 1024 * 1024;
 
-/** Returns the commands to propose, in this order. */
-export function partsOf(command: Uint8Array, partBytes = PART_BYTES): readonly Uint8Array[] {
+const assemblies = new WeakMap<Collections, Assembly>();
+
+/** Returns the commands to propose, in this order. Each is encoded when it is asked for. */
+export function* partsOf(command: Uint8Array, partBytes = PART_BYTES): Generator<Uint8Array> {
   const whole = { length: command.length, checksum: checksum(command) };
-  const parts: Uint8Array[] = [];
   for (let offset = 0; offset === 0 || offset < command.length; offset += partBytes) {
-    parts.push(
-      encodePart({ ...whole, offset, bytes: command.subarray(offset, offset + partBytes) }),
-    );
+    yield encodePart({ ...whole, offset, bytes: command.subarray(offset, offset + partBytes) });
   }
-  return parts;
 }
 
 /** For a store without a log, whose entries may have any size. */
 export function inOnePart(command: Uint8Array): Uint8Array {
-  return partsOf(command, command.length + 1)[0] ?? command;
+  const [only = command] = partsOf(command, command.length + 1);
+  return only;
 }
 
 export function isLastPart({ offset, bytes, length }: Part): boolean {
@@ -49,14 +49,29 @@ export function lastPartIn(entry: Entry): Part | undefined {
 }
 
 /** Stores a part. For the last part, returns the whole command unless parts are missing. */
-export function stage(collections: Collections, part: Part): Uint8Array | undefined {
-  if (part.offset === 0) dropStaged(collections);
+export function stage(
+  collections: Collections,
+  part: Part,
+  hasPieces: boolean,
+): Assembled | undefined {
+  if (part.offset === 0) {
+    dropStaged(collections);
+    // No leader stages a longer command, and a damaged length must not exhaust the memory.
+    const isAssembled = !isLastPart(part) && part.length <= LONG_COMMAND_BYTES_MAX;
+    if (isAssembled) assemblies.set(collections, new Assembly(part, hasPieces));
+  }
+  if (assemblies.get(collections)?.add(part) === false) assemblies.delete(collections);
   if (!isLastPart(part)) {
     collections.putElement(stagedKey(part.offset), part.bytes, false);
     collections.stagedBytes += lengthOf(part.bytes);
     return undefined;
   }
-  // No leader stages a longer command, and a damaged length must not exhaust the memory.
+  const assembled = assemblies.get(collections)?.finish(part.checksum) ?? joined(collections, part);
+  dropStaged(collections);
+  return assembled;
+}
+
+function joined(collections: Collections, part: Part): Assembled | undefined {
   const command = Buffer.allocUnsafe(Math.min(part.length, LONG_COMMAND_BYTES_MAX));
   let length = 0;
   const add = (bytes: ByteRange): boolean => {
@@ -66,12 +81,12 @@ export function stage(collections: Collections, part: Part): Uint8Array | undefi
   };
   collections.elements.scan(STAGED, ({ valueBytes }) => add(valueBytes));
   add(part.bytes);
-  dropStaged(collections);
   const isWhole = length === part.length && length === command.length;
-  return isWhole && checksum(command) === part.checksum ? command : undefined;
+  return isWhole && checksum(command) === part.checksum ? { command } : undefined;
 }
 
 export function dropStaged(collections: Collections): void {
+  assemblies.delete(collections);
   const keys: ByteRange[] = [];
   collections.elements.scan(STAGED, ({ key }) => keys.push(copyOf(key)) > 0);
   for (const key of keys) collections.removeElement(key);

@@ -42,7 +42,7 @@ export interface LongRules<Result> {
   /** Whether a result lacks parts, because it needed more room than it was given. */
   hasBlanks(result: Result): boolean;
   /** Returns the commands to propose, each in its own entry. The last one executes the command. */
-  partsOf(command: Uint8Array): readonly Uint8Array[];
+  partsOf(command: Uint8Array): Iterable<Uint8Array>;
   /** Identifies the long command that an entry executes. */
   endedBy(entry: Entry): CommandIdentity | undefined;
 }
@@ -66,8 +66,9 @@ interface Deps<Result> {
 
 interface Staging<Result> {
   readonly write: Waiting<Result>;
-  /** The parts that are not proposed yet. */
-  readonly parts: Uint8Array[];
+  /** The part to propose next, and those behind it. */
+  next: Uint8Array | undefined;
+  readonly parts: Iterator<Uint8Array, undefined>;
   isWaiting: boolean;
 }
 
@@ -169,7 +170,7 @@ export class LongCommands<Result> {
   take(isMeant?: (write: Waiting<Result>) => boolean): readonly Waiting<Result>[] {
     const taken = this.#waiting.take(isMeant);
     const current = this.#current;
-    if (current === undefined || current.parts.length === 0) return taken;
+    if (current?.next === undefined) return taken;
     if (isMeant?.(current.write) === false) return taken;
     this.#current = undefined;
     this.#hasLeftovers = true;
@@ -205,15 +206,16 @@ export class LongCommands<Result> {
     if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {
-      const parts = [...(rules?.partsOf(write.command) ?? [])];
-      this.#current = { write, parts, isWaiting: false };
+      const parts = (rules?.partsOf(write.command) ?? [])[Symbol.iterator]();
+      this.#current = { write, parts, next: parts.next().value, isWaiting: false };
     }
   }
 
   #proposeNext(staging: Staging<Result>): void {
     const { propose, rules, answer, service, askTurn } = this.#deps;
-    const part = staging.parts.shift() ?? staging.write.command;
-    const isLast = staging.parts.length === 0;
+    const part = staging.next ?? staging.write.command;
+    staging.next = staging.parts.next().value;
+    const isLast = staging.next === undefined;
     staging.isWaiting = true;
     const done: Done<Result> = (outcome) => {
       if (this.#current !== staging) return;

@@ -196,6 +196,17 @@ function decodePlain(command: Buffer, kind: number): Command {
   }
 }
 
+/** Returns where a plain put has its value, given the start of the command. It checks nothing. */
+export function valuePlaceOfPut(start: Buffer): { from: number; to: number } | undefined {
+  if (start[0] !== COMMAND_VERSION || start[1] !== KIND_PUT) return undefined;
+  const [, , , sessionIdBytes = 0, principalBytes = 0] = start;
+  const sessionBytes = sessionIdBytes === 0 ? 0 : sessionIdBytes + SESSION_NUMBERS_BYTES;
+  const bodyAt = HEADER_BYTES + sessionBytes + principalBytes;
+  if (bodyAt + PUT_FIXED_BYTES > start.length) return undefined;
+  const from = bodyAt + PUT_FIXED_BYTES + start.readUInt16LE(bodyAt + 10);
+  return { from, to: from + start.readUInt32LE(bodyAt + 12) };
+}
+
 function decodePut(
   command: Buffer,
   bodyAt: number,

@@ -27,7 +27,7 @@ class TinyRules extends LongRules {
     return this.busyMs > 0 && command.length > this.#shape.largeBytes && isBudgeted(command);
   }
 
-  override partsOf(command: Uint8Array): readonly Uint8Array[] {
+  override partsOf(command: Uint8Array): Iterable<Uint8Array> {
     return partsOf(command, this.#shape.partBytes);
   }
 }
