@@ -13,7 +13,7 @@
  */
 import { assert } from "../../raft/index.ts";
 import { getUint32, getUint64, putUint32, putUint64 } from "../encoding/bytes.ts";
-import { checksum } from "../encoding/checksum.ts";
+import { checksum, checksumFactor, checksumWord, multiplyChecksum } from "../encoding/checksum.ts";
 import { MalformedError } from "../errors.ts";
 import {
   gatherPayload,
@@ -29,6 +29,7 @@ import {
 } from "./sector.ts";
 
 export const BATCH_HEADER_BYTES = 40;
+const SECTOR_FACTOR = checksumFactor(SECTOR_BYTES - 4);
 
 export interface BatchHeader {
   readonly previousChain: number;
@@ -72,11 +73,14 @@ export function encodeBatch(
   for (const record of records) writer.write(record);
   writer.finish(end);
   const { kind, segment, sequence } = place;
+  let chain = header.previousChain;
   for (let index = 0; index < count; index += 1) {
     const sector = { kind, segment, batch: sequence, index, count };
-    sealSector(into, at + index * SECTOR_BYTES, sector);
+    const sum = sealSector(into, at + index * SECTOR_BYTES, sector);
+    // The same as `batchChain`, without a second pass: a sector is its CRC and what that covers.
+    chain = multiplyChecksum(~checksumWord(~chain, sum), SECTOR_FACTOR) ^ sum;
   }
-  return batchChain(into, at, count, header.previousChain);
+  return chain >>> 0;
 }
 
 export function batchChain(bytes: Buffer, at: number, count: number, previous: number): number {

@@ -76,8 +76,8 @@ export function sectorsFor(payloadBytes: number): number {
   return Math.ceil(payloadBytes / SECTOR_PAYLOAD_BYTES);
 }
 
-/** Writes the header in front of the payload at `at + SECTOR_HEADER_BYTES`. */
-export function sealSector(bytes: Buffer, at: number, header: SectorHeader): void {
+/** Writes the header in front of the payload at `at + SECTOR_HEADER_BYTES`. Returns its CRC. */
+export function sealSector(bytes: Buffer, at: number, header: SectorHeader): number {
   bytes[at + 4] = FORMAT_VERSION;
   bytes[at + 5] = kindCode(header.kind);
   bytes[at + 6] = 0;
@@ -86,7 +86,9 @@ export function sealSector(bytes: Buffer, at: number, header: SectorHeader): voi
   putUint64(bytes, at + 16, header.batch);
   putUint32(bytes, at + 24, header.index);
   putUint32(bytes, at + 28, header.count);
-  putUint32(bytes, at, checksum(bytes.subarray(at + 4, at + SECTOR_BYTES)));
+  const sum = checksum(bytes.subarray(at + 4, at + SECTOR_BYTES));
+  putUint32(bytes, at, sum);
+  return sum;
 }
 
 /** Classifies one sector of the file that is now segment `segment`. */
