@@ -4,7 +4,8 @@
  * piece.
  *
  * - While others write, a backup takes a twentieth of a leader's time, and a tenth of a follower's.
- * - It is abandoned after an hour, or if the history that it needs exceeds its limit.
+ * - It is abandoned after an hour for each 16 GiB, or if the history that it needs exceeds its
+ *   limit.
  */
 import type { Clock } from "../../raft/index.ts";
 import { archiveOf, decodeSummary, describeArchive, type KvReader } from "../kv/index.ts";
@@ -17,7 +18,8 @@ export const BACKUPS_MAX = 2;
  */
 const PAUSES_OF_LEADER = 30;
 const PAUSES = 15;
-const HELD_MS_MAX = 60 * 60 * 1000;
+const HOUR_MS = 60 * 60 * 1000;
+const BYTES_PER_HOUR = 16 * 1024 ** 3;
 
 export interface BackupSource {
   readonly gateway: Gateway;
@@ -38,8 +40,11 @@ export interface Backup {
 export function beginBackup(source: BackupSource, reader: KvReader, consistency: string): Backup {
   const { gateway, clock, version: software } = source;
   const held = reader.capture();
-  const timer = clock.after(HELD_MS_MAX, () => held.giveUp("the backup took more than an hour"));
-  const { clusterId: cluster, nodeId: node, lastApplied: index } = gateway.status();
+  const { clusterId: cluster, nodeId: node, lastApplied: index, holdings } = gateway.status();
+  const stateBytes = holdings?.stateBytes ?? 0;
+  const hours = Math.max(1, Math.ceil(stateBytes / BYTES_PER_HOUR));
+  const tooLong = `the backup took more than ${hours === 1 ? "an hour" : `${hours} hours`}`;
+  const timer = clock.after(hours * HOUR_MS, () => held.giveUp(tooLong));
   const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
   const time = new Date(gateway.clocks.wallTimeMs).toISOString();
   const description = describeArchive({
@@ -49,6 +54,7 @@ export function beginBackup(source: BackupSource, reader: KvReader, consistency:
     time,
     hash,
     keys: reader.withCollections.keyCount,
+    stateBytes,
     featureLevel,
     clusterTime,
     index,

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FrameWriter } from "../../../storage/index.ts";
+import { KvStateMachine } from "../../kv/index.ts";
 import { ObjectStore } from "./object-store.ts";
-import type { Sink } from "./place.ts";
+import { BackupWriter, type Sink } from "./place.ts";
 import { isMissing } from "./source.ts";
+import { descriptionOf } from "./testing/archives.ts";
 import { FakeBucket, type Fault } from "./testing/fake-bucket.ts";
 
 /** This is more than fits in one part. */
@@ -52,6 +55,21 @@ for (const [fault, what] of [
     }
   });
 }
+
+test("the description of a backup chooses the size of its parts", async () => {
+  const requestsFor = async (stateBytes: number | undefined): Promise<number> => {
+    const bucket = new FakeBucket();
+    const description = { ...descriptionOf(new KvStateMachine()), stateBytes };
+    const frames = new FrameWriter();
+    const writer = new BackupWriter(storeIn(bucket), () => NAME);
+    await writer.write(frames.description(Buffer.from(JSON.stringify(description))));
+    for (let mib = 0; mib < 17; mib += 1) await writer.write(frames.chunk(Buffer.alloc(1024 ** 2)));
+    await writer.write(frames.footer());
+    await writer.finish();
+    return bucket.asked.length;
+  };
+  assert.deepEqual([await requestsFor(undefined), await requestsFor(200 * 1024 ** 3)], [5, 1]);
+});
 
 test("a read goes on where its connection broke", async () => {
   const bucket = new FakeBucket();

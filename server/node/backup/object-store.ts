@@ -38,8 +38,8 @@ export class ObjectStore implements Place {
     return `${SCHEME}${this.#bucket}/${this.#prefix}${name}`;
   }
 
-  async create(name: string): Promise<Sink> {
-    return (await this.#open()).upload(`${this.#prefix}${name}`);
+  async create(name: string, stateBytes = 0): Promise<Sink> {
+    return (await this.#open()).upload(`${this.#prefix}${name}`, stateBytes);
   }
 
   async list(): Promise<readonly string[]> {

@@ -21,7 +21,8 @@ export interface Place {
   readonly address: string;
   /** The address of a backup in messages. */
   addressOf(name: string): string;
-  create(name: string): Promise<Sink>;
+  /** `stateBytes` says roughly how much will be written. */
+  create(name: string, stateBytes?: number): Promise<Sink>;
   list(): Promise<readonly string[]>;
   remove(name: string): Promise<void>;
 }
@@ -72,7 +73,7 @@ export class BackupWriter {
     const { description } = this.#parser;
     if (description === undefined) return;
     this.#name = this.#nameOf(description);
-    this.#sink = await this.#place.create(this.#name);
+    this.#sink = await this.#place.create(this.#name, description.stateBytes);
     for (const bytes of this.#early) await this.#sink.write(bytes);
     this.#early = [];
   }

@@ -115,6 +115,23 @@ test("a download that is not read for an hour ends with an explanation", async (
   assert.equal((await ask("HEAD")).status, 200);
 });
 
+test("the download of a large state reports its size, and has an hour for each 16 GiB", async (t) => {
+  const stateBytes = 40 * 1024 ** 3;
+  const counts = { keys: 0, leases: 0, locks: 0, sessions: 0, memoryBytes: 0 };
+  const holdings = { ...counts, stateBytes, stateBytesMax: undefined };
+  const status = { ...gateway.status(), holdings };
+  t.mock.method(gateway, "status", () => status);
+  const reader = (await ask()).body?.getReader() ?? assert.fail();
+  const parser = new ArchiveParser("answer");
+  const read = async () => parser.feed((await play(reader.read())).value ?? assert.fail());
+  await read();
+  assert.equal(parser.description?.stateBytes, stateBytes);
+  clock.advance(2.9 * HOUR_MS);
+  await read();
+  clock.advance(0.1 * HOUR_MS);
+  await assert.rejects(read(), /the backup took more than 3 hours/u);
+});
+
 test("two downloads run at a time; a client that leaves frees its place, and HEAD needs no place", async () => {
   for (let round = 0; round < 5; round += 1) assert.equal((await ask("HEAD")).status, 200);
   const one = await ask();

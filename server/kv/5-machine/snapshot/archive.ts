@@ -32,6 +32,8 @@ const descriptionSchema = z.object({
   /** The hash of the state, which the restored state must have, too. */
   hash: z.object({ version: z.int(), value: z.string() }),
   keys: z.int().min(0),
+  /** As in the node's status. Only a running node of 0.6.0 or later reports it. */
+  stateBytes: z.int().min(0).optional(),
   featureLevel: z.int().min(0),
   clusterTime: z.int().min(0),
   /** The index of the last log entry that the backup includes. */

@@ -10,7 +10,7 @@ import {
 import type { Sink } from "../place.ts";
 import { connect } from "./connection.ts";
 import { ObjectError } from "./object-error.ts";
-import { Upload } from "./upload.ts";
+import { partBytesFor, Upload } from "./upload.ts";
 
 export type ServiceSettings = S3ClientConfig;
 
@@ -43,8 +43,12 @@ export class ObjectService {
     await this.#told(key, () => this.#client.send(command));
   }
 
-  upload(key: string): Sink {
-    const upload = new Upload(this.#client, { Bucket: this.#bucket, Key: key });
+  upload(key: string, stateBytes: number): Sink {
+    const upload = new Upload(
+      this.#client,
+      { Bucket: this.#bucket, Key: key },
+      partBytesFor(stateBytes),
+    );
     return {
       write: (bytes) => this.#told(key, () => upload.write(bytes)),
       publish: () => this.#told(key, () => upload.publish()),

@@ -1,36 +1,23 @@
-/** Uploads at a smaller scale, at which a byte stands for a MiB. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type S3Client, UploadPartCommand } from "@aws-sdk/client-s3";
-import { Upload } from "./upload.ts";
+import { S3Client } from "@aws-sdk/client-s3";
+import { partBytesFor, Upload } from "./upload.ts";
 
-const GIB = 1024;
+const MIB = 1024 ** 2;
+const GIB = 1024 ** 3;
 
-/** Returns the parts that the service gets. */
-async function partsOf(bytes: Buffer): Promise<readonly Buffer[]> {
-  const parts: Buffer[] = [];
-  const send = async (command: unknown) => {
-    if (command instanceof UploadPartCommand) parts.push(Buffer.from(command.input.Body as Buffer));
-    return { UploadId: "1" };
-  };
-  const upload = new Upload({ send } as unknown as S3Client, { Bucket: "b", Key: "k" }, 16);
-  for (let at = 0; at < bytes.length; at += 1_000)
-    await upload.write(bytes.subarray(at, at + 1_000));
-  await upload.publish();
-  return parts;
-}
-
-test("a backup of 636 GiB fits into 10,000 parts, which are equal up to 140 GiB", async () => {
-  const bytes = Buffer.alloc(636 * GIB, "0123456789a");
-  const parts = await partsOf(bytes);
-  assert.ok(Buffer.concat(parts).equals(bytes));
-  const sizes = parts.map(({ length }) => length);
-  assert.deepEqual(
-    [sizes.length, sizes.lastIndexOf(16) + 1, Math.max(...sizes)],
-    [10_000, 9_000, GIB],
-  );
+test("10,000 parts hold twice the state, and a small state keeps parts of 16 MiB", () => {
+  assert.deepEqual([0, 78 * GIB].map(partBytesFor), [16 * MIB, 16 * MIB]);
+  for (const bytes of [79 * GIB, 157 * GIB, 2_000 * GIB]) {
+    assert.ok(10_000 * partBytesFor(bytes) >= 2 * bytes);
+    assert.ok(10_000 * (partBytesFor(bytes) - MIB) < 2 * bytes);
+  }
 });
 
-test("a backup that needs more parts fails with advice", async () => {
-  await assert.rejects(partsOf(Buffer.alloc(637 * GIB)), /write it to a directory/u);
+test("a backup that needs more parts fails with advice", async (t) => {
+  const client = new S3Client({ region: "any" });
+  t.mock.method(client, "send", async () => ({ UploadId: "1" }));
+  const upload = new Upload(client, { Bucket: "b", Key: "k" }, 1);
+  await upload.write(Buffer.alloc(10_000));
+  await assert.rejects(upload.write(Buffer.alloc(1)), /write it to a directory/u);
 });

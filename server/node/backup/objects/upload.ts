@@ -16,15 +16,10 @@ import { removeLeftParts } from "./left-parts.ts";
 
 /** S3 allows at most 10,000 parts, of 5 MiB to 5 GiB each. */
 const PARTS_MAX = 10_000;
-const FIRST_PART_BYTES = 16 * 1024 * 1024;
-/**
- * The size of a backup is unknown until its end, so later parts are larger. They begin late, at
- * 140 GiB, because a part is held in memory, and because Cloudflare R2 only takes equal parts.
- */
-const EQUAL_PARTS = 9_000;
-const PARTS_PER_DOUBLING = 125;
-/** The last parts have 1 GiB, and all of them together 636 GiB. */
-const DOUBLINGS_MAX = 6;
+const MIB = 1024 * 1024;
+const PART_BYTES_MIN = 16 * MIB;
+/** A backup may be larger than the state that its description reports. */
+const MARGIN = 2;
 /** The metadata field with the id of the upload that created the object. */
 const MARK = "upload";
 
@@ -33,21 +28,24 @@ export interface Target {
   readonly Key: string;
 }
 
+/** The size is chosen once, since Cloudflare R2 only takes equal parts. A part is held in memory. */
+export function partBytesFor(stateBytes: number): number {
+  return Math.max(PART_BYTES_MIN, MIB * Math.ceil((MARGIN * stateBytes) / PARTS_MAX / MIB));
+}
+
 export class Upload implements Sink {
   readonly #client: S3Client;
   readonly #target: Target;
   readonly #mark: string = randomUUID();
-  readonly #firstPartBytes: number;
-  #part: Buffer;
+  readonly #part: Buffer;
   #length = 0;
   #id: string | undefined;
   readonly #parts: CompletedPart[] = [];
 
-  constructor(client: S3Client, target: Target, firstPartBytes = FIRST_PART_BYTES) {
+  constructor(client: S3Client, target: Target, partBytes: number) {
     this.#client = client;
     this.#target = target;
-    this.#firstPartBytes = firstPartBytes;
-    this.#part = Buffer.allocUnsafeSlow(firstPartBytes);
+    this.#part = Buffer.allocUnsafeSlow(partBytes);
   }
 
   async write(bytes: Uint8Array): Promise<void> {
@@ -96,8 +94,6 @@ export class Upload implements Sink {
       new UploadPartCommand({ ...this.#target, ...part, ...this.#taken() }),
     );
     this.#parts.push({ PartNumber: part.PartNumber, ETag });
-    const bytes = this.#firstPartBytes * 2 ** doublingsOf(part.PartNumber + 1);
-    if (bytes > this.#part.length) this.#part = Buffer.allocUnsafeSlow(bytes);
   }
 
   async #begin(): Promise<string> {
@@ -120,9 +116,4 @@ export class Upload implements Sink {
     this.#length = 0;
     return { Body, ContentMD5: createHash("md5").update(Body).digest("base64") };
   }
-}
-
-function doublingsOf(partNumber: number): number {
-  const later = Math.max(0, partNumber - EQUAL_PARTS);
-  return Math.min(Math.ceil(later / PARTS_PER_DOUBLING), DOUBLINGS_MAX);
 }

@@ -136,7 +136,11 @@ export class FakeBucket {
     }
     this.uploads.delete(id);
     if (method === "DELETE") return answer(204);
-    const all = Buffer.concat([...upload.bytes.values()]);
+    const parts = [...upload.bytes.values()];
+    // As at Cloudflare R2.
+    const isUnequal = new Set(parts.slice(0, -1).map(({ length }) => length)).size > 1;
+    if (isUnequal) return refusal(400, "InvalidPart");
+    const all = Buffer.concat(parts);
     this.objects.set(upload.key, { bytes: all, metadata: upload.metadata });
     return xml("CompleteMultipartUploadResult", tag("ETag", "all"));
   }
