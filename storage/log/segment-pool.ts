@@ -5,7 +5,8 @@
  *
  * A prepared file is a retired segment of the right size with a new name (its old sectors name
  * another segment), or a new one filled with zeros: overwriting allocated blocks is much cheaper to
- * sync than extending a file.
+ * sync than extending a file. Large writes retire several segments at once. If the disk has ample
+ * room, some of them wait for their reuse as temporary files, which a start removes unread.
  *
  * A lack of space here affects no promise: the incomplete file is removed and the work is repeated
  * later. It does not begin at all if the disk has less space than it needs, since that would make
@@ -16,7 +17,7 @@
  */
 import type { Clock, Timer } from "../../raft/index.ts";
 import { FileSystemError, isAllocationFailure } from "../errors.ts";
-import type { File, FileSystem } from "../file-system/file-system.ts";
+import type { Done, File, FileSystem } from "../file-system/file-system.ts";
 import type { StorageReport } from "../report.ts";
 import { segmentName } from "./segment-header.ts";
 import { ZEROS } from "./zeros.ts";
@@ -24,6 +25,10 @@ import { ZEROS } from "./zeros.ts";
 /** Zeros are synced in steps, so that no single flush delays the log's own writes for long. */
 const SYNC_STEP_CHUNKS = 16;
 const RETRY_MS = 1000;
+/** With the retired segment, these hold the longest log between two snapshots of a small state. */
+const SPARES_MAX = 4;
+/** A disk is ample if it has room for so many more segments. */
+const AMPLE_SEGMENTS = 32;
 
 export interface PreparedSegment {
   readonly sequence: number;
@@ -54,7 +59,11 @@ export class SegmentPool {
   #prepared: PreparedSegment | undefined;
   /** The newest removed segment, kept for reuse. */
   #retired: RetiredSegment | undefined;
-  #toUnlink: number[] = [];
+  /** Segments that were retired before it, and are not renamed or removed yet. */
+  readonly #surplus: RetiredSegment[] = [];
+  /** Retired segments that are temporary files. */
+  readonly #spares: RetiredSegment[] = [];
+  readonly #toUnlink: number[] = [];
   /** Is called once nothing is left to unlink. */
   #unlinked: (() => void) | undefined;
   #busy = false;
@@ -96,7 +105,7 @@ export class SegmentPool {
    */
   retire(segments: readonly RetiredSegment[]): void {
     for (const segment of segments) {
-      if (this.#retired !== undefined) this.#toUnlink.push(this.#retired.sequence);
+      if (this.#retired !== undefined) this.#surplus.push(this.#retired);
       this.#retired = segment;
     }
     this.#work();
@@ -120,6 +129,11 @@ export class SegmentPool {
   }
 
   #finishClose(done: () => void): void {
+    const spare = this.#spares.pop();
+    if (spare !== undefined) {
+      this.#dropSpare(spare);
+      return;
+    }
     const prepared = this.take();
     if (prepared === undefined) done();
     else prepared.file.close(() => done());
@@ -136,17 +150,48 @@ export class SegmentPool {
     const unlinked = this.#unlinked;
     this.#unlinked = undefined;
     unlinked?.();
-    if (this.#closed !== undefined) {
-      // The pool stays busy, so that no job follows.
-      this.#busy = true;
-      this.#finishClose(this.#closed);
+    const surplus = this.#surplus.shift();
+    const isPreparing = this.#wantedBytes > 0 && this.#retry === undefined;
+    if (surplus === undefined && this.#closed === undefined && !isPreparing) return;
+    // After a close the pool stays busy, so that no job follows.
+    this.#busy = true;
+    if (surplus !== undefined) this.#setAside(surplus);
+    else if (this.#closed !== undefined) this.#finishClose(this.#closed);
+    else if (this.#prepared !== undefined) this.#dropPrepared(this.#prepared);
+    else this.#prepareNext();
+  }
+
+  #prepareNext(): void {
+    const retired = this.#retired;
+    if (retired?.segmentBytes === this.#wantedBytes) {
+      this.#retired = undefined;
+      this.#reuse(this.#path(segmentName(retired.sequence)), retired.segmentBytes);
       return;
     }
-    if (this.#wantedBytes === 0 || this.#retry !== undefined) return;
-    this.#busy = true;
-    if (this.#prepared !== undefined) this.#dropPrepared(this.#prepared);
-    else if (this.#retired?.segmentBytes === this.#wantedBytes) this.#reuse(this.#retired);
-    else this.#create(this.#wantedBytes);
+    const spare = this.#spares.pop();
+    if (spare === undefined) this.#create(this.#wantedBytes);
+    else if (spare.segmentBytes !== this.#wantedBytes) this.#dropSpare(spare);
+    else this.#reuse(this.#pathOfSpare(spare), spare.segmentBytes);
+  }
+
+  /** Makes the oldest segment a spare, or removes it. */
+  #setAside(segment: RetiredSegment): void {
+    const { fileSystem, directory } = this.#options;
+    const path = this.#path(segmentName(segment.sequence));
+    const finished = (): void => this.#finished();
+    fileSystem.freeBytes(directory, (freeBytes) => {
+      const isAmple =
+        Number.isFinite(freeBytes) && freeBytes >= AMPLE_SEGMENTS * segment.segmentBytes;
+      if (!isAmple || this.#spares.length === SPARES_MAX) this.#unlink(path, finished);
+      else {
+        this.#spares.push(segment);
+        fileSystem.rename(path, this.#pathOfSpare(segment), this.#onceDurable(finished));
+      }
+    });
+  }
+
+  #dropSpare(spare: RetiredSegment): void {
+    this.#unlink(this.#pathOfSpare(spare), () => this.#finished());
   }
 
   #finished(): void {
@@ -162,14 +207,13 @@ export class SegmentPool {
     });
   }
 
-  #reuse(retired: RetiredSegment): void {
+  #reuse(from: string, segmentBytes: number): void {
     const { fileSystem } = this.#options;
-    this.#retired = undefined;
     const sequence = this.#nextSequence;
     const path = this.#path(segmentName(sequence));
-    fileSystem.rename(this.#path(segmentName(retired.sequence)), path, (error) => {
+    fileSystem.rename(from, path, (error) => {
       if (error !== undefined) this.#fail(error);
-      else this.#publish(path, sequence, retired.segmentBytes);
+      else this.#publish(path, sequence, segmentBytes);
     });
   }
 
@@ -260,9 +304,17 @@ export class SegmentPool {
   }
 
   #unlink(path: string, done: () => void): void {
+    const removed = this.#onceDurable(done);
+    this.#options.fileSystem.unlink(path, (error) => {
+      removed(error?.errno === "ENOENT" ? undefined : error);
+    });
+  }
+
+  /** Returns the callback for a change of names. */
+  #onceDurable(done: () => void): Done {
     const { fileSystem, directory } = this.#options;
-    fileSystem.unlink(path, (error) => {
-      if (error !== undefined && error.errno !== "ENOENT") {
+    return (error) => {
+      if (error !== undefined) {
         this.#fail(error);
         return;
       }
@@ -270,7 +322,7 @@ export class SegmentPool {
         if (syncError !== undefined) this.#fail(syncError);
         else done();
       });
-    });
+    };
   }
 
   /**
@@ -309,6 +361,10 @@ export class SegmentPool {
 
   #fail(error: FileSystemError | undefined): void {
     this.#options.onFailure(error ?? new Error("a file could not be opened"));
+  }
+
+  #pathOfSpare({ sequence }: RetiredSegment): string {
+    return this.#path(`${segmentName(sequence)}.tmp`);
   }
 
   #path(name: string): string {
