@@ -8,6 +8,8 @@ const COMPRESSED = new Status(
 );
 
 const NOTHING = Buffer.alloc(0);
+/** The room for a message follows the bytes that have arrived, and not the length in its head. */
+const GROWTH = 4;
 
 export class MessageReader {
   readonly #bytesMax: number;
@@ -60,7 +62,8 @@ export class MessageReader {
   #keep(bytes: Buffer): void {
     const length = this.#restBytes + bytes.length;
     if (length > this.#rest.length) {
-      const larger = Buffer.allocUnsafe(Math.max(length, 2 * this.#rest.length));
+      const room = Math.min(this.#wantedBytes, GROWTH * length);
+      const larger = Buffer.allocUnsafe(Math.max(length, room));
       larger.set(this.#rest.subarray(0, this.#restBytes));
       this.#rest = larger;
     }

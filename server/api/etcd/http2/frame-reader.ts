@@ -8,7 +8,22 @@ export class Http2FrameReader {
 
   /** `visit` returns false to read no further. */
   read(chunk: Buffer, visit: (frame: Frame) => boolean): void {
-    const bytes = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
+    let from = 0;
+    // Only the bytes that an incomplete frame lacks are copied.
+    while (this.#rest !== undefined && from < chunk.length) {
+      const to = from + this.#lackedBytes(this.#rest);
+      if (!this.#divide(Buffer.concat([this.#rest, chunk.subarray(from, to)]), visit)) return;
+      from = to;
+    }
+    if (from < chunk.length) this.#divide(from === 0 ? chunk : chunk.subarray(from), visit);
+  }
+
+  #lackedBytes(rest: Buffer): number {
+    if (!this.#hasPreface) return PREFACE.length - rest.length;
+    return HEAD_BYTES + (rest.length < HEAD_BYTES ? 0 : rest.readUIntBE(0, 3)) - rest.length;
+  }
+
+  #divide(bytes: Buffer, visit: (frame: Frame) => boolean): boolean {
     let at = this.#hasPreface ? 0 : this.#preface(bytes);
     while (this.#hasPreface && bytes.length - at >= HEAD_BYTES) {
       const length = bytes.readUIntBE(at, 3);
@@ -22,10 +37,11 @@ export class Http2FrameReader {
       const stream = bytes.readUInt32BE(at + 5) % 2 ** 31;
       const payload = bytes.subarray(at + HEAD_BYTES, end);
       at = end;
-      if (!visit({ type, flags, stream, payload })) return;
+      if (!visit({ type, flags, stream, payload })) return false;
     }
     // A copy, so that a few bytes do not keep the whole chunk in memory.
     this.#rest = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at));
+    return true;
   }
 
   /** Returns where the first frame begins. */
