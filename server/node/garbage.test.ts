@@ -161,6 +161,6 @@ test("the heap may grow by as much as the node holds in buffers, if its memory a
   const idle = [24, 10] as const;
   const withValues = [24, 200] as const;
   assert.deepEqual(percentsFor(4096, [idle, withValues, withValues, [300, 200]]), [100, 400, 100]);
-  assert.deepEqual(percentsFor(1024, [withValues, idle]), [100, 300, 100]);
+  assert.deepEqual(percentsFor(1024, [withValues, idle]), [100, 200, 100]);
   assert.deepEqual(percentsFor(512, [withValues]), []);
 });

@@ -159,7 +159,7 @@ export class Snapshotter<Result> {
     if (bytesWritten < this.#measuresAtBytes) return;
     this.#measuresAtBytes = bytesWritten + policy.everyBytes / 8;
     storage.freeBytes((bytes) => {
-      this.#freeDiskBytes = bytes;
+      this.#freeDiskBytes = Number.isFinite(bytes) ? bytes : 0;
     });
   }
 

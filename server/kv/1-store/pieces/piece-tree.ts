@@ -106,9 +106,9 @@ function editedLeaf(
 ): PieceNode {
   progressed();
   const piece = Buffer.allocUnsafeSlow(end - start);
-  piece.fill(0, leaf?.piece.copy(piece) ?? 0);
   const from = Math.max(start, offset) - offset;
   const to = Math.min(end - offset, lengthOf(bytes));
+  if (to - from < piece.length) piece.fill(0, leaf?.piece.copy(piece) ?? 0);
   if (from < to) bytes.bytes.copy(piece, offset + from - start, bytes.from + from, bytes.from + to);
   return new NewNode(piece.length, NO_CHILDREN, piece);
 }
