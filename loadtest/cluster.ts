@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type StatusResponse, statusResponseSchema } from "../clients/contract.ts";
 import { freePorts } from "./free-ports.ts";
-import { describeExit, type Exit, NODE_FLAGS, ServiceProcess } from "./service-process.ts";
+import { describeExit, type Exit, ServiceProcess } from "./service-process.ts";
 import { until } from "./until.ts";
 
 export interface ClusterOptions {
@@ -171,7 +171,7 @@ export class Cluster {
     const service = new ServiceProcess({
       name: `node${id}`,
       enter: this.#options.hosts?.enter(id) ?? [],
-      nodeFlags: [...(this.#options.nodeFlags ?? NODE_FLAGS), ...nodeFlags],
+      nodeFlags: [...(this.#options.nodeFlags ?? []), ...nodeFlags],
       script: this.buildOf(id),
       args: [
         "server",

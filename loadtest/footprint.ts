@@ -114,7 +114,7 @@ async function withNodes(
   flags: readonly string[],
   measure: (cluster: Cluster, leader: number) => Promise<string>,
 ): Promise<string> {
-  const cluster = await createCluster({ script, nodes, flags, nodeFlags: [] });
+  const cluster = await createCluster({ script, nodes, flags });
   try {
     cluster.startAll();
     const { nodeId } = await cluster.settled(START_LIMIT_MS);

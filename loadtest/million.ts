@@ -11,7 +11,6 @@ import { keyName, seededRandom } from "./key-space.ts";
 import { machineLine } from "./machine.ts";
 import { count, path, program } from "./options.ts";
 import { writeByRedis } from "./redis-writes.ts";
-import { NODE_FLAGS } from "./service-process.ts";
 import { SERVER } from "./systems.ts";
 import { until } from "./until.ts";
 
@@ -30,9 +29,9 @@ const START_LIMIT_MS = 300_000;
 const MIB = 1024 * 1024;
 /**
  * V8 doubles its young generation now and then under any load, up to a limit that does not depend
- * on the keys. So it begins at that limit here, and counts for no key.
+ * on the keys. So it begins at the limit of Node.js 20 here, and counts for no key.
  */
-const FULL_YOUNG_GENERATION = NODE_FLAGS.map((flag) => flag.replace("--max-", "--min-"));
+const FULL_YOUNG_GENERATION = ["--min-semi-space-size=16", "--max-semi-space-size=16"];
 
 interface Build {
   readonly name: string;

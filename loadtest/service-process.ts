@@ -7,12 +7,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 
-/**
- * A fixed young generation, since its default depends on the version of Node.js and on the machine.
- * The yardstick gets the same one.
- */
-export const NODE_FLAGS: readonly string[] = ["--max-semi-space-size=64"];
-
 export interface ServiceCommand {
   readonly name: string;
   /** A command that starts Node.js, for example on another host or as another user. */
@@ -45,7 +39,7 @@ export class ServiceProcess {
   #exit: Exit | undefined = undefined;
 
   constructor(service: ServiceCommand) {
-    const { name, enter = [], nodeFlags = NODE_FLAGS, script, args, onLine } = service;
+    const { name, enter = [], nodeFlags = [], script, args, onLine } = service;
     this.name = name;
     this.#onLine = onLine;
     const commandLine = [...enter, process.execPath, ...nodeFlags, script, ...args];

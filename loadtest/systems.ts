@@ -9,7 +9,6 @@ import type { Load } from "./load.ts";
 import { findStore, startEtcd, startRedis, startStore } from "./peers.ts";
 import { findProgram } from "./program.ts";
 import { writeByRedis } from "./redis-writes.ts";
-import { NODE_FLAGS } from "./service-process.ts";
 import { startHono, startSkeleton } from "./yardsticks.ts";
 
 export interface SystemSpec {
@@ -109,7 +108,7 @@ async function startOurs(
     nodes,
     etcd: script === SERVER,
     flags: lease ? LEASE_FLAGS : [],
-    nodeFlags: [...NODE_FLAGS, ...slowed],
+    nodeFlags: slowed,
   });
   cluster.startAll();
   await cluster.settled(START_LIMIT_MS);

@@ -118,7 +118,7 @@ async function withSystems(
 }
 
 async function startBuild(script: string): Promise<System> {
-  const cluster = await createCluster({ script, nodes: 3, etcd: true, nodeFlags: [] });
+  const cluster = await createCluster({ script, nodes: 3, etcd: true });
   cluster.startAll();
   await cluster.settled(START_LIMIT_MS);
   return systemOf(cluster);

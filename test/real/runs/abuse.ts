@@ -10,7 +10,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { residentBytesOf } from "../../../loadtest/cpu-time.ts";
 import { onOff, program, text, UsageError } from "../../../loadtest/options.ts";
-import { NODE_FLAGS } from "../../../loadtest/service-process.ts";
 import { type Cluster, PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { secured } from "../support/secured.ts";
 import type { Waited } from "./abuse/healthy-clients.ts";
@@ -148,7 +147,7 @@ export const RUN = program({
     const programs = PROGRAMS.filter(({ name }) => name.includes(only));
     if (programs.length === 0) throw new UsageError(`no program is named "${only}"`);
     const problems: string[] = [];
-    const nodeFlags = [...NODE_FLAGS, "--import", LOOP_PROBE];
+    const nodeFlags = ["--import", LOOP_PROBE];
     await withCluster({ nodes: 3, nodeFlags, ...(tls ? secured() : {}) }, async (cluster) => {
       for (const each of programs) {
         const outcome = await abuse(cluster, each);

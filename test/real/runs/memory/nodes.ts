@@ -17,7 +17,7 @@ export async function startWithMemories(
   const stateBytes = Math.floor(Math.min(...memories) * MIB * STATE_SHARE);
   const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
   flags.push("--request-timeout-ms", `${timeoutMs}`, "--engine", engine);
-  const options = { script, nodes: memories.length, etcd: true, flags, nodeFlags: [] };
+  const options = { script, nodes: memories.length, etcd: true, flags };
   // As in the image (Dockerfile).
   Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });
   const cluster = await createCluster(options);
