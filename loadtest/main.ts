@@ -4,9 +4,9 @@
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { comparison, ROOT } from "./bench.ts";
+import { comparison, ROOT } from "./comparison/bench.ts";
+import { COMPARED, OVER_HTTP } from "./comparison/tables.ts";
 import type { Startable } from "./options.ts";
-import { COMPARED, OVER_HTTP } from "./tables.ts";
 
 const LOADTEST = comparison(
   OVER_HTTP,
@@ -28,30 +28,33 @@ const BENCH = comparison(
 type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
-  goals: ["the main figures, beside their goals", () => import("./goals.ts")],
-  footprint: ["memory and idle time of small nodes", () => import("./footprint.ts")],
-  large: ["scripts, large commands and BullMQ, as ratios", () => import("./large.ts")],
-  million: ["a million keys under writes: memory, log, starts", () => import("./million.ts")],
-  restart: ["starts with many keys, beside Redis", () => import("./restart/restart.ts")],
-  sizes: ["values of every size, beside etcd and Redis", () => import("./sizes/sizes.ts")],
-  "--beyond-memory": ["four times the data that memory holds", () => import("./beyond-memory.ts")],
+  goals: ["the main figures, beside their goals", () => import("./runs/goals.ts")],
+  footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
+  large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
+  million: ["a million keys under writes: memory, log, starts", () => import("./runs/million.ts")],
+  restart: ["starts with many keys, beside Redis", () => import("./runs/restart.ts")],
+  sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes/sizes.ts")],
+  "--beyond-memory": [
+    "four times the data that memory holds",
+    () => import("./runs/beyond-memory.ts"),
+  ],
 };
 
 async function main(args: readonly string[]): Promise<number | undefined> {
   const [command = "", ...rest] = args;
   switch (command) {
     case "driver":
-      (await import("./driver.ts")).runDriver();
+      (await import("./loads/driver.ts")).runDriver();
       return undefined;
     case "yardstick":
-      (await import("./yardstick.ts")).runYardstick(Number(rest[0]));
+      (await import("./systems/yardstick.ts")).runYardstick(Number(rest[0]));
       return undefined;
     case "skeleton-follower":
-      (await import("./skeleton.ts")).runSkeletonFollower(Number(rest[0]), rest[1] ?? "");
+      (await import("./systems/skeleton.ts")).runSkeletonFollower(Number(rest[0]), rest[1] ?? "");
       return undefined;
     case "skeleton-leader": {
       const [port, redisPort, path = "", ...followers] = rest;
-      const { runSkeletonLeader } = await import("./skeleton.ts");
+      const { runSkeletonLeader } = await import("./systems/skeleton.ts");
       runSkeletonLeader(Number(port), Number(redisPort), path, followers.map(Number));
       return undefined;
     }

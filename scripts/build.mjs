@@ -99,7 +99,10 @@ const library = await build({
 
 await build({
   absWorkingDir: root,
-  entryPoints: ["main", "loop-probe", "slow-disk"].map((name) => `loadtest/${name}.ts`),
+  entryPoints: ["main", "probes/loop-probe", "probes/slow-disk"].map(
+    (name) => `loadtest/${name}.ts`,
+  ),
+  entryNames: "[name]",
   outdir: join(next, "loadtest"),
   bundle: true,
   splitting: true,

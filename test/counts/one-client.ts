@@ -8,13 +8,13 @@ import { once } from "node:events";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { Clients } from "../../loadtest/clients.ts";
-import { createCluster } from "../../loadtest/cluster.ts";
-import type { Load } from "../../loadtest/load.ts";
-import { startEtcd } from "../../loadtest/peers.ts";
-import { findProgram } from "../../loadtest/program.ts";
-import type { ServiceProcess } from "../../loadtest/service-process.ts";
-import { type Places, type System, systemOf, whyMissing } from "../../loadtest/systems.ts";
+import { Clients } from "../../loadtest/comparison/clients.ts";
+import type { Load } from "../../loadtest/loads/load.ts";
+import { createCluster } from "../../loadtest/processes/cluster.ts";
+import { findProgram } from "../../loadtest/processes/program.ts";
+import type { ServiceProcess } from "../../loadtest/processes/service-process.ts";
+import { startEtcd } from "../../loadtest/systems/peers.ts";
+import { type Places, type System, systemOf, whyMissing } from "../../loadtest/systems/systems.ts";
 import {
   type Called,
   calledIn,

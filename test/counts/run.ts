@@ -1,7 +1,7 @@
 /** `npm run bench -- counts`: prints what each workload costs, and renews the baseline. */
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { PLACE_OPTIONS } from "../../loadtest/bench.ts";
+import { PLACE_OPTIONS } from "../../loadtest/comparison/bench.ts";
 import { count, onOff, program, UsageError, unknown } from "../../loadtest/options.ts";
 import {
   BASELINE,

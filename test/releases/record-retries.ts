@@ -10,7 +10,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { createCluster } from "../../loadtest/cluster.ts";
+import { createCluster } from "../../loadtest/processes/cluster.ts";
 import { everybodyReady, PATIENCE_MS, until } from "../real/support/cluster-process.ts";
 import { retryProblems, send, sendEveryWrite } from "./retries.ts";
 import { STORED_NAME } from "./stored-node.ts";

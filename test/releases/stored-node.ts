@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
-import { createCluster } from "../../loadtest/cluster.ts";
+import { createCluster } from "../../loadtest/processes/cluster.ts";
 import { type Cluster, ROOT, serverScript } from "../real/support/cluster-process.ts";
 
 export const RELEASES_FOLDER = join(ROOT, "test", "releases");

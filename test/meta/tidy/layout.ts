@@ -139,8 +139,8 @@ export const ENTRIES: readonly string[] = [
   ...LIBRARY,
   "server/kv/1-store/engines/index.ts",
   "loadtest/main.ts",
-  "loadtest/loop-probe.ts",
-  "loadtest/slow-disk.ts",
+  "loadtest/probes/loop-probe.ts",
+  "loadtest/probes/slow-disk.ts",
 ];
 
 export function topFolder(path: string): string {

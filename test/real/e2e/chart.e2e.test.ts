@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
-import { findProgram } from "../../../loadtest/program.ts";
+import { findProgram } from "../../../loadtest/processes/program.ts";
 import { ROOT } from "../support/cluster-process.ts";
 
 const skip = findProgram("helm") === undefined ? "needs helm" : false;

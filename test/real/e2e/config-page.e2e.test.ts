@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { openBrowser, skip } from "../support/browser.ts";
 import { PATIENCE_MS, ROOT, until } from "../support/cluster-process.ts";
 

@@ -8,7 +8,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { loadServerConfig } from "../../../server/node/settings/config.ts";
 import { OwnFiles } from "../../../server/platform/tls/testing/files.ts";
 import { PATIENCE_MS, ROOT, serverScript, until } from "../support/cluster-process.ts";

@@ -9,7 +9,7 @@ import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
 import * as z from "zod";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { askSupervisor } from "../../../server/node/dev/control.ts";
 import { askNode } from "../../../server/node/dev/leader.ts";
 import { planDevCluster } from "../../../server/node/dev/plan.ts";

@@ -9,7 +9,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { runInit } from "../../../server/node/init.ts";
 import { PATIENCE_MS, STEADY_LEADER, serverScript, until } from "../support/cluster-process.ts";
 import { secured } from "../support/secured.ts";

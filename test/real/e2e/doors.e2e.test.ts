@@ -11,7 +11,7 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { type Member, SeededRandom } from "../../../raft/index.ts";
 import { encodePut } from "../../../server/kv/index.ts";
 import { SystemClock } from "../../../server/platform/clock.ts";

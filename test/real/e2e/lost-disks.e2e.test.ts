@@ -6,8 +6,8 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { KvClient } from "../../../clients/index.ts";
-import { createCluster } from "../../../loadtest/cluster.ts";
-import { ServiceProcess } from "../../../loadtest/service-process.ts";
+import { createCluster } from "../../../loadtest/processes/cluster.ts";
+import { ServiceProcess } from "../../../loadtest/processes/service-process.ts";
 import {
   type Cluster,
   clientOf,

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import threads from "node:worker_threads";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { codeOfEvent } from "../../../server/api/insight/event-codes.ts";
 import { createNode } from "../../../server/node/embed/node/create-node.ts";
 

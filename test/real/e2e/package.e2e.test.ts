@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import { type BuildOptions, build } from "esbuild";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { projectWithPackage } from "../support/installed-package.ts";
 import { snippetsOf, withoutTypes } from "../support/snippets.ts";

@@ -9,7 +9,7 @@ import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { buildSync, transformSync } from "esbuild";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { pem } from "../../../server/platform/tls/testing/files.ts";
 import { findIdentity, NodeFileSystem, setAside } from "../../../storage/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";

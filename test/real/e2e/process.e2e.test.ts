@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 

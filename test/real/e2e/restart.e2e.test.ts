@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { writeByRedis } from "../../../loadtest/redis-writes.ts";
+import { writeByRedis } from "../../../loadtest/loads/redis-writes.ts";
 import {
   ask,
   type Cluster,

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import {
   type ClusterNode,
   serverScript,

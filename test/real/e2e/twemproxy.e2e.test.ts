@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 import { skipWithoutProgram } from "../support/programs.ts";
 import { snippetsOf } from "../support/snippets.ts";

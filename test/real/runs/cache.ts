@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
-import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
 import { count, program } from "../../../loadtest/options.ts";
+import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import {
   CACHE_LOADS,

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { spreadOf } from "../../../loadtest/figures.ts";
+import { spreadOf } from "../../../loadtest/comparison/figures.ts";
 import { count, onOff, program } from "../../../loadtest/options.ts";
 import {
   buildClient,

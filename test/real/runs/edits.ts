@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { randomBytes, randomInt } from "node:crypto";
 import { Redis } from "ioredis";
-import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
-import { medianOf } from "../../../loadtest/figures.ts";
+import { medianOf } from "../../../loadtest/comparison/figures.ts";
 import { count, list, oneOf, program } from "../../../loadtest/options.ts";
+import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
 import { withCluster } from "../support/cluster-process.ts";
 
 const ENGINES = ["memory", "disk"] as const;

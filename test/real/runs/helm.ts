@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { one, oneOf, path, program } from "../../../loadtest/options.ts";
-import { findProgram } from "../../../loadtest/program.ts";
+import { findProgram } from "../../../loadtest/processes/program.ts";
 import { ROOT, serverScript } from "../support/cluster-process.ts";
 import { PROGRAMS } from "../support/kubernetes/control-plane.ts";
 import { imageOf } from "./helm/container.ts";

@@ -1,7 +1,7 @@
 /** Sends the same HTTP requests to this build and to another, and compares the answers. */
 import assert from "node:assert/strict";
-import { createCluster } from "../../../loadtest/cluster.ts";
 import { count, onOff, path, program, seed } from "../../../loadtest/options.ts";
+import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { byAdmin, ComparedNode } from "./http-answers/compared-node.ts";

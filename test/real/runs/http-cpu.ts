@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import autocannon from "autocannon";
 import type { KvClient } from "../../../clients/index.ts";
-import { type Cluster, createCluster } from "../../../loadtest/cluster.ts";
-import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
-import { medianOf } from "../../../loadtest/figures.ts";
+import { medianOf } from "../../../loadtest/comparison/figures.ts";
 import { count, path, program, text } from "../../../loadtest/options.ts";
+import { type Cluster, createCluster } from "../../../loadtest/processes/cluster.ts";
+import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
 import { clientOf, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
 const CONNECTIONS = 50;

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { count, onOff, program } from "../../../loadtest/options.ts";
-import { findProgram } from "../../../loadtest/program.ts";
+import { findProgram } from "../../../loadtest/processes/program.ts";
 import {
   everybodyFollows,
   leaderOf,

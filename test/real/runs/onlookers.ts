@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod";
-import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
 import { count, program } from "../../../loadtest/options.ts";
+import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
 import { withCluster } from "../support/cluster-process.ts";
 
 /** The interval in ui/dashboard/live.ts. */

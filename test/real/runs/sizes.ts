@@ -6,9 +6,9 @@ import { randomInt } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { keyName } from "../../../loadtest/key-space.ts";
+import { keyName } from "../../../loadtest/loads/key-space.ts";
+import { writeByRedis } from "../../../loadtest/loads/redis-writes.ts";
 import { amount, program, text } from "../../../loadtest/options.ts";
-import { writeByRedis } from "../../../loadtest/redis-writes.ts";
 import { type Cluster, everybodyReady, withCluster } from "../support/cluster-process.ts";
 
 const MILLION = 1_000_000;

@@ -4,8 +4,8 @@
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { createCluster } from "../../../loadtest/cluster.ts";
 import { list, onOff, program, seed, UsageError } from "../../../loadtest/options.ts";
+import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { checkHistory, describeVerdict } from "../../judges/linearizability/index.ts";
 import { type Exchange, hasLevel7, retryProblems, sendEveryWrite } from "../../releases/retries.ts";
 import {

@@ -6,12 +6,16 @@
 import { fileURLToPath } from "node:url";
 import { listResponseSchema, recordSchema } from "../../../clients/contract.ts";
 import { KvClient } from "../../../clients/index.ts";
-import { type Cluster, type ClusterOptions, createCluster } from "../../../loadtest/cluster.ts";
-import { type Patience, until } from "../../../loadtest/until.ts";
+import {
+  type Cluster,
+  type ClusterOptions,
+  createCluster,
+} from "../../../loadtest/processes/cluster.ts";
+import { type Patience, until } from "../../../loadtest/processes/until.ts";
 import { serverScript } from "./compiled.mjs";
 
-export type { Cluster, ClusterNode } from "../../../loadtest/cluster.ts";
-export { NeverHappenedError, until } from "../../../loadtest/until.ts";
+export type { Cluster, ClusterNode } from "../../../loadtest/processes/cluster.ts";
+export { NeverHappenedError, until } from "../../../loadtest/processes/until.ts";
 export { serverScript } from "./compiled.mjs";
 
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

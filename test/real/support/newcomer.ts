@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { freePorts } from "../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { PATIENCE_MS, ROOT, serverScript } from "./cluster-process.ts";
 import { skipWithoutProgram } from "./programs.ts";
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { residentBytesOf } from "../../../../loadtest/cpu-time.ts";
+import { residentBytesOf } from "../../../../loadtest/processes/cpu-time.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { callerOptions } from "../../../../server/replica/peer/security/encryption.ts";
 import { findIdentity, NodeFileSystem } from "../../../../storage/index.ts";

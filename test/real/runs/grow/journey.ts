@@ -7,7 +7,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { KvClient, type StatusResponse } from "../../../../clients/index.ts";
-import type { Exit } from "../../../../loadtest/service-process.ts";
+import type { Exit } from "../../../../loadtest/processes/service-process.ts";
 import { checkHistory, describeVerdict } from "../../../judges/linearizability/index.ts";
 import { type OwnRecord, PATIENCE_MS, until } from "../../support/cluster-process.ts";
 import { onceProblems, revisionProblems } from "../chaos/audit.ts";

@@ -7,8 +7,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type StatusResponse, statusResponseSchema } from "../../../../clients/contract.ts";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
-import { describeExit, type Exit, ServiceProcess } from "../../../../loadtest/service-process.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
+import {
+  describeExit,
+  type Exit,
+  ServiceProcess,
+} from "../../../../loadtest/processes/service-process.ts";
 import { PATIENCE_MS, serverScript, until } from "../../support/cluster-process.ts";
 import type { Guard } from "./guard.ts";
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { KvClient } from "../../../../clients/index.ts";
 import { tlsFetch } from "../../../../clients/tls.ts";
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import { GrpcStream } from "../../support/etcd/client.ts";
 import { METHODS } from "../../support/etcd/messages.ts";
 

@@ -2,7 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Program } from "../../../../loadtest/program.ts";
+import { Program } from "../../../../loadtest/processes/program.ts";
 import { startOurs } from "../../support/etcd/nodes.ts";
 import { ControlPlane } from "../../support/kubernetes/control-plane.ts";
 import { Api } from "./api.ts";

@@ -1,6 +1,6 @@
 /** Three machines, each with a server for data and a Sentinel, and those of this store. */
 
-import { createCluster } from "../../../../loadtest/cluster.ts";
+import { createCluster } from "../../../../loadtest/processes/cluster.ts";
 import { clientOf, everybodyReady, serverScript } from "../../support/cluster-process.ts";
 import { between, PeerNetwork } from "../../support/proxy/peer-network.ts";
 

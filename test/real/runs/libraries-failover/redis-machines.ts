@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
 import { until } from "../../support/cluster-process.ts";
 import { Link, TcpProxy } from "../../support/proxy/tcp-proxy.ts";
 import { ask } from "../queues/sentinels.ts";

@@ -1,6 +1,6 @@
 /** Nodes with the heap and the limit on the state that containers would give them. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { createCluster } from "../../../../loadtest/cluster.ts";
+import { createCluster } from "../../../../loadtest/processes/cluster.ts";
 import { STATE_SHARE } from "../../../../server/node/memory-share.ts";
 import { type Cluster, PATIENCE_MS, until } from "../../support/cluster-process.ts";
 

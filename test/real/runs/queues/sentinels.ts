@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
 import { until } from "../../support/cluster-process.ts";
 import type { Servers, WithServers } from "./servers.ts";
 

@@ -1,7 +1,7 @@
 /** One cluster under one load: an upgrade if it is wanted, a calm time, and then the faults. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { createCluster } from "../../../../loadtest/cluster.ts";
+import { createCluster } from "../../../../loadtest/processes/cluster.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { hasLevel7 } from "../../../releases/retries.ts";
 import { ask, type Cluster, clientOf, serverScript, until } from "../../support/cluster-process.ts";

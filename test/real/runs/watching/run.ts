@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvClient, WatchEvent } from "../../../../clients/index.ts";
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import {
   type Cluster,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import * as z from "zod";
-import { findProgram, outputOf } from "../../../../loadtest/program.ts";
+import { findProgram, outputOf } from "../../../../loadtest/processes/program.ts";
 
 const SOURCE = fileURLToPath(new URL("clientv3", import.meta.url));
 const BUILD_LIMIT_SECONDS = 600;

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import * as z from "zod";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
-import { findProgram, Program } from "../../../../loadtest/program.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
+import { findProgram, Program } from "../../../../loadtest/processes/program.ts";
 import { type Cluster, PATIENCE_MS, startCluster, until } from "../cluster-process.ts";
 
 /** Kubernetes can keep all cores busy while a node starts. */

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import * as z from "zod";
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 
 const LIMIT_MS = 60_000;
 

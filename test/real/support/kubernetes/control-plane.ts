@@ -6,9 +6,9 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
-import { outputOf, Program } from "../../../../loadtest/program.ts";
-import { until } from "../../../../loadtest/until.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
+import { outputOf, Program } from "../../../../loadtest/processes/program.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import { snippetsOf } from "../snippets.ts";
 import { KubernetesClient } from "./client.ts";
 

@@ -3,7 +3,7 @@
  * request is repeated, as Kubernetes' own programs do.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import type { KubernetesClient, KubernetesList } from "./client.ts";
 
 const AT_ONCE = 16;

@@ -1,5 +1,5 @@
 /** A deployment, whose pods the controllers create and remove. */
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import type { KubernetesClient } from "./client.ts";
 
 const PATH = "/apis/apps/v1/namespaces/default/deployments";

@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
-import { until } from "../../../../loadtest/until.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import type { KubernetesClient, KubernetesEvent, KubernetesList } from "./client.ts";
 import { Objects } from "./objects.ts";
 

@@ -13,9 +13,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as z from "zod";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
-import { findProgram, outputOf, Program } from "../../../../loadtest/program.ts";
-import { until } from "../../../../loadtest/until.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
+import { findProgram, outputOf, Program } from "../../../../loadtest/processes/program.ts";
+import { until } from "../../../../loadtest/processes/until.ts";
 import { snippetsOf } from "../snippets.ts";
 
 const START_LIMIT_MS = 120_000;

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
-import { findProgram, Program } from "../../../../loadtest/program.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
+import { findProgram, Program } from "../../../../loadtest/processes/program.ts";
 import { type Cluster, PATIENCE_MS, ROOT, until } from "../cluster-process.ts";
 
 export const CERTIFICATES = join(ROOT, "server", "platform", "tls", "testing");

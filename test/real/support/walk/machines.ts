@@ -14,7 +14,7 @@ import {
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../../loadtest/free-ports.ts";
+import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
 import { PATIENCE_MS, serverScript, until } from "../cluster-process.ts";
 
 const DOCUMENTED = "10.0.0.";

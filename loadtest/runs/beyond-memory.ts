@@ -4,17 +4,17 @@
  * writes of random keys alternate. Then it kills the node with `kill -9`, and measures the time
  * until the node answers reads again.
  */
-import { Clients } from "./clients.ts";
-import { type Cluster, createCluster } from "./cluster.ts";
-import { type ControlGroup, limitMemory } from "./control-group.ts";
-import { keyName } from "./key-space.ts";
-import { loopSightOf, PROBE } from "./loop-sight.ts";
-import { machineLine } from "./machine.ts";
-import { count, onOff, program } from "./options.ts";
-import { writeByRedis } from "./redis-writes.ts";
-import { httpRate } from "./run.ts";
-import { SERVER, systemOf } from "./systems.ts";
-import { until } from "./until.ts";
+import { Clients } from "../comparison/clients.ts";
+import { httpRate } from "../comparison/run.ts";
+import { keyName } from "../loads/key-space.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { count, onOff, program } from "../options.ts";
+import { loopSightOf, PROBE } from "../probes/loop-sight.ts";
+import { type Cluster, createCluster } from "../processes/cluster.ts";
+import { type ControlGroup, limitMemory } from "../processes/control-group.ts";
+import { machineLine } from "../processes/machine.ts";
+import { until } from "../processes/until.ts";
+import { SERVER, systemOf } from "../systems/systems.ts";
 
 const MIB = 1024 * 1024;
 /** With its metadata, such a value fills a page of the disk. */

@@ -4,10 +4,9 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { Clients } from "./clients.ts";
-import { cpuMicrosOf } from "./cpu-time.ts";
-import type { Load, Sample, Shot } from "./load.ts";
-import { writeByRedis } from "./redis-writes.ts";
+import type { Load, Sample, Shot } from "../loads/load.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import {
   guaranteeOf,
   type Places,
@@ -15,7 +14,8 @@ import {
   type SystemSpec,
   startSystem,
   whyMissing,
-} from "./systems.ts";
+} from "../systems/systems.ts";
+import { Clients } from "./clients.ts";
 import type { Row, Table } from "./tables.ts";
 
 export interface Effort {

@@ -1,7 +1,7 @@
 /** Loads that the user defines: each combination of the given options, compared with bare Hono. */
-import type { Load } from "./load.ts";
-import { count, countOf, list, oneOf, onOff, type ValuesOf } from "./options.ts";
-import type { SystemSpec } from "./systems.ts";
+import type { Load } from "../loads/load.ts";
+import { count, countOf, list, oneOf, onOff, type ValuesOf } from "../options.ts";
+import type { SystemSpec } from "../systems/systems.ts";
 import { HONO, OURS, type Row, type Table } from "./tables.ts";
 
 const OPERATIONS = { put: "write", get: "read", mixed: "mixed" } as const;

@@ -11,7 +11,7 @@ import { constants, openSync, write, writeSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
-import { keyName } from "./key-space.ts";
+import { keyName } from "../loads/key-space.ts";
 import { serveRedis } from "./skeleton-resp.ts";
 
 const FILE_BYTES = 64 * 1024 * 1024;

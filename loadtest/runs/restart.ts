@@ -5,15 +5,15 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Cluster, createCluster } from "../cluster.ts";
-import { cpuMicrosOf } from "../cpu-time.ts";
-import { freePorts } from "../free-ports.ts";
-import { machineLine } from "../machine.ts";
+import { encoded, RedisLine, type Words } from "../loads/redis-line.ts";
 import { count, path, program, UsageError } from "../options.ts";
-import { findProgram, Program } from "../program.ts";
-import { encoded, RedisLine, type Words } from "../redis-line.ts";
-import { SERVER } from "../systems.ts";
-import { until } from "../until.ts";
+import { type Cluster, createCluster } from "../processes/cluster.ts";
+import { cpuMicrosOf } from "../processes/cpu-time.ts";
+import { freePorts } from "../processes/free-ports.ts";
+import { machineLine } from "../processes/machine.ts";
+import { findProgram, Program } from "../processes/program.ts";
+import { until } from "../processes/until.ts";
+import { SERVER } from "../systems/systems.ts";
 
 const VALUE = "0123456789abcdef";
 /** A smaller state gets no image. */

@@ -2,8 +2,8 @@
  * The tables that can be measured. The rows of a table are measured in alternation, so that other
  * work on the machine affects all of them.
  */
-import type { Load } from "./load.ts";
-import type { SystemSpec } from "./systems.ts";
+import type { Load } from "../loads/load.ts";
+import type { SystemSpec } from "../systems/systems.ts";
 
 export interface Row {
   readonly name: string;

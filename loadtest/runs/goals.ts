@@ -11,17 +11,25 @@ import {
   most,
   type Verdict,
   verdictOf,
-} from "./asked.ts";
-import { FULL, failuresOf, PLACE_OPTIONS, QUICK } from "./bench.ts";
-import { cpuMicrosOf } from "./cpu-time.ts";
-import { cpuMicrosEach, spreadOf } from "./figures.ts";
-import { machineLine } from "./machine.ts";
+} from "../comparison/asked.ts";
+import { FULL, failuresOf, PLACE_OPTIONS, QUICK } from "../comparison/bench.ts";
+import { cpuMicrosEach, spreadOf } from "../comparison/figures.ts";
+import { tableText, verdictsText } from "../comparison/report.ts";
+import { type How, type MeasuredTable, measureTable, RunningSystems } from "../comparison/run.ts";
+import {
+  AFTER_DELETES,
+  BUILD,
+  ETCD,
+  GOAL_TABLES,
+  HONO,
+  SKELETON,
+  type Table,
+} from "../comparison/tables.ts";
+import { onOff, program } from "../options.ts";
+import { cpuMicrosOf } from "../processes/cpu-time.ts";
+import { machineLine } from "../processes/machine.ts";
+import { whyMissing } from "../systems/systems.ts";
 import { measureMillion } from "./million.ts";
-import { onOff, program } from "./options.ts";
-import { tableText, verdictsText } from "./report.ts";
-import { type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
-import { whyMissing } from "./systems.ts";
-import { AFTER_DELETES, BUILD, ETCD, GOAL_TABLES, HONO, SKELETON, type Table } from "./tables.ts";
 
 const SECONDS = 2;
 /** CPU time is counted in hundredths of a second, so an idle cluster needs longer than a load. */

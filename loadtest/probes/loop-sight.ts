@@ -1,7 +1,7 @@
 /** Gets the measurements of the event loop from a process that runs `loop-probe.ts`. */
 import { fileURLToPath } from "node:url";
-import type { ServiceProcess } from "./service-process.ts";
-import { until } from "./until.ts";
+import type { ServiceProcess } from "../processes/service-process.ts";
+import { until } from "../processes/until.ts";
 
 export const PROBE = fileURLToPath(new URL("loop-probe.js", import.meta.url));
 const ANSWER_LIMIT_MS = 60_000;

@@ -1,5 +1,5 @@
 /** Calculates medians over rounds, and ratios of the values of each round. */
-import type { Sample } from "./load.ts";
+import type { Sample } from "../loads/load.ts";
 import type { MeasuredRow, MeasuredTable } from "./run.ts";
 
 export type Measure = (sample: Sample) => number | undefined;

@@ -6,11 +6,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePorts } from "./free-ports.ts";
-import { writeByRedis } from "./redis-writes.ts";
-import { ServiceProcess } from "./service-process.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { freePorts } from "../processes/free-ports.ts";
+import { ServiceProcess } from "../processes/service-process.ts";
+import { until } from "../processes/until.ts";
 import type { System } from "./systems.ts";
-import { until } from "./until.ts";
 
 const MAIN = fileURLToPath(new URL("main.js", import.meta.url));
 const START_LIMIT_MS = 30_000;

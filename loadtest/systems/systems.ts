@@ -4,11 +4,11 @@
  * because a comparison of systems with different guarantees must consider them.
  */
 import { fileURLToPath } from "node:url";
-import { type Cluster, createCluster } from "./cluster.ts";
-import type { Load } from "./load.ts";
+import type { Load } from "../loads/load.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { type Cluster, createCluster } from "../processes/cluster.ts";
+import { findProgram } from "../processes/program.ts";
 import { findStore, startEtcd, startRedis, startStore } from "./peers.ts";
-import { findProgram } from "./program.ts";
-import { writeByRedis } from "./redis-writes.ts";
 import { startHono, startSkeleton } from "./yardsticks.ts";
 
 export interface SystemSpec {

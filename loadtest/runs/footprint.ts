@@ -6,13 +6,13 @@
  */
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cluster, createCluster } from "./cluster.ts";
-import { cpuMicrosOf, residentBytesOf } from "./cpu-time.ts";
-import { keyName } from "./key-space.ts";
-import { machineLine } from "./machine.ts";
-import { count, path, program, UsageError, unknown } from "./options.ts";
-import { writeByRedis } from "./redis-writes.ts";
-import { SERVER } from "./systems.ts";
+import { keyName } from "../loads/key-space.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { count, path, program, UsageError, unknown } from "../options.ts";
+import { type Cluster, createCluster } from "../processes/cluster.ts";
+import { cpuMicrosOf, residentBytesOf } from "../processes/cpu-time.ts";
+import { machineLine } from "../processes/machine.ts";
+import { SERVER } from "../systems/systems.ts";
 
 const MIB = 1024 * 1024;
 const KEYS = 1_000;

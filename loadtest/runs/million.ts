@@ -5,14 +5,15 @@
  * With `--beside`, another build does the same at the same time. So a busy machine treats both
  * alike, and their CPU times can be compared.
  */
-import { type Cluster, createCluster } from "./cluster.ts";
-import { cpuMicrosOf, residentBytesOf } from "./cpu-time.ts";
-import { keyName, seededRandom } from "./key-space.ts";
-import { machineLine } from "./machine.ts";
-import { count, path, program } from "./options.ts";
-import { writeByRedis } from "./redis-writes.ts";
-import { SERVER } from "./systems.ts";
-import { until } from "./until.ts";
+
+import { keyName, seededRandom } from "../loads/key-space.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { count, path, program } from "../options.ts";
+import { type Cluster, createCluster } from "../processes/cluster.ts";
+import { cpuMicrosOf, residentBytesOf } from "../processes/cpu-time.ts";
+import { machineLine } from "../processes/machine.ts";
+import { until } from "../processes/until.ts";
+import { SERVER } from "../systems/systems.ts";
 
 const MILLION = 1_000_000;
 const NODES = 3;

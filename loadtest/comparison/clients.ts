@@ -7,10 +7,10 @@
  * from the speed of the previous run.
  */
 import { tmpdir } from "node:os";
-import { keyName } from "./key-space.ts";
-import { type Load, type Outcome, outcomeSchema, type Shot } from "./load.ts";
-import { findProgram, outputOf } from "./program.ts";
-import { startHelper } from "./yardsticks.ts";
+import { keyName } from "../loads/key-space.ts";
+import { type Load, type Outcome, outcomeSchema, type Shot } from "../loads/load.ts";
+import { findProgram, outputOf } from "../processes/program.ts";
+import { startHelper } from "../systems/yardsticks.ts";
 
 /**
  * A client that takes this many times longer than expected is stopped, so that it cannot block the

@@ -1,5 +1,5 @@
 /** The scripts and large commands that `npm run bench -- large` measures, each for `n` elements. */
-import type { Words } from "./redis-line.ts";
+import type { Words } from "../../loads/redis-line.ts";
 
 export interface LargeCase {
   readonly name: string;

@@ -5,8 +5,6 @@
  */
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { judge, regressionsOf } from "./asked.ts";
-import { machineLine } from "./machine.ts";
 import {
   count,
   onOff,
@@ -16,7 +14,9 @@ import {
   text,
   UsageError,
   unknown,
-} from "./options.ts";
+} from "../options.ts";
+import { machineLine } from "../processes/machine.ts";
+import { judge, regressionsOf } from "./asked.ts";
 import { tableText, verdictsText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
 import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";

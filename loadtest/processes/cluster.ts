@@ -10,7 +10,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type StatusResponse, statusResponseSchema } from "../clients/contract.ts";
+import { type StatusResponse, statusResponseSchema } from "../../clients/contract.ts";
 import { freePorts } from "./free-ports.ts";
 import { describeExit, type Exit, ServiceProcess } from "./service-process.ts";
 import { until } from "./until.ts";

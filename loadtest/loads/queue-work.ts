@@ -1,5 +1,5 @@
 /** What test/real/libraries/bullmq-time.mjs does with BullMQ, with `queue.work`. */
-import { KvClient } from "../clients/index.ts";
+import { KvClient } from "../../clients/index.ts";
 
 const CONCURRENCY = 50;
 const JOBS_PER_BULK = 500;

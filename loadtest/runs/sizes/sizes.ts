@@ -4,14 +4,14 @@
  */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { PLACE_OPTIONS } from "../bench.ts";
-import { createCluster } from "../cluster.ts";
-import { cpuMicrosOf } from "../cpu-time.ts";
-import { medianOf, spreadOf, spreadText } from "../figures.ts";
-import { machineLine } from "../machine.ts";
-import { amount, count, countOf, list, oneOf, onOff, program } from "../options.ts";
-import { startEtcd, startRedis } from "../peers.ts";
-import { type Places, SERVER, type System, systemOf, whyMissing } from "../systems.ts";
+import { PLACE_OPTIONS } from "../../comparison/bench.ts";
+import { medianOf, spreadOf, spreadText } from "../../comparison/figures.ts";
+import { amount, count, countOf, list, oneOf, onOff, program } from "../../options.ts";
+import { createCluster } from "../../processes/cluster.ts";
+import { cpuMicrosOf } from "../../processes/cpu-time.ts";
+import { machineLine } from "../../processes/machine.ts";
+import { startEtcd, startRedis } from "../../systems/peers.ts";
+import { type Places, SERVER, type System, systemOf, whyMissing } from "../../systems/systems.ts";
 import { type Connection, PROTOCOLS } from "./connections.ts";
 
 const KIB = 1024;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { keyChooser, seededRandom } from "../loads/key-space.ts";
+import type { Load, Sample } from "../loads/load.ts";
+import { httpRequest } from "../loads/requests.ts";
+import { GOALS } from "../runs/goals.ts";
 import { judge, regressionsOf } from "./asked.ts";
 import { readOutcome } from "./clients.ts";
 import { perSecond, ratio } from "./figures.ts";
-import { GOALS } from "./goals.ts";
-import { keyChooser, seededRandom } from "./key-space.ts";
-import type { Load, Sample } from "./load.ts";
 import { tableText, verdictsText } from "./report.ts";
-import { httpRequest } from "./requests.ts";
 import { merged } from "./results.ts";
 import type { MeasuredRow, MeasuredTable } from "./run.ts";
 import { ownTable } from "./scenarios.ts";

@@ -8,12 +8,12 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as z from "zod";
-import { freePorts } from "./free-ports.ts";
-import { findProgram, Program } from "./program.ts";
-import { writeByRedis } from "./redis-writes.ts";
-import { fillByGateway } from "./requests.ts";
+import { writeByRedis } from "../loads/redis-writes.ts";
+import { fillByGateway } from "../loads/requests.ts";
+import { freePorts } from "../processes/free-ports.ts";
+import { findProgram, Program } from "../processes/program.ts";
+import { until } from "../processes/until.ts";
 import type { System } from "./systems.ts";
-import { until } from "./until.ts";
 
 const START_LIMIT_MS = 20_000;
 const ASK_TIMEOUT_MS = 1_000;

@@ -6,7 +6,7 @@
  */
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
-import { keyName } from "./key-space.ts";
+import { keyName } from "../loads/key-space.ts";
 
 export function runYardstick(port: number): void {
   const stamp = { key: keyName(0), revision: 123_456, createRevision: 12_345, version: 12 };

@@ -4,17 +4,17 @@
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "./bench.ts";
-import { cpuMicrosOf } from "./cpu-time.ts";
-import { spreadOf, spreadText } from "./figures.ts";
-import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./large-cases.ts";
-import { machineLine } from "./machine.ts";
-import { count, path, program, text, UsageError, unknown } from "./options.ts";
-import { startRedis } from "./peers.ts";
-import { outputOf } from "./program.ts";
-import { type Adding, timeWork } from "./queue-work.ts";
-import { encoded, RedisLine } from "./redis-line.ts";
-import { type System, startSystem } from "./systems.ts";
+import { ROOT } from "../../comparison/bench.ts";
+import { spreadOf, spreadText } from "../../comparison/figures.ts";
+import { type Adding, timeWork } from "../../loads/queue-work.ts";
+import { encoded, RedisLine } from "../../loads/redis-line.ts";
+import { count, path, program, text, UsageError, unknown } from "../../options.ts";
+import { cpuMicrosOf } from "../../processes/cpu-time.ts";
+import { machineLine } from "../../processes/machine.ts";
+import { outputOf } from "../../processes/program.ts";
+import { startRedis } from "../../systems/peers.ts";
+import { type System, startSystem } from "../../systems/systems.ts";
+import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./cases.ts";
 
 const PARTS = ["scripts", "growth", "bullmq", "work"];
 const SMALL = 10_000;

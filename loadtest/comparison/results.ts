@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import * as z from "zod";
-import { loadSchema, sampleSchema } from "./load.ts";
+import { loadSchema, sampleSchema } from "../loads/load.ts";
 import type { MeasuredTable } from "./run.ts";
 
 const resultsSchema = z.object({
