@@ -10,6 +10,7 @@ import { amount, count, countOf, list, oneOf, onOff, program } from "../../optio
 import { createCluster } from "../../processes/cluster.ts";
 import { cpuMicrosOf } from "../../processes/cpu-time.ts";
 import { machineLine } from "../../processes/machine.ts";
+import { until } from "../../processes/until.ts";
 import { startEtcd, startRedis } from "../../systems/peers.ts";
 import { type Places, SERVER, type System, systemOf, whyMissing } from "../../systems/systems.ts";
 import { type Connection, PROTOCOLS } from "./connections.ts";
@@ -22,12 +23,15 @@ const VIAS = ["redis", "grpc"] as const;
 const CALLS = ["write", "read"] as const;
 /** etcd refuses a larger request. */
 const ETCD_BYTES_MAX = 1.5 * MIB;
-/** More clients with the largest values would be refused as overloaded. */
-const UNDER_WAY_BYTES_MAX = 128 * MIB;
+/** On a slow machine, more clients with the largest values are refused as overloaded. */
+const UNDER_WAY_BYTES_MAX = 32 * MIB;
+/** A round of the largest values would otherwise end after one. */
+const CALLS_MIN = 4;
 /** Each value begins one byte further in the same random text. */
 const SHIFTS = MIB;
-/** Followers and snapshots end their work for a load after its last reply. */
-const SETTLE_MS = 300;
+const SETTLE_MS = 200;
+/** A system that uses less of a core has ended its work. */
+const IDLE_SHARE = 0.3;
 const START_LIMIT_MS = 60_000;
 
 interface Load {
@@ -53,7 +57,7 @@ export const RUN = program({
     "about twenty minutes.",
   options: {
     kib: list(`the sizes of values (${SIZES_KIB.join()})`, countOf),
-    clients: list(`connections at once (${CLIENTS.join()}); fewer for the largest values`, countOf),
+    clients: list(`connections at once (${CLIENTS.join()}); one for the largest values`, countOf),
     via: list(`the protocols (${VIAS.join()})`, oneOf(VIAS)),
     calls: list(`what is measured (${CALLS.join()})`, oneOf(CALLS)),
     binary: onOff("random bytes instead of text"),
@@ -68,10 +72,11 @@ export const RUN = program({
     for (const valueBytes of kib.map((size) => size * KIB)) {
       const nextValue = valuesOf(valueBytes, given.binary);
       const most = Math.floor(UNDER_WAY_BYTES_MAX / valueBytes);
+      const counts = new Set((given.clients ?? CLIENTS).map((one) => Math.min(one, most)));
       for (const via of vias.filter((one) => one === "redis" || valueBytes <= ETCD_BYTES_MAX)) {
         // etcd keeps every version, so each size starts with new systems.
         await withSystems(via, places, async (systems) => {
-          for (const clients of (given.clients ?? CLIENTS).map((one) => Math.min(one, most))) {
+          for (const clients of counts) {
             for (const call of calls) {
               await compare(
                 systems,
@@ -157,6 +162,16 @@ function lineOf([name = "", ...cells]: readonly string[]): string {
   return `${name.padEnd(12)}${padded.join("")}`.trimEnd();
 }
 
+/** Followers and snapshots end their work for a load after its last reply. */
+async function settle(system: System): Promise<void> {
+  await until({ what: "the system is idle", limitMs: START_LIMIT_MS, everyMs: 0 }, async () => {
+    const beforeMicros = cpuMicrosOf(system.pids()) ?? 0;
+    await sleep(SETTLE_MS);
+    const usedMs = ((cpuMicrosOf(system.pids()) ?? 0) - beforeMicros) / 1_000;
+    return usedMs < IDLE_SHARE * SETTLE_MS || undefined;
+  });
+}
+
 /** Each client has a key of its own, and waits for each reply. */
 async function measure(system: System, load: Load): Promise<Figures> {
   const { via, call, clients, valueBytes, seconds, nextValue } = load;
@@ -166,21 +181,22 @@ async function measure(system: System, load: Load): Promise<Figures> {
     while (connections.length < clients) connections.push(await PROTOCOLS[via](address));
     if (call === "read") {
       for (const [at, one] of connections.entries()) await one.write(`size/${at}`, nextValue());
-      await sleep(SETTLE_MS);
+      await settle(system);
     }
     const beforeMicros = cpuMicrosOf(system.pids());
     const beganMs = performance.now();
+    const endMs = beganMs + seconds * 1_000;
     let mib = 0;
     const repeat = async (connection: Connection, at: number): Promise<void> => {
-      do {
+      for (let done = 0; done < CALLS_MIN || performance.now() < endMs; done += 1) {
         if (call === "read") await connection.read(`size/${at}`, valueBytes);
         else await connection.write(`size/${at}`, nextValue());
         mib += valueBytes / MIB;
-      } while (performance.now() - beganMs < seconds * 1_000);
+      }
     };
     await Promise.all(connections.map(repeat));
     const mibPerSecond = mib / ((performance.now() - beganMs) / 1_000);
-    await sleep(SETTLE_MS);
+    await settle(system);
     const afterMicros = cpuMicrosOf(system.pids());
     const isKnown = beforeMicros !== undefined && afterMicros !== undefined;
     const cpuMsPerMib = isKnown ? (afterMicros - beforeMicros) / 1_000 / mib : undefined;
