@@ -6,7 +6,7 @@
  * A prepared file is a retired segment of the right size with a new name (its old sectors name
  * another segment), or a new one filled with zeros: overwriting allocated blocks is much cheaper to
  * sync than extending a file. Large writes retire several segments at once. If the disk has ample
- * room, some of them wait for their reuse as temporary files, which a start removes unread.
+ * room, they wait for their reuse as temporary files, which a start removes unread.
  *
  * A lack of space here affects no promise: the incomplete file is removed and the work is repeated
  * later. It does not begin at all if the disk has less space than it needs, since that would make
@@ -25,10 +25,11 @@ import { ZEROS } from "./zeros.ts";
 /** Zeros are synced in steps, so that no single flush delays the log's own writes for long. */
 const SYNC_STEP_CHUNKS = 16;
 const RETRY_MS = 1000;
-/** With the retired segment, these hold the longest log between two snapshots of a small state. */
-const SPARES_MAX = 4;
-/** A disk is ample if it has room for so many more segments. */
-const AMPLE_SEGMENTS = 32;
+/** The longest log between two snapshots of a small state. */
+const SPARE_BYTES_MAX = 256 * 1024 * 1024;
+const AMPLE_FREE_BYTES = 8 * SPARE_BYTES_MAX;
+/** A log that needs no segment for so long leaves the space of the spares to snapshots. */
+const SPARES_KEPT_MS = 10_000;
 
 export interface PreparedSegment {
   readonly sequence: number;
@@ -63,6 +64,8 @@ export class SegmentPool {
   readonly #surplus: RetiredSegment[] = [];
   /** Retired segments that are temporary files. */
   readonly #spares: RetiredSegment[] = [];
+  /** Runs while the spares are kept. */
+  #keepsSpares: Timer | undefined;
   readonly #toUnlink: number[] = [];
   /** Is called once nothing is left to unlink. */
   #unlinked: (() => void) | undefined;
@@ -124,16 +127,13 @@ export class SegmentPool {
   /** Finishes the current job and the removals. The prepared file stays for the next start. */
   close(done: () => void): void {
     this.#retry?.cancel();
+    this.#keepsSpares?.cancel();
+    this.#keepsSpares = undefined;
     this.#closed = done;
     this.#work();
   }
 
   #finishClose(done: () => void): void {
-    const spare = this.#spares.pop();
-    if (spare !== undefined) {
-      this.#dropSpare(spare);
-      return;
-    }
     const prepared = this.take();
     if (prepared === undefined) done();
     else prepared.file.close(() => done());
@@ -151,11 +151,13 @@ export class SegmentPool {
     this.#unlinked = undefined;
     unlinked?.();
     const surplus = this.#surplus.shift();
+    const unused = surplus || this.#keepsSpares ? undefined : this.#spares.pop();
     const isPreparing = this.#wantedBytes > 0 && this.#retry === undefined;
-    if (surplus === undefined && this.#closed === undefined && !isPreparing) return;
+    if ((surplus ?? unused ?? this.#closed) === undefined && !isPreparing) return;
     // After a close the pool stays busy, so that no job follows.
     this.#busy = true;
     if (surplus !== undefined) this.#setAside(surplus);
+    else if (unused !== undefined) this.#dropSpare(unused);
     else if (this.#closed !== undefined) this.#finishClose(this.#closed);
     else if (this.#prepared !== undefined) this.#dropPrepared(this.#prepared);
     else this.#prepareNext();
@@ -171,7 +173,19 @@ export class SegmentPool {
     const spare = this.#spares.pop();
     if (spare === undefined) this.#create(this.#wantedBytes);
     else if (spare.segmentBytes !== this.#wantedBytes) this.#dropSpare(spare);
-    else this.#reuse(this.#pathOfSpare(spare), spare.segmentBytes);
+    else {
+      this.#keepSpares();
+      this.#reuse(this.#pathOfSpare(spare), spare.segmentBytes);
+    }
+  }
+
+  #keepSpares(): void {
+    if (this.#closed !== undefined) return;
+    this.#keepsSpares?.cancel();
+    this.#keepsSpares = this.#options.clock.after(SPARES_KEPT_MS, () => {
+      this.#keepsSpares = undefined;
+      this.#work();
+    });
   }
 
   /** Makes the oldest segment a spare, or removes it. */
@@ -180,10 +194,11 @@ export class SegmentPool {
     const path = this.#path(segmentName(segment.sequence));
     const finished = (): void => this.#finished();
     fileSystem.freeBytes(directory, (freeBytes) => {
-      const isAmple =
-        Number.isFinite(freeBytes) && freeBytes >= AMPLE_SEGMENTS * segment.segmentBytes;
-      if (!isAmple || this.#spares.length === SPARES_MAX) this.#unlink(path, finished);
+      const isAmple = Number.isFinite(freeBytes) && freeBytes >= AMPLE_FREE_BYTES;
+      const spareBytes = (this.#spares.length + 1) * segment.segmentBytes;
+      if (!isAmple || spareBytes > SPARE_BYTES_MAX) this.#unlink(path, finished);
       else {
+        this.#keepSpares();
         this.#spares.push(segment);
         fileSystem.rename(path, this.#pathOfSpare(segment), this.#onceDurable(finished));
       }

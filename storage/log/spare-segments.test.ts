@@ -34,11 +34,12 @@ function sparesOf({ fileSystem }: ScriptedRun): number {
 
 test("on an ample disk, the log continues in retired segments without new space", () => {
   const run = compacted(new SimulatedFileSystem());
-  assert.equal(sparesOf(run), 4);
+  const spares = sparesOf(run);
+  assert.ok(spares >= 6, `${spares} spares`);
   run.fileSystem.limitRoom(0);
-  fill(run, 4);
+  fill(run, spares - 1);
   assert.equal(run.storage.isShortOfSpace, false);
-  fill(run, 2);
+  fill(run, 3);
   assert.deepEqual([run.storage.isShortOfSpace, sparesOf(run), run.failures], [true, 0, []]);
 });
 
@@ -46,6 +47,16 @@ test("a disk with little or unknown room gets the space of retired segments back
   for (const roomBytes of [100_000, Number.POSITIVE_INFINITY]) {
     assert.equal(sparesOf(compacted(new SimulatedFileSystem(), roomBytes)), 0);
   }
+});
+
+test("a log that needs no segment for ten seconds gives the space of its spares back", () => {
+  const run = compacted(new SimulatedFileSystem());
+  run.step(() => run.clock.advance(9_000));
+  fill(run, 2);
+  run.step(() => run.clock.advance(9_000));
+  assert.ok(sparesOf(run) > 0);
+  run.step(() => run.clock.advance(1_000));
+  assert.equal(sparesOf(run), 0);
 });
 
 test("a storage that closes leaves no spares", () => {
