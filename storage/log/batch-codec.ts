@@ -13,7 +13,7 @@
  */
 import { assert } from "../../raft/index.ts";
 import { getUint32, getUint64, putUint32, putUint64 } from "../encoding/bytes.ts";
-import { checksum, checksumFactor, checksumWord, multiplyChecksum } from "../encoding/checksum.ts";
+import { checksum, checksumFactor, checksumWord, multiplierBy } from "../encoding/checksum.ts";
 import { MalformedError } from "../errors.ts";
 import {
   gatherPayload,
@@ -29,7 +29,7 @@ import {
 } from "./sector.ts";
 
 export const BATCH_HEADER_BYTES = 40;
-const SECTOR_FACTOR = checksumFactor(SECTOR_BYTES - 4);
+const oneSectorOn = multiplierBy(checksumFactor(SECTOR_BYTES - 4));
 
 export interface BatchHeader {
   readonly previousChain: number;
@@ -78,7 +78,7 @@ export function encodeBatch(
     const sector = { kind, segment, batch: sequence, index, count };
     const sum = sealSector(into, at + index * SECTOR_BYTES, sector);
     // The same as `batchChain`, without a second pass: a sector is its CRC and what that covers.
-    chain = multiplyChecksum(~checksumWord(~chain, sum), SECTOR_FACTOR) ^ sum;
+    chain = oneSectorOn(~checksumWord(~chain, sum)) ^ sum;
   }
   return chain >>> 0;
 }
