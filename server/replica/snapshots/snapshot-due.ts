@@ -86,12 +86,17 @@ export function areLarge({ commands, entryBytes }: Writes): boolean {
   return commands > 0 && entryBytes >= commands * LARGE_COMMAND_BYTES;
 }
 
-/** Large writes fill the history, so each snapshot would write about as much as the log did. */
-function bytesBetweenSnapshots(growth: Growth, policy: SnapshotPolicy): number {
+/** By how much the disk allows the log to be longer under large writes. */
+export function extraLogBytes(growth: Growth, policy: SnapshotPolicy): number {
   const { everyBytes, everyLargeBytes = everyBytes } = policy;
   const { freeDiskBytes = 0, snapshotBytes } = growth;
   const isAmple = freeDiskBytes >= AMPLE_TIMES * (everyLargeBytes + snapshotBytes);
-  return isAmple && areLarge(growth) ? everyLargeBytes : everyBytes;
+  return isAmple ? everyLargeBytes - everyBytes : 0;
+}
+
+/** Large writes fill the history, so each snapshot would write about as much as the log did. */
+function bytesBetweenSnapshots(growth: Growth, policy: SnapshotPolicy): number {
+  return policy.everyBytes + (areLarge(growth) ? extraLogBytes(growth, policy) : 0);
 }
 
 const RULES: readonly Rule[] = [

@@ -141,6 +141,7 @@ test("large writes postpone a snapshot only while the disk is known to have ampl
   for (const [freeBytes, isExpected] of [
     [1e12, false],
     [1e10, true],
+    [Number.POSITIVE_INFINITY, true],
   ] as const) {
     const { fileSystem, snapshotter } = setUp(1e6);
     fileSystem.freeBytes = (_path, done) => done(freeBytes);

@@ -21,7 +21,14 @@ import {
 import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
 import { retention } from "./log-retention.ts";
 import { RetryPause } from "./retry-pause.ts";
-import { areLarge, type Growth, isStarved, replayMs, snapshotReason } from "./snapshot-due.ts";
+import {
+  areLarge,
+  extraLogBytes,
+  type Growth,
+  isStarved,
+  replayMs,
+  snapshotReason,
+} from "./snapshot-due.ts";
 import { WritePace } from "./write-pace.ts";
 
 interface Deps<Result> {
@@ -154,7 +161,10 @@ export class Snapshotter<Result> {
   #measureDisk(): void {
     const { storage, policy } = this.#deps;
     const { commands, bytes: entryBytes } = this.#since.applied;
-    if (policy.everyLargeBytes === undefined || !areLarge({ commands, entryBytes })) return;
+    if (policy.everyLargeBytes === undefined || !areLarge({ commands, entryBytes })) {
+      this.#freeDiskBytes = 0;
+      return;
+    }
     const { bytesWritten } = storage.statistics;
     if (bytesWritten < this.#measuresAtBytes) return;
     this.#measuresAtBytes = bytesWritten + policy.everyBytes / 8;
@@ -345,7 +355,8 @@ export class Snapshotter<Result> {
         : Math.min(policy.retainedEntries, entriesBefore),
       neededFrom: node.neededFrom,
       firstWithin: (bytes) => storage.firstWithin(bytes),
-      heldBytesMax: policy.heldBytesMax,
+      // The snapshot that a follower receives is older by as much as the log is longer.
+      heldBytesMax: policy.heldBytesMax + extraLogBytes(this.#growthOf(this.#since), policy),
     });
     this.#held = isHeld ? { metadata, entriesBefore } : undefined;
     if (isCutShort) {
