@@ -56,7 +56,7 @@ export class Commands {
     return work + Math.floor(this.#state.executor.spentBytes / BYTES_PER_WORK);
   }
 
-  /** `value` replaces that of a put, whose bytes it has. */
+  /** `value` replaces that of a put. */
   apply(data: Uint8Array, entry: CommandEntry, value?: ByteRange): KvResult {
     const decoded = decodeCommand(data);
     const command = value !== undefined && decoded.kind === "put" ? { ...decoded, value } : decoded;

@@ -25,6 +25,7 @@ function logAt(level: number, openStore?: OpenStore): LogWriter {
 const COMMANDS: Readonly<Record<string, (log: LogWriter) => Uint8Array>> = {
   "a put": () => encodePut(PUT),
   "a put with an author": () => withAuthor(encodePut(PUT), 7),
+  "a put with a request id": () => encodePut({ ...PUT, requestId: 7 }),
   "a put in a session": (log) => {
     const session = { id: log.openSession(), sequence: 1, lowestUnanswered: 1 };
     return encodePut({ ...PUT, session });
@@ -57,6 +58,17 @@ test("the parts that a snapshot has replaced do not complete a command", () => {
   for (const part of parts.slice(0, -1)) log.apply(part);
   restoreFrom(log.machine, without);
   assert.equal(log.apply(parts.at(-1) ?? assert.fail()).kind, "malformed");
+});
+
+test("no part of a put without a session allocates room for the whole value", (context) => {
+  const log = logAt(8);
+  const { mock } = context.mock.method(Buffer, "allocUnsafeSlow");
+  for (const part of partsOf(encodePut(PUT), PART_BYTES)) log.apply(part);
+  // The store allocates its own memory in larger chunks.
+  const sizes = mock.calls.map((call) => call.arguments[0]);
+  assert.ok(
+    sizes.length > 0 && sizes.every((size) => size < VALUE.length || size > 2 * VALUE.length),
+  );
 });
 
 test("the last part of a put allocates only its own pieces", (context) => {

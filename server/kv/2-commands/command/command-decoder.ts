@@ -196,15 +196,25 @@ function decodePlain(command: Buffer, kind: number): Command {
   }
 }
 
+export interface ValuePlace {
+  readonly from: number;
+  readonly to: number;
+  /** The put with an empty value. A put in a session has none: its fingerprint needs the value. */
+  readonly without: Buffer | undefined;
+}
+
 /** Returns where a plain put has its value, given the start of the command. It checks nothing. */
-export function valuePlaceOfPut(start: Buffer): { from: number; to: number } | undefined {
+export function valuePlaceOfPut(start: Buffer): ValuePlace | undefined {
   if (start[0] !== COMMAND_VERSION || start[1] !== KIND_PUT) return undefined;
   const [, , , sessionIdBytes = 0, principalBytes = 0] = start;
   const sessionBytes = sessionIdBytes === 0 ? 0 : sessionIdBytes + SESSION_NUMBERS_BYTES;
   const bodyAt = HEADER_BYTES + sessionBytes + principalBytes;
   if (bodyAt + PUT_FIXED_BYTES > start.length) return undefined;
   const from = bodyAt + PUT_FIXED_BYTES + start.readUInt16LE(bodyAt + 10);
-  return { from, to: from + start.readUInt32LE(bodyAt + 12) };
+  const isApart = sessionBytes === 0 && from <= start.length;
+  const without = isApart ? Buffer.from(start.subarray(0, from)) : undefined;
+  without?.writeUInt32LE(0, bodyAt + 12);
+  return { from, to: from + start.readUInt32LE(bodyAt + 12), without };
 }
 
 function decodePut(
