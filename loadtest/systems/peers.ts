@@ -114,6 +114,8 @@ export async function startEtcd(place: string | undefined): Promise<System> {
         name,
         "--data-dir",
         join(directory, name),
+        // Large values would soon fill the default of 2 GiB.
+        `--quota-backend-bytes=${8 * 1024 ** 3}`,
         "--log-level",
         "error",
         "--listen-client-urls",

@@ -54,7 +54,7 @@ export const RUN = program({
   details:
     "Prints MiB a second, the CPU time of all servers for each MiB, and both for this build as a " +
     "multiple of each other system. Redis has one replica, which it does not wait for. Takes " +
-    "about twenty minutes.",
+    "about forty minutes.",
   options: {
     kib: list(`the sizes of values (${SIZES_KIB.join()})`, countOf),
     clients: list(`connections at once (${CLIENTS.join()}); one for the largest values`, countOf),
@@ -62,7 +62,7 @@ export const RUN = program({
     calls: list(`what is measured (${CALLS.join()})`, oneOf(CALLS)),
     binary: onOff("random bytes instead of text"),
     rounds: count("rounds, after one that warms up", 3),
-    seconds: amount("of each system in a round", 2),
+    seconds: amount("of each system in a round; less may miss the snapshots", 5),
     ...PLACE_OPTIONS,
   },
   run: async (given) => {
