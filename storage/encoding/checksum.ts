@@ -85,7 +85,10 @@ export function multiplyChecksum(sum: number, factor: number): number {
 export function multiplierBy(factor: number): (sum: number) => number {
   const tableFor = (shift: number): Int32Array =>
     Int32Array.from({ length: 256 }, (_, byte) => multiplyChecksum(byte << shift, factor));
-  const [first, second, third, fourth] = [tableFor(0), tableFor(8), tableFor(16), tableFor(24)];
+  const first = tableFor(0);
+  const second = tableFor(8);
+  const third = tableFor(16);
+  const fourth = tableFor(24);
   return (sum) =>
     lookUp(first, sum) ^
     lookUp(second, sum >>> 8) ^

@@ -11,7 +11,7 @@
 import { BlockList } from "node:net";
 import * as z from "zod";
 import { isRefusedByFetch, LIMITS } from "../../../clients/contract.ts";
-import { DEFAULT_RAFT_CONFIG, type Member } from "../../../raft/index.ts";
+import type { Member } from "../../../raft/index.ts";
 import { ETCD_LIMITS } from "../../api/etcd/limits.ts";
 import {
   formatHostPort,
@@ -27,12 +27,12 @@ import {
   SLOW_MS,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
-import { scaled } from "../../platform/memory.ts";
 import type { CertificateFiles } from "../../platform/tls/certificate.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
+import type { SnapshotPolicy } from "../../replica/options.ts";
 import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
 import { devSchema } from "../dev/dev-options.ts";
-import { ENGINE_BYTES_MAX, floorShareFor, STATE_BYTES_MAX } from "../memory-share.ts";
+import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";
 import { exposureProblems } from "./exposure.ts";
 import { membershipProblems, ownAddressesOf } from "./membership.ts";
 import {
@@ -66,18 +66,12 @@ import {
   text,
   truth,
 } from "./setting-types.ts";
+import { SNAPSHOT_EVERY_BYTES, snapshotPolicyOf } from "./snapshot-policy.ts";
 import { timingProblems } from "./timing.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
-/** More of them than a log has that is written to: left by one start after another. */
-const SMALL_SEGMENTS_MAX = 32;
-/** Log that is held for followers on their way to the present, beyond its usual tail. */
-const HELD_BYTES_MAX = 256 * MIB;
-const SNAPSHOT_EVERY_BYTES = 64 * MIB;
-/** A start replays so much within a second. With 512 MiB of memory, it is the usual size. */
-const EVERY_LARGE_BYTES = scaled(4 * SNAPSHOT_EVERY_BYTES);
 const CLIENT_PORT_BASE = 8000;
 const PEER_PORT_BASE = 9000;
 /** Above this there is no default port. */
@@ -349,15 +343,7 @@ export interface ServerConfig extends ServerOptions, SecretPlace {
   readonly isKnownToOthers: boolean;
   /** Comes from `token` and the first members, so that clusters do not mix. */
   readonly clusterId: string;
-  readonly snapshots: {
-    readonly everyEntries: number;
-    readonly everyBytes: number;
-    readonly everyLargeBytes: number | undefined;
-    readonly smallSegmentsMax: number;
-    readonly retainedEntries: number;
-    readonly heldBytesMax: number;
-    readonly memoryBytesMax: number;
-  };
+  readonly snapshots: SnapshotPolicy;
   /** Undefined for clients' ports without TLS. */
   readonly certificate: CertificateFiles | undefined;
   /** Settings that have no effect, or not the one that was asked for. */
@@ -456,16 +442,7 @@ function settle(
     own,
     isKnownToOthers: options.cluster !== undefined || !isLoopback(peerListen.host),
     clusterId: options.join?.clusterId ?? clusterIdOf(options.token, members),
-    snapshots: {
-      everyEntries: options.snapshotEveryEntries,
-      everyBytes: options.snapshotEveryBytes,
-      everyLargeBytes:
-        options.snapshotEveryBytes === SNAPSHOT_EVERY_BYTES ? EVERY_LARGE_BYTES : undefined,
-      smallSegmentsMax: SMALL_SEGMENTS_MAX,
-      retainedEntries: options.logTailEntries,
-      heldBytesMax: HELD_BYTES_MAX,
-      memoryBytesMax: DEFAULT_RAFT_CONFIG.tailBytesMax * floorShareFor(options.stateBytesMax),
-    },
+    snapshots: snapshotPolicyOf(options),
     peerEncryption: options.peerEncryption ?? (isLoopback(peerListen.host) ? "off" : "on"),
     certificate: certificateFiles(options),
     valueBytesMax: options.valueBytesMax,

@@ -28,7 +28,7 @@ export interface Target {
   readonly Key: string;
 }
 
-/** The size is chosen once, since Cloudflare R2 only takes equal parts. A part is held in memory. */
+/** Chosen once, since Cloudflare R2 only takes equal parts. A part is held in memory. */
 export function partBytesFor(stateBytes: number): number {
   return Math.max(PART_BYTES_MIN, MIB * Math.ceil((MARGIN * stateBytes) / PARTS_MAX / MIB));
 }
