@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode } from "../testing/talker.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
@@ -59,6 +60,44 @@ test("the arguments that have come are not kept as input, and can be dropped", (
   parser.push(bytes.subarray(40_000));
   assert.deepEqual(parser.next(), { kind: "dropped", count: 50, bytes: 50_000, oversizedBytes: 0 });
   assert.deepEqual(parser.next(), { kind: "command", words: ["PING"], bytes: 4 });
+});
+
+const MIB = 1024 * 1024;
+const LONG_LIMITS = { ...LIMITS, bulkBytesMax: 8 * MIB, commandBytesMax: 16 * MIB };
+const LONG = Buffer.alloc(3 * MIB + 5, "\xff\r\nabcd", "latin1").toString("latin1");
+const WITH_LONG = Buffer.from(encode(["MSET", "a", LONG, "b", LONG]) + encode(["PING"]), "latin1");
+const END_OF_LONG = WITH_LONG.indexOf("\r\n$1\r\nb");
+
+test("Long arguments are the same wherever their ends are cut", () => {
+  for (const cut of [30, END_OF_LONG - 1, END_OF_LONG, END_OF_LONG + 1, END_OF_LONG + 2]) {
+    const parser = new CommandParser(() => LONG_LIMITS);
+    for (const [from, to] of [
+      [0, 29],
+      [29, cut],
+      [cut, cut + 2 * MIB],
+    ]) {
+      parser.push(WITH_LONG.subarray(from, to));
+      assert.equal(parser.next().kind, "more");
+    }
+    parser.push(WITH_LONG.subarray(cut + 2 * MIB));
+    const expected = [["MSET", "a", LONG, "b", LONG], ["PING"]];
+    assert.ok(isDeepStrictEqual(wordsOf([parser.next(), parser.next()]), expected), `at ${cut}`);
+  }
+});
+
+test("A long argument counts as far as it has arrived, and can be dropped midway", () => {
+  for (const cut of [100, 2 * MIB, END_OF_LONG + 1]) {
+    const parser = new CommandParser(() => LONG_LIMITS);
+    parser.push(WITH_LONG.subarray(0, cut));
+    assert.equal(parser.next().kind, "more");
+    assert.ok(Math.abs(parser.unfinishedBytes - cut) < 300, `${parser.unfinishedBytes} of ${cut}`);
+    assert.ok(parser.pendingBytes <= 2, `${parser.pendingBytes} bytes wait to be joined`);
+    parser.drop();
+    parser.push(WITH_LONG.subarray(cut));
+    const bytes = 6 + 2 * LONG.length;
+    assert.deepEqual(parser.next(), { kind: "dropped", count: 5, bytes, oversizedBytes: 0 });
+    assert.deepEqual(wordsOf([parser.next()]), [["PING"]]);
+  }
 });
 
 test("lines typed by hand are commands, too", () => {

@@ -47,6 +47,9 @@ interface Unfinished {
   /** The rest of an argument that is dropped. */
   skippedBytes: number;
   oversizedBytes: number;
+  /** The beginning of a long argument, and the number of its bytes that are still to come. */
+  begun: ByteString;
+  missingBytes: number;
 }
 
 /** As in Redis, a higher count or length breaks the protocol. */
@@ -55,6 +58,11 @@ const LENGTH_MAX = 512 * 1024 * 1024;
 const MORE: Parsed = { kind: "more" };
 const FOREIGN: Parsed = { kind: "foreign" };
 
+/**
+ * A longer argument becomes text in parts of this size while it arrives. Joining its chunks first
+ * would be one more copy, which holds the event loop. Node.js keeps such parts outside the heap.
+ */
+const TEXT_PART_BYTES = 1024 * 1024;
 const INLINE_BYTES_MAX = 64 * 1024;
 const ARGUMENT_BYTES = 96;
 const LENGTH_DIGITS_MAX = 12;
@@ -100,14 +108,18 @@ export class CommandParser {
 
   /** About how much memory the arguments of an unfinished command use. */
   get unfinishedBytes(): number {
-    const { words, bytes = 0 } = this.#unfinished ?? {};
-    return words === undefined ? 0 : memoryOf(words.length, bytes) + this.#bytes;
+    const { words, bytes = 0, missingBytes = 0 } = this.#unfinished ?? {};
+    return words === undefined ? 0 : memoryOf(words.length, bytes - missingBytes) + this.#bytes;
   }
 
   /** Forgets the unfinished command, and will not keep the rest of it. */
   drop(): void {
-    if (this.#unfinished === undefined) return;
-    this.#unfinished.words = undefined;
+    const command = this.#unfinished;
+    if (command === undefined) return;
+    if (command.missingBytes > 0) command.skippedBytes = command.missingBytes + 2;
+    command.words = undefined;
+    command.begun = "";
+    command.missingBytes = 0;
     this.#needed = 1;
   }
 
@@ -139,7 +151,16 @@ export class CommandParser {
       const count = this.#length(buffer, COUNT_MAX, "multibulk");
       if (typeof count !== "number") return count;
       const words = count > limits.argumentsMax ? undefined : [];
-      command = { words, count, left: count, bytes: 0, skippedBytes: 0, oversizedBytes: 0 };
+      command = {
+        words,
+        count,
+        left: count,
+        bytes: 0,
+        skippedBytes: 0,
+        oversizedBytes: 0,
+        begun: "",
+        missingBytes: 0,
+      };
     }
     const interruption = this.#arguments(buffer, command, limits);
     this.#unfinished = interruption === undefined ? undefined : command;
@@ -159,6 +180,7 @@ export class CommandParser {
         command.skippedBytes -= skipped;
         if (command.skippedBytes > 0) return MORE;
       }
+      if (command.missingBytes > 0 && !this.#continueLong(buffer, command)) return MORE;
       if (command.left === 0) return undefined;
       const from = this.#at;
       const first = buffer[from];
@@ -173,6 +195,7 @@ export class CommandParser {
       if (command.bytes + length > limits.commandBytesMax) command.words = undefined;
       const end = this.#at + length;
       if (command.words === undefined) command.skippedBytes = length + 2;
+      else if (length > 2 * TEXT_PART_BYTES) command.missingBytes = length;
       else if (end + 2 > buffer.length) {
         this.#at = from;
         return this.#wait(end + 2);
@@ -184,6 +207,22 @@ export class CommandParser {
       command.left -= 1;
       progressed();
     }
+  }
+
+  /** Takes what has arrived of a long argument. Returns whether the argument is complete. */
+  #continueLong(buffer: Buffer, command: Unfinished): boolean {
+    const available = buffer.length - this.#at;
+    const isComplete = available >= command.missingBytes + 2;
+    // The last byte stays missing until the end of its line has arrived.
+    const taken = isComplete ? command.missingBytes : Math.min(available, command.missingBytes - 1);
+    command.begun += buffer.toString("latin1", this.#at, this.#at + taken);
+    command.missingBytes -= taken;
+    this.#at += isComplete ? taken + 2 : taken;
+    if (isComplete) {
+      command.words?.push(command.begun);
+      command.begun = "";
+    } else this.#needed = Math.min(command.missingBytes + 2, TEXT_PART_BYTES);
+    return isComplete;
   }
 
   /** Parses the number of `*N` or `$N`, and moves to the position after its line. */
