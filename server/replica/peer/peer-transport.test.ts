@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createServer as createHttpServer } from "node:http";
 import { afterEach, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import type { Envelope } from "../../../raft/index.ts";
 import { answerToCall } from "../../kv/index.ts";
 import { Dial, type DialOutcome } from "./outbound/dial.ts";
@@ -14,6 +15,7 @@ import {
   envelope,
   LoopbackNode,
   memberAt,
+  mixedForwards,
   SECRET,
 } from "./testing/loopback.ts";
 import type { Caller } from "./transport.ts";
@@ -147,6 +149,14 @@ test("a forwarded write and its answer arrive once", TIMEOUT, async () => {
   await first.untilMessages(1);
   assert.deepEqual(first.messages, [results]);
   assert.equal(second.messages.length, 1);
+});
+
+test("Long forwarded commands arrive whole, in order with short ones", TIMEOUT, async () => {
+  const [first, second] = await pair();
+  const forwards = mixedForwards();
+  for (const forward of forwards) assert.equal(first.transport.forward(forward), true);
+  await second.untilMessages(forwards.length);
+  assert.ok(isDeepStrictEqual(second.messages, forwards));
 });
 
 test("without a link nothing is forwarded and envelopes are dropped", TIMEOUT, async () => {

@@ -8,7 +8,7 @@
  */
 
 import { assert, type Envelope } from "../../../../raft/index.ts";
-import { ByteReader, type ByteWriter } from "../../../../storage/index.ts";
+import { ByteReader, ByteWriter } from "../../../../storage/index.ts";
 import {
   FRAME_BYTES_MAX,
   GATHERED_BYTES_MAX,
@@ -34,6 +34,31 @@ export function encodeMessage(writer: ByteWriter, message: Forward | ReplicaMess
   const start = beginFrame(writer, code);
   write(writer, message);
   return endFrame(writer, start, "requests" in message ? LONG_FRAME_BYTES_MAX : undefined);
+}
+
+/** Leaves out the bytes of one field, and notes where they belong. */
+class GapWriter extends ByteWriter {
+  gap: { readonly at: number; readonly bytes: Uint8Array } | undefined;
+
+  override raw(bytes: Uint8Array): void {
+    assert(this.gap === undefined, "the message has one field of bytes");
+    this.gap = { at: this.length, bytes };
+  }
+}
+
+/**
+ * Returns the frame of a forward with one command in three parts, of which the second is that
+ * command itself. Returns undefined if the message is too large for a frame.
+ */
+export function encodeAroundCommand(message: Forward): readonly Uint8Array[] | undefined {
+  const writer = new GapWriter();
+  encodeMessage(writer, message);
+  assert(writer.gap !== undefined, "the message has a command");
+  const { at, bytes } = writer.gap;
+  const around = writer.take();
+  if (around.length + bytes.length > LONG_FRAME_BYTES_MAX) return undefined;
+  writer.patchU32(0, around.readUInt32LE(0) + bytes.length);
+  return [around.subarray(0, at), bytes, around.subarray(at)];
 }
 
 /**

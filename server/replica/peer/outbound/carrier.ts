@@ -17,6 +17,8 @@ export interface Carrier {
    * once.
    */
   send(bytes: Buffer): boolean;
+  /** Sends parts that together are whole frames. They have no prefix, and must never change. */
+  sendParts(parts: readonly Uint8Array[]): void;
   /** Whether a keep-alive is not answered yet. */
   readonly isAwaiting: boolean;
   /** Whether it was not answered at the previous tick, either. */

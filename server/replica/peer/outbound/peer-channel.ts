@@ -17,7 +17,6 @@
  */
 
 import type { Clock, Envelope, Member, Random, Timer } from "../../../../raft/index.ts";
-import { ByteWriter } from "../../../../storage/index.ts";
 import { GATHERED_BYTES_MAX } from "../../../platform/limits.ts";
 import { encodeEnvelope, encodeMessage, encodeResultsFrame } from "../encoding/peer-codec.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "../peer-message.ts";
@@ -26,6 +25,7 @@ import type { PeerInfo } from "../transport.ts";
 import { CARRIER_PREFIX_BYTES, type Carrier } from "./carrier.ts";
 import { Dial, type DialOutcome } from "./dial.ts";
 import type { CallRefusal, PeerCaller } from "./member-calls.ts";
+import { Outbox } from "./outbox.ts";
 import { PostCarrier } from "./post-carrier.ts";
 import { StreamCarrier } from "./stream-carrier.ts";
 
@@ -39,8 +39,6 @@ const FAILURES_BEFORE_POST = 3;
  * trips that a new connection needs, also to a distant peer.
  */
 const PATIENCE_HEARTBEATS_MAX = 16;
-/** The initial size of the outbox, which grows if necessary. */
-const OUTBOX_BYTES = 16 * 1024;
 const NO_FRAMES = Buffer.alloc(CARRIER_PREFIX_BYTES);
 
 export interface ChannelContext {
@@ -67,7 +65,7 @@ export class PeerChannel {
   readonly #context: ChannelContext;
   readonly #events: ChannelEvents;
   readonly #name: ChannelName;
-  readonly #outbox = new ByteWriter(CARRIER_PREFIX_BYTES, OUTBOX_BYTES);
+  readonly #outbox = new Outbox();
   /** Answers that are not in the outbox yet, each from its result `next` on. */
   #results: { readonly message: ForwardResults; next: number }[] = [];
   #wasResultLarge = false;
@@ -121,11 +119,11 @@ export class PeerChannel {
    * connection or no space.
    */
   send(envelope: Envelope): boolean {
-    return this.#hasRoom() && this.#filled(encodeEnvelope(this.#outbox, envelope));
+    return this.#hasRoom() && this.#filled(encodeEnvelope(this.#outbox.writer, envelope));
   }
 
   forward(message: Forward): boolean {
-    return this.#hasRoom() && this.#filled(encodeMessage(this.#outbox, message));
+    return this.#hasRoom() && this.#filled(this.#outbox.addForward(message));
   }
 
   forwardResults(message: ForwardResults): boolean {
@@ -136,15 +134,13 @@ export class PeerChannel {
   }
 
   tell(message: ReplicaMessage): boolean {
-    return this.#hasRoom() && this.#filled(encodeMessage(this.#outbox, message));
+    return this.#hasRoom() && this.#filled(encodeMessage(this.#outbox.writer, message));
   }
 
   flush(): void {
     this.#isScheduled = false;
     const carrier = this.#carrier;
-    if (carrier?.isReady !== true || this.#outbox.isEmpty) return;
-    if (carrier.send(this.#outbox.take())) this.#outbox.reuse();
-    else this.#outbox.renew();
+    if (carrier?.isReady === true) this.#outbox.sendWith(carrier);
   }
 
   prepare(): void {
@@ -208,7 +204,7 @@ export class PeerChannel {
   #encodeResults(): void {
     for (let first = this.#results[0]; first && this.#hasRoom(); first = this.#results[0]) {
       const { length } = this.#outbox;
-      first.next = encodeResultsFrame(this.#outbox, first.message, first.next);
+      first.next = encodeResultsFrame(this.#outbox.writer, first.message, first.next);
       this.#wasResultLarge = this.#outbox.length - length > GATHERED_BYTES_MAX;
       if (first.next === first.message.results.length) this.#results.shift();
       this.#filled(true);
@@ -317,7 +313,7 @@ export class PeerChannel {
   /** Drops the messages that waited for this connection. */
   #lost(reason: string): void {
     this.#carrier = undefined;
-    this.#outbox.reuse();
+    this.#outbox.clear();
     this.#results = [];
     this.#events.down(reason);
   }

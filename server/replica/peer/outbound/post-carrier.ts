@@ -49,24 +49,27 @@ export class PostCarrier implements Carrier {
   }
 
   send(bytes: Buffer): boolean {
-    const frames = bytes.subarray(CARRIER_PREFIX_BYTES);
+    this.sendParts([bytes.subarray(CARRIER_PREFIX_BYTES)]);
+    return false;
+  }
+
+  sendParts(parts: readonly Uint8Array[]): void {
     this.#isReady = false;
-    this.#inFlightBytes = frames.length;
+    this.#inFlightBytes = parts.reduce((sum, { length }) => sum + length, 0);
     this.#inFlightTicks = 0;
     const call: MemberCall = {
       method: "POST",
       path: MESSAGES_PATH,
       headers: {
-        "content-length": String(frames.length + BODY_TAG_BYTES),
+        "content-length": String(this.#inFlightBytes + BODY_TAG_BYTES),
         "content-type": "application/octet-stream",
       },
     };
     const opened = (body: OutgoingBody): void => {
-      body.write(frames);
+      for (const part of parts) body.write(part);
       body.end();
     };
     this.#conversation?.call(call, opened, (outcome) => this.#onOutcome(outcome));
-    return false;
   }
 
   ask(): void {}

@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { createServer, request, type Server } from "node:http";
 import { connect } from "node:net";
 import { afterEach, test } from "node:test";
-import { commandEntry, envelope, LoopbackNode, memberAt } from "../testing/loopback.ts";
+import { isDeepStrictEqual } from "node:util";
+import {
+  commandEntry,
+  envelope,
+  LoopbackNode,
+  memberAt,
+  mixedForwards,
+} from "../testing/loopback.ts";
 
 const TIMEOUT = { timeout: 20_000 };
 const open: { close(): Promise<void> }[] = [];
@@ -108,6 +115,19 @@ test("where upgrades are refused POSTs carry the messages, in order", TIMEOUT, a
   });
   assert.deepEqual(seen, indexes);
   assert.ok(proxy.posts < 40, `${proxy.posts} POSTs: what gathers while one is away goes together`);
+});
+
+test("POSTs carry long forwarded commands, in order with short ones", TIMEOUT, async () => {
+  const first = await single(1);
+  const second = await single(2);
+  const proxy = await UpgradelessProxy.to(second.port);
+  open.push(proxy);
+  first.transport.setMembers([first.member, memberAt(2, proxy.port)]);
+  await first.untilUp(2);
+  const forwards = mixedForwards();
+  for (const forward of forwards) assert.equal(first.transport.forward(forward), true);
+  await second.untilMessages(forwards.length);
+  assert.ok(isDeepStrictEqual(second.messages, forwards));
 });
 
 test("an upgrade that succeeds again takes over", TIMEOUT, async () => {

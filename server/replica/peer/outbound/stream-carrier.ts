@@ -74,8 +74,15 @@ export class StreamCarrier implements Carrier {
     this.#isUsed = true;
     const frames = bytes.subarray(CARRIER_PREFIX_BYTES);
     if (frames.length <= RECORD_BYTES_MAX) this.#write(bytes);
-    else for (const part of this.#sealer.sealAll(frames)) this.#stream.write(part);
+    else this.sendParts([frames]);
     return this.#stream.queuedBytes === 0;
+  }
+
+  sendParts(parts: readonly Uint8Array[]): void {
+    this.#isUsed = true;
+    for (const part of parts) {
+      for (const sealed of this.#sealer.sealAll(part)) this.#stream.write(sealed);
+    }
   }
 
   prepare(): void {

@@ -62,8 +62,8 @@ export class RecordSealer {
   }
 
   /** Returns as many records as the contents need, each as its prefix and a view of them. */
-  sealAll(contents: Buffer): readonly Buffer[] {
-    const parts: Buffer[] = [];
+  sealAll(contents: Uint8Array): readonly Uint8Array[] {
+    const parts: Uint8Array[] = [];
     for (let start = 0; start < contents.length; start += RECORD_BYTES_MAX) {
       const piece = contents.subarray(start, start + RECORD_BYTES_MAX);
       const prefix = Buffer.allocUnsafe(RECORD_PREFIX_BYTES);
@@ -114,7 +114,7 @@ class RecordTags {
     this.#key = key;
   }
 
-  next(contents: Buffer): Buffer {
+  next(contents: Uint8Array): Buffer {
     const mac = this.#prepared.pop() ?? new Mac(this.#key, this.#count);
     this.#count += 1;
     return mac.add(contents).finish();

@@ -7,7 +7,7 @@ import { SeededRandom } from "../../../../raft/index.ts";
 import { encodeEntry, type ReceivedSnapshot } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import { HttpNetwork } from "../http-network.ts";
-import type { PeerMessage } from "../peer-message.ts";
+import type { Forward, PeerMessage } from "../peer-message.ts";
 import { PeerTransport, type TransportNotice } from "../peer-transport.ts";
 import type { PeerEncryption } from "../security/encryption.ts";
 import type { Membership } from "../security/handshake.ts";
@@ -201,6 +201,15 @@ export function envelope(from: number, to: number, message: Message, term = 7): 
 }
 
 /** Returns a command entry with `byteLength` bytes of data, encoded as before it is sent. */
+/** Forwards of short commands, with two long ones among them. */
+export function mixedForwards(): readonly Forward[] {
+  return [9, 1_500_000, 9, 1_100_000, 9].map((length, at) => ({
+    kind: "logged-forward",
+    ...{ from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence: at + 1, fence: at },
+    requests: [{ id: at + 1, command: Buffer.alloc(length, `command ${at}`) }],
+  }));
+}
+
 export function commandEntry(index: number, byteLength: number): Entry {
   const data = new Uint8Array(byteLength).fill(index % 256);
   const entry: Entry = { type: "command", group: 0, term: 7, index, time: 1_000 + index, data };
