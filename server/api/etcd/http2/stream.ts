@@ -195,7 +195,11 @@ export class Stream {
   #sendData(data: Buffer): void {
     this.#moreWindow -= data.length;
     this.#carrier.sendWindow -= data.length;
-    this.#carrier.send(frame(TYPES.data, FLAGS.none, this.id, data));
+    // The connection joins its output anyway, so the frame needs no buffer of its own.
+    const head = Buffer.allocUnsafe(HEAD_BYTES);
+    writeHead(head, 0, { type: TYPES.data, flags: FLAGS.none, stream: this.id }, data.length);
+    this.#carrier.send(head);
+    this.#carrier.send(data);
   }
 
   /** Ends the answer behind everything written. `trailers` may be empty. */
