@@ -58,10 +58,8 @@ export class SegmentPool {
   /** The size of the segment to prepare; 0 if none is needed. */
   #wantedBytes = 0;
   #prepared: PreparedSegment | undefined;
-  /** The newest removed segment, kept for reuse. */
-  #retired: RetiredSegment | undefined;
-  /** Segments that were retired before it, and are not renamed or removed yet. */
-  readonly #surplus: RetiredSegment[] = [];
+  /** Retired segments under their old names, oldest first. One is kept for reuse on any disk. */
+  readonly #retired: RetiredSegment[] = [];
   /** Retired segments that are temporary files. */
   readonly #spares: RetiredSegment[] = [];
   /** Runs while the spares are kept. */
@@ -102,15 +100,9 @@ export class SegmentPool {
     return prepared;
   }
 
-  /**
-   * Takes segments that were removed from the log, oldest first. The newest is kept for the next
-   * segment.
-   */
+  /** Takes segments that were removed from the log, oldest first. */
   retire(segments: readonly RetiredSegment[]): void {
-    for (const segment of segments) {
-      if (this.#retired !== undefined) this.#surplus.push(this.#retired);
-      this.#retired = segment;
-    }
+    this.#retired.push(...segments);
     this.#work();
   }
 
@@ -150,9 +142,11 @@ export class SegmentPool {
     const unlinked = this.#unlinked;
     this.#unlinked = undefined;
     unlinked?.();
-    const surplus = this.#surplus.shift();
-    const unused = surplus || this.#keepsSpares ? undefined : this.#spares.pop();
     const isPreparing = this.#wantedBytes > 0 && this.#retry === undefined;
+    // Writes may wait for the next segment, so its reuse comes before the syncs of all others.
+    const isReusing = isPreparing && this.#closed === undefined && this.#fitsOldest;
+    const surplus = this.#retired.length > 1 && !isReusing ? this.#retired.shift() : undefined;
+    const unused = surplus || this.#keepsSpares ? undefined : this.#spares.pop();
     if ((surplus ?? unused ?? this.#closed) === undefined && !isPreparing) return;
     // After a close the pool stays busy, so that no job follows.
     this.#busy = true;
@@ -163,10 +157,13 @@ export class SegmentPool {
     else this.#prepareNext();
   }
 
+  get #fitsOldest(): boolean {
+    return this.#retired[0]?.segmentBytes === this.#wantedBytes;
+  }
+
   #prepareNext(): void {
-    const retired = this.#retired;
-    if (retired?.segmentBytes === this.#wantedBytes) {
-      this.#retired = undefined;
+    const retired = this.#fitsOldest ? this.#retired.shift() : undefined;
+    if (retired !== undefined) {
       this.#reuse(this.#path(segmentName(retired.sequence)), retired.segmentBytes);
       return;
     }

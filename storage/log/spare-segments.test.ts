@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
 import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";
 import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
+import { SegmentPool } from "./segment-pool.ts";
 
 /** Each entry fills a segment. */
 function fill(run: ScriptedRun, count: number): void {
@@ -41,6 +42,29 @@ test("on an ample disk, the log continues in retired segments without new space"
   assert.equal(run.storage.isShortOfSpace, false);
   fill(run, 3);
   assert.deepEqual([run.storage.isShortOfSpace, sparesOf(run), run.failures], [true, 0, []]);
+});
+
+test("The next segment is ready before most other retired segments are set aside", () => {
+  const fileSystem = new SimulatedFileSystem();
+  const run = filled(fileSystem);
+  run.step(() => run.close());
+  let sparesWhenReady: number | undefined;
+  const pool = new SegmentPool(
+    {
+      ...run.options,
+      onReport: () => {},
+      onChange: () => {
+        sparesWhenReady = sparesOf(run);
+      },
+    },
+    100,
+  );
+  const segmentBytes = 16 * 1024;
+  run.step(() => {
+    pool.retire([2, 3, 4, 5, 6, 7, 8].map((sequence) => ({ sequence, segmentBytes })));
+    pool.prepare(segmentBytes);
+  });
+  assert.deepEqual([sparesWhenReady, sparesOf(run), run.failures], [1, 5, []]);
 });
 
 test("a disk with little or unknown room gets the space of retired segments back", () => {
