@@ -103,6 +103,12 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     "a long log",
   ],
   ["255 MiB of large writes on an ample disk", AMPLE, undefined],
+  ["many of them", { ...AMPLE, commands: 20_000 }, undefined],
+  [
+    "many of them on a smaller disk",
+    { ...AMPLE, commands: 20_000, freeDiskBytes: MIB },
+    "many entries",
+  ],
   ["256 MiB of them", { ...AMPLE, entryBytes: 256 * MIB }, "many bytes"],
   ["255 MiB on a smaller disk", { ...AMPLE, freeDiskBytes: 2_800 * MIB }, "many bytes"],
   [

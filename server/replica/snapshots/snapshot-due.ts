@@ -95,19 +95,21 @@ export function extraLogBytes(growth: Growth, policy: SnapshotPolicy): number {
 }
 
 /** Large writes fill the history, so each snapshot would write about as much as the log did. */
-function bytesBetweenSnapshots(growth: Growth, policy: SnapshotPolicy): number {
-  return policy.everyBytes + (areLarge(growth) ? extraLogBytes(growth, policy) : 0);
+function bytesForLargeWrites(growth: Growth, policy: SnapshotPolicy): number {
+  return areLarge(growth) ? extraLogBytes(growth, policy) : 0;
 }
 
 const RULES: readonly Rule[] = [
   {
     reason: "many entries",
-    isTriggered: ({ commands }, { everyEntries }) => commands >= everyEntries,
+    isTriggered: (growth, policy) =>
+      growth.commands >= policy.everyEntries && bytesForLargeWrites(growth, policy) === 0,
     isWorthIt: ({ entryBytes, snapshotBytes }) => entryBytes >= 2 * snapshotBytes,
   },
   {
     reason: "many bytes",
-    isTriggered: (growth, policy) => growth.entryBytes >= bytesBetweenSnapshots(growth, policy),
+    isTriggered: (growth, policy) =>
+      growth.entryBytes >= policy.everyBytes + bytesForLargeWrites(growth, policy),
     isWorthIt: ({ entryBytes, snapshotBytes }) => entryBytes >= 0.5 * snapshotBytes,
   },
   {
