@@ -147,6 +147,16 @@ test("a ping that measures long answers is acknowledged without a wait", async (
   assert.deepEqual(peer.heard(), []);
 });
 
+test("An acknowledgement that becomes due within a frame follows that frame", async () => {
+  for (let shortBy = 1; shortBy <= 100; shortBy += 1) {
+    const peer = await connected();
+    await peer.say(MEASURING, frame(TYPES.headers, END, 1, HEADERS));
+    for (const length of [FEW_BYTES - shortBy, 100]) peer.streams[0]?.write(Buffer.alloc(length));
+    await peer.say();
+    assert.deepEqual(peer.heard().toSorted(), ["0/1", "0/1", "6/0"], `short by ${shortBy}`);
+  }
+});
+
 test("a client that resets its calls cannot have more of them in progress", async () => {
   const peer = await connected();
   for (let id = 1; id <= 99; id += 2) {

@@ -380,12 +380,14 @@ export class Http2Connection implements Carrier {
   // ---- To the client ----------------------------------------------------------------------------
 
   /** Everything of one turn is written together. */
-  send(bytes: Buffer): void {
+  send(bytes: Buffer, rest?: Buffer): void {
     if (this.#isOver) return;
+    if (this.#output.length === 0) queueMicrotask(this.#write);
     this.#output.push(bytes);
-    this.#outputBytes += bytes.length;
-    if (this.#output.length === 1) queueMicrotask(this.#write);
-    this.#pings.sent(bytes.length);
+    if (rest !== undefined) this.#output.push(rest);
+    const length = bytes.length + (rest?.length ?? 0);
+    this.#outputBytes += length;
+    this.#pings.sent(length);
   }
 
   headerBlock(block: Buffer): Buffer {

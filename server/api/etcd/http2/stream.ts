@@ -35,7 +35,8 @@ export interface Carrier {
   /** What each stream may send at first. The client can change it for all of them. */
   readonly streamWindow: number;
   readonly payloadBytesMax: number;
-  send(bytes: Buffer): void;
+  /** `rest` follows `bytes` directly, as the payload of a frame must follow its head. */
+  send(bytes: Buffer, rest?: Buffer): void;
   /** Returns the block as it must be sent, which must happen at once. */
   headerBlock(block: Buffer): Buffer;
   /** The memory for what waits has grown by so many bytes, or shrunk. */
@@ -198,8 +199,7 @@ export class Stream {
     // The connection joins its output anyway, so the frame needs no buffer of its own.
     const head = Buffer.allocUnsafe(HEAD_BYTES);
     writeHead(head, 0, { type: TYPES.data, flags: FLAGS.none, stream: this.id }, data.length);
-    this.#carrier.send(head);
-    this.#carrier.send(data);
+    this.#carrier.send(head, data);
   }
 
   /** Ends the answer behind everything written. `trailers` may be empty. */

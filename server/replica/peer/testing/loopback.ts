@@ -200,7 +200,6 @@ export function envelope(from: number, to: number, message: Message, term = 7): 
   return { group: 0, from, to, term, isRecovering: false, message };
 }
 
-/** Returns a command entry with `byteLength` bytes of data, encoded as before it is sent. */
 /** Forwards of short commands, with two long ones among them. */
 export function mixedForwards(): readonly Forward[] {
   return [9, 1_500_000, 9, 1_100_000, 9].map((length, at) => ({
@@ -210,6 +209,7 @@ export function mixedForwards(): readonly Forward[] {
   }));
 }
 
+/** Returns a command entry with `byteLength` bytes of data, encoded as before it is sent. */
 export function commandEntry(index: number, byteLength: number): Entry {
   const data = new Uint8Array(byteLength).fill(index % 256);
   const entry: Entry = { type: "command", group: 0, term: 7, index, time: 1_000 + index, data };
