@@ -133,8 +133,10 @@ async function startBuild(script: string): Promise<System> {
 async function compare(systems: Systems, load: Load, rounds: number): Promise<void> {
   const rows = [...systems].map(([name, system]) => ({ name, system, all: [] as Figures[] }));
   for (let round = 0; round <= rounds; round += 1) {
-    for (const { system, all } of rows) {
-      const figures = await measure(system, load);
+    for (const { name, system, all } of rows) {
+      const figures = await measure(system, load).catch((cause: unknown) => {
+        throw new Error(`a call to ${name} failed`, { cause });
+      });
       if (round > 0) all.push(figures);
     }
   }
