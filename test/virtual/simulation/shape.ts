@@ -47,7 +47,7 @@ export interface Shape {
   readonly pipedKeys: number;
   /** Whether most keys of the clients are long, and share their first 15,000 bytes. */
   readonly hasLongKeys?: boolean;
-  /** Whether clients grow some values beyond 64 KiB, and edit them. */
+  /** Whether clients grow some values beyond 64 KiB and edit them, on disks with ample room. */
   readonly hasLargeValues?: boolean;
   /** Whether nodes with the store in memory save an image of it at each stop, and in pauses. */
   readonly hasImages?: boolean;

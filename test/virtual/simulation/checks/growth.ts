@@ -179,7 +179,10 @@ function tooManyFiles({ shape }: Cluster, process: Process, names: readonly stri
   if (segments > segmentsMax) return `${segments} segments with ${entries} entries`;
   const files = names.filter(isSegment).length;
   if (files > segments + SPARE_SEGMENTS) return `${files} files of ${segments} segments`;
-  const temporary = names.find(isTemporary);
+  // On an ample disk, retired segments wait for their reuse as temporary files.
+  const isSpare = (name: string): boolean =>
+    shape.hasLargeValues === true && isSegment(name.replace(/\.tmp$/u, ""));
+  const temporary = names.find((name) => isTemporary(name) && !isSpare(name));
   return temporary === undefined ? undefined : `the temporary file ${temporary}`;
 }
 

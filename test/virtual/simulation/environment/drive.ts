@@ -31,6 +31,8 @@ export class Drive {
   hungUntilMs = 0;
   /** Whether files can neither be created nor grow. */
   isFull = false;
+  /** Whether the drive reports much free space unless it is full. Otherwise that is unknown. */
+  isAmple = false;
   /** The data that survives if the process dies during a call. */
   deathKeeps: CrashKeeps = "everything";
   /** The number of calls that were refused for lack of space. */

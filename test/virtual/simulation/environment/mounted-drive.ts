@@ -10,6 +10,8 @@ import { promised } from "../checks/violation.ts";
 import type { Drive } from "./drive.ts";
 import type { SimulatedClock } from "./simulated-clock.ts";
 
+const AMPLE_BYTES = 1e12;
+
 /** Ends the process that made the call. */
 export class ProcessDied extends Error {
   override readonly name = "ProcessDied";
@@ -76,7 +78,8 @@ export class MountedDrive extends DiskFileSystem {
   }
 
   override freeBytes(_path: string, done: (bytes: number) => void): void {
-    const bytes = this.#drive.isFull ? 0 : Number.POSITIVE_INFINITY;
+    const { isFull, isAmple } = this.#drive;
+    const bytes = isFull ? 0 : isAmple ? AMPLE_BYTES : Number.POSITIVE_INFINITY;
     this.#clock.soon(() => done(bytes));
   }
 

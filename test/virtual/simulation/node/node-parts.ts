@@ -57,6 +57,7 @@ export interface NodeSettings {
   readonly promotesLearners: boolean;
   readonly storage: Pick<StorageOptions, "segmentBytes" | "batchBytesMax">;
   readonly diskMsMax: number;
+  readonly hasAmpleDisk?: boolean;
 }
 
 /** The objects that exist as long as a process. */

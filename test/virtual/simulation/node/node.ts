@@ -130,6 +130,7 @@ export class SimulatedNode {
     this.#onEnd = onEnd;
     this.#originMs = random.below(1_000_000);
     this.drive = new Drive(around.scheduler, random, settings.diskMsMax);
+    this.drive.isAmple = settings.hasAmpleDisk === true;
     this.faults = new DiskFaults(this, random, around.trace);
     this.durable = new DurableLog(id);
     this.#watch = new NodeWatch(id, settings, around, this.durable, () => this.#raft);
