@@ -52,6 +52,7 @@ test("The next segment is ready before most other retired segments are set aside
   const pool = new SegmentPool(
     {
       ...run.options,
+      onFailure: (error) => assert.fail(error),
       onReport: () => {},
       onChange: () => {
         sparesWhenReady = sparesOf(run);
@@ -64,7 +65,7 @@ test("The next segment is ready before most other retired segments are set aside
     pool.retire([2, 3, 4, 5, 6, 7, 8].map((sequence) => ({ sequence, segmentBytes })));
     pool.prepare(segmentBytes);
   });
-  assert.deepEqual([sparesWhenReady, sparesOf(run), run.failures], [1, 5, []]);
+  assert.deepEqual([sparesWhenReady, sparesOf(run)], [1, 5]);
 });
 
 test("a disk with little or unknown room gets the space of retired segments back", () => {
