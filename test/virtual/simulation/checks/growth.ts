@@ -81,7 +81,7 @@ function growsAnyTime(cluster: Cluster, { process, drive }: SimulatedNode): stri
   if (snapshots > SNAPSHOTS_MAX) return `${snapshots} snapshots`;
   // Each transfer that waits for a hanging disk keeps its file until the disk continues.
   if (drive.hungUntilMs + LOOK_MS > cluster.scheduler.nowMs) return undefined;
-  const temporaries = names.filter(isTemporary).length;
+  const temporaries = temporariesOf(cluster.shape, names).length;
   return temporaries > TEMPORARIES_MAX ? `${temporaries} temporary files` : undefined;
 }
 
@@ -179,10 +179,7 @@ function tooManyFiles({ shape }: Cluster, process: Process, names: readonly stri
   if (segments > segmentsMax) return `${segments} segments with ${entries} entries`;
   const files = names.filter(isSegment).length;
   if (files > segments + SPARE_SEGMENTS) return `${files} files of ${segments} segments`;
-  // On an ample disk, retired segments wait for their reuse as temporary files.
-  const isSpare = (name: string): boolean =>
-    shape.hasLargeValues === true && isSegment(name.replace(/\.tmp$/u, ""));
-  const temporary = names.find((name) => isTemporary(name) && !isSpare(name));
+  const [temporary] = temporariesOf(shape, names);
   return temporary === undefined ? undefined : `the temporary file ${temporary}`;
 }
 
@@ -196,6 +193,9 @@ function isSegment(name: string): boolean {
   return /^wal-\d+\.log$/.test(name);
 }
 
-function isTemporary(name: string): boolean {
-  return name.endsWith(".tmp");
+/** Leaves out the spare segments of an ample disk, which storage's own tests bound. */
+function temporariesOf(shape: Cluster["shape"], names: readonly string[]): readonly string[] {
+  const isSpare = (name: string): boolean =>
+    shape.hasLargeValues === true && isSegment(name.slice(0, -".tmp".length));
+  return names.filter((name) => name.endsWith(".tmp") && !isSpare(name));
 }
