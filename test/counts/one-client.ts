@@ -49,7 +49,7 @@ type Show = (functions: readonly Called[]) => void;
 export async function countOneClient(places: Omit<Places, "store">, show: Show): Promise<void> {
   const clients = new Clients(places);
   const missing = findProgram("perf") === undefined ? "there is no perf" : clients.whyMissing(LOAD);
-  if (missing !== undefined) throw new Error(`${missing}: see docs/performance.md`);
+  if (missing !== undefined) throw new Error(`${missing}: see docs/design/benchmarks.md`);
   console.log("one-client: for each transaction");
   const builds = { "raft-kv": SERVER, "other build": places.build };
   for (const [name, script] of Object.entries(builds)) {

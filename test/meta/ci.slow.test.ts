@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const CI = fileURLToPath(new URL("../../.ci", import.meta.url));
-/** These long runs only print the figures of docs/performance.md, so they cannot fail. */
+/** These long runs only print figures (docs/design/benchmarks.md), so they cannot fail. */
 const MEASUREMENTS = ["handover", "http-cpu", "safeguards", "sizes", "regions"];
 
 const stageFiles = readdirSync(join(CI, "stages"));
