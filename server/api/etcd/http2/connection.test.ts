@@ -153,7 +153,8 @@ test("An acknowledgement that becomes due within a frame follows that frame", as
     await peer.say(MEASURING, frame(TYPES.headers, END, 1, HEADERS));
     for (const length of [FEW_BYTES - shortBy, 100]) peer.streams[0]?.write(Buffer.alloc(length));
     await peer.say();
-    assert.deepEqual(peer.heard().toSorted(), ["0/1", "0/1", "6/0"], `short by ${shortBy}`);
+    const heard = peer.heard().toSorted((one, other) => one.localeCompare(other));
+    assert.deepEqual(heard, ["0/1", "0/1", "6/0"], `short by ${shortBy}`);
   }
 });
 

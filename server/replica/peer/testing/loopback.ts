@@ -204,7 +204,12 @@ export function envelope(from: number, to: number, message: Message, term = 7): 
 export function mixedForwards(): readonly Forward[] {
   return [9, 1_500_000, 9, 1_100_000, 9].map((length, at) => ({
     kind: "logged-forward",
-    ...{ from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence: at + 1, fence: at },
+    from: 1,
+    to: 2,
+    leaderTerm: 7,
+    originIncarnation: 101,
+    sequence: at + 1,
+    fence: at,
     requests: [{ id: at + 1, command: Buffer.alloc(length, `command ${at}`) }],
   }));
 }
