@@ -59,8 +59,9 @@ const MORE: Parsed = { kind: "more" };
 const FOREIGN: Parsed = { kind: "foreign" };
 
 /**
- * A longer argument becomes text in parts of this size while it arrives. Joining its chunks first
- * would be one more copy, which holds the event loop. Node.js keeps such parts outside the heap.
+ * An argument above twice this size becomes text in such parts while it arrives. Joining its chunks
+ * first would be one more copy, which holds the event loop. The parts are outside the heap, but the
+ * first use of the whole text joins them inside it.
  */
 const TEXT_PART_BYTES = 1024 * 1024;
 const INLINE_BYTES_MAX = 64 * 1024;
