@@ -4,9 +4,9 @@
  * of slow clients at once.
  */
 import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
-import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { type Cluster, serverScript, until } from "../support/cluster-process.ts";
 import { ENGINES } from "../support/redis/large-cluster.ts";
-import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
+import { type Attempt, type Outcome, SILENCE_MS, WAYS } from "./memory/attempt.ts";
 import { escapeAttempts } from "./memory/escapes.ts";
 import { largestAttempts } from "./memory/largest.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
@@ -16,8 +16,11 @@ import { slowAttempts } from "./memory/slow-clients.ts";
 import { etcdAttempts, httpAttempts } from "./memory/web.ts";
 
 /** The memory of each node in MiB. The first one leads. */
-const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512] } as const;
-const SHAPES = ["small", "mixed"] as const;
+const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512], single: [512] } as const;
+const SHAPES = ["small", "mixed", "single"] as const;
+const USUAL_SHAPES = ["small", "mixed"] as const;
+/** The run judges memory, so the last write of a crowd may wait for all others. */
+const TIMEOUT_MS = { memory: 60_000, disk: 600_000 } as const;
 const OTHER_PARTS: Readonly<Record<string, typeof httpAttempts>> = {
   etcd: etcdAttempts,
   http: httpAttempts,
@@ -35,16 +38,21 @@ export const RUN = program({
     "if a request got no answer, or a node ended or passed its memory. With the disk engine, " +
     "the peaks are sampled, and leave out cached pages of files.",
   options: {
-    clusters: list("small: three nodes of 512 MiB; mixed: the leader has 2 GiB", oneOf(SHAPES)),
+    clusters: list(
+      "small: three nodes of 512 MiB; mixed: the leader has 2 GiB; single: one node (small,mixed)",
+      oneOf(SHAPES),
+    ),
     engine: one("ENGINE", "the engine of the nodes (memory)", oneOf(ENGINES)),
     parts: list(`only these: ${PARTS.join()}`, oneOf(PARTS)),
     ways: list(`only these: ${WAYS.join()}`, oneOf(WAYS)),
     match: text("PATTERN", "only the requests whose titles match this regular expression"),
-    timeout: count("--request-timeout-ms of the nodes; a busy machine needs more", 5_000),
+    timeout: count(
+      `--request-timeout-ms of the nodes (${TIMEOUT_MS.memory}, or ${TIMEOUT_MS.disk} for disk)`,
+    ),
     leader: onOff("sends the requests to the leader"),
   },
-  run: async ({ clusters = SHAPES, parts = PARTS, ways = WAYS, match = "", ...nodes }) => {
-    const { engine = "memory", leader, timeout } = nodes;
+  run: async ({ clusters = USUAL_SHAPES, parts = PARTS, ways = WAYS, match = "", ...nodes }) => {
+    const { engine = "memory", leader, timeout = TIMEOUT_MS[engine] } = nodes;
     const isWanted = ({ title, way }: Attempt): boolean =>
       ways.includes(way) && new RegExp(match, "u").test(title);
     const script = serverScript();
@@ -54,7 +62,7 @@ export const RUN = program({
         console.log(`-- ${shape}: ${part}`);
         await runPart(
           CLUSTERS[shape],
-          { script, engine, timeout, part, isWanted, to: leader ? 1 : 2 },
+          { script, engine, timeout, part, isWanted, to: leader || shape === "single" ? 1 : 2 },
           totals,
         );
       }
@@ -83,13 +91,13 @@ async function runPart(
 ): Promise<void> {
   const cluster = await startWithMemories(script, memories, timeout, engine);
   const node = cluster.node(to);
-  const attempts = OTHER_PARTS[part] ?? redisAttempts;
+  const attempts = OTHER_PARTS[part]?.(node) ?? redisAttempts(node, part, engine);
   const peakTakers = cluster.nodes.map(({ id }) => {
     const { pid } = cluster.process(id);
     return engine === "disk" ? samplePeakMiB(pid) : () => takePeakMiB(pid);
   });
   try {
-    for await (const attempt of attempts(node, part)) {
+    for await (const attempt of attempts) {
       if (!isWanted(attempt)) continue;
       await attempt.prepare();
       const sinceMs = performance.now();
@@ -124,7 +132,7 @@ async function runPart(
 /** A follower's peak may come after the reply. */
 async function allApplied(cluster: Cluster, { way, title }: Attempt): Promise<void> {
   const what = `all nodes have applied ${title} (${way})`;
-  await until({ what, limitMs: 3 * PATIENCE_MS, everyMs: 10 }, async () => {
+  await until({ what, limitMs: SILENCE_MS, everyMs: 50 }, async () => {
     try {
       cluster.assertAlive();
     } catch (cause) {

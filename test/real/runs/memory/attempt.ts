@@ -20,5 +20,5 @@ export interface Attempt {
 export const VALUE_BYTES = 4 * 1024 * 1024;
 /** The default budget. */
 export const MANY = 200_000;
-/** The last client of a crowd waits for the long work of all others. */
-export const SILENCE_MS = 300_000;
+/** The last client of a crowd waits for the long work of all others: minutes on the disk engine. */
+export const SILENCE_MS = 1_800_000;

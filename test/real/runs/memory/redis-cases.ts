@@ -8,6 +8,8 @@
 export interface Group {
   /** Commands that create the data, which has about 60 % of the limit on the state. */
   readonly fill: readonly string[];
+  /** So many of these commands fit with the disk engine, where an element counts ten times. */
+  readonly unpackedFillLength?: number;
   /** A command whose reply changes when the data does. */
   readonly check: string;
   /** How often a MULTI or a script repeats a read: up to a small node's limit, and the log's. */
@@ -244,6 +246,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   "huge-list": {
     fill: lettered(14, "rpush k {@#}"),
+    unpackedFillLength: 2,
     check: "exists k",
     times: [1],
     reads: ["lrange k 0 -1", "lpos k x count 0", "sort_ro k alpha limit 0 1", "dump k"],
@@ -258,6 +261,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   "huge-set": {
     fill: lettered(15, "sadd k {@#}"),
+    unpackedFillLength: 2,
     check: "exists k",
     times: [1],
     reads: [
@@ -273,6 +277,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   "huge-sorted-set": {
     fill: lettered(12, "zadd k {120000:1 @#}"),
+    unpackedFillLength: 2,
     check: "zcard k",
     times: [1],
     reads: [

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { CommandTable } from "../../../../server/api/resp/command-table.ts";
 import { encode } from "../../../../server/api/resp/testing/talker.ts";
 import { FEATURE_LEVEL_MAX } from "../../../../server/kv/index.ts";
-import { type ClusterNode, PATIENCE_MS, until } from "../../support/cluster-process.ts";
+import { type ClusterNode, until } from "../../support/cluster-process.ts";
 import { type Attempt, MANY, type Outcome, SILENCE_MS, VALUE_BYTES } from "./attempt.ts";
 import { GROUPS, type Group } from "./redis-cases.ts";
 
@@ -25,10 +25,15 @@ for _ = 1, times do
 end
 return replies`;
 
-export async function* redisAttempts(node: ClusterNode, name: string): AsyncIterable<Attempt> {
+export async function* redisAttempts(
+  node: ClusterNode,
+  name: string,
+  engine: string,
+): AsyncIterable<Attempt> {
   const group = GROUPS[name];
   if (group === undefined) return;
-  const data = new Data(node, group);
+  const fill = engine === "memory" ? group.fill : group.fill.slice(0, group.unpackedFillLength);
+  const data = new Data(node, { ...group, fill });
   const reads = name === "others" ? await otherCommands(node) : group.reads;
   for (const line of [...reads, ...group.writes]) {
     const title = line.replaceAll("\t", " ").slice(0, 70);
@@ -104,7 +109,7 @@ class Data {
   /** The elements of a deleted collection count as data for a moment. */
   async #ask(line: string): Promise<string> {
     const request = requestOf([wordsOf(line, "")]);
-    return await until({ what: `${line} succeeds`, limitMs: 3 * PATIENCE_MS }, async () => {
+    return await until({ what: `${line} succeeds`, limitMs: SILENCE_MS }, async () => {
       const { kind, reply } = await send(this.#node, request, KEPT_BYTES_MAX);
       return kind === "answered" ? reply : undefined;
     });
