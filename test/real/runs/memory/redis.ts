@@ -91,7 +91,8 @@ class Data {
 
   async restore(): Promise<void> {
     const { fill, check } = this.#group;
-    await this.#ask("del d");
+    // The commands of the part `others` name the key 1, each with a type of its own.
+    await this.#ask("del d 1");
     if (this.#expected === (await this.#ask(check))) return;
     await this.#ask("del k");
     for (const line of fill) {

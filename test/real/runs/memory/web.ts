@@ -18,6 +18,8 @@ const VALUE = "\x01".repeat(VALUE_BYTES - 16);
 const LARGE_VALUES = 14;
 /** A body with a few more values is refused before it is parsed. */
 const JSON_VALUES = 1_048_000;
+/** In a path, this stands for the revision at which the history begins. */
+const OLDEST = "OLDEST";
 
 export function* inBothWays(
   title: string,
@@ -57,15 +59,16 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   const json = JSON.stringify;
   const large = (at: number): string => `large/${at % LARGE_VALUES}/`;
   const items = times(1_000, (at) => ({ name: `${at}`, value: "v".repeat(4_000) }));
-  const cases: (readonly [method: string, path: string, body?: string])[] = [
+  const cases: readonly (readonly [method: string, path: string, body?: string])[] = [
     ["GET", `/v1/kv/${large(0)}`],
     ["PUT", `/v1/kv/${large(0)}`, VALUE],
     ["GET", `/v1/kv/${large(0)}?history=true`],
     ...["kv", "keys", "export"].map((name) => ["GET", `/v1/${name}?prefix=large/`] as const),
-    ...["kv", "keys"].map((name) => ["GET", `/v1/${name}?prefix=small/&limit=10000`] as const),
+    ["GET", "/v1/kv?prefix=small/&limit=10000"],
+    ["GET", "/v1/keys?prefix=small/&limit=1000"],
     ["GET", "/v1/watch?prefix=&snapshot=true"],
-    ["GET", "/v1/watch?prefix=&from=0"],
-    ["GET", "/v1/watch?prefix=&from=0&wait=30s"],
+    ["GET", `/v1/watch?prefix=&from=${OLDEST}`],
+    ["GET", `/v1/watch?prefix=&from=${OLDEST}&wait=30s`],
     ["POST", "/v1/txn", json({ then: times(1_000, (at) => ({ op: "get", key: large(at) })) })],
     [
       "POST",
@@ -79,21 +82,34 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     ],
     ["POST", "/v1/txn", json({ then: times(JSON_VALUES, () => ({})) })],
     ["POST", "/v1/collections/hash", json({ type: "hash", add: items })],
-    ["GET", "/v1/collections/hash?limit=10000"],
+    ["GET", "/v1/collections/hash?limit=1000"],
     ["POST", "/v1/queues/jobs", "v".repeat(VALUE_BYTES / 4)],
-    ["POST", "/v1/queues/jobs/claim?count=100"],
+    ["POST", "/v1/queues/jobs/claim?limit=100"],
     ["DELETE", "/v1/kv?prefix=small/"],
   ];
+  const prepare = (): Promise<void> => fill(node);
+  for (const [method, path, content = ""] of cases) {
+    yield* inBothWays(`${method} ${path} (${content.length} bytes)`, prepare, async () => {
+      const whole = path.includes(OLDEST) ? path.replace(OLDEST, await oldestOf(node)) : path;
+      const outcome = await ask(node.client, method, whole, content);
+      // A case with a wrong parameter would measure nothing.
+      if (outcome.text.includes("BAD_REQUEST")) throw new Error(`${path}: ${outcome.text}`);
+      return outcome;
+    });
+  }
   // A body of many empty objects costs the most to parse.
   const body = json(times(JSON_VALUES, () => ({})));
   for (const { method, path: route } of ROUTES) {
     const path = route.replace(/:\w+/u, "9");
-    cases.push(method === "GET" || method === "DELETE" ? [method, path] : [method, path, body]);
-  }
-  for (const [method, path, content = ""] of cases) {
+    const content = method === "GET" || method === "DELETE" ? "" : body;
     const send = (): Promise<Outcome> => ask(node.client, method, path, content);
-    yield* inBothWays(`${method} ${path} (${content.length} bytes)`, () => fill(node), send);
+    yield* inBothWays(`${method} ${path} (${content.length} bytes)`, prepare, send);
   }
+}
+
+async function oldestOf({ client }: ClusterNode): Promise<string> {
+  const { text } = await ask(client, "GET", "/v1/kv/none?revision=1", "");
+  return /"oldestRevision":(\d+)/u.exec(text)?.[1] ?? "0";
 }
 
 export async function* etcdAttempts(node: ClusterNode): AsyncIterable<Attempt> {
