@@ -54,6 +54,19 @@ test("Only stalled clients are shed for a request, the largest first", () => {
   assert.equal(account.shedCountOf("http-answers"), 1);
 });
 
+test("The time that a client waits for the node does not count against its patience", () => {
+  const { clock, account } = start();
+  const client = slowClient(account, "http-answers", 10);
+  clock.advance(LIMITS.patienceMs - 1);
+  client.pausePatience();
+  clock.advance(LIMITS.patienceMs);
+  assert.equal(client.isStalled, false);
+  client.resumePatience();
+  assert.equal(client.isStalled, false);
+  clock.advance(1);
+  assert.equal(client.isStalled, true);
+});
+
 test("No client is shed if that would not make room", () => {
   const { clock, account } = start();
   const stalled = slowClient(account, "redis-commands", 5);

@@ -216,6 +216,7 @@ export class Holding {
   #giveUp: (() => void) | undefined;
   #progressBytes = 0;
   #progressMs = 0;
+  #pausedAtMs: number | undefined;
 
   constructor(account: MemoryAccount, use: Use, client: Client) {
     this.#account = account;
@@ -232,8 +233,7 @@ export class Holding {
   }
 
   get isStalled(): boolean {
-    const { clock, limits } = this.#account;
-    const isWaiting = clock.now() - this.#progressMs >= limits.patienceMs;
+    const isWaiting = this.#patienceNowMs - this.#progressMs >= this.#account.limits.patienceMs;
     return isWaiting && PASSING_USES.some((use) => use === this.use);
   }
 
@@ -255,6 +255,17 @@ export class Holding {
   /** From now on the node works on the request, which therefore cannot be shed. */
   waitsForNode(): void {
     this.#giveUp = undefined;
+  }
+
+  /** The client waits for the node, so this time does not count towards a stall. */
+  pausePatience(): void {
+    this.#pausedAtMs = this.#patienceNowMs;
+  }
+
+  resumePatience(): void {
+    const pausedAtMs = this.#pausedAtMs;
+    this.#pausedAtMs = undefined;
+    if (pausedAtMs !== undefined) this.#progressMs += this.#patienceNowMs - pausedAtMs;
   }
 
   hasRoomFor(bytes: number): boolean {
@@ -322,7 +333,11 @@ export class Holding {
 
   #restartPatience(): void {
     this.#progressBytes = 0;
-    this.#progressMs = this.#account.clock.now();
+    this.#progressMs = this.#patienceNowMs;
+  }
+
+  get #patienceNowMs(): number {
+    return this.#pausedAtMs ?? this.#account.clock.now();
   }
 }
 

@@ -180,6 +180,19 @@ test("values on their way are bounded in bytes, and HEAD and aborts hold nothing
   assert.deepEqual(heldUses(app.memory), []);
 });
 
+test("a client that waits for the next piece of its answer is not shed", async () => {
+  await put("a", "x".repeat(4_000_000));
+  const [waiting, stalled] = [await get("/a?raw"), await get("/a?raw")];
+  const body = waiting.text();
+  await new Promise((next) => setImmediate(next));
+  // Other work holds the event loop, and then asks for room.
+  clock.advance(LIMITED.patienceMs);
+  assert.ok(app.memory.hasRoom("http-bodies", 4_000_000));
+  const [{ length }] = await play(body);
+  assert.equal(length, 4_000_000);
+  await assert.rejects(play(stalled.text()), /given up/u);
+});
+
 test("the record that a write shows goes out in pieces, or is omitted for want of room", async () => {
   await put("a", "x".repeat(8_000_000));
   const write = async (headers: Record<string, string>): Promise<Response> => {

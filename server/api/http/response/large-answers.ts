@@ -233,6 +233,7 @@ export class LargeAnswer {
   #nextPiece(controller: Controller, pieces: Pieces): Promise<void> {
     this.#waitedMs = this.waitedMs;
     this.#readySinceMs = undefined;
+    this.#holding.pausePatience();
     const { clock, work } = this.#parts;
     return new Promise((resolve) => {
       const step = (): boolean => {
@@ -259,6 +260,7 @@ export class LargeAnswer {
     if (done !== true) {
       if (value === "no-room") return false;
       this.#readySinceMs = clock.now();
+      this.#holding.resumePatience();
       this.#holding.progressed(value.length);
       controller.enqueue(value);
     } else if (value === "cut") {
