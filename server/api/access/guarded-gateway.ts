@@ -110,7 +110,7 @@ export class GuardedGateway implements Gateway {
     const ended = leaseEndedBy(command);
     if (ended === undefined) return unmetNeed(command, isMet);
     // Its keys go with it.
-    const keys = this.reader.lease(ended)?.keys ?? [];
+    const keys = this.reader.lease(ended) === undefined ? [] : this.reader.leasedKeys(ended);
     const needs = keys.map((key): Need => ({ right: "write", key }));
     return unmetNeed(command, isMet) ?? needs.find((need) => !isMet(need));
   }

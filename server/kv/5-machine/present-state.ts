@@ -246,11 +246,14 @@ export class PresentState implements KvReader {
   }
 
   lease(id: Int64): LeaseView | undefined {
-    const { executor } = this.#state;
-    const lease = executor.leases.find(id);
+    const lease = this.#state.executor.leases.find(id);
     if (lease === undefined) return undefined;
     const { ttlMs, expiresAt } = lease;
-    return { ttlMs, expiresAt, keys: executor.leasedKeys(id) };
+    return { ttlMs, expiresAt };
+  }
+
+  leasedKeys(id: Int64): readonly ByteString[] {
+    return this.#state.executor.leasedKeys(id);
   }
 
   lock(name: ByteString): LockView | undefined {

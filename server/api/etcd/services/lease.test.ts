@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RecordExecutor } from "../../../kv/3-execution/transaction/executor.ts";
 import { withPort } from "../testing/etcd-port.ts";
 import { HEADER_ONLY, PUT_REQUEST, PUT_RESPONSE } from "../wire/kv-messages.ts";
 import {
@@ -35,6 +36,18 @@ test("a lease has the id that its client chose, and takes its keys along", async
       code: 5,
       text,
     });
+  });
+});
+
+test("only a call that asks for the keys of a lease lists them", async (t) => {
+  const listings = t.mock.method(RecordExecutor.prototype, "leasedKeys").mock;
+  await withPort(async ({ client }) => {
+    await client.call("Lease/LeaseGrant", GRANT, { ID: 7, TTL: 60 });
+    await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "a", lease: 7 });
+    await client.call("Lease/LeaseTimeToLive", TIME_TO_LIVE, { ID: 7 });
+    assert.equal(listings.callCount(), 0);
+    await client.call("Lease/LeaseTimeToLive", TIME_TO_LIVE, { ID: 7, keys: true });
+    assert.equal(listings.callCount(), 1);
   });
 });
 

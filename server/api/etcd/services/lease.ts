@@ -108,9 +108,10 @@ function timeToLive(
     if (lease === undefined || leftMs <= 0) return answer({ header, ID, TTL: -1 });
     const isMissing = (key: string): boolean =>
       gateway.guard?.missing({ right: "read", key }) !== undefined;
-    const keys = lease.keys.filter((key) => databaseOf(key) === 0);
-    if (wantsKeys && keys.some(isMissing)) return answer(PERMISSION_DENIED);
-    const bytes = wantsKeys ? keys.reduce((sum, key) => sum + key.length, 0) : 0;
+    const all = wantsKeys ? gateway.reader.leasedKeys(ID) : [];
+    const keys = all.filter((key) => databaseOf(key) === 0);
+    if (keys.some(isMissing)) return answer(PERMISSION_DENIED);
+    const bytes = keys.reduce((sum, key) => sum + key.length, 0);
     if (bytes > SMALL_BYTES && !memory.hasRoom("etcd-buffers", bytes))
       return answer(TOO_MANY_REQUESTS);
     answer({
@@ -118,7 +119,7 @@ function timeToLive(
       ID,
       TTL: Math.floor(leftMs / SECOND_MS),
       grantedTTL: lease.ttlMs / SECOND_MS,
-      keys: wantsKeys ? keys : [],
+      keys,
     });
   });
 }

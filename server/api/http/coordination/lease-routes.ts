@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import {
+  type ByteString,
   type Coordination,
   databaseOf,
   encodeCoordination,
@@ -105,10 +106,12 @@ leaseRoutes.addAccelerated(
       }
       // The lease may have keys of other clients, which this caller may not read.
       const { guard } = gateway;
-      const keys = lease.keys.filter(
-        (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
-      );
-      const parts = leaseParts(id, { ...lease, keys }, leftMs(gateway, lease.expiresAt));
+      const keys = reader
+        .leasedKeys(id)
+        .filter(
+          (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
+        );
+      const parts = leaseParts(id, lease, keys, leftMs(gateway, lease.expiresAt));
       const heldBytes = keys.reduce((sum, key) => sum + key.length, 0);
       return answerInParts(call, parts, heldBytes, readHeaders(revision, used));
     }),
@@ -168,9 +171,14 @@ function countedOf(request: LeaseRequest): Coordination {
   return { kind, lease: Number(request.lease) };
 }
 
-function* leaseParts(id: number, lease: LeaseView, expiresInMs: number): Iterable<string> {
+function* leaseParts(
+  id: number,
+  lease: LeaseView,
+  keys: readonly ByteString[],
+  expiresInMs: number,
+): Iterable<string> {
   yield `{"id":${id},"ttlMs":${lease.ttlMs},"expiresInMs":${expiresInMs},"keys":[`;
-  for (const [at, key] of lease.keys.entries()) {
+  for (const [at, key] of keys.entries()) {
     yield `${at === 0 ? "" : ","}{${keyToJsonFields(key)}}`;
   }
   yield "]}";

@@ -135,7 +135,7 @@ test("keys end with their lease, all in one revision", () => {
   assert.equal(ask({ kind: "lease-renew", lease }).kind, "lease");
   log.wait(900);
   log.tick();
-  assert.deepEqual(machine.reader.lease(lease)?.keys, ["a", "b"]);
+  assert.deepEqual(machine.reader.leasedKeys(lease), ["a", "b"]);
   const before = machine.revision;
   log.wait(100);
   log.tick();
@@ -216,7 +216,7 @@ test("from level 4 on, clients choose lease ids, and only deleting keys uses a r
   const before = grant(5_000);
   attach("before", before);
   log.raiseLevel(4);
-  assert.deepEqual(machine.reader.lease(before)?.keys, ["before"]);
+  assert.deepEqual(machine.reader.leasedKeys(before), ["before"]);
   const ask = (request: LeaseRequest): KvResult => log.apply(encodeLease(request));
   const { revision } = machine;
   const lease = 2n ** 63n - 1n;

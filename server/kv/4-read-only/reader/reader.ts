@@ -98,8 +98,6 @@ export interface PinnedReader extends Omit<RevisionReader, "pin"> {
 export interface LeaseView {
   readonly ttlMs: number;
   readonly expiresAt: number;
-  /** The keys of the lease, sorted. */
-  readonly keys: readonly ByteString[];
 }
 
 /** The whole state, pinned. It is abandoned if it exceeds the limit of history. */
@@ -211,6 +209,8 @@ export interface KvReader extends RevisionReader {
     roomBytes?: number,
   ): Draft;
   lease(id: Int64): LeaseView | undefined;
+  /** Returns all keys of a lease, sorted, which takes long if they are many. */
+  leasedKeys(id: Int64): readonly ByteString[];
   lock(name: ByteString): LockView | undefined;
   /** Returns leases after this id, sorted; all of them after 0. */
   leasesAfter(id: Int64, limit: number): readonly ListedLease[];

@@ -56,7 +56,8 @@ for (const name of ["3.4-compacted", "3.6-users", "3.7"]) {
 test("a lease of etcd has its whole time, and its keys end with it", async () => {
   const { machine, archive } = await load(saved("3.6-users.db"));
   const { reader } = machine;
-  assert.deepEqual([reader.lease(LEASE)?.keys, reader.lease(5)?.keys], [["leased"], []]);
+  assert.notEqual(reader.lease(5), undefined);
+  assert.deepEqual([reader.leasedKeys(LEASE), reader.leasedKeys(5)], [["leased"], []]);
   const stamp = {
     group: 0,
     term: 1,

@@ -155,6 +155,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.lease(id);
   }
 
+  leasedKeys(id: number): readonly string[] {
+    return this.#reader.leasedKeys(id);
+  }
+
   lock(name: string): LockView | undefined {
     return this.#reader.lock(name);
   }
