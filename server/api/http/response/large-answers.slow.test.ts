@@ -182,7 +182,8 @@ test("values on their way are bounded in bytes, and HEAD and aborts hold nothing
 
 test("a client that waits for the next piece of its answer is not shed", async () => {
   await put("a", "x".repeat(4_000_000));
-  const [waiting, stalled] = [await get("/a?raw"), await get("/a?raw")];
+  const waiting = await get("/a?raw");
+  const stalled = await get("/a?raw");
   const body = waiting.text();
   await new Promise((next) => setImmediate(next));
   // Other work holds the event loop, and then asks for room.
