@@ -93,7 +93,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
       const whole = path.includes(OLDEST) ? path.replace(OLDEST, await oldestOf(node)) : path;
       const outcome = await ask(node.client, method, whole, content);
       // A case with a wrong parameter would measure nothing.
-      if (outcome.text.includes("BAD_REQUEST")) throw new Error(`${path}: ${outcome.text}`);
+      if (/BAD_REQUEST|COMPACTED/u.test(outcome.text)) throw new Error(`${path}: ${outcome.text}`);
       return outcome;
     });
   }
@@ -108,7 +108,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
 }
 
 async function oldestOf({ client }: ClusterNode): Promise<string> {
-  const { text } = await ask(client, "GET", "/v1/kv/none?revision=1", "");
+  const { text } = await ask(client, "GET", "/v1/watch?key=none&from=0&wait=1s", "");
   return /"oldestRevision":(\d+)/u.exec(text)?.[1] ?? "0";
 }
 
