@@ -1,4 +1,4 @@
-/** The clock for the deadlines of a stop, which pause during long work. */
+/** A clock for deadlines that pause during long work: those of a stop, and of slow clients. */
 import type { Clock } from "../../raft/index.ts";
 
 export type PausingClock = Pick<Clock, "now" | "after">;

@@ -64,7 +64,8 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   warnOfMemory(config, plan, log);
   const wasNew = isNew(directory) && !config.survivor;
   const channels = new Channels(clock);
-  const memory = new MemoryAccount(clock);
+  // No client can send or read while the event loop is blocked, so that time is no stall.
+  const memory = new MemoryAccount(pausingClock(clock, () => insight.blockedMs));
   const connected = { insight, channels, memory, stateBytesMax: plan.stateBytesMax };
   const discovering = new Discovering();
   const own = nodeContext(config, directory, { ...given, log }, connected);

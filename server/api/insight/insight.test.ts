@@ -175,7 +175,24 @@ test("a flush that only waited for long work does not count as slow", () => {
   assert.deepEqual(flushes, [200]);
 });
 
-test("a slow disk and a process that stood still are said, and not each time", () => {
+test("The blocked time grows during a block of the event loop, and only then", () => {
+  const clock = new ManualClock();
+  const insight = newInsight(SILENT, clock);
+  clock.advance(5_000);
+  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  for (let seconds = 0; seconds < 20; seconds++) clock.advance(1_000);
+  assert.equal(insight.blockedMs, 0);
+  clock.nowMs += 30_000;
+  assert.equal(insight.blockedMs, 29_000);
+  clock.advance(0);
+  clock.advance(1_000);
+  assert.equal(insight.blockedMs, 29_000);
+  insight.stop();
+  clock.advance(5_000);
+  assert.equal(insight.blockedMs, 29_000);
+});
+
+test("A slow disk and a process that stood still are logged, but not each time", () => {
   const said: string[] = [];
   const log = {
     ...SILENT,

@@ -111,6 +111,11 @@ export class Insight {
     this.#surroundings = new Surroundings(dataDirectory);
   }
 
+  /** How long the event loop has been blocked since the node began to serve. */
+  get blockedMs(): number {
+    return this.#pulse.blockedMs;
+  }
+
   /** The node serves requests from now on. */
   start(served: Served): void {
     this.#served = served;

@@ -42,6 +42,9 @@ export class Pulse {
   #collectingMs = 0;
   /** The time of announced work since the last timer, for which peers wait. */
   #announcedMs = 0;
+  /** When `onSecond` is due. Undefined unless the pulse runs. */
+  #secondDueMs: MonotonicMs | undefined;
+  #earlierBlockedMs = 0;
 
   constructor(options: PulseOptions) {
     this.#options = options;
@@ -57,11 +60,22 @@ export class Pulse {
     });
   }
 
+  /**
+   * How long the event loop has been blocked in total, including a block that still lasts. Up to a
+   * second of each block goes unnoticed.
+   */
+  get blockedMs(): number {
+    const nowMs = this.#options.clock.now();
+    return this.#earlierBlockedMs + Math.max(0, nowMs - (this.#secondDueMs ?? nowMs));
+  }
+
   start(): void {
     this.#observer.observe({ entryTypes: ["gc"] });
     const { clock, onSecond } = this.#options;
     this.#ranMs = clock.now();
+    this.#awaitSecond(this.#ranMs + SECOND_MS);
     this.#timer = clock.every(SECOND_MS, () => {
+      this.#awaitSecond(clock.now() + SECOND_MS);
       onSecond(clock.now(), this.#latestMs);
       this.#latestMs = 0;
     });
@@ -69,6 +83,7 @@ export class Pulse {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#awaitSecond(undefined);
     this.#observer.disconnect();
   }
 
@@ -100,6 +115,11 @@ export class Pulse {
       this.#collectingMs = 0;
     }
   };
+
+  #awaitSecond(dueMs: MonotonicMs | undefined): void {
+    this.#earlierBlockedMs = this.blockedMs;
+    this.#secondDueMs = dueMs;
+  }
 
   #collected(durationMs: number, detail: unknown): void {
     this.#collectingMs += durationMs;
