@@ -88,10 +88,10 @@ function* chunksOf({ mark, state, changes, mustHurry }: Keeping): IterableIterat
   let pieces: Uint8Array[] = [];
   let byteCount = 0;
   for (const [key, value] of changes) {
-    const encoded = encodeChange(key, value);
-    pieces.push(encoded);
-    byteCount += encoded.length;
-    const isEnough = pieces.length === CHANGES_PER_CHUNK && !mustHurry();
+    const head = encodeHead(key, value);
+    pieces.push(head, value);
+    byteCount += head.length + value.length;
+    const isEnough = pieces.length === 2 * CHANGES_PER_CHUNK && !mustHurry();
     if (!isEnough && byteCount < CHUNK_BYTES) continue;
     yield chunk(CHANGES, pieces);
     pieces = [];
@@ -104,13 +104,12 @@ function chunk(kind: number, pieces: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat([Buffer.of(kind), ...pieces]);
 }
 
-function encodeChange(key: string, value: Uint8Array): Buffer {
-  const valueAt = CHANGE_HEADER_BYTES + key.length;
-  const bytes = Buffer.allocUnsafe(valueAt + value.length);
+/** Returns the bytes of a change before its value. */
+function encodeHead(key: string, value: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(CHANGE_HEADER_BYTES + key.length);
   bytes.writeUInt16LE(key.length, 0);
   bytes.writeUInt32LE(value === DELETED ? IS_DELETED : value.length, 2);
   bytes.write(key, CHANGE_HEADER_BYTES, "latin1");
-  bytes.set(value, valueAt);
   return bytes;
 }
 
