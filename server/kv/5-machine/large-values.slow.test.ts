@@ -240,6 +240,26 @@ test("a snapshot that has begun misses a later drop at the same revision", () =>
   }
 });
 
+test("A snapshot compares two versions of a large value in short steps, beside writes", (t) => {
+  const history = historyLimits(1024 * MIB);
+  const log = new LogWriter(new KvStateMachine({ openStore: openEngine, history }));
+  log.raiseLevel(8);
+  for (const end of "ab") log.apply(put("large", end.padStart(4 * MIB, "x")));
+  const expected = snapshotOf(log);
+  const reads = t.mock.method(BtreeEngine.prototype, "get").mock;
+  const chunks: Uint8Array[] = [];
+  const readCounts: number[] = [];
+  for (const chunk of log.machine.capture().chunks()) {
+    chunks.push(chunk);
+    readCounts.push(reads.callCount());
+    log.apply(together(setBit("large", 8 * 8 * KIB * chunks.length)));
+    reads.resetCalls();
+  }
+  const readsMax = Math.max(...readCounts);
+  assert.ok(readsMax > 100 && readsMax < 200, `${readsMax} reads in one step`);
+  assert.ok(Buffer.concat(chunks).equals(expected));
+});
+
 test("deleted large values stay in the history until their memory is used again", () => {
   const log = logAt(8);
   const keys = ["a", "b", "c", "d"];

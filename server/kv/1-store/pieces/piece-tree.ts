@@ -18,6 +18,8 @@ const CHILDREN_MAX = 24;
 export const ROOT_HEIGHT = 3;
 /** About the memory of a node without its piece. */
 const NODE_BYTES = 320;
+/** An engine needs about a millisecond to read so many pieces of two versions. */
+const LEAVES_PER_STEP = 64;
 
 export interface PieceNode {
   readonly length: number;
@@ -167,16 +169,22 @@ export function* nodesNotIn(
   }
 }
 
-/** Returns the leaves of `root` with other bytes than in `otherRoot`, however nodes are shared. */
-export function changedLeaves(
-  root: PieceNode,
-  otherRoot: PieceNode | undefined,
-): readonly NodePair[] {
-  return [...nodesNotIn(root, otherRoot)].filter(
-    ({ node, other, height }) =>
-      height === 0 &&
-      (node.checksum.crc !== other?.checksum.crc || !node.piece.equals(other.piece)),
-  );
+/** A search that yields after each short step, and returns the leaves that it has found. */
+export type LeafSearch = Generator<void, readonly NodePair[]>;
+
+/** Finds the leaves of `root` with other bytes than in `otherRoot`, however nodes are shared. */
+export function* changedLeaves(root: PieceNode, otherRoot: PieceNode | undefined): LeafSearch {
+  const changed: NodePair[] = [];
+  let leaves = 0;
+  for (const pair of nodesNotIn(root, otherRoot)) {
+    const { node, other, height } = pair;
+    if (height > 0) continue;
+    const isSame = node.checksum.crc === other?.checksum.crc && node.piece.equals(other.piece);
+    if (!isSame) changed.push(pair);
+    leaves += 1;
+    if (leaves % LEAVES_PER_STEP === 0) yield;
+  }
+  return changed;
 }
 
 /** Whether `root` has the node of the pair at the same position. */

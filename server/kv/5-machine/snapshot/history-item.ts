@@ -14,7 +14,7 @@ import type { FieldReader } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord } from "../../1-store/hashes/state-hash.ts";
-import { changedLeaves } from "../../1-store/pieces/piece-tree.ts";
+import { changedLeaves, type LeafSearch } from "../../1-store/pieces/piece-tree.ts";
 import { editedValue, inPieces, PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import { isLarge } from "../../1-store/records/large-value.ts";
 import { deletionCauseOf, deletionCode, readNumbers } from "../../1-store/records/record-codec.ts";
@@ -64,12 +64,17 @@ function writeEdits(writer: ItemWriter, record: StoredRecord, previous: StoredRe
   );
   writer.u8(EDITS);
   writeKeyAndNumbers(writer, record);
+  writer.leaves = withPlacesWritten(writer, changed);
+}
+
+function* withPlacesWritten(writer: ItemWriter, search: LeafSearch): LeafSearch {
+  const changed = yield* search;
   writer.u32(changed.length);
   for (const { start, node } of changed) {
     writer.u32(start);
     writer.u32(node.length);
   }
-  writer.leaves = changed.map(({ node }) => node);
+  return changed;
 }
 
 function replayEdits(reader: FieldReader, records: LoadedStore): void {

@@ -172,7 +172,7 @@ export function writeKeyItem(writer: ItemWriter, record: StoredRecord): void {
     writer.u32(IS_DROPPED + length);
   } else {
     writer.u32(length);
-    writer.leaves = changedLeaves(valueBytes.root, undefined).map(({ node }) => node);
+    writer.leaves = changedLeaves(valueBytes.root, undefined);
   }
 }
 

@@ -30,7 +30,7 @@ import { writeSessionItem } from "../../3-execution/sessions/session-item.ts";
 import type { PinnedSessions } from "../../3-execution/sessions/sessions.ts";
 import type { HeldState } from "../../4-read-only/reader/reader.ts";
 import { hashChange, writeChange } from "./history-item.ts";
-import { ItemWriter } from "./item-writer.ts";
+import { ItemWriter, PAUSE } from "./item-writer.ts";
 import {
   CHUNK_BYTES,
   encodeSummary,
@@ -239,7 +239,6 @@ export class KvStateCapture implements HeldState {
   }
 }
 
-const NOTHING = new Uint8Array(0);
 /**
  * How many items are written in one step, and how many keys without a record at that revision are
  * skipped. On the disk engine, an old version of a record takes up to 0.1 ms.
@@ -249,12 +248,12 @@ const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
 /** Yields an empty chunk if there is nothing to write yet, so that the event loop still runs. */
 function* chunksOfStep(writer: ItemWriter, hasMore: boolean): IterableIterator<Uint8Array> {
-  if (writer.length < CHUNK_BYTES && hasMore) yield NOTHING;
+  if (writer.length < CHUNK_BYTES && hasMore) yield PAUSE;
   yield* writer.chunks(CHUNK_BYTES);
 }
 
 function isStepFull(writer: ItemWriter): boolean {
-  return writer.length >= CHUNK_BYTES || writer.leaves.length > 0;
+  return writer.length >= CHUNK_BYTES || writer.leaves !== undefined;
 }
 
 /** The records of a view, in the database that the type of the section names. */
@@ -323,7 +322,7 @@ function* hasItems(view: HeldView, database: number, last: number): Generator<Ui
       if (++passed > STEP_ITEMS_MAX) next = textOf(key);
       return passed <= STEP_ITEMS_MAX;
     });
-    if (next !== undefined) yield NOTHING;
+    if (next !== undefined) yield PAUSE;
   }
   return isFound;
 }
