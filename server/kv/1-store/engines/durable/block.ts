@@ -15,6 +15,7 @@
  */
 import { assert } from "../../../../../raft/index.ts";
 import { checksum } from "../../../../../storage/index.ts";
+import { compareRanges, wholeOf } from "../../bytes/byte-range.ts";
 
 const END_LENGTH = 4;
 const COUNT = 6;
@@ -50,11 +51,11 @@ export class Block {
   }
 
   covers(key: Buffer): boolean {
-    return this.start.compare(key) <= 0 && this.isBeforeEnd(key);
+    return compareTo(key, this.start, 0, this.start.length) <= 0 && this.isBeforeEnd(key);
   }
 
   isBeforeEnd(key: Buffer): boolean {
-    return this.end === undefined || key.compare(this.end) < 0;
+    return this.end === undefined || compareTo(key, this.end, 0, this.end.length) > 0;
   }
 
   /** Returns the first entry whose key is not below this one; `count` if there is none. */
@@ -99,7 +100,7 @@ export class Block {
 
   #compare(at: number, key: Buffer): number {
     const keyAt = this.#placeOf(at) + ENTRY_HEADER_BYTES;
-    return this.bytes.compare(key, 0, key.length, keyAt, keyAt + this.#keyLengthAt(at));
+    return compareTo(key, this.bytes, keyAt, keyAt + this.#keyLengthAt(at));
   }
 
   #placeOf(at: number): number {
@@ -158,6 +159,11 @@ export function encodeEntry(key: Buffer, value: Uint8Array | ApartValue): Buffer
 
 export function keyOfEntry(entry: Buffer): Buffer {
   return entry.subarray(ENTRY_HEADER_BYTES, ENTRY_HEADER_BYTES + entry.readUInt16LE(0));
+}
+
+/** Negative if the bytes come before the key. A native comparison costs more for short keys. */
+function compareTo(key: Buffer, bytes: Buffer, from: number, to: number): number {
+  return compareRanges({ bytes, from, to }, wholeOf(key));
 }
 
 function checksumOf(start: Buffer, bytes: Buffer): number {

@@ -108,11 +108,10 @@ test("Keys that were added and deleted since the last save cost a scan nothing",
 
 const item = (n: number): Buffer => bytesOf(`item ${10_000 + n}`);
 
-function firstItem(engine: DurableEngine, reverse: boolean, from = 0, to = 9_999) {
-  let first: number | undefined;
+function firstItems(engine: DurableEngine, reverse: boolean, count = 1, from = 0, to = 9_999) {
+  const first: number[] = [];
   engine.scan({ start: item(from), end: item(to), reverse }, (key) => {
-    first = Number(Buffer.from(key).toString().slice(5)) - 10_000;
-    return false;
+    return first.push(Number(textOf(key).slice(5)) - 10_000) < count;
   });
   return first;
 }
@@ -130,11 +129,35 @@ for (const place of ["the file", "an older layer"]) {
       const looks = mock.method(Layer.prototype, "hasDeleted");
       for (let n = 0; n < count; n += 1) {
         const wanted = reverse ? count - 1 - n : n;
-        assert.equal(firstItem(engine, reverse), wanted);
+        assert.deepEqual(firstItems(engine, reverse), [wanted]);
         engine.delete(item(wanted));
       }
       looks.mock.restore();
       assert.ok(looks.mock.callCount() < 40 * count, `${looks.mock.callCount()} looks`);
+    });
+  }
+}
+
+for (const reverse of [false, true]) {
+  for (const before of [0, 5]) {
+    const title = `${reverse ? "Reverse scans" : "Scans"} pass over deleted keys behind ${before} others`;
+    test(`${title} only once, while the keys beside them change`, (context) => {
+      const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+      const engine = new DurableEngine(file, true, () => {});
+      const nth = (n: number): Buffer => item(reverse ? 9_000 - n : n);
+      for (let n = 0; n < 2_000; n += 1) engine.put(nth(n), nth(n));
+      engine.beginKeeping();
+      for (let n = before; n < 2_000; n += 1) engine.delete(nth(n));
+      const looks = context.mock.method(Layer.prototype, "hasDeleted");
+      // Like LPUSH, whose new element is the first one behind the deleted keys.
+      for (let n = 3_000; n > 2_900; n -= 1) {
+        engine.put(nth(n), nth(n));
+        const found: string[] = [];
+        const range = { start: item(0), end: item(9_999), reverse };
+        engine.scan(range, (key) => found.push(textOf(key)) <= before);
+        assert.equal(found[before], textOf(nth(n)));
+      }
+      assert.ok(looks.mock.callCount() < 4_000, `${looks.mock.callCount()} looks`);
     });
   }
 }
@@ -147,13 +170,13 @@ test("a scan that ends early does not pass over the deleted keys behind its end"
   engine.beginKeeping();
   for (let n = 1; n < 1_000; n += 1) engine.delete(item(n));
   const looks = mock.method(Layer.prototype, "hasDeleted");
-  assert.equal(firstItem(engine, false), 0);
+  assert.deepEqual(firstItems(engine, false), [0]);
   looks.mock.restore();
   assert.ok(looks.mock.callCount() < 5, `${looks.mock.callCount()} looks`);
 });
 
 for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on disk": 9_000 })) {
-  test(`scans find the right first key among long stretches of deleted ones ${where}`, (t) => {
+  test(`Scans find the right keys among long stretches of deleted ones ${where}`, (t) => {
     const seed = 1;
     t.diagnostic(`seed ${seed}`);
     const random = new SeededRandom(seed);
@@ -175,7 +198,9 @@ for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on
         const end = start + 50 * random.below(8) + random.below(2);
         const inside = [...kept].filter((n) => start <= n && n < end).sort((a, b) => a - b);
         const reverse = random.below(2) === 0;
-        assert.equal(firstItem(engine, reverse, start, end), inside.at(reverse ? -1 : 0));
+        const count = 1 + random.below(2) * random.below(200);
+        const wanted = (reverse ? inside.reverse() : inside).slice(0, count);
+        assert.deepEqual(firstItems(engine, reverse, count, start, end), wanted);
       }
     }
   });

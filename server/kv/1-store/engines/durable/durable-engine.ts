@@ -15,7 +15,7 @@
 import { InvariantError } from "../../../../../raft/index.ts";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type BlockFile, RottenFileError } from "./block-file.ts";
-import { Gaps } from "./gaps.ts";
+import { GapFinder, Gaps } from "./gaps.ts";
 import {
   bytesOf,
   type Change,
@@ -25,14 +25,13 @@ import {
   Layer,
   LayersScan,
   type ReadableLayer,
+  type TextRange,
   textOf,
   textRange,
 } from "./layer.ts";
 import { SpilledLayer } from "./spilled-layer.ts";
 
 const LOADED_BYTES = 1024 * 1024;
-/** A scan that passes over this many deleted keys before its first one has found a gap. */
-const GAP_KEYS = 32;
 
 export interface Spilling {
   /** The size at which the newest layer leaves the memory. */
@@ -95,28 +94,35 @@ export class DurableEngine implements Engine {
 
   scan(range: EngineRange, visit: VisitEntry): void {
     const whole = textRange(range);
-    const left = this.#gaps.narrow(whole);
-    const written = new LayersScan(this.#layers, left);
+    const finder = new GapFinder(this.#gaps, whole);
+    for (const part of this.#gaps.partsOf(whole)) {
+      finder.begun(part);
+      if (part.start === part.end) continue;
+      if (!this.#scanPart(part, part === whole ? range : engineRange(part), finder, visit)) return;
+    }
+    finder.found(undefined);
+  }
+
+  /** Returns false if the visitor ended the scan. `bytes` is the same range as `part`. */
+  #scanPart(part: TextRange, bytes: EngineRange, finder: GapFinder, visit: VisitEntry): boolean {
+    const written = new LayersScan(this.#layers, part);
     const hasDeletions = this.#layers.some((layer) => layer.hasDeletions);
     let goesOn = true;
-    /** The deleted keys before the first one that exists. */
-    let passed = 0;
-    const found = (key: string | undefined): void => {
-      if (passed >= GAP_KEYS) this.#gaps.note(whole, key);
-      passed = Number.NEGATIVE_INFINITY;
-    };
     const meet = (text: string, value: Uint8Array | undefined, key?: Uint8Array): void => {
-      if (value === undefined) passed += 1;
+      if (value === undefined) finder.deleted(text);
       else {
-        found(text);
+        finder.found(text);
         goesOn = visit(key ?? bytesOf(text), value);
       }
     };
-    this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
-      if (written.next === undefined && !hasDeletions) return visit(key, value);
+    this.#file.scan(bytes, (key, value) => {
+      if (written.next === undefined && !hasDeletions) {
+        goesOn = visit(key, value);
+        return goesOn;
+      }
       const text = textOf(key);
       for (let { next } = written; goesOn && next !== undefined; { next } = written) {
-        if (whole.reverse ? next < text : next > text) break;
+        if (part.reverse ? next < text : next > text) break;
         meet(next, written.take(next));
         if (next === text) return goesOn;
       }
@@ -126,7 +132,7 @@ export class DurableEngine implements Engine {
     for (let { next } = written; goesOn && next !== undefined; { next } = written) {
       meet(next, written.take(next));
     }
-    found(undefined);
+    return goesOn;
   }
 
   /** Whether a key of the file was deleted since, so it has no value in any layer. */
