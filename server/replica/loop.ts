@@ -445,12 +445,12 @@ export class Loop<Result> {
     node.applied(last.index);
     this.#endReplayAt(last.index);
     const longWrites = isLong ? commandsWithin(this.#now() - fromMs) : 0;
-    const writes = machine.revision - revisionBefore + longWrites;
-    const commandCount = snapshotter.applied(entries, writes);
+    const writes = machine.revision - revisionBefore;
+    const commandCount = snapshotter.applied(entries, writes, longWrites);
     checkpoints?.applied(commandCount + longWrites);
     this.#isBusy = commandCount >= BUSY_COMMANDS;
     // The pipelined writes or scripts of one connection are a single command.
-    const isSmall = !this.#isBusy && writes < BUSY_COMMANDS;
+    const isSmall = !this.#isBusy && writes + longWrites < BUSY_COMMANDS;
     this.#smallBatches = isSmall ? this.#smallBatches + 1 : 0;
     this.#parts.lag.applied(last.index);
     this.#parts.catchUp.requests.applied(entries);

@@ -16,6 +16,8 @@ export interface Growth {
    * one.
    */
   readonly commands: number;
+  /** The part of `commands` that stands for the duration of long entries. */
+  readonly longWrites?: number;
   readonly entryBytes: number;
   /** The size of the written pages: a single entry of a hundred bytes uses 4 KiB. */
   readonly logBytes: number;
@@ -82,8 +84,9 @@ const LARGE_COMMAND_BYTES = 4 * 1024;
 /** A disk is ample if it has room for so many of the longer logs, and a snapshot for each. */
 const AMPLE_TIMES = 8;
 
-export function areLarge({ commands, entryBytes }: Writes): boolean {
-  return commands > 0 && entryBytes >= commands * LARGE_COMMAND_BYTES;
+/** The largest values take long to apply, which must not make them count as many small writes. */
+export function areLarge({ commands, longWrites = 0, entryBytes }: Growth): boolean {
+  return commands > 0 && entryBytes >= (commands - longWrites) * LARGE_COMMAND_BYTES;
 }
 
 /** By how much the disk allows the log to be longer under large writes. */

@@ -150,11 +150,21 @@ test("large writes postpone a snapshot only while the disk is known to have ampl
   }
 });
 
+test("Large writes postpone a snapshot although they take long to apply", () => {
+  const { fileSystem, snapshotter } = setUp(1e9);
+  fileSystem.freeBytes = (_path, done) => done(1e12);
+  const large = { ...ENTRY, encoded: new Uint8Array(30 * MIB) };
+  for (let left = 40; left > 0; left -= 1) snapshotter.applied([large], 1, commandsWithin(50));
+  assert.equal(isDue(snapshotter, true), false);
+  for (let left = 90; left > 0; left -= 1) snapshotter.applied([large], 1, commandsWithin(50));
+  assert.equal(snapshotter.reasonNow(true), "many bytes");
+});
+
 test("long commands wait while they take more than half of the time of a snapshot", () => {
   const parts = setUp(1, writtenLog(1));
   const { fileSystem, snapshotter, time } = parts;
   const waitsAfter = (longMs: number, restMs: number): boolean => {
-    snapshotter.applied([ENTRY], commandsWithin(longMs));
+    snapshotter.applied([ENTRY], 1, commandsWithin(longMs));
     time.ms += longMs + restMs;
     let isStarted = false;
     snapshotter.pace.startAll();

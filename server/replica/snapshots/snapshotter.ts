@@ -52,6 +52,8 @@ const RETRIES_AFTER_MS = 2_000;
 /** What was applied since the last snapshot. */
 interface Since {
   readonly applied: EntryWeight;
+  /** See `Growth`. */
+  longWrites: number;
   /** The size of the log at that time. */
   readonly logBytesBefore: number;
 }
@@ -141,15 +143,17 @@ export class Snapshotter<Result> {
   /**
    * `revisions` says how many revisions the entries created. That may be many more than they have
    * commands: what a Redis client sends at once is a single one. Each of these writes counts like a
-   * command for the next snapshot. Returns the number of commands.
+   * command for the next snapshot, and so do the `longWrites` (`commandsWithin`) of a long entry.
+   * Returns the number of commands.
    */
-  applied(entries: readonly Entry[], revisions = 0): number {
+  applied(entries: readonly Entry[], revisions = 0, longWrites = 0): number {
     const { applied } = this.#since;
     const before = applied.commands;
     const bytesBefore = applied.bytes;
     for (const entry of entries) applied.add(entry);
     const commands = applied.commands - before;
-    applied.addWrites(Math.max(0, revisions - commands));
+    applied.addWrites(Math.max(0, revisions - commands) + longWrites);
+    this.#since.longWrites += longWrites;
     this.#workMs += replayMs({
       commands: applied.commands - before,
       entryBytes: applied.bytes - bytesBefore,
@@ -160,8 +164,7 @@ export class Snapshotter<Result> {
 
   #measureDisk(): void {
     const { storage, policy } = this.#deps;
-    const { commands, bytes: entryBytes } = this.#since.applied;
-    if (policy.everyLargeBytes === undefined || !areLarge({ commands, entryBytes })) {
+    if (policy.everyLargeBytes === undefined || !areLarge(this.#growthOf(this.#since))) {
       this.#freeDiskBytes = 0;
       return;
     }
@@ -205,14 +208,16 @@ export class Snapshotter<Result> {
     if (before === undefined) return this.#growthOf(this.#since);
     const applied = new EntryWeight();
     for (const since of [before, this.#since]) applied.addAll(since.applied);
-    return this.#growthOf({ ...before, applied });
+    const longWrites = before.longWrites + this.#since.longWrites;
+    return this.#growthOf({ ...before, applied, longWrites });
   }
 
-  #growthOf({ applied, logBytesBefore }: Since): Growth {
+  #growthOf({ applied, longWrites, logBytesBefore }: Since): Growth {
     const { storage, now, isKept } = this.#deps;
     const { snapshotBytes, bytesWritten } = storage.statistics;
     return {
       commands: applied.commands,
+      longWrites,
       entryBytes: applied.bytes,
       logBytes: bytesWritten - logBytesBefore,
       snapshotBytes,
@@ -339,6 +344,7 @@ export class Snapshotter<Result> {
     const isReplaced = (storage.snapshot?.metadata.index ?? 0) >= index;
     if (isReplaced) return;
     before.applied.addAll(this.#since.applied);
+    before.longWrites += this.#since.longWrites;
     this.#since = before;
   }
 
@@ -385,5 +391,5 @@ function isScattered(
 }
 
 function sinceNow(logBytesBefore: number): Since {
-  return { applied: new EntryWeight(), logBytesBefore };
+  return { applied: new EntryWeight(), longWrites: 0, logBytesBefore };
 }
