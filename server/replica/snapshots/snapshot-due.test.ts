@@ -18,6 +18,13 @@ const NEVER = { elapsedMs: 0, savingMs: 0, isKept: false };
 const REPLAYED = { commands: 240_000, entryBytes: 20 * MIB, logBytes: 40 * MIB };
 const SHORT = { commands: 9_000, entryBytes: 9 * MIB, logBytes: 9 * MIB, snapshotBytes: MIB };
 
+const LONG = {
+  ...SHORT,
+  logBytes: MIB,
+  savingMs: 1_000,
+  long: { commands: 8_999, entryBytes: 8 * MIB },
+};
+
 const LARGE = { commands: 100_000, snapshotBytes: 512 * MIB };
 
 const OF_VALUES = { commands: 100, logBytes: 255 * MIB, snapshotBytes: 100 * MIB };
@@ -82,6 +89,13 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     undefined,
   ],
   ["a small state that is kept beside it", { ...SHORT, isKept: true }, "many entries"],
+  ["a long entry", { ...LONG, elapsedMs: 9_999 }, "many entries"],
+  ["a long entry in a kept state", { ...LONG, elapsedMs: 9_999, isKept: true }, undefined],
+  [
+    "the same, if snapshots are seldom",
+    { ...LONG, elapsedMs: 10_000, isKept: true },
+    "many entries",
+  ],
   [
     "less than a large one that is kept",
     { ...LARGE, entryBytes: 511 * MIB, logBytes: 600 * MIB, isKept: true },

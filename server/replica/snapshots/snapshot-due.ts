@@ -16,9 +16,9 @@ export interface Growth {
    * one.
    */
   readonly commands: number;
-  /** The part of `commands` that stands for the duration of long entries. */
-  readonly longWrites?: number;
   readonly entryBytes: number;
+  /** The part of these two that stands for the duration of long entries (`commandsWithin`). */
+  readonly long?: Writes;
   /** The size of the written pages: a single entry of a hundred bytes uses 4 KiB. */
   readonly logBytes: number;
   readonly snapshotBytes: number;
@@ -36,7 +36,12 @@ export interface Growth {
   readonly freeDiskBytes?: number;
 }
 
-type Writes = Pick<Growth, "commands" | "entryBytes">;
+interface Writes {
+  readonly commands: number;
+  readonly entryBytes: number;
+}
+
+const NO_WRITES: Writes = { commands: 0, entryBytes: 0 };
 
 interface Rule {
   readonly reason: string;
@@ -70,6 +75,13 @@ export function commandsWithin(durationMs: number): number {
   return Math.floor(durationMs / REPLAY_MS_PER_COMMAND);
 }
 
+function withoutDurations(growth: Growth): Growth {
+  const { long = NO_WRITES } = growth;
+  if (long.commands === 0) return growth;
+  const commands = growth.commands - long.commands;
+  return { ...growth, commands, entryBytes: growth.entryBytes - long.entryBytes, long: NO_WRITES };
+}
+
 /** Whether the writes since a snapshot began have taken more than half of its time. */
 export function isStarved(writes: Writes, elapsedMs: number): boolean {
   return replayMs(writes) > REPLAY_MS_MAX + elapsedMs / 2;
@@ -85,8 +97,9 @@ const LARGE_COMMAND_BYTES = 4 * 1024;
 const AMPLE_TIMES = 8;
 
 /** The largest values take long to apply, which must not make them count as many small writes. */
-export function areLarge({ commands, longWrites = 0, entryBytes }: Growth): boolean {
-  return commands > 0 && entryBytes >= (commands - longWrites) * LARGE_COMMAND_BYTES;
+export function areLarge(growth: Growth): boolean {
+  const { commands, entryBytes } = withoutDurations(growth);
+  return commands > 0 && entryBytes >= commands * LARGE_COMMAND_BYTES;
 }
 
 /** By how much the disk allows the log to be longer under large writes. */
@@ -132,9 +145,11 @@ const RULES: readonly Rule[] = [
 
 /**
  * Returns why a snapshot is due, or undefined. A separately saved state may be larger than memory
- * and takes long to read. So for a large one, the log must first reach the same size.
+ * and takes long to read. So for a large one, the log must first reach the same size. Its
+ * start repeats no long entry either, so their duration counts only while snapshots are seldom.
  */
-export function snapshotReason(growth: Growth, policy: SnapshotPolicy): string | undefined {
+export function snapshotReason(all: Growth, policy: SnapshotPolicy): string | undefined {
+  const growth = all.isKept && !isSeldom(all) ? withoutDurations(all) : all;
   const { isKept, entryBytes, logBytes, snapshotBytes } = growth;
   if (growth.isWanted === true && isSeldom(growth)) return "a lagging follower";
   const isLarge = isKept && snapshotBytes >= policy.everyBytes;

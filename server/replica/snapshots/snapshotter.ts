@@ -53,7 +53,7 @@ const RETRIES_AFTER_MS = 2_000;
 interface Since {
   readonly applied: EntryWeight;
   /** See `Growth`. */
-  longWrites: number;
+  readonly long: EntryWeight;
   /** The size of the log at that time. */
   readonly logBytesBefore: number;
 }
@@ -153,7 +153,7 @@ export class Snapshotter<Result> {
     for (const entry of entries) applied.add(entry);
     const commands = applied.commands - before;
     applied.addWrites(Math.max(0, revisions - commands) + longWrites);
-    this.#since.longWrites += longWrites;
+    this.#since.long.addWrites(longWrites);
     this.#workMs += replayMs({
       commands: applied.commands - before,
       entryBytes: applied.bytes - bytesBefore,
@@ -206,19 +206,18 @@ export class Snapshotter<Result> {
   get growth(): Growth {
     const before = this.#taking?.before;
     if (before === undefined) return this.#growthOf(this.#since);
-    const applied = new EntryWeight();
-    for (const since of [before, this.#since]) applied.addAll(since.applied);
-    const longWrites = before.longWrites + this.#since.longWrites;
-    return this.#growthOf({ ...before, applied, longWrites });
+    const both = sinceNow(before.logBytesBefore);
+    for (const since of [before, this.#since]) addTo(both, since);
+    return this.#growthOf(both);
   }
 
-  #growthOf({ applied, longWrites, logBytesBefore }: Since): Growth {
+  #growthOf({ applied, long, logBytesBefore }: Since): Growth {
     const { storage, now, isKept } = this.#deps;
     const { snapshotBytes, bytesWritten } = storage.statistics;
     return {
       commands: applied.commands,
-      longWrites,
       entryBytes: applied.bytes,
+      long: { commands: long.commands, entryBytes: long.bytes },
       logBytes: bytesWritten - logBytesBefore,
       snapshotBytes,
       elapsedMs: now() - this.#lastBeganMs,
@@ -343,8 +342,7 @@ export class Snapshotter<Result> {
     const { storage } = this.#deps;
     const isReplaced = (storage.snapshot?.metadata.index ?? 0) >= index;
     if (isReplaced) return;
-    before.applied.addAll(this.#since.applied);
-    before.longWrites += this.#since.longWrites;
+    addTo(before, this.#since);
     this.#since = before;
   }
 
@@ -391,5 +389,10 @@ function isScattered(
 }
 
 function sinceNow(logBytesBefore: number): Since {
-  return { applied: new EntryWeight(), longWrites: 0, logBytesBefore };
+  return { applied: new EntryWeight(), long: new EntryWeight(), logBytesBefore };
+}
+
+function addTo(sum: Since, { applied, long }: Since): void {
+  sum.applied.addAll(applied);
+  sum.long.addAll(long);
 }
