@@ -27,7 +27,7 @@ import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 export interface LeaderQueueDeps<Result>
   extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
     EvictionsDeps {
-  readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId">;
+  readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId" | "isReplicating">;
   readonly calls?: CallRunner<Result> | undefined;
   readonly longRules?: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
@@ -88,6 +88,8 @@ export class LeaderQueue<Result> {
     });
     this.long = new LongCommands({
       rules: deps.longRules,
+      node: deps.node,
+      requestClock: deps.requestClock,
       longWork,
       calls: this.#calls,
       room,

@@ -4,10 +4,18 @@
  *
  * One of them runs at a time, and other writes get their turn before the next one. So a small write
  * waits for one long command at most. A command is staged in parts, each after the one before is
- * applied, so that it takes neither the room of small writes nor more than the followers can store.
+ * applied, so that it does not take the room of small writes. Each part also waits for the slowest
+ * follower, whose reads would otherwise wait behind all the parts that it lacks.
  */
 
-import type { ClusterTime, Entry } from "../../../raft/index.ts";
+import type {
+  Clock,
+  ClusterTime,
+  Entry,
+  LogIndex,
+  MonotonicMs,
+  RaftNode,
+} from "../../../raft/index.ts";
 import {
   COMMAND_BYTES_MAX,
   LONG_COMMAND_BYTES_MAX,
@@ -48,6 +56,8 @@ export interface LongRules<Result> {
 }
 
 interface Deps<Result> {
+  readonly node: Pick<RaftNode, "lastIndex" | "isReplicating">;
+  readonly requestClock: Pick<Clock, "now">;
   readonly waiting: WaitingList<Result>;
   readonly rules: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
@@ -70,6 +80,10 @@ interface Staging<Result> {
   next: Uint8Array | undefined;
   readonly parts: Iterator<Uint8Array, undefined>;
   isWaiting: boolean;
+  /** The last proposed part, which all followers should have before the next one. */
+  awaitedIndex: LogIndex;
+  /** After this time, the command waits for no follower until all have caught up. */
+  patientUntilMs: MonotonicMs;
 }
 
 /** Other writes may enlarge a result between its dry run and its entry. */
@@ -78,6 +92,8 @@ const ROOM_AFTER_DRY_RUN = 1.5;
 const SENT_RESULT_BYTES_MAX = 1024 * 1024;
 /** A slow disk needs a second for each part. */
 const SLOW_BYTES_PER_MS = 1024;
+/** A follower that needs longer for a part is left behind. */
+const FOLLOWER_PATIENCE_MS = 250;
 
 export class LongCommands<Result> {
   readonly #deps: Deps<Result>;
@@ -133,7 +149,8 @@ export class LongCommands<Result> {
       if (isCheap || calls.isCall(next.command)) this.#begin(next);
       else longWork.attempt(() => this.#begin(next));
     }
-    if (this.#current?.isWaiting === false) this.#proposeNext(this.#current);
+    const current = this.#current;
+    if (current?.isWaiting === false && !this.#awaitsFollower(current)) this.#proposeNext(current);
   }
 
   /**
@@ -207,8 +224,18 @@ export class LongCommands<Result> {
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {
       const parts = (rules?.partsOf(write.command) ?? [])[Symbol.iterator]();
-      this.#current = { write, parts, next: parts.next().value, isWaiting: false };
+      const next = parts.next().value;
+      const patientUntilMs = this.#deps.requestClock.now() + FOLLOWER_PATIENCE_MS;
+      this.#current = { write, parts, next, isWaiting: false, awaitedIndex: 0, patientUntilMs };
     }
+  }
+
+  #awaitsFollower(staging: Staging<Result>): boolean {
+    const { node, requestClock } = this.#deps;
+    const nowMs = requestClock.now();
+    if (node.isReplicating(staging.awaitedIndex)) return nowMs < staging.patientUntilMs;
+    staging.patientUntilMs = nowMs + FOLLOWER_PATIENCE_MS;
+    return false;
   }
 
   #proposeNext(staging: Staging<Result>): void {
@@ -233,6 +260,7 @@ export class LongCommands<Result> {
       answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));
     };
     propose(part, waiterOfPart(isLast ? originsOf(staging.write.waiter) : [], done));
+    staging.awaitedIndex = this.#deps.node.lastIndex;
   }
 }
 

@@ -17,6 +17,7 @@ type Node = Pick<
   | "commitIndex"
   | "isLeaderChanging"
   | "uncommittedBytes"
+  | "isReplicating"
   | "propose"
 >;
 
@@ -37,6 +38,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     commitIndex: 0,
     isLeaderChanging: false,
     uncommittedBytes: 0,
+    isReplicating: (_index) => false,
     propose: (data) => {
       const names: number[] = [];
       forEachCommand(data, ([name = 0]) => names.push(name));

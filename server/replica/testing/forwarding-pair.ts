@@ -44,7 +44,7 @@ const LONG_RULES: LongRules<string> = {
 
 type Node = {
   -readonly [Name in "isLeaderChanging" | "leaderId" | "propose" | "role" | "term"]: RaftNode[Name];
-} & Pick<RaftNode, "commitIndex" | "lastIndex" | "uncommittedBytes">;
+} & Pick<RaftNode, "commitIndex" | "lastIndex" | "uncommittedBytes" | "isReplicating">;
 
 interface Member {
   readonly node: Node;
@@ -150,6 +150,7 @@ export class ForwardingPair {
       commitIndex: 0,
       isLeaderChanging: false,
       uncommittedBytes: 0,
+      isReplicating: () => false,
       propose: (data) => {
         const entryId = { term: node.term, index: this.#log.length + 1 };
         this.#log.push({ type: "command", data, ...entryId, ...PLACE });

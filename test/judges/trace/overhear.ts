@@ -33,7 +33,7 @@ type Method = Exclude<keyof RaftNode, Getter>;
 type Getter =
   | ("term" | "role" | "leaderId" | "isLeaderChanging" | "commitIndex" | "lastIndex")
   | ("uncommittedBytes" | "isRecovering" | "isInStep" | "neededFrom" | "configuration")
-  | ("configurationIndex" | "isCommitUntold" | "awaitsCommit")
+  | ("configurationIndex" | "isCommitUntold" | "awaitsCommit" | "isReplicating")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
   | ("lastTime" | "snapshotMetadata" | "status" | "maySkipTo");
 type InputOf = (args: readonly unknown[], result: unknown) => Input;

@@ -287,6 +287,38 @@ test("a large command is staged in parts, between which small writes are done", 
   assert.deepEqual([lengthAt(follower, "large"), follower.machine.revision], [5, revision + 2]);
 });
 
+/** Returns how many parts the late follower lacked at most, and how long the command took. */
+function stageBesideLateFollower(delayMs: number): { lackedParts: number; tookMs: number } {
+  const cluster = open();
+  cluster.longWorkMs = 0;
+  cluster.run(1_000);
+  const { leader, follower: late, network, scheduler } = cluster;
+  network.conduct = (message) =>
+    message.kind === "raft" && message.envelope.to === late.id
+      ? { isLost: false, delayMs }
+      : undefined;
+  const fromMs = scheduler.nowMs;
+  const outcomes = submit(leader, largeCommand());
+  let lackedParts = 0;
+  cluster.until("the command is answered", () => {
+    const lacked = leader.replica.raft.lastIndex - late.replica.raft.lastIndex;
+    lackedParts = Math.max(lackedParts, lacked);
+    return outcomes.length > 0;
+  });
+  assert.equal(outcomes[0]?.kind, "applied");
+  return { lackedParts, tookMs: scheduler.nowMs - fromMs };
+}
+
+test("Each part of a large command waits until a slower follower has the part before", () => {
+  assert.equal(stageBesideLateFollower(100).lackedParts, 1);
+});
+
+test("A large command waits only once for a follower that is much slower", () => {
+  const { lackedParts, tookMs } = stageBesideLateFollower(2_000);
+  assert.equal(lackedParts, 5);
+  assert.ok(tookMs < 500, `${tookMs} ms`);
+});
+
 test("a large command is executed once at most, wherever its leader dies", () => {
   const seen = new Set<string>();
   for (const entries of [0, 2, 5]) {
