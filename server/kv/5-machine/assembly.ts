@@ -52,8 +52,9 @@ export class Assembly {
     const ofValue = { bytes, from: start - from, to: Math.min(to, place.to) - from };
     if (ofValue.from >= ofValue.to) return true;
     this.#root = editedTree(this.#root, { offset: start - place.from, bytes: ofValue });
-    // A node computes its checksum at the first use, and keeps it.
+    // A node computes these at their first use, and keeps them.
     void this.#root.checksum;
+    void this.#root.transitions;
     return true;
   }
 

@@ -54,8 +54,8 @@ class EngineSpace implements Engine {
     return this.#engine.get(this.#within(key));
   }
 
-  put(key: PassingBytes, value: PassingBytes): void {
-    this.#engine.put(this.#within(key), value);
+  put(key: PassingBytes, value: PassingBytes, isImmutable?: boolean): void {
+    this.#engine.put(this.#within(key), value, isImmutable);
   }
 
   delete(key: PassingBytes): void {

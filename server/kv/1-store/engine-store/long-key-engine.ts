@@ -46,9 +46,9 @@ export class LongKeyEngine implements Engine {
     return this.#engine.get(key.length <= SEGMENT_BYTES ? key : pathOf(key).entry);
   }
 
-  put(key: PassingBytes, value: PassingBytes): void {
+  put(key: PassingBytes, value: PassingBytes, isImmutable?: boolean): void {
     if (key.length <= SEGMENT_BYTES) {
-      this.#engine.put(key, value);
+      this.#engine.put(key, value, isImmutable);
       return;
     }
     const { entry, steps } = pathOf(key);

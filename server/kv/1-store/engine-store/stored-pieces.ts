@@ -151,7 +151,7 @@ export class StoredPieces {
     const entry = height === 0 ? node.piece : this.#writeChildren(node, before, height);
     const id = this.#peekId();
     progressed();
-    this.#engine.put(nodeKey(id), entry);
+    this.#engine.put(nodeKey(id), entry, height === 0 && node.id === undefined);
     this.#nextId = id + 1;
     return id;
   }

@@ -2,6 +2,10 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { InvariantError, SeededRandom } from "../../../../../raft/index.ts";
 import { sized } from "../../../../../raft/testing/sized.ts";
+import { wholeOf } from "../../bytes/byte-range.ts";
+import { EngineSpaces } from "../../engine-store/engine-spaces.ts";
+import { StoredPieces } from "../../engine-store/stored-pieces.ts";
+import { editedTree, type PieceNode, ROOT_HEIGHT } from "../../pieces/piece-tree.ts";
 import { checkEngine } from "../check-engine.ts";
 import type { PassingBytes } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
@@ -279,4 +283,19 @@ test("A scan does not pass over spilled keys that were added and deleted", (cont
   for (const key of KEYS.slice(0, -1)) engine.delete(bytesOf(key));
   const looks = context.mock.method(SpilledLayer.prototype, "nextValue");
   assert.deepEqual([keysIn(engine), looks.mock.callCount()], [KEYS.slice(-1), 2]);
+});
+
+test("The pieces of a large value are not copied on their way into an engine", () => {
+  const file = new BlockFile(new TwinFiles(new TwinDisk(), (run) => run()).open(1), () => {});
+  const engine = new EngineSpaces(new DurableEngine(file, true, () => {})).open(0);
+  const root = editedTree(undefined, { offset: 0, bytes: wholeOf(Buffer.alloc(100_000)) });
+  const pieces = new StoredPieces(engine, undefined);
+  const { bytes, from } = pieces.write(root, undefined, 1);
+  const stored = pieces.rootAt(bytes, from);
+  const firstPieceOf = (node: PieceNode, height = ROOT_HEIGHT): ArrayBufferLike =>
+    height === 0 ? node.piece.buffer : firstPieceOf(node.children[0] ?? assert.fail(), height - 1);
+  assert.ok(firstPieceOf(stored) === firstPieceOf(root));
+  // An engine may reuse the memory of the pieces that it has returned.
+  const copy = pieces.write(stored, undefined, 2);
+  assert.ok(firstPieceOf(pieces.rootAt(copy.bytes, copy.from)) !== firstPieceOf(root));
 });

@@ -84,12 +84,12 @@ export class DurableEngine implements Engine {
     return this.#file.get(key);
   }
 
-  put(key: PassingBytes, value: PassingBytes): void {
-    this.#set(key, value);
+  put(key: PassingBytes, value: PassingBytes, isImmutable = false): void {
+    this.#set(key, value, isImmutable);
   }
 
   delete(key: PassingBytes): void {
-    this.#set(key, DELETED);
+    this.#set(key, DELETED, false);
   }
 
   scan(range: EngineRange, visit: VisitEntry): void {
@@ -198,10 +198,10 @@ export class DurableEngine implements Engine {
     this.#file.hurry();
   }
 
-  #set(key: PassingBytes, value: Uint8Array): void {
+  #set(key: PassingBytes, value: Uint8Array, isImmutable: boolean): void {
     const [newest] = this.#layers;
     const text = textOf(key);
-    newest.set(text, value);
+    newest.set(text, value, isImmutable);
     if (value !== DELETED) this.#gaps.written(text);
     if (this.#isLoading) this.#loadIfDue(newest);
     else if (this.#spilling !== undefined) this.#spillIfDue(newest, this.#spilling);

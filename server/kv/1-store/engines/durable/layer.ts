@@ -61,13 +61,13 @@ export class Layer implements ReadableLayer {
     return this.#deletions.get(key) !== undefined;
   }
 
-  set(key: string, value: PassingBytes): void {
+  set(key: string, value: PassingBytes, isImmutable = false): void {
     progressed();
     const from = value === DELETED ? this.#positions : this.#deletions;
     // A look-up is much cheaper than deleting a key that does not exist.
     if (from.get(key) !== undefined) from.delete(key);
     if (value === DELETED) this.#deletions.set(key, 0);
-    else this.#positions.set(key, this.#values.add(value));
+    else this.#positions.set(key, this.#values.add(value, isImmutable));
     this.#byteCount += OVERHEAD_BYTES + key.length + value.length;
   }
 

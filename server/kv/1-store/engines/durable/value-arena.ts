@@ -3,50 +3,63 @@
  * value would take more memory than most values do.
  */
 import { assert } from "../../../../../raft/index.ts";
+import { asBuffer } from "../../bytes/bytes.ts";
 import type { PassingBytes } from "../engine.ts";
 
 const CHUNK_BYTES = 32 * 1024;
-/** A longer value has a chunk to itself, so that little of a shared chunk stays empty. */
+/** A longer value has a buffer to itself, so that little of a chunk stays empty. */
 const SHARED_BYTES_MAX = CHUNK_BYTES / 8;
 const LENGTH_BYTES = 4;
 
 export class ValueArena {
   readonly #chunks: Buffer[] = [];
-  /** The free positions of the newest shared chunk. */
+  /** Their positions are negative. */
+  readonly #longValues: Buffer[] = [];
+  /** The first free position of the newest chunk. */
   #freeFrom = 0;
-  #freeTo = 0;
 
-  /** Stores a copy, and returns its position. */
-  add(value: PassingBytes): number {
-    const position = this.#reserve(LENGTH_BYTES + value.length);
+  /** Stores a copy, unless the value is long and immutable. Returns its position. */
+  add(value: PassingBytes, isImmutable: boolean): number {
+    const byteCount = LENGTH_BYTES + value.length;
+    if (byteCount > SHARED_BYTES_MAX) {
+      return -this.#longValues.push(isImmutable ? asBuffer(value) : ownCopyOf(value));
+    }
+    const position = this.#reserve(byteCount);
     const chunk = this.#chunkOf(position);
     chunk.set(value, chunk.writeUInt32LE(value.length, position % CHUNK_BYTES));
     return position;
   }
 
   at(position: number): Buffer {
+    if (position < 0) return known(this.#longValues[-position - 1]);
     const chunk = this.#chunkOf(position);
     const from = (position % CHUNK_BYTES) + LENGTH_BYTES;
     return chunk.subarray(from, from + chunk.readUInt32LE(from - LENGTH_BYTES));
   }
 
   #reserve(byteCount: number): number {
-    if (byteCount > SHARED_BYTES_MAX) return this.#addChunk(byteCount);
-    if (this.#freeFrom + byteCount > this.#freeTo) {
-      this.#freeFrom = this.#addChunk(CHUNK_BYTES);
-      this.#freeTo = this.#freeFrom + CHUNK_BYTES;
+    const end = this.#chunks.length * CHUNK_BYTES;
+    if (this.#freeFrom + byteCount > end) {
+      this.#chunks.push(Buffer.allocUnsafeSlow(CHUNK_BYTES));
+      this.#freeFrom = end;
     }
     this.#freeFrom += byteCount;
     return this.#freeFrom - byteCount;
   }
 
-  #addChunk(byteCount: number): number {
-    return (this.#chunks.push(Buffer.allocUnsafeSlow(byteCount)) - 1) * CHUNK_BYTES;
-  }
-
   #chunkOf(position: number): Buffer {
-    const chunk = this.#chunks[Math.floor(position / CHUNK_BYTES)];
-    assert(chunk !== undefined, "a position is in a chunk");
-    return chunk;
+    return known(this.#chunks[Math.floor(position / CHUNK_BYTES)]);
   }
+}
+
+/** A slice of Node's shared pool would keep the whole pool alive. */
+function ownCopyOf(value: PassingBytes): Buffer {
+  const copy = Buffer.allocUnsafeSlow(value.length);
+  copy.set(value);
+  return copy;
+}
+
+function known(bytes: Buffer | undefined): Buffer {
+  assert(bytes !== undefined, "the arena has given out the position");
+  return bytes;
 }
