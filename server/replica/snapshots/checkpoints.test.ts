@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SnapshotMetadata } from "../../../raft/index.ts";
 import { FileSystemError } from "../../../storage/index.ts";
-import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
+import { scaled, UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
 import type { Checkpointer } from "../options.ts";
 import { Checkpoints } from "./checkpoints.ts";
 
@@ -82,7 +82,12 @@ test("a state is kept after enough commands, or a while, one at a time", () => {
   checkpointer.end(undefined);
   checkpoints.takeIfDue(9, 0);
   assert.deepEqual(checkpointer.told.splice(0), ["keep 9"]);
-  checkpointer.unkeptBytes = 100 * 1024 * 1024;
+  // A large value and its staged parts do not hold the event loop.
+  checkpointer.unkeptBytes = scaled(100 * 1024 * 1024);
+  checkpoints.applied(1);
+  checkpoints.takeIfDue(10, 0);
+  assert.equal(checkpointer.told.length, 0);
+  checkpointer.unkeptBytes = scaled(130 * 1024 * 1024);
   checkpoints.applied(1);
   checkpoints.takeIfDue(10, 0);
   // A turn that applies nothing, as in an election, is not held up.

@@ -7,14 +7,19 @@
  * - Unsaved changes pile up while checkpoints fail. Beyond a limit, the node takes no more writes.
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
-import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
+import { scaled, UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
 import type { Checkpointer, ReplicaLog } from "../options.ts";
 import { RetryPause } from "./retry-pause.ts";
 
 /** Data after the last checkpoint is in memory. */
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Above this size, the disk is too slow for the incoming data. */
-const HURRY_BYTES = 32 * 1024 * 1024;
+const BEHIND_BYTES = 32 * 1024 * 1024;
+/**
+ * Above this size, a checkpoint holds the event loop. With enough memory, a large value and its
+ * staged parts stay below it, since long work waits from `BEHIND_BYTES` on.
+ */
+const HURRY_BYTES = Math.max(BEHIND_BYTES, scaled(4 * BEHIND_BYTES));
 /** The limits while checkpoints fail. Memory is reached only if nothing can be spilled either. */
 const FAILING_BYTES_MAX = 1024 * 1024 * 1024;
 const FAILING_MEMORY_BYTES_MAX = 2 * UNSAVED_BYTES_MAX;
@@ -56,7 +61,7 @@ export class Checkpoints {
 
   /** Whether too much data waits in memory for a checkpoint that is running or due. */
   get isBehind(): boolean {
-    return this.#deps.checkpointer.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
+    return this.#deps.checkpointer.unkeptBytes > BEHIND_BYTES && (this.#isKeeping || this.#isDue());
   }
 
   /** Whether the last checkpoint has failed. */

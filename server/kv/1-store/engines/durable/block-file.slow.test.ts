@@ -152,3 +152,15 @@ test("blocks are split whatever the length of their keys", () => {
     for (const key of keys) assert.deepEqual(file.get(bytesOf(key)), bytesOf(key));
   }
 });
+
+test("Long values are written in the background a few megabytes at a time", (context) => {
+  const map = new TwinFiles(disk(), (run) => run()).open(1);
+  const write = context.mock.method(map, "write");
+  const value = Buffer.alloc(1024 * 1024);
+  const changes = Array.from({ length: 20 }, (_, at): Change => [`key ${10 + at}`, value]);
+  new BlockFile(map, assert.ifError).absorb(changes.values(), () => false, assert.ifError);
+  const counts = write.mock.calls.map(
+    ({ arguments: [written] }) => written.filter(([, one]) => one?.length === value.length).length,
+  );
+  assert.deepEqual(counts, Array<number>(10).fill(2));
+});

@@ -21,6 +21,8 @@ const NEAR_BYTES_MAX = 1_300;
 const JOINED_MAX = 50;
 /** A long key counts as several changes, because it takes pages of memory until it is written. */
 const KEY_BYTES_PER_CHANGE = 128;
+/** So does a long value, because it is checked and copied. */
+const VALUE_BYTES_PER_CHANGE = 2048;
 
 export interface BlockSource {
   blockOf(key: Buffer): Block;
@@ -37,6 +39,7 @@ export class BlockMerge {
   /** Sorted blocks that later changes may affect, and that cannot be read yet. */
   #written: Block[] = [];
   #toWrite: DiskChange[] = [];
+  #extraUnwritten = 0;
 
   constructor(source: BlockSource, changes: Iterator<Change>) {
     this.#source = source;
@@ -48,9 +51,9 @@ export class BlockMerge {
     return this.#next === undefined;
   }
 
-  /** The number of blocks and long values that `take` would return. */
+  /** The number of blocks that `take` would return. A long value counts as several. */
   get unwritten(): number {
-    return this.#toWrite.length;
+    return this.#toWrite.length + this.#extraUnwritten;
   }
 
   work(countMax: number): void {
@@ -61,6 +64,7 @@ export class BlockMerge {
   take(): readonly DiskChange[] {
     const taken = this.#toWrite;
     this.#toWrite = [];
+    this.#extraUnwritten = 0;
     this.#written = [];
     return taken;
   }
@@ -100,7 +104,7 @@ export class BlockMerge {
         at += 1;
       }
       if (value !== DELETED) entries.push(encodeEntry(key, this.#placed(value)));
-      count += 1 + Math.floor(key.length / KEY_BYTES_PER_CHANGE);
+      count += 1 + Math.floor(key.length / KEY_BYTES_PER_CHANGE) + extraChangesOf(value);
       this.#pass();
     }
     for (; at < block.count; at += 1) entries.push(block.entryAt(at));
@@ -111,6 +115,7 @@ export class BlockMerge {
     if (value.length <= NEAR_BYTES_MAX) return value;
     const number = this.#source.mintNumber();
     this.#toWrite.push([this.#source.keyOfValue(number), asBuffer(value)]);
+    this.#extraUnwritten += extraChangesOf(value);
     return { number, length: value.length, checksum: checksum(value) };
   }
 
@@ -171,6 +176,10 @@ export class BlockMerge {
     if (before === undefined || this.#next === undefined) return;
     assert(before[0] < this.#next[0], "the changes of a merge are sorted");
   }
+}
+
+function extraChangesOf(value: Uint8Array): number {
+  return Math.floor(value.length / VALUE_BYTES_PER_CHANGE);
 }
 
 function isBefore({ start }: Block, key: Buffer): boolean {
