@@ -20,10 +20,12 @@ import { FileSystemError, isAllocationFailure } from "../errors.ts";
 import type { Done, File, FileSystem } from "../file-system/file-system.ts";
 import type { StorageReport } from "../report.ts";
 import { segmentName } from "./segment-header.ts";
-import { ZEROS } from "./zeros.ts";
+import { writeZeros } from "./zeros.ts";
 
 /** Zeros are synced in steps, so that no single flush delays the log's own writes for long. */
-const SYNC_STEP_CHUNKS = 16;
+const SYNC_STEP_BYTES = 4 * 1024 * 1024;
+/** Each step takes a turn of the event loop, and so does a write of this size to the log. */
+const FILL_STEP_BYTES = 1024 * 1024;
 const RETRY_MS = 1000;
 /** The longest log between two snapshots of a small state. */
 const SPARE_BYTES_MAX = 256 * 1024 * 1024;
@@ -261,17 +263,15 @@ export class SegmentPool {
       file.sync(done);
       return;
     }
-    const length = Math.min(ZEROS.length, segmentBytes - at);
-    file.write(ZEROS.subarray(0, length), at, (error) => {
-      const next = at + length;
-      const chunks = next / ZEROS.length;
+    const next = Math.min(segmentBytes, at + FILL_STEP_BYTES);
+    const goOn: Done = (error) => {
       if (error !== undefined) done(error);
-      else if (next < segmentBytes && chunks % SYNC_STEP_CHUNKS === 0) {
-        file.sync((syncError) => {
-          if (syncError !== undefined) done(syncError);
-          else this.#fill(file, segmentBytes, next, done);
-        });
-      } else this.#fill(file, segmentBytes, next, done);
+      else this.#fill(file, segmentBytes, next, done);
+    };
+    writeZeros(file, at, next, (error) => {
+      const isSyncDue = error === undefined && next < segmentBytes && next % SYNC_STEP_BYTES === 0;
+      if (isSyncDue) file.sync(goOn);
+      else goOn(error);
     });
   }
 
