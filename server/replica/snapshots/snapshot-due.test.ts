@@ -117,6 +117,7 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     "a long log",
   ],
   ["255 MiB of large writes on an ample disk", AMPLE, undefined],
+  ["the same beside a small snapshot", { ...AMPLE, snapshotBytes: 30 * MIB }, undefined],
   ["many of them", { ...AMPLE, commands: 20_000 }, undefined],
   [
     "many of them on a smaller disk",

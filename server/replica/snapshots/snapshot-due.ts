@@ -115,6 +115,11 @@ function bytesForLargeWrites(growth: Growth, policy: SnapshotPolicy): number {
   return areLarge(growth) ? extraLogBytes(growth, policy) : 0;
 }
 
+function isLongLog({ commands, logBytes }: Growth, { everyEntries }: SnapshotPolicy): boolean {
+  const bytesMax = Math.max(LONG_LOG_BYTES, everyEntries * LONG_LOG_BYTES_PER_ENTRY);
+  return commands >= everyEntries || logBytes >= bytesMax;
+}
+
 const RULES: readonly Rule[] = [
   {
     reason: "many entries",
@@ -130,9 +135,8 @@ const RULES: readonly Rule[] = [
   },
   {
     reason: "a long log",
-    isTriggered: ({ commands, logBytes }, { everyEntries }) =>
-      commands >= everyEntries ||
-      logBytes >= Math.max(LONG_LOG_BYTES, everyEntries * LONG_LOG_BYTES_PER_ENTRY),
+    isTriggered: (growth, policy) =>
+      isLongLog(growth, policy) && bytesForLargeWrites(growth, policy) === 0,
     isWorthIt: ({ logBytes, snapshotBytes }) => logBytes >= 4 * snapshotBytes,
   },
   {
