@@ -7,12 +7,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuotaLimits } from "../../../clients/contract.ts";
-import { encodeCommands } from "../../../raft/index.ts";
-import { EngineStore } from "../1-store/engine-store/engine-store.ts";
-import { ShortKeyEngine } from "../1-store/engines/testing/btree.ts";
-import { openMemoryStore } from "../1-store/memory/memory-store.ts";
-import type { OpenStore } from "../1-store/records/record-store.ts";
 import { sampleWith } from "../2-commands/command/testing/sample-commands.ts";
 import {
   sampleKey,
@@ -21,97 +15,24 @@ import {
 } from "../2-commands/command/testing/sample-operations.ts";
 import { encodeDropValues, encodeEviction } from "../2-commands/command/wide-command.ts";
 import { QueueDraws } from "../3-execution/queues/testing/queue-draws.ts";
-import { quotaToName, quotaToValue } from "../3-execution/system/quota-record.ts";
 import {
   encodeNested,
   encodeOperation,
   encodePut,
-  encodeSystemWrite,
   encodeTransaction,
   type KvResult,
-  KvStateMachine,
   type Operation,
   packFields,
   withRequestFingerprint,
 } from "../index.ts";
-import { LogWriter } from "../testing/entries.ts";
 import { LEVEL_7, LEVEL_8 } from "../testing/levels.ts";
-import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
+import { CLAIM, type Digests, PUT, RecordedLog, STORES } from "../testing/recorded-log.ts";
+import { Samples } from "../testing/samples.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 /** The longest value that is not large. A literal, so that the entries never follow the code. */
 const SMALL_MAX = 64 * KIB;
-const WALL_CLOCK_START_MS = 1_800_000_000_000;
-const STORES: Readonly<Record<string, OpenStore>> = {
-  memory: openMemoryStore,
-  engine: (...parts) => new EngineStore(new ShortKeyEngine(), ...parts),
-};
-const PUT = {
-  kind: "put",
-  type: "binary",
-  condition: { kind: "none" },
-  expiry: { kind: "none" },
-  wantPrevious: false,
-} as const;
-const CLAIM = {
-  does: "claim",
-  limit: 1,
-  bytesMax: MIB,
-  visibilityMs: 1_000,
-  hasReceipts: true,
-  onlyPending: false,
-  deadLetter: undefined,
-} as const;
-
-interface Digests {
-  readonly results: string;
-  readonly states: string;
-}
-
-/** Keeps the result of each command, and the state after it. */
-class RecordedLog extends LogWriter {
-  readonly #results: string[] = [];
-  readonly #states: string[] = [];
-
-  constructor(openStore: OpenStore, level = LEVEL_8) {
-    super(new KvStateMachine({ openStore }));
-    this.raiseLevel(level);
-  }
-
-  get wallMs(): number {
-    return WALL_CLOCK_START_MS + this.time;
-  }
-
-  override apply(command: Uint8Array): KvResult {
-    const result = super.apply(encodeCommands([command], this.wallMs));
-    const { hash, revision, recordBytes } = this.machine;
-    this.#results.push(outcomeOf(() => result));
-    this.#states.push(`${hash.value} ${revision} ${recordBytes};`);
-    return result;
-  }
-
-  do(operation: Operation<string>): KvResult {
-    return this.apply(encodeOperation(operation, {}));
-  }
-
-  quota(prefix: string, limits: QuotaLimits): void {
-    const changes = [{ name: quotaToName(prefix), value: quotaToValue(limits), ttlMs: 0 }];
-    this.apply(encodeSystemWrite({ compares: [], changes }));
-  }
-
-  digests(): Digests {
-    return { results: digestOf(this.#results), states: digestOf(this.#states) };
-  }
-
-  /** Fails unless each pattern matches several results. */
-  assertSeen(...patterns: readonly RegExp[]): void {
-    for (const pattern of patterns) {
-      const { length } = this.#results.filter((result) => pattern.test(result));
-      assert.ok(length >= 3, `${length} results match ${pattern}`);
-    }
-  }
-}
 
 function drawPut(s: Samples, key: string): Operation<string> {
   const length = s.of(SMALL_MAX - 1, SMALL_MAX, SMALL_MAX + 1, 70_000);
@@ -291,7 +212,7 @@ const TOPICS: Readonly<Record<string, Topic>> = {
 for (const [store, openStore] of Object.entries(STORES)) {
   for (const [topic, { write, ...digests }] of Object.entries(TOPICS)) {
     test(`${topic} keep their results and states at level 8 (${store}, seed 1)`, () => {
-      const log = new RecordedLog(openStore);
+      const log = new RecordedLog(openStore, LEVEL_8);
       write(log, new Samples(1));
       assert.deepEqual(log.digests(), digests);
     });
