@@ -287,11 +287,13 @@ export class RaftNode {
     return role.kind === "leader" && role.peers.some((peer) => peer.awaitsCommit(log.commitIndex));
   }
 
-  /** Whether a follower that accepts appends has not acknowledged this entry yet. */
+  /** Whether a voter that accepts appends has not acknowledged this entry yet. */
   isReplicating(index: LogIndex): boolean {
     const { role } = this.#state;
     if (role.kind !== "leader") return false;
-    return role.peers.some((peer) => peer.state === "replicate" && peer.matchIndex < index);
+    return role.peers.some(
+      (peer) => peer.isVoter && peer.state === "replicate" && peer.matchIndex < index,
+    );
   }
 
   /** Whether the entry was sent to this follower, but not yet that it is committed. */

@@ -158,7 +158,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
       if (kind === "heartbeat") this.#begin(this.#loop.isResting);
       else if (kind === "append-entries" || kind === "append-entries-response") this.#loop.hurry();
       else this.#loop.askTurn(kind === "heartbeat-response" || kind === "read-index-response");
-    }
+    } else if (this.#parts.requests.writes.isPartDue) this.#loop.askTurn();
   }
 
   #take(message: PeerMessage<Result>): void {

@@ -25,7 +25,7 @@ import { isFencedOff, type Waiter } from "./waiter.ts";
 import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 
 export interface LeaderQueueDeps<Result>
-  extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
+  extends Pick<ProposerDeps, "clock" | "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
     EvictionsDeps {
   readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId" | "isReplicating">;
   readonly calls?: CallRunner<Result> | undefined;
@@ -89,7 +89,7 @@ export class LeaderQueue<Result> {
     this.long = new LongCommands({
       rules: deps.longRules,
       node: deps.node,
-      requestClock: deps.requestClock,
+      clock: deps.clock,
       longWork,
       calls: this.#calls,
       room,

@@ -4,8 +4,8 @@
  *
  * One of them runs at a time, and other writes get their turn before the next one. So a small write
  * waits for one long command at most. A command is staged in parts, each after the one before is
- * applied, so that it does not take the room of small writes. Each part also waits for the slowest
- * follower, whose reads would otherwise wait behind all the parts that it lacks.
+ * applied, so that it does not take the room of small writes. For a limited time, the next part also
+ * waits for the slowest voter, whose reads would otherwise wait behind all the parts that it lacks.
  */
 
 import type {
@@ -57,7 +57,7 @@ export interface LongRules<Result> {
 
 interface Deps<Result> {
   readonly node: Pick<RaftNode, "lastIndex" | "isReplicating">;
-  readonly requestClock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "now">;
   readonly waiting: WaitingList<Result>;
   readonly rules: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
@@ -82,8 +82,9 @@ interface Staging<Result> {
   isWaiting: boolean;
   /** The last proposed part, which all followers should have before the next one. */
   awaitedIndex: LogIndex;
-  /** After this time, the command waits for no follower until all have caught up. */
-  patientUntilMs: MonotonicMs;
+  /** How long the command may still wait for followers, from `idleSinceMs` on. */
+  patienceMs: number;
+  idleSinceMs: MonotonicMs;
 }
 
 /** Other writes may enlarge a result between its dry run and its entry. */
@@ -92,8 +93,8 @@ const ROOM_AFTER_DRY_RUN = 1.5;
 const SENT_RESULT_BYTES_MAX = 1024 * 1024;
 /** A slow disk needs a second for each part. */
 const SLOW_BYTES_PER_MS = 1024;
-/** A follower that needs longer for a part is left behind. */
-const FOLLOWER_PATIENCE_MS = 250;
+/** A distant or hanging follower delays the largest value by little more than a second. */
+const PATIENCE_MS_PER_BYTE = 40 / (1024 * 1024);
 
 export class LongCommands<Result> {
   readonly #deps: Deps<Result>;
@@ -109,6 +110,11 @@ export class LongCommands<Result> {
 
   get size(): number {
     return this.#waiting.size + (this.#current === undefined ? 0 : 1);
+  }
+
+  /** Whether a turn would propose the next part. */
+  get isPartDue(): boolean {
+    return this.#current?.isWaiting === false && !this.#awaitsFollower(this.#current);
   }
 
   /** The room for the result of the next long entry. Nobody needs that of a script's effects. */
@@ -149,8 +155,7 @@ export class LongCommands<Result> {
       if (isCheap || calls.isCall(next.command)) this.#begin(next);
       else longWork.attempt(() => this.#begin(next));
     }
-    const current = this.#current;
-    if (current?.isWaiting === false && !this.#awaitsFollower(current)) this.#proposeNext(current);
+    if (this.#current !== undefined && this.isPartDue) this.#proposeNext(this.#current);
   }
 
   /**
@@ -224,22 +229,26 @@ export class LongCommands<Result> {
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {
       const parts = (rules?.partsOf(write.command) ?? [])[Symbol.iterator]();
-      const next = parts.next().value;
-      const patientUntilMs = this.#deps.requestClock.now() + FOLLOWER_PATIENCE_MS;
-      this.#current = { write, parts, next, isWaiting: false, awaitedIndex: 0, patientUntilMs };
+      this.#current = {
+        write,
+        parts,
+        next: parts.next().value,
+        isWaiting: false,
+        awaitedIndex: 0,
+        patienceMs: write.command.length * PATIENCE_MS_PER_BYTE,
+        idleSinceMs: this.#deps.clock.now(),
+      };
     }
   }
 
-  #awaitsFollower(staging: Staging<Result>): boolean {
-    const { node, requestClock } = this.#deps;
-    const nowMs = requestClock.now();
-    if (node.isReplicating(staging.awaitedIndex)) return nowMs < staging.patientUntilMs;
-    staging.patientUntilMs = nowMs + FOLLOWER_PATIENCE_MS;
-    return false;
+  #awaitsFollower({ awaitedIndex, patienceMs, idleSinceMs }: Staging<Result>): boolean {
+    const { node, clock } = this.#deps;
+    return clock.now() - idleSinceMs < patienceMs && node.isReplicating(awaitedIndex);
   }
 
   #proposeNext(staging: Staging<Result>): void {
-    const { propose, rules, answer, service, askTurn } = this.#deps;
+    const { node, clock, propose, rules, answer, service, askTurn } = this.#deps;
+    staging.patienceMs -= clock.now() - staging.idleSinceMs;
     const part = staging.next ?? staging.write.command;
     staging.next = staging.parts.next().value;
     const isLast = staging.next === undefined;
@@ -247,6 +256,7 @@ export class LongCommands<Result> {
     const done: Done<Result> = (outcome) => {
       if (this.#current !== staging) return;
       staging.isWaiting = false;
+      staging.idleSinceMs = clock.now();
       askTurn();
       if (!isLast && outcome.kind === "applied") return;
       this.#current = undefined;
@@ -260,7 +270,7 @@ export class LongCommands<Result> {
       answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));
     };
     propose(part, waiterOfPart(isLast ? originsOf(staging.write.waiter) : [], done));
-    staging.awaitedIndex = this.#deps.node.lastIndex;
+    staging.awaitedIndex = node.lastIndex;
   }
 }
 

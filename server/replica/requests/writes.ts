@@ -92,6 +92,10 @@ export class Writes<Result> {
   }
 
   /** The number of waiting entries and commands, here or at the leader. */
+  get isPartDue(): boolean {
+    return this.#accepted.long.isPartDue;
+  }
+
   get size(): number {
     const unproposed = this.#accepted.size + this.#proposer.batch.size + this.#held.size;
     return unproposed + this.#early.length + this.#proposals.size + this.#origin.size;

@@ -309,14 +309,18 @@ function stageBesideLateFollower(delayMs: number): { lackedParts: number; tookMs
   return { lackedParts, tookMs: scheduler.nowMs - fromMs };
 }
 
-test("Each part of a large command waits until a slower follower has the part before", () => {
-  assert.equal(stageBesideLateFollower(100).lackedParts, 1);
+test("Each part of a large command follows as soon as a slower follower has the one before", () => {
+  const soon = stageBesideLateFollower(20);
+  const later = stageBesideLateFollower(23);
+  assert.deepEqual([soon.lackedParts, later.lackedParts], [1, 1]);
+  assert.equal(Math.round((later.tookMs - soon.tookMs) / 3), 4, "four parts wait 3 ms longer");
 });
 
-test("A large command waits only once for a follower that is much slower", () => {
-  const { lackedParts, tookMs } = stageBesideLateFollower(2_000);
-  assert.equal(lackedParts, 5);
-  assert.ok(tookMs < 500, `${tookMs} ms`);
+test("A follower that is much slower delays a large command for a limited time", () => {
+  for (const delayMs of [150, 2_000]) {
+    const { lackedParts, tookMs } = stageBesideLateFollower(delayMs);
+    assert.ok(lackedParts > 1 && tookMs < 300, `${lackedParts} parts, ${tookMs} ms`);
+  }
 });
 
 test("a large command is executed once at most, wherever its leader dies", () => {
