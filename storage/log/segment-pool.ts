@@ -24,8 +24,11 @@ import { writeZeros } from "./zeros.ts";
 
 /** Zeros are synced in steps, so that no single flush delays the log's own writes for long. */
 const SYNC_STEP_BYTES = 4 * 1024 * 1024;
-/** Each step takes a turn of the event loop, and so does a write of this size to the log. */
-const FILL_STEP_BYTES = 1024 * 1024;
+/**
+ * A step takes a turn of the event loop, and a megabyte of the log takes two. Larger steps would
+ * leave no thread of the pool to the log.
+ */
+const FILL_STEP_BYTES = 512 * 1024;
 const RETRY_MS = 1000;
 /** The longest log between two snapshots of a small state. */
 const SPARE_BYTES_MAX = 256 * 1024 * 1024;
