@@ -16,8 +16,8 @@ const BYTES_MAX = 8 * 1024 * 1024;
 /** Above this size, the disk is too slow for the incoming data. */
 const BEHIND_BYTES = 32 * 1024 * 1024;
 /**
- * Above this size, a checkpoint holds the event loop. With enough memory, a large value and its
- * staged parts stay below it, since long work waits from `BEHIND_BYTES` on.
+ * Above this size, a checkpoint holds the event loop. With 2 GiB of memory, a value of 32 MiB and
+ * its staged parts stay below it, since long work waits from `BEHIND_BYTES` on.
  */
 const HURRY_BYTES = Math.max(BEHIND_BYTES, scaled(4 * BEHIND_BYTES));
 /** The limits while checkpoints fail. Memory is reached only if nothing can be spilled either. */

@@ -309,3 +309,10 @@ export class FieldReader {
     return at;
   }
 }
+
+/** A slice of Node's shared pool would keep the whole pool alive. */
+export function ownCopyOf(value: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(value.length);
+  copy.set(value);
+  return copy;
+}

@@ -9,6 +9,7 @@
 import { assert } from "../../../../raft/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, lengthOf } from "../bytes/byte-range.ts";
+import { ownCopyOf } from "../bytes/bytes.ts";
 import { type Checksum, checksumOfPiece, joinChecksums } from "./checksum.ts";
 import { joinTransitions, type Transitions, transitionsOf } from "./utf8-transitions.ts";
 
@@ -203,7 +204,7 @@ export function detachedTree(node: PieceNode, height = ROOT_HEIGHT): PieceNode {
   const { length, checksum, transitions } = node;
   const children =
     height === 0 ? NO_CHILDREN : node.children.map((child) => detachedTree(child, height - 1));
-  const piece = height === 0 ? Buffer.from(node.piece) : NO_BYTES;
+  const piece = height === 0 ? ownCopyOf(node.piece) : NO_BYTES;
   return { length, checksum, transitions, children, piece };
 }
 

@@ -3,7 +3,7 @@
  * value would take more memory than most values do.
  */
 import { assert } from "../../../../../raft/index.ts";
-import { asBuffer } from "../../bytes/bytes.ts";
+import { asBuffer, ownCopyOf } from "../../bytes/bytes.ts";
 import type { PassingBytes } from "../engine.ts";
 
 const CHUNK_BYTES = 32 * 1024;
@@ -50,13 +50,6 @@ export class ValueArena {
   #chunkOf(position: number): Buffer {
     return known(this.#chunks[Math.floor(position / CHUNK_BYTES)]);
   }
-}
-
-/** A slice of Node's shared pool would keep the whole pool alive. */
-function ownCopyOf(value: PassingBytes): Buffer {
-  const copy = Buffer.allocUnsafeSlow(value.length);
-  copy.set(value);
-  return copy;
 }
 
 function known(bytes: Buffer | undefined): Buffer {
