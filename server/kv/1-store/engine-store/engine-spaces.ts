@@ -4,6 +4,7 @@
  */
 
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engines/engine.ts";
+import { putImmutable } from "../engines/put-immutable.ts";
 import { LongKeyEngine } from "./long-key-engine.ts";
 import { readNumbers } from "./store-numbers.ts";
 
@@ -54,8 +55,12 @@ class EngineSpace implements Engine {
     return this.#engine.get(this.#within(key));
   }
 
-  put(key: PassingBytes, value: PassingBytes, isImmutable?: boolean): void {
-    this.#engine.put(this.#within(key), value, isImmutable);
+  put(key: PassingBytes, value: PassingBytes): void {
+    this.#engine.put(this.#within(key), value);
+  }
+
+  putImmutable(key: PassingBytes, value: Uint8Array): void {
+    putImmutable(this.#engine, this.#within(key), value);
   }
 
   delete(key: PassingBytes): void {

@@ -13,6 +13,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engines/engine.ts";
+import { putImmutable } from "../engines/put-immutable.ts";
 
 /** Above the kinds of entry-keys.ts, and below the spaces of engine-spaces.ts. */
 const NODE = 15;
@@ -46,9 +47,14 @@ export class LongKeyEngine implements Engine {
     return this.#engine.get(key.length <= SEGMENT_BYTES ? key : pathOf(key).entry);
   }
 
-  put(key: PassingBytes, value: PassingBytes, isImmutable?: boolean): void {
+  putImmutable(key: PassingBytes, value: Uint8Array): void {
+    if (key.length <= SEGMENT_BYTES) putImmutable(this.#engine, key, value);
+    else this.put(key, value);
+  }
+
+  put(key: PassingBytes, value: PassingBytes): void {
     if (key.length <= SEGMENT_BYTES) {
-      this.#engine.put(key, value, isImmutable);
+      this.#engine.put(key, value);
       return;
     }
     const { entry, steps } = pathOf(key);

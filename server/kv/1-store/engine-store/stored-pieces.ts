@@ -13,6 +13,7 @@ import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, wholeOf } from "../bytes/byte-range.ts";
 import { asBuffer } from "../bytes/bytes.ts";
 import type { Engine } from "../engines/engine.ts";
+import { putImmutable } from "../engines/put-immutable.ts";
 import type { Checksum } from "../pieces/checksum.ts";
 import {
   bytesOfNode,
@@ -151,7 +152,8 @@ export class StoredPieces {
     const entry = height === 0 ? node.piece : this.#writeChildren(node, before, height);
     const id = this.#peekId();
     progressed();
-    this.#engine.put(nodeKey(id), entry, height === 0 && node.id === undefined);
+    if (height === 0 && node.id === undefined) putImmutable(this.#engine, nodeKey(id), entry);
+    else this.#engine.put(nodeKey(id), entry);
     this.#nextId = id + 1;
     return id;
   }

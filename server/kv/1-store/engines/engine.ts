@@ -27,11 +27,8 @@ export type VisitEntry = (key: Uint8Array, value: Uint8Array) => boolean;
 export interface Engine {
   /** Returns undefined if the key does not exist. The result is valid until the next write. */
   get(key: PassingBytes): Uint8Array | undefined;
-  /**
-   * Stores copies of key and value, and replaces an existing value. With `isImmutable`, the value
-   * has a buffer to itself that never changes, so the engine may keep the value instead of a copy.
-   */
-  put(key: PassingBytes, value: PassingBytes, isImmutable?: boolean): void;
+  /** Stores copies of key and value, and replaces an existing value. */
+  put(key: PassingBytes, value: PassingBytes): void;
   /** Does nothing if the key does not exist. */
   delete(key: PassingBytes): void;
   /** Visits the entries of a range in byte order of their keys. */

@@ -84,8 +84,12 @@ export class DurableEngine implements Engine {
     return this.#file.get(key);
   }
 
-  put(key: PassingBytes, value: PassingBytes, isImmutable = false): void {
-    this.#set(key, value, isImmutable);
+  put(key: PassingBytes, value: PassingBytes): void {
+    this.#set(key, value, false);
+  }
+
+  putImmutable(key: PassingBytes, value: Uint8Array): void {
+    this.#set(key, value, true);
   }
 
   delete(key: PassingBytes): void {
