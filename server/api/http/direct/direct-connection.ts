@@ -47,6 +47,8 @@ export interface DirectParts {
   readonly handOver: (socket: Socket) => void;
   /** Answers a client that sent no request, or only a part of one, and closes the connection. */
   readonly refuse: (socket: Socket, refusal: RequestRefusal) => void;
+  /** Ends the socket soon. Thousands of clients may leave at once. */
+  readonly end: (socket: Socket) => void;
   /** Called when the socket was closed or handed over. */
   readonly left: (connection: DirectConnection) => void;
 }
@@ -212,7 +214,7 @@ export class DirectConnection {
   /** A client that has sent everything still gets its answer. */
   readonly #end = (): void => {
     if (this.#request !== undefined) this.#hasEnded = true;
-    else if (this.#begun === undefined) this.#socket.end();
+    else if (this.#begun === undefined) this.#parts.end(this.#socket);
     else this.#parts.refuse(this.#socket, notHttp());
   };
 

@@ -11,8 +11,12 @@ export class DirectConnections {
   readonly #open = new Set<DirectConnection>();
   #timer: Timer | undefined;
 
-  constructor(parts: Omit<DirectParts, "left">, checkMs: number, work: SlicedWork) {
-    this.#parts = { ...parts, left: (connection) => this.#forget(connection) };
+  constructor(parts: Omit<DirectParts, "end" | "left">, checkMs: number, work: SlicedWork) {
+    this.#parts = {
+      ...parts,
+      end: (socket) => this.#end(socket),
+      left: (connection) => this.#forget(connection),
+    };
     this.#checkMs = checkMs;
     this.#work = work;
   }
@@ -25,6 +29,13 @@ export class DirectConnections {
   /** Closes idle connections at once, and the others after their answer. */
   retire(): void {
     for (const connection of this.#open) connection.retire();
+  }
+
+  #end(socket: Socket): void {
+    this.#work.add(() => {
+      if (socket.writable) socket.end();
+      return true;
+    });
   }
 
   #forget(connection: DirectConnection): void {
