@@ -59,7 +59,7 @@ async function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> 
   });
 }
 
-async function knowsKeepExpiry(url: string): Promise<boolean> {
+export async function knowsKeepExpiry(url: string): Promise<boolean> {
   return (await send(url, { line: "PUT /v1/kv/probe?keepExpiry", body: "" })).status === 200;
 }
 
@@ -83,12 +83,16 @@ async function newReceipt(url: string, queue: string): Promise<string> {
 }
 
 /** Sends each write once with an Idempotency-Key and once in a session, to keys below `prefix`. */
-export async function sendEveryWrite(url: string, prefix: string): Promise<readonly Exchange[]> {
+export async function sendEveryWrite(
+  url: string,
+  prefix: string,
+  mayKeepExpiry = true,
+): Promise<readonly Exchange[]> {
   const writes = [
     ...WRITES_OF_LEVEL_6,
     ...((await hasLevel7(url)) ? WRITES_OF_LEVEL_7 : []),
     ...((await acceptsJob(url, "level-8?atMs=1")) ? WRITES_OF_LEVEL_8 : []),
-    ...((await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
+    ...(mayKeepExpiry && (await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
   ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');

@@ -7,7 +7,13 @@ import { resolve } from "node:path";
 import { list, onOff, program, seed, UsageError } from "../../../loadtest/options.ts";
 import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { checkHistory, describeVerdict } from "../../judges/linearizability/index.ts";
-import { type Exchange, hasLevel7, retryProblems, sendEveryWrite } from "../../releases/retries.ts";
+import {
+  type Exchange,
+  hasLevel7,
+  knowsKeepExpiry,
+  retryProblems,
+  sendEveryWrite,
+} from "../../releases/retries.ts";
 import {
   type Cluster,
   clientOf,
@@ -40,7 +46,9 @@ export const RUN = program({
       for (const { id } of cluster.nodes) cluster.install(id, first);
       cluster.startAll();
       await everybodyReady(cluster);
-      const upgrade = new Upgrade(cluster, await hasLevel7(cluster.urlOf(1)));
+      const url = cluster.urlOf(1);
+      const mayKeepExpiry = !rollBack || (await knowsKeepExpiry(url));
+      const upgrade = new Upgrade(cluster, await hasLevel7(url), mayKeepExpiry);
       workload.start();
       for (const build of [...later, serverScript()]) await upgrade.replaceAll(build);
       if (rollBack) await upgrade.replaceAll(first);
@@ -72,10 +80,13 @@ class Upgrade {
   readonly #cluster: Cluster;
   /** Once 0.3.0 is involved, older builds answer some retries with a conflict. */
   readonly #retriesAtAnyBuild: boolean;
+  /** After a roll-back, a release refuses the parameters that it does not know, also in a retry. */
+  readonly #mayKeepExpiry: boolean;
   /** The writes of each step. */
   readonly #rounds: (readonly Exchange[])[] = [];
 
-  constructor(cluster: Cluster, retriesAtAnyBuild: boolean) {
+  constructor(cluster: Cluster, retriesAtAnyBuild: boolean, mayKeepExpiry: boolean) {
+    this.#mayKeepExpiry = mayKeepExpiry;
     this.#cluster = cluster;
     this.#retriesAtAnyBuild = retriesAtAnyBuild;
   }
@@ -115,7 +126,8 @@ class Upgrade {
   }
 
   async #writeDuring(step: Promise<unknown>, id: number): Promise<readonly Exchange[]> {
-    const writing = sendEveryWrite(this.#cluster.urlOf(id), `step${this.#rounds.length}`);
+    const prefix = `step${this.#rounds.length}`;
+    const writing = sendEveryWrite(this.#cluster.urlOf(id), prefix, this.#mayKeepExpiry);
     const [round] = await Promise.all([writing, step]);
     this.#rounds.push(round);
     return round;
