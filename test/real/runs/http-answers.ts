@@ -5,7 +5,7 @@ import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { byAdmin, ComparedNode } from "./http-answers/compared-node.ts";
-import { generate } from "./http-answers/requests.ts";
+import { generate, sharedWith } from "./http-answers/requests.ts";
 
 const SETUP = [
   ["PUT", "/v1/kv/a", "1"],
@@ -14,8 +14,11 @@ const SETUP = [
   ["PATCH", "/v1/cluster/settings", '{"tokensRequired":true,"history":"9h","answersKept":"1h"}'],
 ] as const;
 
+/** The journal's answers depend on the time of a snapshot, which each build chooses. */
+const WHOLE_LOG = ["--snapshot-every-entries", "1000000"];
+
 async function start(script: string, flags: readonly string[]): Promise<ComparedNode> {
-  const cluster = await createCluster({ script, nodes: 1, flags });
+  const cluster = await createCluster({ script, nodes: 1, flags: [...WHOLE_LOG, ...flags] });
   cluster.startAll();
   await cluster.settled();
   const node = new ComparedNode(cluster.urlOf(1));
@@ -46,10 +49,11 @@ export const RUN = program({
     const random = new SeededRandom(seed);
     const other = await start(beside, []);
     const own = await start(serverScript(), ["--http-fast-path", hono ? "off" : "on"]);
+    const declared = sharedWith(await other.document());
     const statuses: Record<string, number> = {};
     let differences = 0;
     for (let done = 0; done < requests; done += 1) {
-      const sent = generate(random);
+      const sent = generate(random, declared);
       const [expected, actual] = await Promise.all([other.ask(sent), own.ask(sent)]);
       const status = actual.slice(0, 3);
       statuses[status] = (statuses[status] ?? 0) + 1;

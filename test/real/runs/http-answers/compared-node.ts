@@ -6,13 +6,15 @@ import type { Generated } from "./requests.ts";
 
 const OWN_HEADERS = /^(?:Date|Content-Length|Server-Timing|X-Raft-Kv-Cluster|.*Kept.*)$/u;
 const OWN_NUMBERS =
-  /"(time|ttlMs|expiresAt|expiresInMs|idleMs|oldestMs|dueInMs|keptMs|triedAt|lease)":\d+/gu;
+  /"(time|ttlMs|expiresAt|expiresInMs|idleMs|oldestMs|dueInMs|keptMs|triedAt|lease|behind)":\d+/gu;
 const OWN_TEXTS = /"(message|token|ticket|clusterId|join|\w+Address|leader)":"(?:[^"\\]|\\.)*"/gu;
+/** The routes for Redis commands have the message in one text with the code. */
+const OWN_MESSAGE = /^(\{"error":"FORBIDDEN) .*/u;
 const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
 const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
 const ONLY_FIELDS = /^GET \/(?:v1\/(?:status|cluster|clients|events|leases|watch)|openapi\.json)$/u;
-const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.js)$/u;
+const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.(?:js|css))$/u;
 
 export function byAdmin(method: string, path: string, body = ""): Generated {
   return { method, path, body, param: "", query: [], headers: {}, token: "ADMIN" };
@@ -24,6 +26,11 @@ export class ComparedNode {
 
   constructor(url: string) {
     this.#url = url;
+  }
+
+  async document(): Promise<unknown> {
+    const headers = { Authorization: `Bearer ${this.ids["ADMIN"]}` };
+    return await (await fetch(`${this.#url}/openapi.json`, { headers })).json();
   }
 
   /** Resolves with status, headers and body as one text. */
@@ -83,6 +90,7 @@ function comparable(call: string, body: string): string {
   if (ONLY_HEAD.test(call)) return "";
   if (ONLY_FIELDS.test(call)) return Object.keys(JSON.parse(body)).join();
   if (call === "GET /") return body.replace(OWN_VERSION, "raft-kv,");
+  if (OWN_MESSAGE.test(body)) return body.replace(OWN_MESSAGE, "$1");
   const masked = body.replace(OWN_NUMBERS, "$1").replace(OWN_TEXTS, "$1").replace(OWN_IDS, "id");
   // The cursor of a stream contains the id of an entry.
   return call.includes("/collections/") ? masked.replace(/"cursor":"[^"]+"/u, "cursor") : masked;

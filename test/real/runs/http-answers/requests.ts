@@ -1,8 +1,9 @@
 /**
- * Seeded requests for all declared routes, of which about half get a fault. Nothing that they
+ * Seeded requests for the routes that both builds declare, of which about half get a fault. Nothing that they
  * create expires during a run. Words like `LEASE` stand for the ids that a node chose last.
  */
 import assert from "node:assert/strict";
+import * as z from "zod";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { ROUTES } from "../../../../server/api/http/app.ts";
 import { parametersOf } from "../../../../server/api/http/openapi/document.ts";
@@ -125,12 +126,38 @@ const BODIES: Choices = {
   transferLeadership: ["", '{"to":1}'],
 };
 
-const DECLARED = ROUTES.map((route) => ({ route, parameters: parametersOf(route) }));
+const operationSchema = z.object({
+  operationId: z.string(),
+  parameters: z.array(z.object({ name: z.string() })).default([]),
+});
+const documentSchema = z.object({
+  paths: z.record(z.string(), z.record(z.string(), operationSchema)),
+});
 
-export function generate(random: SeededRandom): Generated {
+interface Declared {
+  readonly route: (typeof ROUTES)[number];
+  readonly parameters: ReturnType<typeof parametersOf>;
+}
+
+/** Returns the routes and parameters of this build that the other build's API document has, too. */
+export function sharedWith(document: unknown): readonly Declared[] {
+  const operations = Object.values(documentSchema.parse(document).paths).flatMap((methods) =>
+    Object.values(methods),
+  );
+  return ROUTES.flatMap((route) => {
+    const all = parametersOf(route);
+    // Files such as the dashboard's are not in the document.
+    if (route.id === undefined) return { route, parameters: all };
+    const known = operations.find(({ operationId }) => operationId === route.id)?.parameters;
+    if (known === undefined) return [];
+    return { route, parameters: all.filter(({ name }) => known.some((one) => one.name === name)) };
+  });
+}
+
+export function generate(random: SeededRandom, declared: readonly Declared[]): Generated {
   const pick = <Item>(items: readonly Item[]): Item =>
     items[random.below(items.length)] ?? assert.fail();
-  const { route, parameters } = pick(DECLARED);
+  const { route, parameters } = pick(declared);
   const { method, path, id = "" } = route;
   const param = pick(IDS[path.split("/")[2] ?? ""] ?? KEYS);
   const body = pick(BODIES[id] ?? [""]);
