@@ -4,8 +4,8 @@
  *
  * One of them runs at a time, and other writes get their turn before the next one. So a small write
  * waits for one long command at most. A command is staged in parts, each after the one before is
- * applied, so that it does not take the room of small writes. For a limited time, the next part also
- * waits for the slowest voter, whose reads would otherwise wait behind all the parts that it lacks.
+ * applied, so that it does not take the room of small writes. For a limited time, the next part
+ * also waits for the slowest voter, whose reads would otherwise queue behind the parts it lacks.
  */
 
 import type {

@@ -1,6 +1,7 @@
 /**
- * Seeded requests for the routes that both builds declare, of which about half get a fault. Nothing that they
- * create expires during a run. Words like `LEASE` stand for the ids that a node chose last.
+ * Seeded requests for the routes that both builds declare, of which about half get a fault.
+ * Nothing that they create expires during a run. Words like `LEASE` stand for the ids that a node
+ * chose last.
  */
 import assert from "node:assert/strict";
 import * as z from "zod";
