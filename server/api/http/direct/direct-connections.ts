@@ -1,5 +1,6 @@
 /** All connections that are served without node:http. */
 import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import type { Timer } from "../../../../raft/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { DirectConnection, type DirectParts } from "./direct-connection.ts";
@@ -33,7 +34,9 @@ export class DirectConnections {
 
   #end(socket: Socket): void {
     this.#work.add(() => {
-      if (socket.writable) socket.end();
+      // The work of `end` comes later, outside the budget. Only TLS and unsent bytes need it.
+      if (socket.writableLength === 0 && !(socket instanceof TLSSocket)) socket.destroy();
+      else if (socket.writable) socket.end();
       return true;
     });
   }
