@@ -28,6 +28,24 @@ test("long work takes turns, a millisecond of it in one pass of the event loop",
   assert.equal(done.length, 6);
 });
 
+test("Work that a step causes for later counts against the budget of its pass", () => {
+  const clock = new ManualClock();
+  const work = new SlicedWork(clock);
+  let done = 0;
+  for (let left = 5; left > 0; left -= 1) {
+    work.add(() => {
+      work.charge(0.6);
+      done += 1;
+      return true;
+    });
+  }
+  const doneAfterPass = (): number => {
+    clock.runSoon();
+    return done;
+  };
+  assert.deepEqual([doneAfterPass(), doneAfterPass(), doneAfterPass()], [2, 4, 5]);
+});
+
 test("work that is added by a step is done, too", () => {
   const clock = new ManualClock();
   const work = new SlicedWork(clock);

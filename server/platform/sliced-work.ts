@@ -20,6 +20,8 @@ export class SlicedWork {
   readonly #steps: Step[] = [];
   /** When the work last made way for other work. */
   #pausedAtMs: number | undefined;
+  /** When the budget of this pass is spent. */
+  #endMs = 0;
 
   constructor(clock: Clock, budgetMs = BUDGET_MS) {
     this.#clock = clock;
@@ -31,10 +33,15 @@ export class SlicedWork {
     if (this.#steps.length === 1) this.#clock.soon(this.#run);
   }
 
+  /** Called by a step that causes work after its end, such as a large write. */
+  charge(durationMs: number): void {
+    this.#endMs -= durationMs;
+  }
+
   readonly #run = (): void => {
     const nowMs = this.#clock.now();
     const shareMs = Math.min(SHARE * (nowMs - (this.#pausedAtMs ?? nowMs)), SHARE_MS_MAX);
-    const endMs = nowMs + Math.max(this.#budgetMs, shareMs);
+    this.#endMs = nowMs + Math.max(this.#budgetMs, shareMs);
     this.#pausedAtMs = undefined;
     do {
       // Work in progress stays in the list until it is complete; `add` relies on this.
@@ -43,7 +50,7 @@ export class SlicedWork {
       const isDone = step();
       this.#steps.shift();
       if (!isDone) this.#steps.push(step);
-    } while (this.#clock.now() < endMs);
+    } while (this.#clock.now() < this.#endMs);
     if (this.#steps.length === 0) return;
     this.#pausedAtMs = this.#clock.now();
     this.#clock.soon(this.#run);

@@ -87,6 +87,8 @@ export function jsonText(schema: z.ZodType): BodyFormat<Buffer> {
 
 /** How much JSON text is checked in one step, which takes a few hundred microseconds. */
 const JSON_PORTION_BYTES = 32 * 1024;
+/** About the time that a leader needs to log and send such a portion. */
+const WRITE_MS_PER_SLICE = 0.1;
 /** Some editors on Windows write it before the text. It is not part of JSON. */
 const BYTE_ORDER_MARK = Buffer.from("\uFEFF");
 
@@ -114,10 +116,15 @@ export function inSlices<Result>(
   const first = slices.next();
   if (first.done === true) return first.value;
   return new Promise((resolve) => {
+    let count = 1;
     work.add(() => {
       const slice = slices.next();
-      if (slice.done === true) resolve(slice.value);
-      return slice.done === true;
+      count += 1;
+      if (slice.done !== true) return false;
+      // Bodies that take turns end together, and one turn would write them all.
+      work.charge(count * WRITE_MS_PER_SLICE);
+      resolve(slice.value);
+      return true;
     });
   });
 }
