@@ -104,6 +104,12 @@ const PIPELINED_BYTES_MAX = 512 * 1024;
 /** The memory that node:http needs for a request, besides its strings. */
 const REQUEST_BYTES = 2 * 1024;
 
+/** A thousand connections may time out at once, or end in the middle of their requests. */
+const ERRORS_OF_MANY: ReadonlySet<string | undefined> = new Set([
+  "ERR_HTTP_REQUEST_TIMEOUT",
+  "HPE_INVALID_EOF_STATE",
+]);
+
 /** Supervisors and monitoring are answered even if there is no room for their connection. */
 const NODE_PATHS: ReadonlySet<string> = new Set(["/livez", "/readyz", "/v1/status"]);
 
@@ -123,7 +129,7 @@ export class HttpServer {
   /** Connections with ordinary requests, which need no node:http. */
   readonly #direct: DirectConnections | undefined;
   readonly #streams: Streams;
-  /** A thousand connections may time out at once, and ending them would hold the event loop. */
+  /** Ending a thousand connections at once would hold the event loop. */
   readonly #timeouts: SlicedWork;
   /** Callbacks of requests whose answer may take long. */
   readonly #waiting = new Set<() => void>();
@@ -273,7 +279,7 @@ export class HttpServer {
       const refusal = refusalOf(error);
       // The position of the next request is unknown, so the connection must be closed.
       if (!(socket instanceof Socket) || refusal === undefined) socket.destroy();
-      else if (refusal.code === "REQUEST_TIMEOUT") this.#refuseLater(socket, refusal);
+      else if (ERRORS_OF_MANY.has(error.code)) this.#refuseLater(socket, refusal);
       else this.#refuse(socket, refusal);
     });
     server.on("connect", (_incoming, socket) => {
