@@ -122,8 +122,8 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/platform/sliced-work.ts",
-        find: "} while (this.#clock.now() < endMs);",
-        replace: "} while (this.#clock.now() < endMs || this.#steps.length > 0);",
+        find: "} while (this.#clock.now() < this.#endMs);",
+        replace: "} while (this.#clock.now() < this.#endMs || this.#steps.length > 0);",
       },
     ],
     finders: [testFile("server/platform/sliced-work.test.ts")],
