@@ -104,12 +104,6 @@ const PIPELINED_BYTES_MAX = 512 * 1024;
 /** The memory that node:http needs for a request, besides its strings. */
 const REQUEST_BYTES = 2 * 1024;
 
-/** A thousand connections may time out at once, or end in the middle of their requests. */
-const ERRORS_OF_MANY: ReadonlySet<string | undefined> = new Set([
-  "ERR_HTTP_REQUEST_TIMEOUT",
-  "HPE_INVALID_EOF_STATE",
-]);
-
 /** Supervisors and monitoring are answered even if there is no room for their connection. */
 const NODE_PATHS: ReadonlySet<string> = new Set(["/livez", "/readyz", "/v1/status"]);
 
@@ -279,7 +273,7 @@ export class HttpServer {
       const refusal = refusalOf(error);
       // The position of the next request is unknown, so the connection must be closed.
       if (!(socket instanceof Socket) || refusal === undefined) socket.destroy();
-      else if (ERRORS_OF_MANY.has(error.code)) this.#refuseLater(socket, refusal);
+      else if (mayRefuseLater(error, socket)) this.#refuseLater(socket, refusal);
       else this.#refuse(socket, refusal);
     });
     server.on("connect", (_incoming, socket) => {
@@ -457,6 +451,14 @@ function refusalOf(error: NodeJS.ErrnoException): RequestRefusal | undefined {
     default:
       return error.code?.startsWith("HPE_") === true ? notHttp() : undefined;
   }
+}
+
+/**
+ * A thousand connections may time out at once, or end in the middle of their requests. A TLS socket
+ * ends together with its client, so it takes no later answer.
+ */
+function mayRefuseLater({ code }: NodeJS.ErrnoException, { allowHalfOpen }: Socket): boolean {
+  return code === "ERR_HTTP_REQUEST_TIMEOUT" || (code === "HPE_INVALID_EOF_STATE" && allowHalfOpen);
 }
 
 /** Whether the header overflow occurred in the first line of a request. */
