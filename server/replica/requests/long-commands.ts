@@ -80,7 +80,7 @@ interface Staging<Result> {
   next: Uint8Array | undefined;
   readonly parts: Iterator<Uint8Array, undefined>;
   isWaiting: boolean;
-  /** The last proposed part, which all followers should have before the next one. */
+  /** The last proposed part, which all voters should have before the next one. */
   awaitedIndex: LogIndex;
   /** How long the command may still wait for followers, from `idleSinceMs` on. */
   patienceMs: number;
@@ -93,7 +93,7 @@ const ROOM_AFTER_DRY_RUN = 1.5;
 const SENT_RESULT_BYTES_MAX = 1024 * 1024;
 /** A slow disk needs a second for each part. */
 const SLOW_BYTES_PER_MS = 1024;
-/** A distant or hanging follower delays the largest value by little more than a second. */
+/** A distant or hanging voter delays a value of 32 MiB by at most 1.3 s. */
 const PATIENCE_MS_PER_BYTE = 40 / (1024 * 1024);
 
 export class LongCommands<Result> {

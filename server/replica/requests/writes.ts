@@ -91,11 +91,12 @@ export class Writes<Result> {
     this.#intake = new ForwardIntake(deps.self.id);
   }
 
-  /** The number of waiting entries and commands, here or at the leader. */
+  /** Whether a turn would propose the next part of a long command. */
   get isPartDue(): boolean {
     return this.#accepted.long.isPartDue;
   }
 
+  /** The number of waiting entries and commands, here or at the leader. */
   get size(): number {
     const unproposed = this.#accepted.size + this.#proposer.batch.size + this.#held.size;
     return unproposed + this.#early.length + this.#proposals.size + this.#origin.size;
