@@ -19,8 +19,8 @@ const CHILDREN_MAX = 24;
 export const ROOT_HEIGHT = 3;
 /** About the memory of a node without its piece. */
 const NODE_BYTES = 320;
-/** An engine needs about a millisecond to read so many pieces of two versions. */
-const LEAVES_PER_STEP = 64;
+/** An engine may have to fetch each piece of both versions from its disk. */
+const LEAVES_PER_STEP = 4;
 
 export interface PieceNode {
   readonly length: number;
