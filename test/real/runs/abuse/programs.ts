@@ -40,8 +40,10 @@ async function fillPage(target: Target, byte: string): Promise<void> {
   for (let key = 0; key < 4; key += 1) await put(target, `pg/${key}`, byte.repeat(VALUE_BYTES));
 }
 
-/** Opens connections that send `bytes` and then nothing until they are closed here. */
-async function hold(target: Target, count: number, bytes: string): Promise<void> {
+/** Opens connections that send `text` and then nothing until they are closed here. */
+async function hold(target: Target, count: number, text: string): Promise<void> {
+  // Each socket would get its own copy of a string, and filling that memory starves the nodes.
+  const bytes = Buffer.from(text);
   const sockets: Socket[] = [];
   for (let opened = 0; opened < count; opened += 1) {
     const socket = target.connect(() => socket.write(bytes));
