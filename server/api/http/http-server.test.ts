@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { test } from "node:test";
@@ -120,6 +121,32 @@ test("requests that wait on a connection are bounded in bytes, too", async () =>
     fixture.gateway.release();
     patient.end();
     assert.equal(parseResponses(await answers).length, 51);
+  });
+});
+
+test("a long pipeline is parsed over several passes of the event loop", async () => {
+  await withFixture({}, async (fixture) => {
+    fixture.gateway.isHolding = true;
+    const socket = await openSocket(fixture.port);
+    const answers = received(socket);
+    let parsed = 0;
+    const count = (): void => {
+      parsed += 1;
+    };
+    subscribe("http.server.request.start", count);
+    socket.write(put("p", "1") + get("/livez", `X: ${"a".repeat(7_000)}\r\n`).repeat(50));
+    let mostInOnePass = 0;
+    while (parsed < 51) {
+      const before = parsed;
+      await new Promise((next) => setImmediate(next));
+      mostInOnePass = Math.max(mostInOnePass, parsed - before);
+    }
+    unsubscribe("http.server.request.start", count);
+    fixture.gateway.release();
+    socket.end();
+    assert.equal(parseResponses(await answers).length, 51);
+    // One read of 64 KiB has up to ten of them, and the first pause follows the second read.
+    assert.ok(mostInOnePass <= 20, `${mostInOnePass} requests in one pass`);
   });
 });
 

@@ -32,6 +32,7 @@ import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Activity } from "../insight/index.ts";
 import { Connections } from "./admission/connections.ts";
 import { Origins } from "./admission/origins.ts";
+import { Pipelines } from "./admission/pipelines.ts";
 import { type Listener, portListener } from "./admission/port-app.ts";
 import { RequestGate } from "./admission/request-gate.ts";
 import { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
@@ -96,13 +97,6 @@ export const HTTP_TIMEOUTS: HttpTimeouts = {
 /** The interval at which clients are sent away. */
 const LOOK_MS = 10;
 const DISMISSAL_MS_MAX = 200;
-/**
- * The maximum size of waiting requests behind an unfinished one on the same connection: 256 small
- * ones, or 28 with the largest possible URL and headers.
- */
-const PIPELINED_BYTES_MAX = 512 * 1024;
-/** The memory that node:http needs for a request, besides its strings. */
-const REQUEST_BYTES = 2 * 1024;
 
 /** Supervisors and monitoring are answered even if there is no room for their connection. */
 const NODE_PATHS: ReadonlySet<string> = new Set(["/livez", "/readyz", "/v1/status"]);
@@ -123,15 +117,11 @@ export class HttpServer {
   /** Connections with ordinary requests, which need no node:http. */
   readonly #direct: DirectConnections | undefined;
   readonly #streams: Streams;
-  /** Ending a thousand connections at once would hold the event loop. */
-  readonly #timeouts: SlicedWork;
+  /** Reading or ending a thousand connections at once would hold the event loop. */
+  readonly #work: SlicedWork;
+  readonly #pipelines: Pipelines;
   /** Callbacks of requests whose answer may take long. */
   readonly #waiting = new Set<() => void>();
-  /**
-   * The size of the waiting requests on a connection. Only connections with pipelining have an
-   * entry.
-   */
-  readonly #pipelined = new WeakMap<Socket, number>();
   #isDraining = false;
 
   constructor(options: HttpServerOptions) {
@@ -149,7 +139,8 @@ export class HttpServer {
     this.#streams = new Streams(watchPlaces(limits), this.#connections);
     this.#requests = new RequestRecords(options.activity ?? new Activity(options.clock), PATHS);
     this.#listener = this.#createListener();
-    this.#timeouts = new SlicedWork(options.clock);
+    this.#work = new SlicedWork(options.clock);
+    this.#pipelines = new Pipelines(this.#work);
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);
     this.#direct = this.#readDirectly(timeouts);
@@ -334,8 +325,7 @@ export class HttpServer {
     };
     const { accelerator } = app;
     const direct =
-      accelerator &&
-      new DirectConnections({ ...parts, accelerator }, limits.checkMs, this.#timeouts);
+      accelerator && new DirectConnections({ ...parts, accelerator }, limits.checkMs, this.#work);
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
       // node:http closes connections with destroySoon(), which does not wait for the client.
@@ -356,7 +346,7 @@ export class HttpServer {
   /** The rest of the request is not read meanwhile, so it cannot be executed. */
   #refuseLater(socket: Socket, refusal: RequestRefusal): void {
     socket.pause();
-    this.#timeouts.add(() => {
+    this.#work.add(() => {
       this.#refuse(socket, refusal);
       socket.resume();
       return true;
@@ -365,23 +355,8 @@ export class HttpServer {
 
   #onRequest(incoming: IncomingMessage, outgoing: ServerResponse): void {
     // A response without a socket waits for an earlier one on its connection.
-    if (outgoing.socket === null) this.#waitForTurn(incoming, outgoing);
-    else this.#serve(incoming, outgoing);
-  }
-
-  #waitForTurn(incoming: IncomingMessage, outgoing: ServerResponse): void {
-    const { socket } = incoming;
-    const bytes = bytesOf(incoming);
-    const waiting = (this.#pipelined.get(socket) ?? 0) + bytes;
-    if (waiting > PIPELINED_BYTES_MAX) {
-      socket.destroy();
-      return;
-    }
-    this.#pipelined.set(socket, waiting);
-    outgoing.once("socket", () => {
-      this.#pipelined.set(socket, (this.#pipelined.get(socket) ?? bytes) - bytes);
-      this.#serve(incoming, outgoing);
-    });
+    if (outgoing.socket !== null) this.#serve(incoming, outgoing);
+    else this.#pipelines.waitForTurn(incoming, outgoing, () => this.#serve(incoming, outgoing));
   }
 
   #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
@@ -427,13 +402,6 @@ export class HttpServer {
 /** Any other answer would reveal the structure of the cluster. */
 function isHealthCheck(target: string): boolean {
   return target === "/livez" || target === "/readyz";
-}
-
-/** Returns the memory that a waiting request needs. */
-function bytesOf({ url, rawHeaders }: IncomingMessage): number {
-  let bytes = REQUEST_BYTES + (url ?? "").length;
-  for (const text of rawHeaders) bytes += text.length;
-  return bytes;
 }
 
 /**
