@@ -60,7 +60,7 @@ export const UNWRITTEN_MAX = 512;
 /** A revision further ahead belongs to another cluster, so no read waits for it. */
 export const REVISIONS_AHEAD_MAX = 10_000;
 /** How long the reads of a turn may keep the node from heartbeats. The rest wait for the next. */
-export const TURN_MS_MAX = 25;
+export const TURN_MS_MAX = 10;
 
 export class PendingReads {
   readonly #clock: Pick<Clock, "now">;
