@@ -80,7 +80,7 @@ const FIRST_LEVELS = {
   /** Every leader says which keys a script has changed. */
   hasScriptKeys: 8,
 
-  // Provisional (storage/encoding/provisional-level.ts).
+  // Release 0.6.0.
   /** A command can have an envelope, which names its level as a number. */
   hasEnvelopes: 9,
   /** The limit on a value does not refuse an edit that does not lengthen the value. */

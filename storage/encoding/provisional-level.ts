@@ -10,8 +10,9 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [7, 705],
   // Final: release 0.5.0.
   [8, 803],
-  // Provisional: until its release, each change of its meaning raises the number.
+  // Final: release 0.6.0.
   [9, 905],
+  // The next level begins at 1001. Until its release, each change of its meaning raises the number.
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -64,7 +64,7 @@ test("level 8 is refused with any other meaning than its final one", () => {
   }
 });
 
-test("level 9 is refused with any other meaning than that of this build", () => {
+test("level 9 is refused with any other meaning than its final one", () => {
   const own = 905;
   assert.equal(swapProvisional(LEVEL_9), own);
   checkFeatureLevel(swapProvisional(own), LEVEL_9);

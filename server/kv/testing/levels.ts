@@ -9,5 +9,5 @@ export const LEVEL_6 = 6;
 export const LEVEL_7 = 7;
 /** The level of release 0.5.0. */
 export const LEVEL_8 = 8;
-/** Provisional. */
+/** The level of release 0.6.0. */
 export const LEVEL_9 = 9;
