@@ -19,8 +19,9 @@ const CHILDREN_MAX = 24;
 export const ROOT_HEIGHT = 3;
 /** About the memory of a node without its piece. */
 const NODE_BYTES = 320;
-/** An engine may have to fetch each piece of both versions from its disk. */
-const LEAVES_PER_STEP = 4;
+const LEAVES_PER_STEP = 64;
+/** A comparison counts like so many leaves: an engine may have to fetch both pieces from disk. */
+const LEAVES_PER_COMPARISON = 16;
 
 export interface PieceNode {
   readonly length: number;
@@ -180,10 +181,12 @@ export function* changedLeaves(root: PieceNode, otherRoot: PieceNode | undefined
   for (const pair of nodesNotIn(root, otherRoot)) {
     const { node, other, height } = pair;
     if (height > 0) continue;
-    const isSame = node.checksum.crc === other?.checksum.crc && node.piece.equals(other.piece);
-    if (!isSame) changed.push(pair);
-    leaves += 1;
-    if (leaves % LEAVES_PER_STEP === 0) yield;
+    const mayBeSame = node.checksum.crc === other?.checksum.crc;
+    if (!mayBeSame || !node.piece.equals(other.piece)) changed.push(pair);
+    leaves += mayBeSame ? LEAVES_PER_COMPARISON : 1;
+    if (leaves < LEAVES_PER_STEP) continue;
+    leaves = 0;
+    yield;
   }
   return changed;
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { textOf, wholeOf } from "../bytes/byte-range.ts";
 import { checksumOf } from "../records/record-codec.ts";
-import { bytesNotIn, PIECE_BYTES, spanOf } from "./piece-tree.ts";
+import { bytesNotIn, changedLeaves, PIECE_BYTES, spanOf } from "./piece-tree.ts";
 import { editedValue, inPieces, sliceOf } from "./pieced-value.ts";
 import { isText, joinTransitions, transitionsOf } from "./utf8-transitions.ts";
 
@@ -57,4 +57,10 @@ test("an edited value has the bytes, the checksum and the type of a plain one", 
       assert.ok(bytesNotIn(before.value.root, value.root) < 3 * PIECE_BYTES);
     }
   }
+});
+
+test("a search for changed leaves pauses after few comparisons, and seldom without any", () => {
+  const equalTree = () => inPieces(wholeOf(Buffer.alloc(256 * PIECE_BYTES, "v"))).root;
+  assert.equal([...changedLeaves(equalTree(), equalTree())].length, 64);
+  assert.equal([...changedLeaves(equalTree(), undefined)].length, 4);
 });
