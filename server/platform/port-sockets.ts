@@ -89,6 +89,21 @@ export function closeIfSilent(socket: Socket, clock: Pick<Clock, "soon">): void 
   });
 }
 
+const brieflyPaused = new WeakSet<Socket>();
+
+/** Stops reading until `schedule` calls back. That must be soon: `whenUnread` ignores the pause. */
+export function pauseBriefly(socket: Socket, schedule: (resume: () => void) => void): void {
+  if (socket.isPaused()) return;
+  const isScheduled = brieflyPaused.has(socket);
+  brieflyPaused.add(socket);
+  socket.pause();
+  if (isScheduled) return;
+  schedule(() => {
+    brieflyPaused.delete(socket);
+    socket.resume();
+  });
+}
+
 /**
  * node:http stops reading a socket while pipelined requests pile up, and then cannot notice the end
  * of the connection. Calls `run` in that case, until the returned function is called.
@@ -106,7 +121,7 @@ export function whenUnread(
   // A socket also pauses for a moment within a large request.
   const look = (): void =>
     clock.soon(() => {
-      if (!isWanted || !socket.isPaused()) return;
+      if (!isWanted || !socket.isPaused() || brieflyPaused.has(socket)) return;
       stop();
       run();
     });

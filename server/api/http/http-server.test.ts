@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
-import type { Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
+import { HISTORY_LEVEL } from "../../kv/testing/levels.ts";
 import { SystemClock } from "../../platform/clock.ts";
 import { accountOf, fill, heldUses } from "../../platform/testing/accounts.ts";
 import { StillClock } from "../../platform/testing/still-clock.ts";
@@ -147,6 +148,38 @@ test("a long pipeline is parsed over several passes of the event loop", async ()
     assert.equal(parseResponses(await answers).length, 51);
     // One read of 64 KiB has up to ten of them, and the first pause follows the second read.
     assert.ok(mostInOnePass <= 20, `${mostInOnePass} requests in one pass`);
+  });
+});
+
+test("a long poll keeps waiting in front of a long pipeline", async () => {
+  await withFixture({}, async ({ port, gateway }) => {
+    gateway.raiseLevel(HISTORY_LEVEL);
+    const socket = await openSocket(port);
+    const answers = received(socket);
+    for (const part of [get("/v1/watch?from=0&wait=30s"), get("/livez").repeat(99)]) {
+      socket.write(part);
+      // Each round trip takes several passes of the event loop.
+      for (let round = 0; round < 3; round += 1) await request(port, "GET /livez");
+    }
+    socket.write(get("/livez", CLOSE));
+    await request(port, "PUT /v1/kv/awaited", [], "x");
+    const responses = parseResponses(await answers);
+    assert.equal(responses.length, 101);
+    assert.match(responses[0]?.body ?? "", /awaited/);
+  });
+});
+
+test("a write whose body ends after its refusal for a timeout is not executed", async () => {
+  const timeouts = { ...HTTP_TIMEOUTS, headersMs: 1_000, requestMs: 1_000, checkMs: 20 };
+  await withFixture({ timeouts }, async ({ port, gateway }) => {
+    const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
+    const answer = received(socket);
+    socket.write(put("late", "xy").slice(0, -1));
+    await once(socket, "end");
+    socket.end("y");
+    assert.equal(parseResponses(await answer)[0]?.status, 408);
+    assert.equal((await request(port, "GET /v1/kv/late")).status, 404);
+    assert.equal(gateway.submitted, 0);
   });
 });
 

@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { pauseBriefly } from "../../../platform/port-sockets.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 
 /** The limit for one connection: 256 small requests, or 28 with the largest URL and headers. */
@@ -44,13 +45,13 @@ export class Pipelines {
 
   /** One pass of the event loop would otherwise parse all that every such connection has sent. */
   #pause(socket: Socket): void {
-    if (socket.isPaused()) return;
-    socket.pause();
-    this.#work.add(() => {
-      this.#work.charge(READ_MS);
-      socket.resume();
-      return true;
-    });
+    pauseBriefly(socket, (resume) =>
+      this.#work.add(() => {
+        this.#work.charge(READ_MS);
+        resume();
+        return true;
+      }),
+    );
   }
 }
 

@@ -34,6 +34,9 @@ const EMPTY = Buffer.alloc(0);
 /** The interval at which the system checks whether a silent client still exists. */
 const ALIVE_MS = 10_000;
 
+/** Requests that were refused while their body was arriving. The rest of it may still follow. */
+export const refusedRequests = new WeakSet<IncomingMessage>();
+
 export class NodeRequest implements RequestView {
   readonly record: RequestRecord | undefined;
   readonly #incoming: IncomingMessage;
@@ -174,7 +177,8 @@ export class NodeRequest implements RequestView {
       }
     });
     incoming.on("end", () => {
-      if (isDropped) finish(NO_ROOM);
+      if (refusedRequests.has(incoming)) finish(INCOMPLETE);
+      else if (isDropped) finish(NO_ROOM);
       else finish(chunks === undefined ? first : Buffer.concat(chunks));
     });
     // "close" always occurs. It occurs before "end" only if the request was cut off.

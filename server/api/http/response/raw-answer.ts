@@ -6,7 +6,7 @@ import { type IncomingMessage, ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { ERRORS } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
-import { awaitsContinue } from "../request/node-request.ts";
+import { awaitsContinue, refusedRequests } from "../request/node-request.ts";
 import { errorHeaders, errorJson } from "./error-response.ts";
 import type { NodeHeaders } from "./node-headers.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
@@ -39,6 +39,8 @@ export function answerBrokenSocket(
   node: NodeHeaders,
 ): void {
   if (socket.writable && isAnswerUnambiguous(socket)) {
+    const arriving = answerInFlight(socket)?.req;
+    if (arriving !== undefined) refusedRequests.add(arriving);
     const body = `${errorJson(code, message, {})}\n`;
     const { status } = ERRORS[code];
     const lines = [`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ""}`];
