@@ -39,5 +39,5 @@ stage_queues() {
   long one-attempt --faults 4 --seed 1
 }
 
-# With the disk engine, the load `values` misses its limit for other clients (docs/performance.md).
+# The load `values` limits the latency of other clients, which needs a quiet machine.
 stage_steady() { long steady --loads commands,scripts --minutes 0.2 --faults 2 --seed 1; }
