@@ -256,7 +256,7 @@ test("A snapshot compares two versions of a large value in short steps, beside w
     reads.resetCalls();
   }
   const readsMax = Math.max(...readCounts);
-  assert.ok(readsMax > 100 && readsMax < 200, `${readsMax} reads in one step`);
+  assert.ok(readsMax >= 8 && readsMax < 20, `${readsMax} reads in one step`);
   assert.ok(Buffer.concat(chunks).equals(expected));
 });
 
