@@ -146,7 +146,11 @@ async function measure(kv: KvClient, home: string, keys: number, seconds: number
   const before = await rest();
   const importing = await move("import", [], { input });
   const between = await rest();
-  const exporting = await move("export", [PREFIX], { output });
+  // The p99 of one short export would be its single slowest write.
+  const exporting: number[] = [];
+  while (exporting.length < between.length) {
+    exporting.push(...(await move("export", [PREFIX], { output })));
+  }
   const after = await rest();
   await assertSame(output, keys);
   // The comparison uses the measurements just before and after, because the speed of a shared
