@@ -146,12 +146,14 @@ async function measure(kv: KvClient, home: string, keys: number, seconds: number
   const before = await rest();
   const importing = await move("import", [], { input });
   const between = await rest();
-  // The p99 of one short export would be its single slowest write.
+  // The p99 of one short export would be its single slowest write. The output is dropped, because
+  // a file on the nodes' disk delays their flushes.
   const exporting: number[] = [];
   while (exporting.length < between.length) {
-    exporting.push(...(await move("export", [PREFIX], { output })));
+    exporting.push(...(await move("export", [PREFIX], {})));
   }
   const after = await rest();
+  await run(["export", PREFIX, ...nodes], { output });
   await assertSame(output, keys);
   // The comparison uses the measurements just before and after, because the speed of a shared
   // machine varies.
