@@ -101,6 +101,8 @@ export function withoutMark(body: Buffer): Buffer {
 function* checkJson(body: Buffer): Generator<undefined, Buffer | RequestRefusal> {
   const json = withoutMark(body);
   const check = new JsonCheck(json);
+  // The first slice is outside the budget, and many long bodies may arrive in one pass.
+  if (json.length > JSON_PORTION_BYTES) yield;
   for (;;) {
     const verdict = check.advance(JSON_PORTION_BYTES);
     if (verdict !== "more") return verdict === "valid" ? json : badJson(verdict.message);
