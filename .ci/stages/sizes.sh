@@ -14,7 +14,7 @@ stage_edits() { long edits --rounds 1 --calls 500; }
 
 stage_cache() { long cache --keys 5000 --writes 5000; }
 
-# With fewer keys, an export is mostly the start of Node.js, and one stall decides each p99.
+# An export of fewer keys takes little longer than its start, and one stall decides a short p99.
 stage_bulk() { long bulk; }
 
 stage_onlookers() { long onlookers --seconds 5; }

@@ -147,7 +147,7 @@ async function measure(kv: KvClient, home: string, keys: number, seconds: number
   const importing = await move("import", [], { input });
   const between = await rest();
   // The p99 of one short export would be its single slowest write. The output is dropped, because
-  // a file on the nodes' disk delays their flushes.
+  // a file on the nodes' disk may delay their flushes.
   const exporting: number[] = [];
   while (exporting.length < between.length) {
     exporting.push(...(await move("export", [PREFIX], {})));

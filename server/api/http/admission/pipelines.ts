@@ -36,6 +36,7 @@ export class Pipelines {
     }
     this.#waitingBytes.set(socket, waiting);
     // node:http resumes the socket at the end of each request, so the pause follows the whole read.
+    // Within a body, the tick runs earlier, and the end of that request undoes the pause.
     if (waiting > UNPACED_BYTES_MAX) process.nextTick(() => this.#pause(socket));
     outgoing.once("socket", () => {
       this.#waitingBytes.set(socket, (this.#waitingBytes.get(socket) ?? bytes) - bytes);

@@ -42,7 +42,7 @@ async function fillPage(target: Target, byte: string): Promise<void> {
 
 /** Opens connections that send `text` and then nothing until they are closed here. */
 async function hold(target: Target, count: number, text: string): Promise<void> {
-  // Each socket would get its own copy of a string, and filling that memory starves the nodes.
+  // Each socket would get its own copy of a string, and filling that memory takes CPU time.
   const bytes = Buffer.from(text);
   const sockets: Socket[] = [];
   for (let opened = 0; opened < count; opened += 1) {
