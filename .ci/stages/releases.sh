@@ -1,9 +1,9 @@
 # This build beside earlier releases.
 
-# The commits of the releases 0.5.0, 0.4.0 and 0.3.0.
-LAST_RELEASE=e063208e
-SECOND_LAST_RELEASE=78ae7040
-THIRD_LAST_RELEASE=51669621
+# The commits of the releases 0.6.0 and 0.5.0, and of 0.4.0 and 0.3.0.
+LAST_RELEASE=d76f16b7
+SECOND_LAST_RELEASE=e063208e
+EARLIER_RELEASES=(78ae7040 51669621)
 
 # upgrade_from COMMIT
 upgrade_from() {
@@ -15,8 +15,8 @@ stage_upgrade() { upgrade_from $LAST_RELEASE; }
 
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {
-  upgrade_from $SECOND_LAST_RELEASE
-  upgrade_from $THIRD_LAST_RELEASE
+  local release
+  for release in $SECOND_LAST_RELEASE "${EARLIER_RELEASES[@]}"; do upgrade_from "$release"; done
   need_release $LAST_RELEASE
   long upgrade --seed 1 --roll-back \
     --from "$(script_of $SECOND_LAST_RELEASE),$(script_of $LAST_RELEASE)"

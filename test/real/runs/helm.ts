@@ -18,7 +18,7 @@ import { withChart, withManifest } from "./helm/stories.ts";
 import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
-const RELEASE = "e063208e";
+const RELEASE = "d76f16b7";
 const NEEDED = [...PROGRAMS, "kube-scheduler", "kubectl", "helm", "minio", "redis-cli", "etcdctl"];
 
 const CLUSTERS = ["chart", "manifest"] as const;
