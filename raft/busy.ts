@@ -12,9 +12,9 @@ import type { NodeId, Term } from "./types.ts";
 
 /** `leadsIn` is the term in which the member said that it leads; 0 if it did not. */
 export function excuse(state: NodeState, id: NodeId, leadsIn: Term): void {
-  const { role, time, nowMs } = state;
+  const { role, time } = state;
   if (role.kind === "leader") {
-    peerOf(role, id)?.excuse({ nowMs, awakeMs: time.awakeMs });
+    peerOf(role, id)?.excuse(time.awakeMs);
     role.workedUntil = clusterTime(state);
   } else if (leaderIdOf(state) === id && leadsIn === state.term) {
     state.leaderHeardMs = time.awakeMs;
@@ -26,7 +26,5 @@ export function excuse(state: NodeState, id: NodeId, leadsIn: Term): void {
 export function worked(state: NodeState, durationMs: number): void {
   const { role, flushSinceMs, nowMs } = state;
   if (flushSinceMs !== undefined) state.flushSinceMs = Math.min(nowMs, flushSinceMs + durationMs);
-  if (role.kind !== "leader") return;
-  role.workedUntil = clusterTime(state);
-  if (role.overdueSinceMs !== undefined) role.overdueSinceMs += durationMs;
+  if (role.kind === "leader") role.workedUntil = clusterTime(state);
 }

@@ -1,11 +1,22 @@
 /**
  * What candidates and pre-candidates do: they count answers, repeat requests and give up (section
  * 5.2).
+ *
+ * An election takes two flushes and a round trip, which may be far longer than the election
+ * timeout. A new election would be no faster. So a candidate that nobody has refused keeps asking,
+ * up to a ceiling. That delays nobody: voters that do not hear the candidate campaign themselves.
  */
 import { unreachable } from "./assert.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
 import type { Envelope, RequestVoteResponse } from "./message.ts";
-import { leaderIdOf, type NodeState, type PreCandidateRole, patienceMs } from "./node-state.ts";
+import {
+  type CandidateRole,
+  leaderIdOf,
+  type NodeState,
+  type PreCandidateRole,
+  patienceMs,
+} from "./node-state.ts";
+import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import { countVotes } from "./quorum.ts";
 import { ballotOf, mayStandWhileRecovering } from "./recovering.ts";
 import {
@@ -42,9 +53,9 @@ export function tickCandidate(state: NodeState): void {
     return;
   }
   if (role.kind === "candidate") {
-    // Requests are repeated, because an election may take long (patience.ts), and a lost message
-    // should not make it fail.
-    if (nowMs - role.askedMs >= config.electionTimeoutMs) requestVotes(state, false);
+    // A request may be lost, and the voters must hear the next one before their timers expire.
+    const isDue = nowMs - role.askedMs >= config.electionTimeoutMs / 2;
+    if (isDue && role.votes.has(state.id)) requestVotes(state, false);
     return;
   }
   if (role.kind !== "pre-candidate") return;
@@ -66,7 +77,22 @@ export function handleVoteResponse(
   if (envelope.term !== (isPreGrant ? state.term + 1 : state.term)) return;
   const ballot = ballotOf(response.granted, envelope.isRecovering);
   if (!role.votes.has(envelope.from)) role.votes.set(envelope.from, ballot);
+  if (role.kind === "candidate" && !response.granted) noteRefusal(state, role);
   settleElection(state);
+}
+
+/**
+ * The votes may be split, so the election timer begins. The first refusal shows how long a vote
+ * takes, unless an outage has delayed it. So the measure that outlasts this election rises in steps.
+ */
+function noteRefusal(state: NodeState, role: CandidateRole): void {
+  if (role.refusalMs !== undefined) return;
+  const { electionTimeoutMs } = state.config;
+  state.electionTimerMs = state.time.heard();
+  const tookMs = state.electionTimerMs - role.startedMs;
+  role.refusalMs = Math.min(tookMs, CEILING_TIMEOUTS * electionTimeoutMs);
+  const stepMs = FIRST_STEP_TIMEOUTS * Math.max(electionTimeoutMs, state.voteMs);
+  state.voteMs = Math.min(role.refusalMs, stepMs);
 }
 
 /** The node's own vote counts once it is durable, not before (thesis 3.8). */
@@ -130,8 +156,19 @@ export function isCampaignDue(state: NodeState): boolean {
 }
 
 export function hasElectionTimedOut(state: NodeState): boolean {
-  const { time, electionTimerMs, electionTimeoutMs, config } = state;
-  // Patience applies to a leader that may be slow, but not to an election.
-  const addedMs = leaderIdOf(state) === 0 ? 0 : patienceMs(state) - config.electionTimeoutMs;
-  return time.awakeMs - electionTimerMs >= electionTimeoutMs + addedMs;
+  const overdueMs = state.time.awakeMs - state.electionTimerMs - state.electionTimeoutMs;
+  return overdueMs >= 0 && overdueMs >= addedMs(state);
+}
+
+/** Returns how much longer than its random timeout the node waits for members that are slow. */
+function addedMs(state: NodeState): number {
+  const { role, config, configurations, id, voteMs } = state;
+  if (leaderIdOf(state) !== 0) return patienceMs(state) - config.electionTimeoutMs;
+  // Random timeouts are too close to separate slow rivals, so these campaign again in the order of
+  // their ids, one vote's time apart.
+  const rank = configurations.voters.filter((voter) => voter < id).length;
+  if (role.kind !== "candidate") return rank * voteMs;
+  // The missing votes come later than a refusal, which needs no flush.
+  if (role.refusalMs !== undefined) return (2 + rank) * role.refusalMs;
+  return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
 }

@@ -31,6 +31,7 @@ export type { LogRead } from "./log-reads.ts";
 export { type ConfChange, changeMembership } from "./membership.ts";
 export type * from "./message.ts";
 export { RaftNode, type ReadRequested } from "./node.ts";
+export { Patience } from "./patience.ts";
 export type * from "./ports.ts";
 export type { ConfChangeProposed, ConfChangeRefusal, Proposed } from "./proposing.ts";
 export type { Election } from "./quorum.ts";

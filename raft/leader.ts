@@ -20,7 +20,6 @@ import {
   isSoleVoter,
   type LeaderRole,
   type NodeState,
-  patienceMs,
   send,
 } from "./node-state.ts";
 import type { Progress } from "./progress.ts";
@@ -34,13 +33,7 @@ import {
   tellCommit,
 } from "./replication.ts";
 import { becomeFollower } from "./transitions.ts";
-import type { NodeId } from "./types.ts";
-
-/** A flush counts as hanging after this time plus the time that a slow disk needs for the data. */
-const FLUSH_ELECTION_TIMEOUTS = 4;
-const SLOW_DISK_BYTES_PER_MS = 1024;
-/** A failed disk must not block the group for longer than this, however much data waits. */
-const FLUSH_ELECTION_TIMEOUTS_MAX = 32;
+import type { LogIndex, NodeId } from "./types.ts";
 
 export type TransferStarted =
   | "started"
@@ -51,13 +44,14 @@ export type TransferStarted =
 
 export function tickLeader(state: NodeState, leader: LeaderRole): void {
   const { config, nowMs } = state;
-  if (hasLostQuorum(state, leader) || isDiskStalled(state, leader)) {
+  leader.flushWatch.tick(nowMs, state.log, followerIndex(leader));
+  if (!isQuorumActive(state, leader) || isDiskStalled(state, leader)) {
     becomeFollower(state, state.term, 0);
     return;
   }
   tickTime(state, leader);
   const { transfer } = leader;
-  if (transfer !== undefined && nowMs - transfer.startedMs >= config.electionTimeoutMs) {
+  if (transfer !== undefined && nowMs - transfer.startedMs >= transferMsMax(state, leader)) {
     leader.transfer = undefined;
   }
   for (const peer of leader.peers) peer.tick();
@@ -228,36 +222,28 @@ function stepDownAfterRemoval(state: NodeState, leader: LeaderRole): void {
 }
 
 /**
- * CheckQuorum (thesis 6.2). During a pause of this process, the others had nothing to answer, so
- * their silence is measured only while this node is awake (timekeeping.ts). But if it has lasted
- * too long by the clock, the followers get the same time once more to answer, however often this
- * node is delayed.
+ * The target must acknowledge the rest of the log, and then announce its new term. An entry that
+ * the leader appended before the end of both would cost the target the election.
  */
-function hasLostQuorum(state: NodeState, leader: LeaderRole): boolean {
-  if (!isQuorumActive(state, leader)) return true;
-  const { nowMs } = state;
-  const limitMs = patienceMs(state);
-  const heardMs = quorumOf(state, leader, nowMs, (peer) => peer.aliveMs);
-  if (nowMs - heardMs < limitMs) {
-    leader.overdueSinceMs = undefined;
-    return false;
-  }
-  leader.overdueSinceMs ??= nowMs;
-  return nowMs - leader.overdueSinceMs >= limitMs;
+function transferMsMax({ config }: NodeState, { flushWatch }: LeaderRole): number {
+  return 2 * flushWatch.acknowledgementMs - config.electionTimeoutMs;
+}
+
+/** Returns the last entry that is durable on any other voter. */
+function followerIndex({ peers }: LeaderRole): LogIndex {
+  let index = 0;
+  for (const peer of peers) if (peer.isVoter) index = Math.max(index, peer.matchIndex);
+  return index;
 }
 
 /**
- * Whether the leader should step down because its disk hangs, since another member may have a
- * working one. A busy disk is no reason: the next leader would have to write the same data. The
- * disk continues to work while this process is paused, so pauses count, but only up to the time at
- * which this node would have read that the flush has ended.
+ * Whether the leader should step down because its disk hangs (flush-watch.ts). The disk continues
+ * to work while this process is paused, so pauses count, but only up to the time at which this node
+ * would have read that the flush has ended.
  */
 function isDiskStalled(state: NodeState, leader: LeaderRole): boolean {
-  const { flushSinceMs, time, config } = state;
+  const { flushSinceMs, time } = state;
   if (flushSinceMs === undefined || isSoleVoter(state)) return false;
-  const { electionTimeoutMs } = config;
-  const writesMs = leader.uncommittedBytes / SLOW_DISK_BYTES_PER_MS;
-  const neededMs = FLUSH_ELECTION_TIMEOUTS * electionTimeoutMs + writesMs;
-  const allowedMs = Math.min(neededMs, FLUSH_ELECTION_TIMEOUTS_MAX * electionTimeoutMs);
+  const allowedMs = leader.flushWatch.allowedMs(leader.uncommittedBytes);
   return time.readThroughMs - flushSinceMs >= allowedMs;
 }

@@ -8,6 +8,7 @@ import type { TimeReading } from "./cluster-time.ts";
 import { type RaftConfig, validateRaftConfig } from "./config.ts";
 import { ConfigurationHistory } from "./configuration-history.ts";
 import { FlushQueue } from "./flush-queue.ts";
+import type { FlushWatch } from "./flush-watch.ts";
 import { RaftLog } from "./log.ts";
 import type { LogReads } from "./log-reads.ts";
 import type { Search } from "./lost-voters.ts";
@@ -55,6 +56,10 @@ export interface CandidateRole {
   readonly votes: Map<NodeId, Ballot>;
   /** When the voters were last asked. */
   askedMs: MonotonicMs;
+  /** When the election began, in `time.awakeMs`. */
+  readonly startedMs: number;
+  /** How long the first refusal took. Undefined while the votes may only be slow. */
+  refusalMs: number | undefined;
 }
 
 export interface Transfer {
@@ -71,11 +76,6 @@ export interface LeaderRole {
   readonly logReads: LogReads;
   /** A clock reading: a leader that was suspended must send heartbeats as soon as it continues. */
   heartbeatSentMs: MonotonicMs;
-  /**
-   * When a tick first found, by the clock, that the quorum was silent for too long; otherwise
-   * undefined.
-   */
-  overdueSinceMs: MonotonicMs | undefined;
   /** Whether the cluster time stands still until the next tick (cluster-time.ts). */
   isTimeStopped: boolean;
   /** The cluster time stands still when it has reached this. */
@@ -84,6 +84,9 @@ export interface LeaderRole {
   workedUntil: ClusterTime;
   /** The patience with its followers, which says nothing about a later leader. */
   readonly patience: Patience;
+  /** How long the votes took, in `time.awakeMs`. The first acknowledgements may take as long. */
+  readonly electionMs: number;
+  readonly flushWatch: FlushWatch;
   uncommittedBytes: number;
   transfer: Transfer | undefined;
   /** One value per voter, reused whenever a quorum is counted. */
@@ -126,6 +129,8 @@ export interface NodeState {
   /** When the election timer started, in `time.awakeMs`. */
   electionTimerMs: number;
   electionTimeoutMs: number;
+  /** How long votes have taken in this node's split elections; 0 once there is a leader. */
+  voteMs: number;
   /**
    * When the node last heard a leader, in `time.awakeMs`. For some time after that it elects no
    * other.
@@ -182,6 +187,7 @@ export function createNodeState(
     time: new Timekeeping(config, now),
     electionTimerMs: 0,
     electionTimeoutMs: drawElectionTimeout(config, random),
+    voteMs: 0,
     // A restarted node does not know how recently it heard a leader, and a lease may depend on that
     // promise (thesis 6.4.1). A log without any entry never counted towards a lease, unless it lost
     // its entries.

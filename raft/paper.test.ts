@@ -203,10 +203,31 @@ describe("section 5.2, leader election", () => {
     assert.notEqual(bench.node.role, "leader");
   });
 
-  test("a candidate without answers starts anew a timeout later", () => {
+  test("a candidate without answers keeps asking, and starts anew after 64 more timeouts", () => {
     const bench = new Bench();
     bench.loseLeader();
     bench.receive(2, 1, grant("pre-vote"));
+    bench.tick(63 * ELECTION_TICKS);
+    bench.take();
+    bench.tick(ELECTION_TICKS);
+    assert.ok(lines(bench.take()).includes("1->2 t1 request-vote last=0/0"));
+    bench.tick(2 * ELECTION_TICKS);
+    assert.equal(bench.node.role, "pre-candidate");
+  });
+
+  test("a pre-candidate that votes for another node ignores its own late pre-votes", () => {
+    const bench = new Bench({ hardState: { term: 1 } });
+    bench.loseLeader();
+    bench.receive(2, 1, ask(0, 0));
+    bench.receive(3, 2, grant("pre-vote"));
+    assert.equal(bench.node.term, 1);
+  });
+
+  test("a candidate that is refused at once starts anew a timeout later", () => {
+    const bench = new Bench();
+    bench.loseLeader();
+    bench.receive(2, 1, grant("pre-vote"));
+    bench.receive(2, 1, grant("vote", false));
     bench.take();
     bench.tick(2 * ELECTION_TICKS);
     assert.equal(bench.node.role, "pre-candidate");
@@ -355,18 +376,28 @@ describe("thesis 6.2, CheckQuorum", () => {
     assert.notEqual(bench.node.role, "leader", "and is gone");
   });
 
-  test("a leader that is delayed again and again has one more election timeout, by the clock", () => {
+  test("a leader that rarely runs gives its followers as many heartbeats to answer as ever", () => {
     const bench = new Bench();
     bench.leadAndCommit([2, 3]);
-    bench.stall(3_000);
-    bench.tick();
-    const wokeMs = bench.nowMs;
-    while (bench.node.role === "leader") {
-      bench.stall(2 * TICK_MS);
+    let ticks = 0;
+    for (; bench.node.role === "leader"; ticks += 1) {
+      bench.stall(250);
       bench.tick();
     }
-    const lateMs = bench.nowMs - wokeMs;
-    assert.ok(lateMs <= (ELECTION_TICKS + 2) * TICK_MS, `after ${lateMs} ms`);
+    assert.equal(ticks, ELECTION_TICKS);
+  });
+
+  test("a leader whose followers are no faster steps down after 32 timeouts in one flush", () => {
+    const bench = new Bench();
+    const term = bench.leadAndCommit([2, 3]);
+    bench.isDiskManual = true;
+    bench.propose();
+    for (let ticks = 0; ticks <= 32 * ELECTION_TICKS; ticks += 1) {
+      assert.equal(bench.node.role, "leader", `after ${ticks * TICK_MS} ms`);
+      bench.receive(2, term, heard(0));
+      bench.tick();
+    }
+    assert.equal(bench.node.role, "follower");
   });
 
   test("a leader steps down when a flush hangs, through pauses, too", () => {
@@ -374,6 +405,7 @@ describe("thesis 6.2, CheckQuorum", () => {
     const term = bench.leadAndCommit([2, 3]);
     bench.isDiskManual = true;
     bench.propose();
+    bench.accept(2, bench.node.lastIndex);
     bench.stall(3_000);
     bench.tick();
     bench.receive(2, term, heard(1));
@@ -387,6 +419,7 @@ describe("thesis 6.2, CheckQuorum", () => {
     const term = bench.leadAndCommit([2, 3]);
     bench.isDiskManual = true;
     bench.propose(4 * 1024 * 1024);
+    bench.accept(2, bench.node.lastIndex);
     for (let ticks = 0; ticks < 5_000 / TICK_MS; ticks += 1) {
       assert.equal(bench.node.role, "leader", `after ${ticks * TICK_MS} ms`);
       bench.tick();
@@ -401,6 +434,7 @@ describe("thesis 6.2, CheckQuorum", () => {
     bench.leadAndCommit([2, 3]);
     bench.isDiskManual = true;
     bench.propose();
+    bench.accept(2, bench.node.lastIndex);
     bench.stall(3_000);
     bench.tick();
     bench.sync();

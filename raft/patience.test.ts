@@ -34,12 +34,13 @@ test("a busy time is remembered for ten seconds, and forgotten after twenty", ()
   assert.equal(patience.ms, TIMEOUT_MS);
 });
 
-test("whose votes came late may answer as late", () => {
+test("One late answer raises the limit by a step, and lasting slowness up to the ceiling", () => {
   const patience = new Patience(TIMEOUT_MS);
-  patience.waited(400, 1_000);
-  assert.equal(patience.ms, 800);
-  patience.waited(5_000, 2_000);
-  assert.equal(patience.ms, 4 * TIMEOUT_MS);
+  const limitsMs = [1, 2, 3, 4, 5].map((answer) => {
+    patience.waited(5_000, answer * 5_000);
+    return patience.ms;
+  });
+  assert.deepEqual(limitsMs, [1_000, 2_000, 4_000, 8_000, 8_000]);
 });
 
 test("elections that lead to nothing are given more and more time, up to a bound", () => {

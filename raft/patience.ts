@@ -1,51 +1,68 @@
 /**
- * How long a node may be silent before others act. A fixed timeout is either slow to notice a
- * failure, or ends leaderships on machines that are only busy. So the limit follows measurements:
- * twice the longest recent silence that ended by itself, but between one and four election
- * timeouts.
+ * A timeout that adapts. A fixed one is either slow to notice a failure, or stops a cluster that is
+ * only slow. So the limit is twice the longest recent wait that ended with an answer, up to a
+ * ceiling. An outage ends with a late answer, too, but only once. So one wait raises the limit by
+ * one step at most, and only slowness that lasts reaches the ceiling.
  *
- * Invariant: the limit is never shorter than the election timeout, on which a lease depends (thesis
- * 6.4.1).
+ * Invariant: the limit is never shorter than its initial value. For the silence of a leader, that
+ * is the election timeout, on which a lease depends (thesis 6.4.1).
  */
 
 /** A measurement is forgotten after one to two of these periods. */
 const MEMORY_MS = 10_000;
 const TIMES_LONGEST = 2;
-const ELECTION_TIMEOUTS_MAX = 4;
+/** The first step, as a multiple of the initial timeout. Each further step doubles the limit. */
+export const FIRST_STEP_TIMEOUTS = 4;
+export const CEILING_TIMEOUTS = 32;
 
 export class Patience {
   readonly #shortestMs: number;
-  readonly #longestMs: number;
+  readonly #ceilingMs: number;
   #recentMs = 0;
   #formerMs = 0;
   #turnsAtMs = MEMORY_MS;
 
-  constructor(electionTimeoutMs: number) {
-    this.#shortestMs = electionTimeoutMs;
-    this.#longestMs = ELECTION_TIMEOUTS_MAX * electionTimeoutMs;
+  constructor(shortestMs: number, ceilingMs = CEILING_TIMEOUTS * shortestMs) {
+    this.#shortestMs = shortestMs;
+    this.#ceilingMs = ceilingMs;
   }
 
   get ms(): number {
-    const wantedMs = TIMES_LONGEST * Math.max(this.#recentMs, this.#formerMs);
-    return Math.max(this.#shortestMs, Math.min(wantedMs, this.#longestMs));
+    return Math.max(this.#shortestMs, this.#recentMs, this.#formerMs);
   }
 
   /**
-   * Called when a node was heard again after this time. A silence longer than the largest limit was
-   * a failure and does not count.
+   * Called when a node was heard again after this time. A silence beyond the next step was a
+   * failure and does not count.
    */
-  silenceEnded(silenceMs: number, awakeMs: number): void {
-    if (silenceMs <= this.#longestMs) this.waited(silenceMs, awakeMs);
+  silenceEnded(silenceMs: number, nowMs: number): void {
+    if (silenceMs <= this.#nextStepMs) this.waited(silenceMs, nowMs);
   }
 
   /** Called when an answer arrived after this time. */
-  waited(silenceMs: number, awakeMs: number): void {
-    if (awakeMs >= this.#turnsAtMs) {
-      this.#formerMs = awakeMs < this.#turnsAtMs + MEMORY_MS ? this.#recentMs : 0;
-      this.#recentMs = 0;
-      this.#turnsAtMs = awakeMs + MEMORY_MS;
-    }
-    this.#recentMs = Math.max(this.#recentMs, silenceMs);
+  waited(waitedMs: number, nowMs: number): void {
+    this.forget(nowMs);
+    const wantedMs = TIMES_LONGEST * waitedMs;
+    if (wantedMs > this.#recentMs) this.#recentMs = Math.min(wantedMs, this.#nextStepMs);
+  }
+
+  /** Begins with a measurement from elsewhere, without the steps. */
+  expect(waitMs: number, nowMs: number): void {
+    this.forget(nowMs);
+    this.#recentMs = Math.min(TIMES_LONGEST * waitMs, this.#ceilingMs);
+  }
+
+  /** Drops the measurements that are too old. */
+  forget(nowMs: number): void {
+    if (nowMs < this.#turnsAtMs) return;
+    this.#formerMs = nowMs < this.#turnsAtMs + MEMORY_MS ? this.#recentMs : 0;
+    this.#recentMs = 0;
+    this.#turnsAtMs = nowMs + MEMORY_MS;
+  }
+
+  get #nextStepMs(): number {
+    const grownMs = Math.max(FIRST_STEP_TIMEOUTS * this.#shortestMs, 2 * this.ms);
+    return Math.min(grownMs, this.#ceilingMs);
   }
 }
 
@@ -57,11 +74,10 @@ const ELECTIONS_AT_FIRST = 2;
 
 /**
  * Returns the factor by which an election may take longer than usual after so many that elected no
- * leader. A vote may take longer than the timeout, as on a slow disk or a busy machine. If the
- * limit did not grow, each candidate would give up before it has won, and end the election of the
- * next one, forever.
+ * leader. On a busy machine, a voter may not hear the candidate in time, and would end each
+ * election with one of its own.
  */
 export function electionPatience(electionsFailed: number): number {
   const doublings = Math.max(0, electionsFailed - ELECTIONS_AT_FIRST);
-  return Math.min(2 ** doublings, ELECTION_TIMEOUTS_MAX);
+  return Math.min(2 ** doublings, FIRST_STEP_TIMEOUTS);
 }

@@ -43,7 +43,7 @@ export class Progress {
   #heardMs: MonotonicMs;
   #heardAwakeMs: number;
   /** When it was last known to be in long work (busy.ts). */
-  #excused: Moment = { nowMs: -Infinity, awakeMs: -Infinity };
+  #excusedAwakeMs = Number.NEGATIVE_INFINITY;
   /**
    * False until this leader has received a message from it without the flag of a recovering node.
    */
@@ -109,17 +109,13 @@ export class Progress {
     return this.#heardAwakeMs;
   }
 
-  /** When it was last heard or excused, by the clock and in the time awake (CheckQuorum). */
-  get aliveMs(): MonotonicMs {
-    return Math.max(this.#heardMs, this.#excused.nowMs);
-  }
-
+  /** When it was last heard or excused, in the time awake (CheckQuorum). */
   get aliveAwakeMs(): number {
-    return Math.max(this.#heardAwakeMs, this.#excused.awakeMs);
+    return Math.max(this.#heardAwakeMs, this.#excusedAwakeMs);
   }
 
-  excuse(moment: Moment): void {
-    this.#excused = moment;
+  excuse(awakeMs: number): void {
+    this.#excusedAwakeMs = awakeMs;
   }
 
   get nextIndex(): LogIndex {

@@ -54,6 +54,11 @@ export class LeaderReads {
     return this.#gathering.length > 0 || this.#batches.length > 0;
   }
 
+  /** Whether no quorum has acknowledged the newest round yet. */
+  get isRoundOpen(): boolean {
+    return this.#sent.length > 0;
+  }
+
   /** Whether reads wait that are not covered by a round in progress. */
   get isRoundDue(): boolean {
     return this.#gathering.length > 0 && this.#batches.length === 0;

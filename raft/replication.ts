@@ -59,7 +59,9 @@ export function quorumOf(
 }
 
 /**
- * CheckQuorum: a quorum was heard within the election timeout (thesis 6.2).
+ * CheckQuorum: a quorum was heard within the election timeout (thesis 6.2), or within the longer
+ * time that slow followers have needed. During a pause of this process, the others had nothing to
+ * answer, so their silence is measured only while this node is awake (timekeeping.ts).
  *
  * Here, and only here, voters count that are recovering. They become whole by the entries of this
  * leader, which may take much longer than an election timeout; were they not counted, the leader
@@ -78,7 +80,9 @@ export function quorumOf(
 export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   const { awakeMs } = state.time;
   const heardMs = quorumOf(state, leader, awakeMs, (peer) => peer.aliveAwakeMs);
-  return awakeMs - heardMs < patienceMs(state);
+  const silentMs = awakeMs - heardMs;
+  if (silentMs < patienceMs(state)) return true;
+  return !hasCommittedInOwnTerm(state) && silentMs < 2 * leader.electionMs;
 }
 
 /**
@@ -123,6 +127,8 @@ export function tellCommit(state: NodeState, peer: Progress): void {
 function isAnswerNeeded({ config, log, nowMs }: NodeState, leader: LeaderRole): boolean {
   if (leader.reads.areWaiting || config.leaseDriftBound !== undefined) return true;
   if (log.commitIndex !== log.lastIndex) return true;
+  // Distant followers are still answering older rounds, and would fall silent after the last one.
+  if (leader.reads.isRoundOpen) return true;
   const { heartbeatMs, electionTimeoutMs } = config;
   const recentMs = Math.min(1.5 * heartbeatMs, electionTimeoutMs / 2 - heartbeatMs);
   return leader.peers.some(
@@ -195,7 +201,7 @@ export function neededFrom(state: NodeState, leader: LeaderRole): LogIndex {
 }
 
 export function isActive(state: NodeState, peer: Progress): boolean {
-  return state.nowMs - peer.heardMs < state.config.electionTimeoutMs;
+  return state.time.awakeMs - peer.heardAwakeMs < patienceMs(state);
 }
 
 function sendAppend(

@@ -6,6 +6,7 @@
  */
 import { assert } from "./assert.ts";
 import { leadTime } from "./cluster-time.ts";
+import { FlushWatch } from "./flush-watch.ts";
 import { entryBytes } from "./log.ts";
 import { LogReads } from "./log-reads.ts";
 import type { Search } from "./lost-voters.ts";
@@ -31,6 +32,7 @@ export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): 
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
+  if (leaderId !== 0) state.voteMs = 0;
   restartElectionTimer(state);
 }
 
@@ -85,14 +87,21 @@ export function becomeCandidate(state: NodeState, transfer: boolean): void {
   abandonReads(state);
   raiseTerm(state, state.term + 1);
   castVote(state, state.id);
-  state.role = { kind: "candidate", votes: new Map(), askedMs: state.nowMs };
+  state.role = {
+    kind: "candidate",
+    votes: new Map(),
+    askedMs: state.nowMs,
+    startedMs: state.time.awakeMs,
+    refusalMs: undefined,
+  };
   restartElectionTimer(state);
   requestVotes(state, transfer);
 }
 
 /**
- * Asks the voters that have not answered. Only the first time it may be a `transfer`: a leader that
- * has given that up counts on the loyalty of its followers again.
+ * Asks the voters that have not refused. A repeated request restarts the election timer of a voter
+ * that has granted its vote. Only the first time it may be a `transfer`: a leader that has given
+ * that up counts on the loyalty of its followers again.
  */
 export function requestVotes(state: NodeState, transfer: boolean): void {
   const { role, log, id } = state;
@@ -100,7 +109,7 @@ export function requestVotes(state: NodeState, transfer: boolean): void {
   role.askedMs = state.nowMs;
   const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = log;
   for (const voter of state.configurations.voters) {
-    if (voter === id || role.votes.has(voter)) continue;
+    if (voter === id || role.votes.get(voter) === "refused") continue;
     sendAfterSync(state, voter, {
       kind: "request-vote",
       phase: "vote",
@@ -118,7 +127,8 @@ export function becomeLeader(state: NodeState, election: Election): void {
   // Voters whose votes took long will take as long to answer heartbeats.
   const awakeMs = state.time.heard();
   const patience = new Patience(state.config.electionTimeoutMs);
-  patience.waited(awakeMs - state.electionTimerMs, awakeMs);
+  const electionMs = awakeMs - state.role.startedMs;
+  patience.waited(electionMs, awakeMs);
   const leader: LeaderRole = {
     kind: "leader",
     election,
@@ -127,16 +137,18 @@ export function becomeLeader(state: NodeState, election: Election): void {
     logReads: new LogReads(),
     // The first heartbeat can wait, because the noop below announces the leader.
     heartbeatSentMs: state.nowMs,
-    overdueSinceMs: undefined,
     isTimeStopped: false,
     timeLimit: Number.POSITIVE_INFINITY,
     workedUntil: 0,
     patience,
+    electionMs,
+    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs, state.nowMs),
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
     scratch: [],
   };
   state.role = leader;
+  state.voteMs = 0;
   state.leaderHeardMs = NEVER_HEARD;
   state.isLeaderCutOff = false;
   followConfiguration(state, leader);

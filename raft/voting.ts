@@ -21,7 +21,11 @@ export function handleRequestVote(
     if (phase === "vote") becomeFollower(state, term, 0);
   }
   const granted = isGrantable(state, envelope, request);
-  if (granted && phase === "vote") castVote(state, from);
+  if (granted && phase === "vote") {
+    // Late pre-votes would make this node end the election in which it has just voted.
+    if (state.role.kind === "pre-candidate") becomeFollower(state, term, 0);
+    castVote(state, from);
+  }
   // A grant has the term of the request. A refusal has the node's own term, so that a candidate
   // with an older one can adopt it.
   const answerTerm = granted ? term : state.term;

@@ -9,8 +9,9 @@ import type { ReadOutcome, ReadRequest } from "../outcome.ts";
 import { type Applied, PendingReads } from "./pending-reads.ts";
 import type { Service } from "./service.ts";
 
-/** The context of a node's own read after a start, which tells it that it has caught up. */
+/** The timeout of the read that tells a node that it has caught up. It doubles with each try. */
 const OWN_READ_MS = 1_000;
+const OWN_READ_MS_MAX = 16_000;
 /** How long a read waits for the writes that lead to its revision. */
 const WRITES_WAIT_MS = 5_000;
 const GRANTED_STALE = { kind: "granted", used: "stale" } as const;
@@ -36,6 +37,7 @@ export class Reads {
   #appliedIndex: LogIndex;
   #isCaughtUp = false;
   #isCatchingUp = false;
+  #ownReadMs = OWN_READ_MS;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -124,7 +126,7 @@ export class Reads {
     this.#pending.startTurn(this.#applied);
     this.#startBatch();
     if (this.#mustCatchUp) {
-      // Has its own round, because its time limit is shorter than that of a client's read.
+      // Has its own round, because its time limit differs from that of a client's read.
       this.#catchUp();
       this.#startBatch();
     }
@@ -188,11 +190,12 @@ export class Reads {
     this.#pending.gather({
       minRevision: 0,
       patientUntilMs: nowMs,
-      deadlineMs: nowMs + OWN_READ_MS,
+      deadlineMs: nowMs + this.#ownReadMs,
       forward: true,
       done: (outcome) => {
         this.#isCatchingUp = false;
         if (outcome.kind === "granted") this.#isCaughtUp = true;
+        else this.#ownReadMs = Math.min(2 * this.#ownReadMs, OWN_READ_MS_MAX);
       },
     });
   }

@@ -18,6 +18,7 @@ const LEFT_OUT = new Set([
   "time",
   "encoded",
   "patience",
+  "flushWatch",
   "scratch",
   "timeReading",
   "$sent",
@@ -36,7 +37,6 @@ const LEFT_OUT = new Set([
 const MOMENTS = new Set([
   "askedMs",
   "heartbeatSentMs",
-  "overdueSinceMs",
   "startedMs",
   "electionTimerMs",
   "leaderHeardMs",

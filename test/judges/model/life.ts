@@ -51,7 +51,13 @@ const LIFE_DICE = 2 ** 30;
 interface OpenNode {
   readonly $state: {
     timeReading: { readonly atMs: number } | undefined;
-    readonly role: { readonly patience?: object };
+    readonly role: {
+      readonly patience?: object;
+      readonly flushWatch?: { readonly $patience: object };
+      electionMs?: number;
+      refusalMs?: number;
+    };
+    voteMs: number;
     readonly patience: object;
     readonly log: {
       readonly $base: Entry;
@@ -222,10 +228,19 @@ export class Life {
       this.#unflushed.push(ready);
       if (!this.#options.hasLateDisk) this.#flush();
     }
-    const { role, patience } = this.#open();
-    for (const one of [patience, role.patience]) {
+    this.#shortenTimeouts();
+  }
+
+  /** A longer timeout allows no other behaviour, because the search chooses when timers lapse. */
+  #shortenTimeouts(): void {
+    const state = this.#open();
+    const { role, patience } = state;
+    for (const one of [patience, role.patience, role.flushWatch?.$patience]) {
       if (one !== undefined) Reflect.set(one, "$recentMs", 0);
     }
+    state.voteMs = 0;
+    if (this.#node.role === "leader") role.electionMs = 0;
+    if (this.#node.role === "candidate") role.refusalMs = 0;
   }
 
   #flush(): void {

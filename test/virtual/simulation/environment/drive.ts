@@ -27,6 +27,8 @@ export interface CrashLoss {
 
 export class Drive {
   latencyMsMax: number;
+  /** Replaces the latency of the calls that make data durable. */
+  slowFlushes: { readonly flushMsMin: number; readonly flushMsMax: number } | undefined;
   /** No call completes before this time. */
   hungUntilMs = 0;
   /** Whether files can neither be created nor grow. */
@@ -128,7 +130,9 @@ export class Drive {
    * process when it handles the event.
    */
   complete(clock: SimulatedClock, settle: (() => void) | undefined, tell: () => void): void {
-    const latencyMs = between(this.#random, 0.02, this.latencyMsMax);
+    const slow = settle === undefined ? undefined : this.slowFlushes;
+    const { flushMsMin = 0.02, flushMsMax = this.latencyMsMax } = slow ?? {};
+    const latencyMs = between(this.#random, flushMsMin, flushMsMax);
     const atMs = Math.max(clock.virtualMs, this.hungUntilMs) + latencyMs;
     this.#scheduler.at(atMs, () => {
       // The disk began to hang during this call.

@@ -109,8 +109,12 @@ export class SimulatedNetwork {
   faults: LinkFaults = { ...CALM };
   /** How long messages that were sent before the end of the faults may still arrive. */
   lateMsMax = 0;
+  /** Is added to the latency of every message. */
+  distanceMs = 0;
   /** The transfer time of a piece of a snapshot, in addition to the latency of a message. */
   pieceMs = 0;
+  /** The sender gives up a snapshot if a piece is not acknowledged in this time. */
+  pieceTimeoutMs = 1_000;
   /** Decides whether a snapshot is lost as a whole, besides the faults that each piece meets. */
   losesSnapshot = (): boolean => false;
   /** Sees every message, and may decide its treatment by its content. */
@@ -425,7 +429,7 @@ export class SimulatedNetwork {
   }
 
   #latencyMs(): number {
-    return between(this.#random, LATENCY_MS_MIN, LATENCY_MS_MAX);
+    return this.distanceMs + between(this.#random, LATENCY_MS_MIN, LATENCY_MS_MAX);
   }
 }
 

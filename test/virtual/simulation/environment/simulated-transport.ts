@@ -95,9 +95,6 @@ interface Shipment {
   readonly report: (isReceived: boolean) => void;
 }
 
-/** The sender gives up the transfer if a piece is not acknowledged in this time. */
-const PIECE_TIMEOUT_MS = 1_000;
-
 /**
  * Transfers a snapshot in pieces. Each is read by the sender, carried over the link, written by the
  * receiver and acknowledged. If a piece is lost or either process ends, the transfer fails for the
@@ -128,7 +125,7 @@ class SnapshotTransfer {
     if (this.#isOver) return;
     this.#piece += 1;
     const piece = this.#piece;
-    this.#network.scheduler.after(PIECE_TIMEOUT_MS, () => {
+    this.#network.scheduler.after(this.#network.pieceTimeoutMs, () => {
       if (piece === this.#piece) this.#fail();
     });
     this.#from.clock.deliver(() => {

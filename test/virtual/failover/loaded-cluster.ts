@@ -1,0 +1,71 @@
+/** Production replicas with their default timeouts, under a steady load, in virtual time. */
+import assert from "node:assert/strict";
+import { Cluster } from "../simulation/cluster.ts";
+import type { SimulatedNode } from "../simulation/node/node.ts";
+import { drawShape } from "../simulation/shape.ts";
+import { writeSteadily } from "../simulation/workload/steady-writer.ts";
+
+const WRITE_EVERY_MS = 200;
+const STEP_MS = 10;
+const RESUME_MS_MAX = 60_000;
+
+export class LoadedCluster {
+  readonly cluster: Cluster;
+  readonly stopWrites: () => void;
+
+  constructor(seed: number, { nodes = 3, snapshotEvery = 10_000 } = {}) {
+    const drawn = drawShape(1);
+    const shape = {
+      ...drawn,
+      nodes,
+      diskMsMax: 2,
+      pieceMs: 0,
+      usesWire: false,
+      mixesEngines: false,
+      promotesLearners: true,
+      flow: undefined,
+      storage: { segmentBytes: [1024 * 1024], batchBytesMax: 64 * 1024 },
+      snapshots: { ...drawn.snapshots, everyEntries: snapshotEvery, retainedEntries: 0 },
+      timing: { ...drawn.timing, tickMs: 10, requestTimeoutMs: 5_000, leaseDriftBound: undefined },
+    };
+    this.cluster = new Cluster(seed, shape, false);
+    this.stopWrites = writeSteadily(this.cluster, WRITE_EVERY_MS);
+  }
+
+  get leader(): SimulatedNode {
+    return this.cluster.leader ?? assert.fail(`seed ${this.cluster.seed}: nobody leads`);
+  }
+
+  get follower(): SimulatedNode {
+    return this.cluster.nodes.find((node) => node !== this.leader) ?? assert.fail();
+  }
+
+  run(durationMs: number): void {
+    this.cluster.scheduler.runFor(durationMs);
+  }
+
+  /** Returns how long it took. */
+  until(what: string, isDone: () => boolean, limitMs = RESUME_MS_MAX): number {
+    for (let tookMs = 0; tookMs <= limitMs; tookMs += STEP_MS) {
+      if (isDone()) return tookMs;
+      this.run(STEP_MS);
+    }
+    return assert.fail(`seed ${this.cluster.seed}: not within ${limitMs} ms: ${what}`);
+  }
+
+  /** Waits until a leader has applied an entry that no log has now. */
+  untilCommit(): number {
+    const { cluster } = this;
+    const ends = cluster.nodes.map(({ process }) => process?.replica.raft.lastIndex ?? 0);
+    const applied = (): number => cluster.leader?.process?.machine.appliedIndex ?? 0;
+    return this.until("a commit", () => applied() > Math.max(...ends));
+  }
+
+  assertKeepsLeader(durationMs: number): void {
+    const { leader, cluster } = this;
+    const { terms } = cluster.ledger;
+    this.run(durationMs);
+    const isKept = cluster.leader === leader && cluster.ledger.terms === terms;
+    assert.ok(isKept, `seed ${cluster.seed}: the leader was not kept`);
+  }
+}
