@@ -63,6 +63,7 @@ class World {
   readonly helpers: ReadonlyMap<NodeId, Helper>;
   readonly session: RepairSession;
   waits = 0;
+  roundTripMs = 0;
 
   constructor(what: Remains, helpers: readonly Helper[]) {
     this.helpers = new Map(helpers.map((helper, position) => [position + 2, helper]));
@@ -72,7 +73,10 @@ class World {
         others: () => [...this.helpers.keys()].map(member),
         lostVoters: [],
         clock: this.clock,
-        ask: (request) => this.requests.push(request),
+        ask: (request) => {
+          if (this.roundTripMs === 0) this.requests.push(request);
+          else this.clock.after(this.roundTripMs, () => this.requests.push(request));
+        },
         discard: (snapshot) => this.discarded.push(snapshot),
         waiting: () => {
           this.waits++;
@@ -136,6 +140,18 @@ test("one member that holds the lost entries is enough, whoever else is away", (
   const { result } = world.pass(1_000);
   assert.equal(result?.kind, "exact");
   assert.deepEqual(result.entries, LOG);
+});
+
+test("A member with round trips of up to 2 s lends its entries", () => {
+  for (let roundTripMs = 100; roundTripMs <= 2_000; roundTripMs += 100) {
+    const holed = remains([
+      [1, 3],
+      [7, 10],
+    ]);
+    const world = new World(holed, [{ isAway: true }, { entries: LOG }]);
+    world.roundTripMs = roundTripMs;
+    assert.equal(world.pass(30_000).result?.kind, "exact", `${roundTripMs} ms`);
+  }
 });
 
 test("damage spread over all members is repaired while each entry is whole somewhere", () => {

@@ -38,6 +38,8 @@ const UNANSWERED_MAX = 2;
 const SNAPSHOT_MS = 30_000;
 /** Members that are up call this node within this time. */
 const CALLS_MS = 5_000;
+/** The waits for an answer double with each round that ends too early, up to this factor. */
+const SLOWDOWN_MAX = 16;
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 1_000;
 
@@ -108,6 +110,9 @@ export class RepairSession {
   #received: ReceivedSnapshot | undefined;
   #activity: Activity = { kind: "pausing", untilMs: 0 };
   #pauseMs = PAUSE_MS_MIN;
+  #slowdown = 1;
+  /** Whether an answer has arrived after the end of the last round. */
+  #hasLateAnswer = false;
 
   constructor(ports: SessionPorts, remains: Remains) {
     this.#ports = ports;
@@ -139,7 +144,7 @@ export class RepairSession {
       if (!this.#lends(answer)) this.#goOn();
     } else if (this.#activity.kind === "greeting") {
       if (this.#helpers.size === this.#ports.others().length) this.#goOn();
-    }
+    } else this.#hasLateAnswer = true;
   }
 
   snapshotReceived(received: ReceivedSnapshot): void {
@@ -166,7 +171,7 @@ export class RepairSession {
     if (activity.kind === "over") return;
     const nowMs = this.#ports.clock.now();
     if (activity.kind === "receiving" && nowMs >= activity.againMs) {
-      if (activity.unanswered >= UNANSWERED_MAX) {
+      if (activity.unanswered >= this.#slowdown * UNANSWERED_MAX) {
         // By now, the answers of the others are old, too.
         this.#greet(nowMs);
         return;
@@ -190,7 +195,9 @@ export class RepairSession {
     this.#helpers.clear();
     this.#declined.clear();
     this.#unsent.clear();
-    this.#activity = { kind: "greeting", untilMs: nowMs + GREETING_MS };
+    if (this.#hasLateAnswer) this.#slowdown = Math.min(2 * this.#slowdown, SLOWDOWN_MAX);
+    this.#hasLateAnswer = false;
+    this.#activity = { kind: "greeting", untilMs: nowMs + this.#slowdown * GREETING_MS };
     for (const { id } of this.#ports.others()) this.#ask(id, NOTHING, false);
   }
 
@@ -219,7 +226,8 @@ export class RepairSession {
       const declined = this.#declined.get(hole.last);
       for (const from of this.#helpers.keys()) {
         if (declined?.has(from)) continue;
-        this.#activity = { kind: "fetching", from, hole, untilMs: this.#now + ANSWER_MS };
+        const untilMs = this.#now + this.#slowdown * ANSWER_MS;
+        this.#activity = { kind: "fetching", from, hole, untilMs };
         this.#ask(from, hole, false);
         return true;
       }

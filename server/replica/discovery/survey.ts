@@ -4,12 +4,13 @@
  */
 import type { Clock } from "../../../raft/index.ts";
 import { parseJson } from "../../platform/json.ts";
+import { HANDSHAKE_MS_MAX } from "../peer/outbound/dial.ts";
 import { ANYBODY, DISCOVERY_PATH, PeerCaller } from "../peer/outbound/member-calls.ts";
 import type { BareClaim } from "../peer/security/bare-claim.ts";
 import type { WireConnection } from "../peer/wire.ts";
 import { answerSchema, type DiscoveryAnswer, type Question, type Standing } from "./talk.ts";
 
-/** The time for resolving a name, and again for one question. */
+/** The time for resolving a name, and again for one question, unless the last one was slow. */
 const PATIENCE_MS = 2_000;
 const WITHOUT_DISCOVER = silence("it runs without --discover");
 
@@ -47,6 +48,8 @@ export class Surveyor {
   readonly #caller: PeerCaller;
   /** Ends the calls and timers that are under way. */
   readonly #pending = new Set<() => void>();
+  /** The longer timeouts of the names and addresses whose last answer was slow. */
+  readonly #timeoutsMs = new Map<string, number>();
 
   constructor(parts: SurveyorParts) {
     const { network, clock, secrets } = parts;
@@ -83,7 +86,7 @@ export class Surveyor {
       });
     };
     for (const name of names) {
-      const resolved = this.#limited<readonly string[]>([], (addresses) => {
+      const resolved = this.#limited<readonly string[]>(`name ${name}`, [], (addresses) => {
         if (addresses.length === 0) silent.push(`${name}: the name has no address`);
         open += addresses.length;
         for (const address of addresses) look(address);
@@ -96,7 +99,8 @@ export class Surveyor {
   ask(peerAddress: string, question: Question, done: (reply: Reply) => void): void {
     const callee = { id: ANYBODY, incarnation: 0, role: "learner", clientAddress: "" } as const;
     const conversation = this.#caller.open({ ...callee, peerAddress });
-    const end = this.#limited(silence("it does not answer"), done, () => conversation?.close());
+    const late = silence("it does not answer");
+    const end = this.#limited(peerAddress, late, done, () => conversation?.close());
     const text = Buffer.from(JSON.stringify(question)).toString("base64url");
     const call = { method: "GET", path: `${DISCOVERY_PATH}?${text}`, headers: {} } as const;
     conversation?.call(
@@ -123,25 +127,40 @@ export class Surveyor {
     return isOurs ? { kind: "answer", ...answer } : silence("it has another --token");
   }
 
-  /** Returns a function that calls `done` once. When the time is up, it is called with `late`. */
+  /**
+   * Returns a function that calls `done` once. When the time is up, it is called with `late`. The
+   * call goes on, because only a late answer tells a slow node from a dead one, for which no survey
+   * should wait longer.
+   */
   #limited<Value>(
+    callee: string,
     late: Value,
     done: (value: Value) => void,
     release?: () => void,
   ): (value: Value) => void {
+    const { clock } = this.#parts;
+    const startedAtMs = clock.now();
+    let isLate = false;
+    const timeout = clock.after(this.#timeoutsMs.get(callee) ?? PATIENCE_MS, () => {
+      isLate = true;
+      done(late);
+    });
     const abort = (): void => {
       this.#pending.delete(abort);
-      timer.cancel();
+      timeout.cancel();
+      ceiling.cancel();
       release?.();
     };
-    const end = (value: Value): void => {
+    const end = (value: Value, nextTimeoutMs: number): void => {
       if (!this.#pending.has(abort)) return;
       abort();
-      done(value);
+      if (nextTimeoutMs > PATIENCE_MS) this.#timeoutsMs.set(callee, nextTimeoutMs);
+      else this.#timeoutsMs.delete(callee);
+      if (!isLate) done(value);
     };
-    const timer = this.#parts.clock.after(PATIENCE_MS, () => end(late));
+    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, PATIENCE_MS));
     this.#pending.add(abort);
-    return end;
+    return (value) => end(value, 2 * (clock.now() - startedAtMs));
   }
 }
 

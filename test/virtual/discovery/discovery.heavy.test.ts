@@ -30,6 +30,19 @@ for (let seed = 1; seed <= sized(1, 2); seed += 1) {
   });
 }
 
+test("Pods with round trips of 2 s are founded, and another pod joins", () => {
+  const set = new StatefulSet(1);
+  set.network.delayMs = 1_000;
+  for (const id of [1, 2, 3]) set.create(id);
+  const job = set.found(3, 300_000);
+  set.until("a pod serves", () => set.pods.some(({ serving }) => serving !== undefined));
+  set.until("the founding step ends", () => job.outcome !== undefined);
+  assert.equal(job.outcome?.kind, "founded");
+  set.create(4);
+  set.until("the new pod is added", () => set.invariants.members.length === 4);
+  set.until("the pods are the voters", () => set.isSettled);
+});
+
 test("after the loss of all volumes, the pods wait and found nothing", () => {
   const { set, pods } = installed();
   for (const pod of pods) set.wipe(pod);

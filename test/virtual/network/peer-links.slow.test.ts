@@ -228,6 +228,38 @@ test("a stall of a process costs it no connection, and neither does a slow netwo
   );
 });
 
+for (const refusesUpgrades of [false, true]) {
+  const carrier = refusesUpgrades ? "POSTs" : "streams";
+  test(`Nodes with round trips of 2 s connect by ${carrier}, and stay connected`, () => {
+    const world = new World((network) => {
+      network.delayMs = 1_000;
+      network.refusesUpgrades = refusesUpgrades;
+    });
+    world.until(() => world.peers.every(isLinked));
+    assert.ok(world.peers.every(isLinked));
+    world.peer(1).lead();
+    world.scheduler.runFor(60_000);
+    const { transport } = world.peer(2);
+    assert.ok(world.until(() => !transport.reaches(1), 10_000) >= 10_000);
+    assert.deepEqual(
+      world.peers.flatMap(({ lost }) => lost),
+      [],
+    );
+  });
+}
+
+test("A long outage does not slow down the next connection", () => {
+  for (let outageMs = 20_000; outageMs < 60_000; outageMs += 3_700) {
+    const world = new World();
+    world.until(() => world.peers.every(isLinked));
+    world.cut(1, 2);
+    world.cut(2, 1);
+    world.scheduler.runFor(outageMs);
+    world.network.heal();
+    assert.ok(world.until(() => world.peers.every(isLinked)) <= 1_500, `after ${outageMs} ms`);
+  }
+});
+
 test("where upgrades are refused POSTs carry the messages, until an upgrade succeeds", () => {
   const world = new World((network) => {
     network.refusesUpgrades = true;

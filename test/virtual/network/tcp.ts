@@ -55,6 +55,10 @@ export class Pipe<Item> {
     this.#retransmission?.cancel();
   }
 
+  get #timeoutMs(): number {
+    return 2 * this.#route.delayMs + this.#waitMs;
+  }
+
   #transmit(from: number): void {
     const first = this.#acknowledged + from;
     const sent = this.#items.slice(from);
@@ -65,7 +69,7 @@ export class Pipe<Item> {
         this.#scheduler.after(2 * delayMs, () => this.#acknowledge(first + sent.length));
       }
     }
-    this.#retransmission ??= this.#scheduler.after(this.#waitMs, () => this.#sendAgain());
+    this.#retransmission ??= this.#scheduler.after(this.#timeoutMs, () => this.#sendAgain());
   }
 
   #sendAgain(): void {
@@ -102,6 +106,6 @@ export class Pipe<Item> {
     this.#isBackingOff = false;
     if (this.#items.length === 0) return;
     if (wasBackingOff) this.#transmit(0);
-    else this.#retransmission = this.#scheduler.after(this.#waitMs, () => this.#sendAgain());
+    else this.#retransmission = this.#scheduler.after(this.#timeoutMs, () => this.#sendAgain());
   }
 }

@@ -21,14 +21,14 @@ export interface Carrier {
   sendParts(parts: readonly Uint8Array[]): void;
   /** Whether a keep-alive is not answered yet. */
   readonly isAwaiting: boolean;
-  /** Whether it was not answered at the previous tick, either. */
+  /** Whether it has had no answer for a whole tick, and for the extra ticks. */
   readonly isSilent: boolean;
   /** Whether everything that was sent has arrived, so that closing the carrier loses nothing. */
   readonly isSettled: boolean;
   /** Sends a keep-alive, unless the peer answers every message anyway. */
   ask(): void;
-  /** Called once a second, to notice a peer that does not answer. */
-  tick(): void;
+  /** Called once a second, to notice a peer that does not answer. A slow peer gets extra ticks. */
+  tick(extraTicks: number): void;
   /** Does work for the next `send` while nobody waits for it. */
   prepare?(): void;
   /** Closes it. No event is reported afterwards. */

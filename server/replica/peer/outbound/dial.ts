@@ -1,7 +1,16 @@
-/** One attempt to open a stream to a member. It ends exactly once. */
-import type { Clock, Member } from "../../../../raft/index.ts";
+/**
+ * Opens a stream to a member, and ends exactly once.
+ *
+ * A silent member may be slow, and then only waiting helps. Or a packet was lost, and then only a
+ * new connection helps, because the kernel repeats it ever more rarely. So the first attempt stays
+ * until a ceiling, while a second one beside it is replaced again and again.
+ *
+ * Invariant: only the attempt that is answered first sends its proof, because the member keeps only
+ * the newest stream of a channel.
+ */
+import type { Clock, Member, Timer } from "../../../../raft/index.ts";
 import { type ChannelName, UPGRADE_PROTOCOL } from "../security/handshake.ts";
-import type { CallOutcome, MemberCall, PeerCaller } from "./member-calls.ts";
+import type { CallOutcome, Conversation, MemberCall, PeerCaller } from "./member-calls.ts";
 
 export const STREAM_PATH = "/raft/stream";
 const CHANNEL_PATHS: Readonly<Record<ChannelName, string>> = {
@@ -10,7 +19,9 @@ const CHANNEL_PATHS: Readonly<Record<ChannelName, string>> = {
   asides: `${STREAM_PATH}?channel=asides`,
 };
 const CHANNELS: readonly ChannelName[] = ["control", "entries", "asides"];
-const HANDSHAKE_TIMEOUT_MS = 2_000;
+const ATTEMPT_MS = 2_000;
+/** A first call takes five round trips: TCP, two for TLS, the challenge and the proof. */
+export const HANDSHAKE_MS_MAX = 16_000;
 
 export type DialOutcome = Exclude<CallOutcome, { readonly kind: "answered" }>;
 
@@ -27,49 +38,81 @@ export function channelOf(path: string | undefined): ChannelName | undefined {
 }
 
 export class Dial {
-  readonly #startedAtMs: number;
-  readonly #clock: Clock;
-  readonly #giveUp: () => void;
+  readonly #target: DialTarget;
+  readonly #done: (outcome: DialOutcome) => void;
+  #first: Conversation | undefined;
+  #second: Conversation | undefined;
+  #attemptedAtMs = 0;
+  #nextAttempt: Timer | undefined;
+  #timeout: Timer;
   #hasAnswer = false;
 
-  constructor(
-    { caller, clock, member, channel }: DialTarget,
-    done: (outcome: DialOutcome) => void,
-  ) {
+  constructor(target: DialTarget, done: (outcome: DialOutcome) => void) {
+    this.#target = target;
+    this.#done = done;
+    this.#first = this.#attempt();
+    this.#timeout =
+      this.#first === undefined
+        ? this.#failAfter(0, "not an address")
+        : this.#failAfter(HANDSHAKE_MS_MAX);
+  }
+
+  /** How long the member has not answered the newest attempt; 0 after its first answer. */
+  get silentMs(): number {
+    return this.#hasAnswer ? 0 : this.#target.clock.now() - this.#attemptedAtMs;
+  }
+
+  /** Replaces the second attempt, unless the member has answered. */
+  attemptAgain(): void {
+    if (this.#hasAnswer) return;
+    this.#second?.close();
+    this.#second = this.#attempt();
+  }
+
+  /** Ends without reporting anything. */
+  cancel(): void {
+    this.#keepOnly(undefined);
+  }
+
+  #attempt(): Conversation | undefined {
+    const { caller, clock, member, channel } = this.#target;
     const conversation = caller.open(member);
-    const timeout = clock.after(conversation === undefined ? 0 : HANDSHAKE_TIMEOUT_MS, () => {
-      conversation?.close();
-      const reason = conversation === undefined ? "not an address" : "the handshake took too long";
-      done({ kind: "failed", reason });
-    });
-    this.#clock = clock;
-    this.#startedAtMs = clock.now();
-    this.#giveUp = () => {
-      timeout.cancel();
-      conversation?.close();
-    };
+    const startedAtMs = clock.now();
+    this.#attemptedAtMs = startedAtMs;
+    this.#nextAttempt?.cancel();
+    this.#nextAttempt = clock.after(ATTEMPT_MS, () => this.attemptAgain());
     const call: MemberCall = {
       method: "GET",
       path: CHANNEL_PATHS[channel],
       headers: { connection: "Upgrade", upgrade: UPGRADE_PROTOCOL },
     };
-    const opened = (): void => {
+    const answered = (): void => {
       this.#hasAnswer = true;
+      this.#keepOnly(conversation);
+      // The proof takes one round trip, and the steps so far have taken several.
+      this.#timeout = this.#failAfter(ATTEMPT_MS + clock.now() - startedAtMs);
     };
-    conversation?.call(call, opened, (outcome) => {
-      this.#giveUp();
-      done(outcome.kind === "answered" ? NOT_UPGRADED : outcome);
+    conversation?.call(call, answered, (outcome) => {
+      this.#end(outcome.kind === "answered" ? NOT_UPGRADED : outcome);
     });
+    return conversation;
   }
 
-  /** How long the member has not answered; 0 after its first answer. */
-  get silentMs(): number {
-    return this.#hasAnswer ? 0 : this.#clock.now() - this.#startedAtMs;
+  #keepOnly(kept: Conversation | undefined): void {
+    this.#timeout.cancel();
+    this.#nextAttempt?.cancel();
+    for (const attempt of [this.#first, this.#second]) if (attempt !== kept) attempt?.close();
+    this.#first = kept;
+    this.#second = undefined;
   }
 
-  /** Cancels the attempt without reporting anything. */
-  cancel(): void {
-    this.#giveUp();
+  #failAfter(delayMs: number, reason = "the handshake took too long"): Timer {
+    return this.#target.clock.after(delayMs, () => this.#end({ kind: "failed", reason }));
+  }
+
+  #end(outcome: DialOutcome): void {
+    this.cancel();
+    this.#done(outcome);
   }
 }
 

@@ -207,7 +207,9 @@ export class Conversation {
       [FROM_HEADER]: String(this.#caller.id),
     };
     const question = { method: "GET", path: CHALLENGE_PATH, headers } as const;
-    const untilMs = this.#nextChallengeUntilMs();
+    // Most of this time may pass before the challenge is issued, in the handshakes of TCP and TLS.
+    // A slow caller that asked again would exceed the member's limit for strangers.
+    const untilMs = this.#clock.now() + CHALLENGE_LIFETIME_MS;
     const asked = this.#connection.request(question, {
       answered: (answer) => {
         const challenge = answer.headers[CHALLENGE_HEADER];

@@ -16,7 +16,14 @@
  *   the same frames until an upgrade succeeds.
  */
 
-import type { Clock, Envelope, Member, Random, Timer } from "../../../../raft/index.ts";
+import {
+  type Clock,
+  type Envelope,
+  type Member,
+  Patience,
+  type Random,
+  type Timer,
+} from "../../../../raft/index.ts";
 import { GATHERED_BYTES_MAX } from "../../../platform/limits.ts";
 import { encodeEnvelope, encodeMessage, encodeResultsFrame } from "../encoding/peer-codec.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "../peer-message.ts";
@@ -35,10 +42,11 @@ const RETRY_MS_MAX = 500;
 const RETRY_WHILE_POSTING_MS = 2_000;
 const FAILURES_BEFORE_POST = 3;
 /**
- * The limit for the patience with a peer that does not answer. It must allow for the two round
- * trips that a new connection needs, also to a distant peer.
+ * The longest pause between the attempts of a dial to a peer that is known to be alive.
  */
 const PATIENCE_HEARTBEATS_MAX = 16;
+/** The ceiling of the time for the answer to a keep-alive, before another connection is opened. */
+const ANSWER_MS_MAX = 4_000;
 const NO_FRAMES = Buffer.alloc(CARRIER_PREFIX_BYTES);
 
 export interface ChannelContext {
@@ -80,6 +88,10 @@ export class PeerChannel {
   /** Runs while the peer is known to be alive, but does not answer on this channel. */
   #doubt: Timer | undefined;
   #patienceMs: number;
+  /** Spares a slow peer the handshakes of needless connections, which would slow it further. */
+  readonly #answerTimeout: Patience;
+  /** When the oldest keep-alive without an answer was sent. */
+  #askedAtMs: number | undefined;
   #failures = 0;
   /** `flush` is due. */
   #isScheduled = false;
@@ -91,6 +103,7 @@ export class PeerChannel {
     this.#member = member;
     this.#events = events;
     this.#patienceMs = context.heartbeatMs;
+    this.#answerTimeout = new Patience(context.heartbeatMs, ANSWER_MS_MAX);
     this.#open();
   }
 
@@ -149,10 +162,11 @@ export class PeerChannel {
 
   tick(): void {
     this.#encodeResults();
-    const isSilent = this.#carrier?.isAwaiting === true;
-    this.#carrier?.tick();
+    const carrier = this.#carrier;
+    carrier?.tick(Math.floor(this.#answerTimeout.ms / 1_000));
     this.#probe?.tick();
-    if (isSilent) this.#dialAnew();
+    if (this.#carrier?.isAwaiting === true) this.#askedAtMs ??= this.#context.clock.now();
+    if (carrier?.isSilent === true) this.#dialAnew();
   }
 
   /**
@@ -174,7 +188,7 @@ export class PeerChannel {
     if (this.#doubt !== undefined || !this.#isSilent) return;
     const { clock, heartbeatMs } = this.#context;
     const leftMs = this.#patienceMs - (this.#dial?.silentMs ?? 0);
-    this.#doubt = clock.after(Math.max(heartbeatMs, leftMs), () => {
+    this.#doubt = clock.after(Math.max(this.#answerTimeout.ms, leftMs), () => {
       this.#doubt = undefined;
       if (!this.#isSilent || this.#context.isBusy?.(this.#member.id) === true) return;
       // The peer may be so distant that a new connection takes longer than this.
@@ -229,9 +243,8 @@ export class PeerChannel {
    */
   #dialAnew(): void {
     if (this.#isClosed) return;
-    if (this.#dial !== undefined && this.#dial.silentMs < this.#context.heartbeatMs) return;
-    this.#dial?.cancel();
-    this.#open();
+    if (this.#dial === undefined) this.#open();
+    else if (this.#dial.silentMs >= this.#context.heartbeatMs) this.#dial.attemptAgain();
   }
 
   #open(): void {
@@ -262,6 +275,11 @@ export class PeerChannel {
     this.#failures = 0;
     this.#patienceMs = this.#context.heartbeatMs;
     if (carrier !== this.#carrier) return;
+    const nowMs = this.#context.clock.now();
+    this.#answerTimeout.waited(nowMs - (this.#askedAtMs ?? nowMs), nowMs);
+    this.#askedAtMs = undefined;
+    this.#doubt?.cancel();
+    this.#doubt = undefined;
     this.#dial?.cancel();
     this.#dial = undefined;
   }
@@ -313,6 +331,7 @@ export class PeerChannel {
   /** Drops the messages that waited for this connection. */
   #lost(reason: string): void {
     this.#carrier = undefined;
+    this.#askedAtMs = undefined;
     this.#outbox.clear();
     this.#results = [];
     this.#events.down(reason);

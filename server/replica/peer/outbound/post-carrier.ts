@@ -8,11 +8,13 @@ import { BODY_TAG_BYTES } from "../security/seal.ts";
 import type { PeerInfo } from "../transport.ts";
 import type { OutgoingBody } from "../wire.ts";
 import { CARRIER_PREFIX_BYTES, type Carrier } from "./carrier.ts";
+import { HANDSHAKE_MS_MAX } from "./dial.ts";
 import type { CallOutcome, Conversation, MemberCall, PeerCaller } from "./member-calls.ts";
 
 export const MESSAGES_PATH = "/raft/messages";
-/** The number of seconds that one POST may take. */
+/** The number of seconds that one POST may take. The first one must also connect. */
 const TICKS_MAX = 4;
+const FIRST_TICKS_MAX = HANDSHAKE_MS_MAX / 1_000;
 
 export interface PostCarrierEvents {
   /** Called when the POST has arrived, so that the next one can be sent. */
@@ -29,6 +31,7 @@ export class PostCarrier implements Carrier {
   #isReady = true;
   #inFlightBytes = 0;
   #inFlightTicks = 0;
+  #ticksMax = FIRST_TICKS_MAX;
   #isClosed = false;
 
   constructor(caller: PeerCaller, member: Member, events: PostCarrierEvents) {
@@ -77,7 +80,7 @@ export class PostCarrier implements Carrier {
   tick(): void {
     if (this.#isReady) return;
     this.#inFlightTicks += 1;
-    if (this.#inFlightTicks > TICKS_MAX) this.#lose("a POST stays unanswered");
+    if (this.#inFlightTicks > this.#ticksMax) this.#lose("a POST stays unanswered");
   }
 
   close(): void {
@@ -90,6 +93,7 @@ export class PostCarrier implements Carrier {
       case "answered":
         this.#isReady = true;
         this.#inFlightBytes = 0;
+        this.#ticksMax = TICKS_MAX;
         this.#events.ready(outcome.info);
         return;
       case "upgraded":

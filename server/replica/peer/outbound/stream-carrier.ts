@@ -43,6 +43,7 @@ export class StreamCarrier implements Carrier {
   readonly #answers: FrameReader;
   #isAwaiting = false;
   #silentTicks = 0;
+  #extraTicks = 0;
   /** Whether frames were sent since the last keep-alive. */
   #isUsed = false;
   #ticksSinceKeepAlive = 0;
@@ -67,7 +68,7 @@ export class StreamCarrier implements Carrier {
   }
 
   get isSilent(): boolean {
-    return this.#silentTicks > 0 && this.#isAwaiting;
+    return this.#silentTicks > this.#extraTicks && this.#isAwaiting;
   }
 
   send(bytes: Buffer): boolean {
@@ -96,10 +97,12 @@ export class StreamCarrier implements Carrier {
     this.#write(keepAliveRecord());
   }
 
-  tick(): void {
+  tick(extraTicks = 0): void {
+    this.#extraTicks = extraTicks;
     this.#silentTicks = this.#isAwaiting ? this.#silentTicks + 1 : 0;
     this.#ticksSinceKeepAlive += 1;
-    if (this.#silentTicks >= SILENT_TICKS_MAX) this.#lose("keep-alives stay unanswered");
+    if (this.#silentTicks >= SILENT_TICKS_MAX + extraTicks)
+      this.#lose("keep-alives stay unanswered");
     else if (this.#isKeepAliveDue) this.ask();
   }
 
