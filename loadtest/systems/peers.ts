@@ -96,16 +96,22 @@ const etcdStatusSchema = z.object({
   leader: z.string().optional(),
 });
 
-export async function startEtcd(place: string | undefined): Promise<System> {
+/** `standBefore` gets the address of a peer port, and resolves with that for the other members. */
+export async function startEtcd(
+  place: string | undefined,
+  standBefore = (listen: string): Promise<string> => Promise.resolve(listen),
+): Promise<System & { readonly clients: readonly string[] }> {
   const directory = newDirectory();
   const ports = await freePorts(6);
+  const peers = await Promise.all(ports.slice(3).map((port) => standBefore(`${HOST}:${port}`)));
   const members = [0, 1, 2].map((at) => ({
     name: `etcd${at}`,
     client: `${HOST}:${ports[at]}`,
-    peer: `http://${HOST}:${ports[at + 3]}`,
+    listen: `http://${HOST}:${ports[at + 3]}`,
+    peer: `http://${peers[at]}`,
   }));
   const cluster = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
-  const programs = members.map(({ name, client, peer }) => {
+  const programs = members.map(({ name, client, listen, peer }) => {
     const urls = [`http://${client}`, "--advertise-client-urls", `http://${client}`];
     return new Program({
       file: required("etcd", place),
@@ -121,7 +127,7 @@ export async function startEtcd(place: string | undefined): Promise<System> {
         "--listen-client-urls",
         ...urls,
         "--listen-peer-urls",
-        peer,
+        listen,
         "--initial-advertise-peer-urls",
         peer,
         "--initial-cluster",
@@ -140,6 +146,7 @@ export async function startEtcd(place: string | undefined): Promise<System> {
   await leader();
   return {
     ...started,
+    clients: members.map(({ client }) => client),
     address: leader,
     fill: async (keys, valueBytes) => await fillByGateway(await leader(), keys, valueBytes),
   };

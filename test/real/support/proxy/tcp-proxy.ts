@@ -69,7 +69,7 @@ export interface TcpProxyOptions {
    * Returns the link of a connection according to its first bytes and its source address, or
    * undefined if it needs more bytes.
    */
-  readonly linkOf: (head: Buffer, source: string) => Link | undefined;
+  readonly linkOf: (head: Buffer, source: string, sourcePort: number) => Link | undefined;
 }
 
 export class TcpProxy {
@@ -106,7 +106,7 @@ export class TcpProxy {
     let head = Buffer.alloc(0);
     const listen = (bytes: Buffer): void => {
       head = Buffer.concat([head, bytes]);
-      const link = this.#options.linkOf(head, caller.remoteAddress ?? "");
+      const link = this.#options.linkOf(head, caller.remoteAddress ?? "", caller.remotePort ?? 0);
       if (link === undefined) {
         if (head.length > HEAD_BYTES_MAX) caller.destroy();
         return;
