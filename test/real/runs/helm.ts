@@ -19,7 +19,16 @@ import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
 const RELEASE = "d76f16b7";
-const NEEDED = [...PROGRAMS, "kube-scheduler", "kubectl", "helm", "minio", "redis-cli", "etcdctl"];
+const NEEDED = [
+  ...PROGRAMS,
+  "kube-scheduler",
+  "kubectl",
+  "helm",
+  "minio",
+  "redis-cli",
+  "etcdctl",
+  "openssl",
+];
 
 const CLUSTERS = ["chart", "manifest"] as const;
 

@@ -31,6 +31,9 @@ export async function withChart(
   const founders = nodesOf(operator);
   await operator.type("token create shop");
   assert.equal((await operator.type("redis-cli")).match(/hello$/gmu)?.length, 2);
+  await operator.run(
+    "kubectl get secret raft-kv-tls --output 'jsonpath={.data.tls\\.crt}' | base64 -d | openssl verify -x509_strict -CAfile ca.crt",
+  );
   const access = { ca: operator.read("ca.crt"), token: operator.read("shop.token") };
   const load = new Load({ host: "raft-kv.kv.svc", prefix: "shop/", ...access });
   const check = async (step: string, voters = 3): Promise<void> => {
