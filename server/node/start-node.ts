@@ -178,7 +178,7 @@ function end(running: Running, done: () => void): void {
   let left = 2;
   const oneDone = () => {
     left--;
-    if (left === 0) void Promise.allSettled([insight.audit?.flush(), lock.release()]).then(done);
+    if (left === 0) void Promise.allSettled([insight.audit?.close(), lock.release()]).then(done);
   };
   clients.close(PORTS_GRACE_MS, oneDone, stopClock);
   modes.close(oneDone);

@@ -8,6 +8,7 @@ class Reader implements OutputCalls {
   room = Number.POSITIVE_INFINITY;
   refusal: string | undefined;
   pausedMs = 0;
+  readonly delaysMs: number[] = [];
   readonly #later: (() => void)[] = [];
   /** Performs the write in progress, whose callback comes in a later step. */
   #thread = (): void => {};
@@ -39,7 +40,8 @@ class Reader implements OutputCalls {
     return taken.length;
   }
 
-  later(_delayMs: number, run: () => void): void {
+  later(delayMs: number, run: () => void): void {
+    this.delaysMs.push(delayMs);
     this.#later.push(run);
   }
 
@@ -145,4 +147,37 @@ test("a reader that has ended is written to no more", () => {
   output.write("for nobody\n");
   output.finish();
   assert.equal(reader.text, "");
+});
+
+test("a delivery of any size arrives whole, and takes no room from other lines", async () => {
+  const { reader, output } = connected();
+  const lines = "audit\n".repeat(200_000);
+  output.write("first\n");
+  const delivered = output.deliver(lines);
+  output.write("last\n");
+  reader.run();
+  await delivered;
+  assert.ok(reader.text === `first\n${lines}last\n`);
+});
+
+for (const refusal of ["ENOSPC", "EPIPE"]) {
+  test(`every delivery that is lost by ${refusal} rejects`, async () => {
+    const { reader, output } = connected();
+    reader.refusal = refusal;
+    const deliveries = [output.deliver("under way\n"), output.deliver("waiting\n")];
+    reader.run();
+    deliveries.push(output.deliver("later\n"));
+    reader.run();
+    await Promise.all(deliveries.map((delivery) => assert.rejects(delivery)));
+  });
+}
+
+test("the pauses for a full pipe grow only while the reader takes nothing", () => {
+  const { reader, output } = connected();
+  reader.room = 0;
+  output.write("line\n");
+  reader.run(27);
+  reader.room = 1;
+  reader.run(4);
+  assert.deepEqual(reader.delaysMs, [1, 2, 4, 8, 16, 32, 64, 100, 100, 1]);
 });

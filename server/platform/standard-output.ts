@@ -3,7 +3,7 @@
  * is full or the terminal was closed, lines are lost.
  *
  * - One write is in progress at a time. Lines that arrive meanwhile wait, up to a limit; further
- *   lines are lost.
+ *   lines are lost. A caller of `deliver` limits its own lines, and learns whether they arrived.
  * - At the end of the process, the waiting lines are written, for half a second at most.
  *
  * It relies on Node.js, which makes pipes and terminals non-blocking when `process.stdout` is first
@@ -31,9 +31,20 @@ export interface OutputCalls {
   pause(delayMs: number): void;
 }
 
-const STANDARD_OUTPUT = 1;
+interface StandardOutput extends LogSink, Pick<LineOutput, "deliver"> {
+  readonly isTerminal: boolean;
+}
+
+interface Delivery {
+  resolve(): void;
+  reject(error: Error): void;
+}
+
+export const STANDARD_OUTPUT = 1;
 const WAITING_CHARACTERS_MAX = 1024 * 1024;
-const RETRY_MS = 100;
+/** The pause begins short, because even a quick reader finds a pipe full during a large write. */
+const RETRY_MS_MIN = 1;
+const RETRY_MS_MAX = 100;
 const LAST_RETRY_MS = 10;
 const LAST_RETRIES = 40;
 const THREAD_PATIENCE_MS = 100;
@@ -48,15 +59,19 @@ const NODE_CALLS: OutputCalls = {
 let opened: LineOutput | undefined;
 
 /** Returns the only writer to standard output: two would mix their lines. */
-export function standardOutput(): LogSink & { readonly isTerminal: boolean } {
+export function standardOutput(): StandardOutput {
   const isTerminal = process.stdout.isTTY === true;
   if (opened === undefined) {
-    const output = new LineOutput(STANDARD_OUTPUT, NODE_CALLS);
+    const output = new LineOutput(STANDARD_OUTPUT);
     process.on("exit", () => output.finish());
     opened = output;
   }
   const output = opened;
-  return { isTerminal, write: (line) => output.write(line) };
+  return {
+    isTerminal,
+    write: (line) => output.write(line),
+    deliver: (lines) => output.deliver(lines),
+  };
 }
 
 export class LineOutput implements LogSink {
@@ -64,11 +79,14 @@ export class LineOutput implements LogSink {
   readonly #calls: OutputCalls;
   #waiting: string[] = [];
   #waitingCharacters = 0;
+  #waitingDeliveries: Delivery[] = [];
   /** Bytes taken from `#waiting` that are not written yet. */
   #rest: Uint8Array = new Uint8Array(0);
+  #restDeliveries: Delivery[] = [];
+  #retryMs: number = RETRY_MS_MIN;
   #state: "idle" | "writing" | "pausing" | "gone" = "idle";
 
-  constructor(descriptor: number, calls: OutputCalls) {
+  constructor(descriptor: number, calls: OutputCalls = NODE_CALLS) {
     this.#descriptor = descriptor;
     this.#calls = calls;
   }
@@ -79,6 +97,16 @@ export class LineOutput implements LogSink {
     this.#waiting.push(line);
     this.#waitingCharacters += line.length;
     if (this.#state === "idle") this.#next();
+  }
+
+  /** Resolves when the lines are written, and rejects if any may be lost. */
+  deliver(lines: string): Promise<void> {
+    if (this.#state === "gone") return Promise.reject(new Error("the output is closed"));
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(lines);
+      this.#waitingDeliveries.push({ resolve, reject });
+      if (this.#state === "idle") this.#next();
+    });
   }
 
   /** Writes the waiting lines synchronously, and accepts no more. */
@@ -109,7 +137,10 @@ export class LineOutput implements LogSink {
   }
 
   #next(): void {
-    if (this.#rest.length === 0) this.#take();
+    if (this.#rest.length === 0) {
+      for (const { resolve } of this.#restDeliveries.splice(0)) resolve();
+      this.#take();
+    }
     if (this.#rest.length === 0) {
       this.#state = "idle";
       return;
@@ -117,22 +148,35 @@ export class LineOutput implements LogSink {
     this.#state = "writing";
     this.#calls.write(this.#descriptor, this.#rest, (error, written) => {
       if (this.#state === "gone") return;
-      if (error === null) this.#rest = this.#rest.subarray(written);
-      else if (isBusy(error)) {
-        this.#state = "pausing";
-        this.#calls.later(RETRY_MS, () => {
-          if (this.#state === "pausing") this.#next();
-        });
-        return;
+      if (error === null) {
+        this.#rest = this.#rest.subarray(written);
+        this.#retryMs = RETRY_MS_MIN;
+        this.#next();
+      } else if (isBusy(error)) {
+        this.#pause();
       } else if (isGone(error)) {
         this.#state = "gone";
-        this.#waiting = [];
-        return;
+        this.#take();
+        this.#loseRest(error);
+      } else {
+        // The disk is full now, but may have space for the next lines.
+        this.#loseRest(error);
+        this.#next();
       }
-      // The disk is full now, but may have space for the next lines.
-      else this.#rest = new Uint8Array(0);
-      this.#next();
     });
+  }
+
+  #pause(): void {
+    this.#state = "pausing";
+    this.#calls.later(this.#retryMs, () => {
+      if (this.#state === "pausing") this.#next();
+    });
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+  }
+
+  #loseRest(error: Error): void {
+    this.#rest = new Uint8Array(0);
+    for (const { reject } of this.#restDeliveries.splice(0)) reject(error);
   }
 
   #take(): void {
@@ -141,6 +185,7 @@ export class LineOutput implements LogSink {
     this.#rest = this.#rest.length === 0 ? lines : Buffer.concat([this.#rest, lines]);
     this.#waiting = [];
     this.#waitingCharacters = 0;
+    this.#restDeliveries.push(...this.#waitingDeliveries.splice(0));
   }
 }
 

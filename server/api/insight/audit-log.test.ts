@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -17,7 +19,8 @@ function open(context: TestContext) {
       .split("\n")
       .filter((line) => line !== "")
       .map((line) => JSON.parse(line));
-  return { folder, path, warnings, entries, audit: new AuditLog(path, new ManualClock(), log) };
+  const clock = new ManualClock();
+  return { clock, folder, path, warnings, entries, audit: new AuditLog(path, clock, log) };
 }
 
 test("no key can forge a line, and only the owner can read the file", async (context) => {
@@ -56,4 +59,19 @@ test("a file that cannot be written is refused at the start", (context) => {
     () => new AuditLog(path, new ManualClock(), { warn: () => {} }),
     /--audit-log: ENOENT/u,
   );
+});
+
+test("a named pipe without a reader holds up no stop, and a later reader gets the lines", {
+  skip: process.platform === "win32" && "needs mkfifo",
+}, async (context) => {
+  const { audit, clock, path, warnings } = open(context);
+  rmSync(path);
+  execFileSync("mkfifo", [path]);
+  const entry = { key: "more than a pipe holds".repeat(10_000) };
+  audit.add(entry);
+  const closed = audit.close();
+  clock.advance(1_000);
+  await closed;
+  assert.deepEqual(warnings, ["lines of the audit log are lost"]);
+  assert.deepEqual(JSON.parse(await readFile(path, "utf8")), entry);
 });

@@ -1,25 +1,22 @@
 /**
  * Appends the lines of the audit log to a file. Requests never wait for it: if the file cannot keep
  * up, lines are dropped, and a line says how many.
- *
- * The file is opened for each batch, so that it can be rotated by renaming it.
  */
-import { appendFileSync } from "node:fs";
-import { appendFile } from "node:fs/promises";
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { type Append, appenderFor } from "./audit-target.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 
 const BATCH_MS = 20;
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
-/** It contains keys. */
-const OWNER_ONLY = { mode: 0o600 };
+/** Fits into the time for a stop, also after the ports have used all of their grace. */
+const CLOSE_MS = 1_000;
 
 export class AuditLog {
   /** The lines that were lost since the process started. */
   dropped = 0;
-  readonly #path: string;
+  readonly #append: Append;
   readonly #clock: Pick<Clock, "after">;
   readonly #warning: RateLimitedWarning;
   #text = "";
@@ -36,11 +33,10 @@ export class AuditLog {
    */
   constructor(path: string, clock: Pick<Clock, "after" | "now">, log: Pick<Logger, "warn">) {
     try {
-      appendFileSync(path, "", OWNER_ONLY);
+      this.#append = appenderFor(path);
     } catch (cause) {
       throw new Error(`cannot write the file of --audit-log: ${messageOf(cause)}`, { cause });
     }
-    this.#path = path;
     this.#clock = clock;
     this.#warning = new RateLimitedWarning(clock, log, "lines of the audit log are lost");
   }
@@ -61,6 +57,20 @@ export class AuditLog {
     return this.#writing;
   }
 
+  /** Like `flush`, but gives up on a reader that is stuck. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      const patience = this.#clock.after(CLOSE_MS, () => {
+        this.#warning.warn({ reason: "the node stops before the file has taken all lines" });
+        resolve();
+      });
+      void this.flush().then(() => {
+        patience.cancel();
+        resolve();
+      });
+    });
+  }
+
   async #write(): Promise<void> {
     const text = this.#text;
     const lines = this.#lines;
@@ -73,7 +83,7 @@ export class AuditLog {
     const gap =
       dropped === 0 ? "" : lineOf({ time: new Date(wallTimeMs()).toISOString(), dropped });
     try {
-      await appendFile(this.#path, this.#separator + text + gap, OWNER_ONLY);
+      await this.#append(this.#separator + text + gap);
       this.#told += dropped;
       this.#separator = "";
     } catch (error) {

@@ -2,7 +2,15 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +25,7 @@ import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts"
  */
 const REFUSAL_LIMIT_MS = 5_000;
 const STOP_LIMIT_MS = 12_000;
+const AUDIT_TO_OUTPUT = ["--audit-log", "/dev/stdout"];
 
 interface Started {
   readonly client: string;
@@ -100,7 +109,7 @@ test("a directory that cannot hold data ends the start in words", async (context
   }
 });
 
-test("a standard output that takes nothing holds up neither service nor stop", async (context) => {
+test("an output that takes nothing holds up neither service nor stop", async (context) => {
   if (process.platform !== "linux") {
     context.skip("/dev/full and FIFOs that open at once are Linux's");
     return;
@@ -116,8 +125,13 @@ test("a standard output that takes nothing holds up neither service nor stop", a
   const stuck = openSync(pipe, constants.O_RDWR);
   const full = openSync("/dev/full", "w");
   try {
-    for (const [name, output] of Object.entries({ stuck, full })) {
-      const node = await start(context, join(directory, name), { output });
+    const cases: Readonly<Record<string, StartOptions>> = {
+      stuck: { output: stuck, flags: AUDIT_TO_OUTPUT },
+      full: { output: full, flags: AUDIT_TO_OUTPUT },
+      "stuck pipe of the audit log": { flags: ["--audit-log", pipe] },
+    };
+    for (const [name, options] of Object.entries(cases)) {
+      const node = await start(context, join(directory, name), options);
       await serves(node);
       node.signal("SIGTERM");
       assert.equal((await node.ends(STOP_LIMIT_MS)).code, 0, name);
@@ -126,6 +140,25 @@ test("a standard output that takes nothing holds up neither service nor stop", a
     for (const descriptor of [filler, stuck, full]) closeSync(descriptor);
   }
 });
+
+for (const kind of ["socket", "file"] as const) {
+  test(`the audit log and the node's log share a standard output that is a ${kind}`, async (context) => {
+    const directory = temporaryDirectory(context);
+    const file = join(directory, "output");
+    const descriptor = openSync(file, "w");
+    context.after(() => closeSync(descriptor));
+    // Like systemd, Node.js gives a child a socket, which cannot be opened by its name.
+    const own = kind === "file" ? { output: descriptor } : {};
+    const node = await start(context, join(directory, "data"), { ...own, flags: AUDIT_TO_OUTPUT });
+    await serves(node);
+    node.signal("SIGTERM");
+    const { code, output } = await node.ends(STOP_LIMIT_MS);
+    const text = kind === "file" ? readFileSync(file, "utf8") : output;
+    assert.equal(code, 0, text);
+    assert.match(text, /^\{"time":.*"keys":\["a"\],"outcome":"ok"/mu);
+    assert.match(text, /^\{"level":.*"message":"stopped"\}$/mu);
+  });
+}
 
 test("SIGHUP from logrotate or a closed terminal behind nohup stops nothing", async (context) => {
   const node = await start(context, join(temporaryDirectory(context), "data"));
