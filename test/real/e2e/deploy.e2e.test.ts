@@ -93,10 +93,24 @@ test("the unit stops waiting for a node that has ended", async () => {
   assert.equal(awaitReady(env), 1);
 });
 
-/** Runs the unit's ExecStartPost, and returns its exit code. */
-function awaitReady(env: NodeJS.ProcessEnv): number | null {
-  const [, wait = ""] = /^ExecStartPost=(.*)$/mu.exec(unit) ?? [];
-  return spawnSync("sh", ["-c", `exec ${wait}`], { env, timeout: PATIENCE_MS }).status;
+test("the unit lets a boot finish without a majority, and otherwise keeps waiting", () => {
+  // The exit code 7 shows that the command still waits at the thousandth try.
+  const standIns = `
+    curl() { [ $((asked += 1)) = 1000 ] && exit 7; }
+    sleep() { :; }
+    systemctl() { [ "$1" = is-system-running ] && echo "$STATE"; }
+  `;
+  const codes = ["starting", "running", "degraded"].map((STATE) =>
+    awaitReady({ STATE, MAINPID: `${process.pid}` }, standIns),
+  );
+  assert.deepEqual(codes, [0, 7, 7]);
+});
+
+/** Runs the unit's ExecStartPost with the given shell functions, and returns its exit code. */
+function awaitReady(env: NodeJS.ProcessEnv, functions = ""): number | null {
+  const joined = unit.replaceAll("\\\n", " ");
+  const [, wait] = /^ExecStartPost=\/bin\/sh -c '(.*)'$/mu.exec(joined) ?? assert.fail(unit);
+  return spawnSync("/bin/sh", ["-c", functions + wait], { env, timeout: PATIENCE_MS }).status;
 }
 
 test("the image is built for this machine without the variables of buildx", () => {
