@@ -148,12 +148,12 @@ spec:
             - { name: rediss, containerPort: 6379 }
             - { name: sentinel, containerPort: 26379 }
             - { name: etcd, containerPort: 2379 }
-          # A node may take ten minutes to read its data.
+          # A node opens its ports once it has read its data.
           startupProbe:
             httpGet: { path: /livez, port: https, scheme: HTTPS }
             periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 300
+            timeoutSeconds: 15
+            failureThreshold: 1800
           # /livez does not depend on the other nodes, so a node that waits for them is not killed.
           # A node answers nothing during long work, for up to a minute. The timeouts allow for that,
           # while a node that says it is not ready leaves the service within seconds.

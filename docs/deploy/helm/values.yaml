@@ -25,6 +25,15 @@ resources:
   requests: { cpu: "1", memory: 1Gi }
   limits: { memory: 2Gi }
 
+# How many probes of a node may fail in a row.
+failureThresholds:
+  # One every 2 s: a node may take an hour to read its data.
+  startup: 1800
+  # One every 10 s, which waits 15 s. While `restore` is set, a node gets at least the time of a start.
+  liveness: 6
+  # One every 2 s, which waits 25 s.
+  readiness: 3
+
 # A Secret with the files of `raft-kv init`: peer-secret and admin-token. Without it, the chart generates one.
 existingSecret: ""
 

@@ -12,9 +12,12 @@ const skip = findProgram("helm") === undefined ? "needs helm" : false;
 const manifest = readFileSync(join(ROOT, "docs", "deploy", "kubernetes.yaml"), "utf8");
 const OWN_SECRETS = "existingSecret=own,tls.existingSecret=own-tls";
 
-function render(values: string): { readonly stdout: string; readonly stderr: string } {
+function render(
+  values: string,
+  ...more: readonly string[]
+): { readonly stdout: string; readonly stderr: string } {
   const args = ["template", "store", "docs/deploy/helm", "--namespace", "kv", "--set", values];
-  return spawnSync("helm", args, { cwd: ROOT, encoding: "utf8" });
+  return spawnSync("helm", [...args, ...more], { cwd: ROOT, encoding: "utf8" });
 }
 
 test("kubernetes.yaml is what scripts/manifest.mjs makes of the chart", { skip }, () => {
@@ -78,4 +81,24 @@ test("A node's command does not depend on the pod's memory limit", { skip }, () 
     const { stdout } = render(`${OWN_SECRETS},resources.limits.memory=${memory}`);
     assert.ok(stdout.includes("command: [node, /raft-kv/dist/bin/raft-kv.cjs, server]"), memory);
   }
+});
+
+/** Returns the thresholds for the start, liveness and readiness. */
+function thresholdsWith(values: string): readonly number[] {
+  const { stdout, stderr } = render(`${OWN_SECRETS},${values}`, "--is-upgrade");
+  return stdout.match(/(?<=failureThreshold: )\d+$/gmu)?.map(Number) ?? assert.fail(stderr);
+}
+
+test("The thresholds of the probes are values", { skip }, () => {
+  const own = "failureThresholds.startup=7,failureThresholds.liveness=8";
+  assert.deepEqual(thresholdsWith(`${own},failureThresholds.readiness=9`), [7, 8, 9]);
+});
+
+test("The reused values of an older chart get the default thresholds", { skip }, () => {
+  assert.deepEqual(thresholdsWith("replicas=3"), [1800, 6, 3]);
+  assert.deepEqual(thresholdsWith("failureThresholds=null"), [1800, 6, 3]);
+});
+
+test("A node that restores a backup may be silent for as long as a start", { skip }, () => {
+  assert.deepEqual(thresholdsWith("restore=s3://bucket/name"), [1800, 360, 3]);
 });

@@ -4,6 +4,12 @@
 {{- end }}
 {{- $members := include "raft-kv.members" . }}
 {{- $any := .Values.ipv6 | default false | ternary "[::]" "0.0.0.0" }}
+{{- /* With --reuse-values, the values of an older chart take the place of values.yaml. */}}
+{{- $thresholds := merge (dict) (.Values.failureThresholds | default dict) (dict "startup" 1800 "liveness" 6 "readiness" 3) }}
+{{- if .Values.restore }}
+{{- /* A restore ends with a second start, when only the liveness probe runs, at a fifth of the rate. */}}
+{{- $_ := set $thresholds "liveness" (max $thresholds.liveness (div $thresholds.startup 5)) }}
+{{- end }}
 {{- $own := dict
   "RAFT_KV_ADVERTISE" (printf "$(RAFT_KV_ID).%s:9001/$(RAFT_KV_ID).%s:8001" $members $members)
   "RAFT_KV_DISCOVER" (printf "%s:9001" $members)
@@ -98,24 +104,24 @@ spec:
             - { name: rediss, containerPort: 6379 }
             - { name: sentinel, containerPort: 26379 }
             - { name: etcd, containerPort: 2379 }
-          # A node may take ten minutes to read its data.
+          # A node opens its ports once it has read its data.
           startupProbe:
             httpGet: { path: /livez, port: https, scheme: HTTPS }
             periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 300
+            timeoutSeconds: 15
+            failureThreshold: {{ int $thresholds.startup }}
           # /livez does not depend on the other nodes, so a node that waits for them is not killed.
           # A node answers nothing during long work, for up to a minute. The timeouts allow for that,
           # while a node that says it is not ready leaves the service within seconds.
           livenessProbe:
             httpGet: { path: /livez, port: https, scheme: HTTPS }
             timeoutSeconds: 15
-            failureThreshold: 6
+            failureThreshold: {{ int $thresholds.liveness }}
           readinessProbe:
             httpGet: { path: /readyz, port: https, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 25
-            failureThreshold: 3
+            failureThreshold: {{ int $thresholds.readiness }}
           # The service needs a moment until it sends no more connections to a pod that ends.
           lifecycle:
             preStop:
