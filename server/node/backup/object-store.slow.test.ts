@@ -12,6 +12,11 @@ import { FakeBucket, type Fault } from "./testing/fake-bucket.ts";
 const LARGE = Buffer.alloc(17 * 1024 * 1024, "0123456789");
 const NAME = "raft-kv-5d41402a-20260131T120000Z.backup";
 
+/** More faults than any request outlasts. */
+function outage(fault: Fault): readonly Fault[] {
+  return Array<Fault>(1000).fill(fault);
+}
+
 function storeIn(bucket: FakeBucket): ObjectStore {
   return new ObjectStore("s3://bucket/of/raft-kv", bucket.settings());
 }
@@ -79,6 +84,41 @@ test("a read goes on where its connection broke", async () => {
   assert.equal((await load(store)).toString(), "0123456789");
 });
 
+for (const [what, fault] of [
+  ["breaks connections", "broken"],
+  ["is busy", { status: 503, headers: {} }],
+  ["breaks off its answers", "cut"],
+] as const satisfies readonly (readonly [string, Fault])[]) {
+  test(`a service that ${what} gets ten seconds, also after many failed requests`, async () => {
+    const bucket = new FakeBucket();
+    const store = storeIn(bucket);
+    await save(store, Buffer.from("x"));
+    bucket.faults.push(...outage(fault));
+    for (let request = 0; request < 7; request += 1) {
+      const beganMs = bucket.nowMs;
+      await assert.rejects(load(store), { code: "EIO" });
+      const tookMs = bucket.nowMs - beganMs;
+      assert.ok(tookMs >= 10_000 && tookMs < 12_000, `request ${request}: ${tookMs} ms`);
+    }
+  });
+}
+
+test("a service that throttles gets eight attempts, and a refusal is final", async () => {
+  const bucket = new FakeBucket();
+  bucket.faults.push(...Array<Fault>(7).fill({ status: 429, headers: {} }));
+  await save(storeIn(bucket), Buffer.from("x"));
+  bucket.faults.push({ status: 403, headers: {} });
+  await assert.rejects(load(storeIn(bucket)), /status 403/u);
+  assert.equal(bucket.asked.length, 9);
+});
+
+test("a service that asks for a pause gets one of at most ten seconds", async () => {
+  const bucket = new FakeBucket();
+  bucket.faults.push({ status: 503, headers: { "retry-after": "3600" } });
+  await save(storeIn(bucket), Buffer.from("x"));
+  assert.equal(bucket.nowMs, 10_000);
+});
+
 test("what is not there is missing, and no other failure is", async () => {
   const bucket = new FakeBucket();
   const failure = async () => {
@@ -92,7 +132,7 @@ test("what is not there is missing, and no other failure is", async () => {
   assert.equal(isMissing(missing), true);
   bucket.faults.push({ status: 403, headers: {} });
   assert.equal(isMissing(await failure()), false);
-  bucket.faults.push(...Array<Fault>(8).fill("broken"));
+  bucket.faults.push(...outage("broken"));
   assert.equal((await failure()).message, `${address} cannot be reached: read ECONNRESET`);
 });
 

@@ -10,6 +10,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { ObjectStore } from "../../../server/node/backup/object-store.ts";
+import { retryUntilDeadline } from "../../../server/node/backup/objects/retries.ts";
+import { SystemClock } from "../../../server/platform/clock.ts";
 
 const SILENCE_MS = 2_000;
 const PIECE_MS = 250;
@@ -45,11 +47,16 @@ test("a service may be slow, and one that falls silent is asked again or given u
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.after(() => server.close());
   const { port } = server.address() as AddressInfo;
+  const clock = new SystemClock();
   const store = new ObjectStore("s3://bucket", {
     credentials: { accessKeyId: "somebody", secretAccessKey: "not-a-secret" },
     endpoint: `http://127.0.0.1:${port}`,
     requestHandler: { socketTimeout: SILENCE_MS },
-    maxAttempts: 2,
+    // By this clock, the deadline has passed at the second failure.
+    retryStrategy: retryUntilDeadline(
+      { now: () => 10 * clock.now(), after: clock.after.bind(clock) },
+      2,
+    ),
   });
   assert.equal(await readFrom(store, "slow"), VALUE);
   assert.equal(await readFrom(store, "stalls"), VALUE);

@@ -4,17 +4,17 @@
  */
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { followRedirects } from "./redirects.ts";
+import { type RetryClock, retryUntilDeadline } from "./retries.ts";
 
 /** The default region. The client follows the service's redirect to a bucket in another region. */
 const REGION = "us-east-1";
-/** The pauses between attempts double, so a service may be unreachable for about ten seconds. */
-const TRIES = 8;
+const TRIES_MIN = 8;
 const CONNECT_MS = 10_000;
 /** How long a connection may transfer nothing. */
 const SILENCE_MS = 30_000;
 const NO_WARNING = "AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED";
 
-export function connect(settings: S3ClientConfig): S3Client {
+export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
   let region: Promise<string> | undefined;
   const client = quietly(
     () =>
@@ -23,7 +23,7 @@ export function connect(settings: S3ClientConfig): S3Client {
           region ??= configuredRegion();
           return region;
         },
-        maxAttempts: TRIES,
+        retryStrategy: retryUntilDeadline(clock, TRIES_MIN),
         followRegionRedirects: true,
         requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
         // Other services support few of Amazon's checksums. All support the one in uploads.

@@ -7,22 +7,26 @@ import {
   type S3Client,
   type S3ClientConfig,
 } from "@aws-sdk/client-s3";
+import { SystemClock } from "../../../platform/clock.ts";
 import type { Sink } from "../place.ts";
 import { connect } from "./connection.ts";
 import { ObjectError } from "./object-error.ts";
+import { Retries, type RetryClock } from "./retries.ts";
 import { partBytesFor, Upload } from "./upload.ts";
 
-export type ServiceSettings = S3ClientConfig;
+export type ServiceSettings = S3ClientConfig & { readonly clock?: RetryClock };
 
-/** How many connections in a row may break without having transferred anything. */
-const BREAKS_MAX = 5;
+/** At least this many connections in a row may break without having transferred anything. */
+const BREAKS_MIN = 5;
 
 export class ObjectService {
   readonly #client: S3Client;
   readonly #bucket: string;
+  readonly #clock: RetryClock;
 
-  constructor(bucket: string, settings: ServiceSettings) {
-    this.#client = connect(settings);
+  constructor(bucket: string, { clock = new SystemClock(), ...settings }: ServiceSettings) {
+    this.#client = connect(settings, clock);
+    this.#clock = clock;
     this.#bucket = bucket;
   }
 
@@ -60,7 +64,8 @@ export class ObjectService {
   async *read(key: string): AsyncGenerator<Uint8Array, void, undefined> {
     let at = 0;
     let tag: string | undefined;
-    for (let breaks = 0; ; ) {
+    let retries: Retries | undefined;
+    for (;;) {
       const command = new GetObjectCommand({
         Bucket: this.#bucket,
         Key: key,
@@ -72,13 +77,14 @@ export class ObjectService {
       try {
         for await (const piece of Body) {
           at += piece.length;
-          breaks = 0;
+          retries = undefined;
           yield piece;
         }
         return;
       } catch (error) {
-        breaks += 1;
-        if (breaks === BREAKS_MAX) throw new ObjectError(this.#addressOf(key), error);
+        retries ??= new Retries(this.#clock, BREAKS_MIN);
+        if (await retries.mayRepeat({ errorType: "TRANSIENT" })) continue;
+        throw new ObjectError(this.#addressOf(key), error);
       }
     }
   }

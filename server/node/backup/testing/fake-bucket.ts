@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import type { S3ClientConfig } from "@aws-sdk/client-s3";
+import type { ServiceSettings } from "../objects/object-service.ts";
 
 const PAGE = 2;
 const MS_PER_DAY = 86_400_000;
@@ -55,11 +56,21 @@ export class FakeBucket {
   readonly asked: string[] = [];
   /** The faults for the next requests, in order; "" means that a request succeeds. */
   readonly faults: (Fault | "")[] = [];
+  /** The time of the client, whose pauses end at once. */
+  nowMs = 0;
   #uploads = 0;
 
   /** Returns all settings that the client would otherwise look for in its environment. */
-  settings(more: S3ClientConfig = {}): S3ClientConfig {
+  settings(more: S3ClientConfig = {}): ServiceSettings {
     return {
+      clock: {
+        now: () => this.nowMs,
+        after: (delayMs, run) => {
+          this.nowMs += delayMs;
+          run();
+          return { cancel: () => {} };
+        },
+      },
       credentials: { accessKeyId: "somebody", secretAccessKey: "not-a-secret" },
       region: "eu-central-1",
       requestHandler: {
@@ -208,7 +219,7 @@ function broken(): Error {
 function cut({ body, ...rest }: Response): Response {
   const half = async function* () {
     for await (const piece of body) {
-      yield piece.subarray(0, piece.length / 2);
+      if (piece.length > 1) yield piece.subarray(0, piece.length / 2);
       throw broken();
     }
   };
