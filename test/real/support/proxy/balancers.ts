@@ -6,15 +6,17 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { freePorts } from "../../../../loadtest/processes/free-ports.ts";
 import { findProgram, Program } from "../../../../loadtest/processes/program.ts";
-import { type Cluster, PATIENCE_MS, ROOT, until } from "../cluster-process.ts";
+import { PATIENCE_MS, ROOT, until } from "../cluster-process.ts";
 
 export const CERTIFICATES = join(ROOT, "server", "platform", "tls", "testing");
 const PORTS = { client: 8001, redis: 6379, etcd: 2379 } as const;
 
-type Balancer = "nginx" | "haproxy";
+export type Balancer = "nginx" | "haproxy";
 
-/** The proxy's `host:port` for each protocol. */
-export type Front = Readonly<Record<keyof typeof PORTS, string>> & { readonly name: Balancer };
+/** A `host:port` for each protocol. */
+type Addresses = Readonly<Record<keyof typeof PORTS, string>>;
+
+export type Front = Addresses & { readonly name: Balancer };
 
 /** Debian has both outside of a user's PATH. */
 function fileOf(name: Balancer): string | undefined {
@@ -63,7 +65,7 @@ export async function startProxy(
 export async function startDocumented(
   context: TestContext,
   name: Balancer,
-  cluster: Cluster,
+  cluster: { node(id: number): Addresses },
 ): Promise<Front> {
   const page = readFileSync(join(ROOT, "docs", "proxies.md"), "utf8");
   const [link = ""] = new RegExp(`(?<=\\]\\()[^)]*/${name}\\.\\w+`, "u").exec(page) ?? [];
@@ -76,10 +78,11 @@ export async function startDocumented(
     "proxy-and-key": read("first") + read("first-key"),
   };
   for (const [file, text] of Object.entries(files)) writeFileSync(`${secrets}/${file}.pem`, text);
-  const [client = 0, redis = 0, etcd = 0] = await freePorts(3);
+  const [client = 0, redis = 0, etcd = 0, checks = 0] = await freePorts(4);
   const own = { client, redis, etcd };
   let settings = readFileSync(join(ROOT, "docs", link), "utf8")
     .replaceAll("/etc/raft-kv", secrets)
+    .replaceAll("8009", `${checks}`)
     .replaceAll("kv.example.com", "localhost");
   for (const protocol of ["client", "redis", "etcd"] as const) {
     const port = PORTS[protocol];
