@@ -21,12 +21,13 @@ import {
 } from "../contract/access-contract.ts";
 import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
 import type { Duration } from "../contract/duration.ts";
+import { checkupSchema, type Finding } from "../contract/findings.ts";
 import { API_PREFIX } from "../contract.ts";
-import { CALL } from "../encoding/arguments.ts";
+import { CALL, STATUS } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
-import type { CallOptions } from "../options.ts";
+import type { CallOptions, StatusOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { type CollectionCountOptions, countCollections } from "./strings-only.ts";
 
@@ -160,6 +161,16 @@ export class Admin {
     CALL.check(options);
     const answer = await this.#caller.readNode({ path: `${API_PREFIX}/clients` }, options);
     return decode(clientsResponseSchema, answer?.body).nodes;
+  }
+
+  /** Returns the findings of one node, and its advice, which should fail no health check. */
+  async checkup(
+    options: StatusOptions = {},
+  ): Promise<{ readonly findings: readonly Finding[]; readonly advice: readonly Finding[] }> {
+    const path = `${API_PREFIX}/cluster`;
+    const answer = await this.#caller.readNode({ path }, STATUS.take(options));
+    const { findings, advice = [] } = decode(checkupSchema, answer?.body);
+    return { findings, advice };
   }
 
   async settings(options: CallOptions = {}): Promise<ClusterSettings> {

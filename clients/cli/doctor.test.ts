@@ -33,7 +33,7 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
     { version: "1.2.1", nodes: [1] },
     { version: "1.2.2", nodes: [2] },
   ];
-  assert.deepEqual(JSON.parse(json), { findings: [FINDING], builds: apart });
+  assert.deepEqual(JSON.parse(json), { findings: [FINDING], advice: [], builds: apart });
 });
 
 test("Advice for a healthy cluster is printed, but is no reason for a failure", async () => {
@@ -124,4 +124,18 @@ test("After a lost disk, the first advice is to replace the member", async () =>
     assert.equal(output.split("\n")[1]?.trim(), advice);
     assert.equal(output.includes("check the network"), third === "refused", output);
   }
+});
+
+test("Advice is printed once, also that of a node which no member hears, and fails no check", async () => {
+  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
+  const about = (nodeId: number) => ({ ...FINDING, code: "of-a-later-release", nodeId });
+  cluster.fault = ({ endpoint }) => {
+    const id = endpoint.endsWith("n1:8001") ? 1 : 2;
+    return { status: 200, body: { ...said(id, []).body, advice: [about(id), about(3)] } };
+  };
+  const [code, output] = await run("doctor");
+  assert.equal(code, EXIT.ok);
+  assert.match(output, /^No problems found\.\nAdvice: The disk .*\n {4}Make room\.\n/u);
+  const [, json] = await run("doctor -o json");
+  assert.deepEqual(JSON.parse(json).advice, [1, 2, 3].map(about));
 });

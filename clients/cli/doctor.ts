@@ -22,6 +22,7 @@ const MERE_ADVICE: readonly string[] = ["legacy-errors", "memory", "late-report"
 interface Answer {
   readonly node: (Place & { readonly id: number; readonly version: string }) | undefined;
   readonly findings: readonly Finding[];
+  readonly advice: readonly Finding[];
 }
 
 interface Build {
@@ -36,6 +37,7 @@ export async function doctor(context: Context): Promise<number> {
   const main = mainCluster(nodes);
   const heard = answers.filter(({ node }) => node !== undefined && node.clusterId === main);
   const [best] = heard.toSorted(byKnowledge);
+  const advice = adviceOf(heard, best);
   const unreachable = answers.filter(({ node }) => node === undefined);
   const found = [
     ...findOtherClusters(nodes),
@@ -43,7 +45,9 @@ export async function doctor(context: Context): Promise<number> {
     ...(best?.findings ?? []),
   ].toSorted((one, other) => Number(isLostDisk(other)) - Number(isLostDisk(one)));
   const builds = buildsOf(heard);
-  const text = isJson ? `${jsonLine({ findings: found, builds })}\n` : textOf(found, builds);
+  const text = isJson
+    ? `${jsonLine({ findings: found, advice, builds })}\n`
+    : textOf(found, advice, builds);
   await write(io.stdout, text);
   return found.every(({ code }) => MERE_ADVICE.includes(code)) ? EXIT.ok : EXIT.notApplied;
 }
@@ -64,6 +68,14 @@ function byKnowledge(one: Answer, other: Answer): number {
   );
 }
 
+/** Each node that answers speaks for itself, because its advice may say why no member hears it. */
+function adviceOf(heard: readonly Answer[], best: Answer | undefined): readonly Finding[] {
+  const byNode = new Map(heard.map(({ node, advice }) => [node?.id, advice]));
+  const own = [...byNode].flatMap(([id, advice]) => advice.filter(({ nodeId }) => nodeId === id));
+  const others = best?.advice.filter(({ nodeId }) => nodeId === null || !byNode.has(nodeId));
+  return [...own, ...(others ?? [])];
+}
+
 async function ask(
   { connect, ports, signal, timeoutMs = TIMEOUT_MS }: Context,
   endpoint: string,
@@ -72,13 +84,17 @@ async function ask(
   const client = connect([endpoint]);
   try {
     const options = { endpoint, timeoutMs, signal };
-    const findings = await client.findings(options);
+    const checkup = await client.admin.checkup(options);
     const { nodeId: id, version, clusterId, members } = await client.status(options);
-    return { node: { id, version, endpoint, clusterId, members: members.length }, findings };
+    return { node: { id, version, endpoint, clusterId, members: members.length }, ...checkup };
   } catch (error) {
     if (!(error instanceof KvClientError)) throw error;
     const finding = await explain(endpoint, error, ports);
-    return { node: undefined, findings: [{ level: "warning", nodeId: null, ...finding }] };
+    return {
+      node: undefined,
+      findings: [{ level: "warning", nodeId: null, ...finding }],
+      advice: [],
+    };
   } finally {
     await client.close();
   }
@@ -142,9 +158,14 @@ function buildsOf(answers: readonly Answer[]): readonly Build[] {
   });
 }
 
-function textOf(found: readonly Finding[], builds: readonly Build[]): string {
+function textOf(
+  found: readonly Finding[],
+  advised: readonly Finding[],
+  builds: readonly Build[],
+): string {
   const lines = found.map(({ text, advice }) => `${text}\n    ${advice}`);
   if (found.length === 0) lines.push("No problems found.");
+  lines.push(...advised.map(({ text, advice }) => `Advice: ${text}\n    ${advice}`));
   for (const { version, nodes } of builds) {
     const where = nodes.length === 1 ? "node" : "nodes";
     lines.push(`raft-kv ${version} runs on ${where} ${nodes.join(", ")}.`);

@@ -7,6 +7,7 @@ import {
   listOf,
   nullable,
   object,
+  optional,
   type Schema,
   text,
   whole,
@@ -28,3 +29,8 @@ export interface Finding extends Infer<typeof findingFields> {}
 export const findingSchema: Schema<Finding> = object(findingFields);
 /** The part of a cluster's view that the client reads. */
 export const findingsSchema = object({ findings: listOf(findingSchema) });
+/** Nodes up to 0.6.0 send no advice. */
+export const checkupSchema = object({
+  findings: listOf(findingSchema),
+  advice: optional(listOf(findingSchema)),
+});

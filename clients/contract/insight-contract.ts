@@ -75,6 +75,8 @@ const reportFields = {
   admitsAdminsByName: optional(flag),
   /** It keeps the limits of an earlier release, which assume more than the `bytes` that it has. */
   memoryOverestimate: optional(object({ bytes: amount })),
+  /** Its advice about itself. */
+  advice: optional(listOf(findingSchema)),
 } as const;
 /** The report of a node for the others. Other versions may send more or fewer fields. */
 export interface Report extends Infer<typeof reportFields> {}
@@ -132,6 +134,8 @@ const clusterFields = {
   /** null unless an upgrade must be finished. */
   upgrade: nullable(waitingUpgradeSchema),
   findings: listOf(findingSchema),
+  /** Unlike a finding, advice fails no health check. Nodes up to 0.6.0 send none. */
+  advice: optional(listOf(findingSchema)),
   /** The id of this node's newest event. */
   lastEventId: whole,
   trend: optional(listOf(sampleSchema)),

@@ -100,7 +100,8 @@ function nodeTable(cluster: ClusterResponse): ComponentChild {
   return scrollingTable({ names }, rows, "Nodes as a table");
 }
 
-function findings({ findings: found }: ClusterResponse): ComponentChild {
+function findings(cluster: ClusterResponse): ComponentChild {
+  const found = [...cluster.findings, ...(cluster.advice ?? [])];
   if (found.length === 0) return false;
   const items = found.map(({ level, text, advice }) =>
     h("li", { class: level }, h("p", {}, text), h(copied, { text: advice })),

@@ -210,3 +210,14 @@ test("an observer is called one, and the document knows the word", () => {
   assert.equal(shown.voters, 2);
   assert.equal(shown.members[2]?.role, "observer");
 });
+
+test("The advice of a member is no finding, and ends when its report is out of date", () => {
+  const watched = new Watched();
+  const advice = [{ level: "warning", code: "dust", nodeId: 2, text: "", advice: "" }] as const;
+  const { views } = watched.look();
+  watched.hear(2, { advice });
+  watched.hear(3);
+  assert.deepEqual([views[0]?.findings, views[0]?.advice], [[], advice]);
+  watched.answerOf(2, { kind: "silent", reason: "ECONNREFUSED" });
+  assert.deepEqual(watched.look().views[0]?.advice, []);
+});

@@ -11,6 +11,7 @@ import type { Clock, Member } from "../../../raft/index.ts";
 import type { PeerTransport, Reported } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
 import type { ReplicaStatus } from "../gateway.ts";
+import { adviceOf } from "./advice.ts";
 import { findingsOf, LATE_REPORT } from "./findings.ts";
 import { readReport } from "./report.ts";
 
@@ -177,7 +178,7 @@ export class ClusterWatch {
       startDoubt,
       unmet,
     };
-    return { ...view, findings: findingsOf(view, known) };
+    return { ...view, findings: findingsOf(view, known), advice: adviceOf(shown) };
   }
 
   #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {

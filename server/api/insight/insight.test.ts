@@ -230,3 +230,13 @@ test("A slow disk and a process that stood still are logged, but not each time",
   assert.equal(samples[0]?.lateMs, 150);
   assert.equal(samples[0]?.flushP99Ms, 199);
 });
+
+test("The advice of a part of the node is in its report", () => {
+  const insight = newInsight();
+  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.addAdviser((id) => [{ code: "dust", text: `Node ${id} is dusty.`, advice: "Wipe it." }]);
+  assert.deepEqual(JSON.parse(insight.reportText()).advice, [
+    { level: "warning", nodeId: 1, code: "dust", text: "Node 1 is dusty.", advice: "Wipe it." },
+  ]);
+  insight.stop();
+});

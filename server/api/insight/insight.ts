@@ -3,7 +3,7 @@
  * /v1/events, and the cluster for /v1/cluster. The parts of the node maintain plain numbers;
  * everything else is computed on request.
  */
-import type { NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
+import type { Finding, NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
 import type { Clock, Member, MonotonicMs } from "../../../raft/index.ts";
 import type { ByteString } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
@@ -57,6 +57,9 @@ export interface Served extends Pick<Sources, "connections" | "memory"> {
   readonly etcdUrl: () => string | undefined;
 }
 
+/** Returns the present advice of one part of a node. Each text names the node. */
+type Adviser = (nodeId: number) => readonly Pick<Finding, "code" | "text" | "advice">[];
+
 export class Insight {
   /** All its messages are also recorded as events. */
   readonly log: Logger;
@@ -71,6 +74,7 @@ export class Insight {
   readonly #longMs: number;
   readonly #surroundings: Surroundings;
   readonly #runway = new Runway();
+  readonly #advisers: Adviser[] = [];
   #lookedMs = Number.NEGATIVE_INFINITY;
   #lastWork = { endedMs: Number.NEGATIVE_INFINITY, durationMs: 0 };
   #served: Served | undefined;
@@ -164,6 +168,11 @@ export class Insight {
     this.#flushes.observe(durationMs / 1000);
     if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
   };
+
+  /** The adviser is called for each report, so it must be cheap. */
+  addAdviser(adviser: Adviser): void {
+    this.#advisers.push(adviser);
+  }
 
   setWatches(watches: () => number): void {
     this.#watches = watches;
@@ -273,6 +282,9 @@ export class Insight {
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
       memoryOverestimate,
+      advice: this.#advisers
+        .flatMap((adviser) => adviser(nodeId))
+        .map((advice) => ({ level: "warning", nodeId, ...advice })),
     };
   }
 

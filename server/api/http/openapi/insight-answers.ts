@@ -57,6 +57,7 @@ export const cluster = described(clusterResponseSchema, "The cluster as one node
   needed: "How many voters are a majority.",
   upgrade: "Set while an upgrade is not finished, so that nodes can return to the older version.",
   findings: "The findings of `raft-kv doctor`.",
+  advice: "What `raft-kv doctor` also prints, without changing its exit code.",
   lastEventId: "The id of this node's newest event.",
 });
 
