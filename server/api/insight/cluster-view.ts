@@ -178,7 +178,7 @@ export class ClusterWatch {
       startDoubt,
       unmet,
     };
-    return { ...view, findings: findingsOf(view, known), advice: adviceOf(shown) };
+    return { ...view, findings: findingsOf(view, known), advice: adviceOf(view) };
   }
 
   #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { MemberView, Report } from "../../../clients/contract.ts";
 import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
+import { adviceOf } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { findingsOf } from "./findings.ts";
 
@@ -203,8 +204,24 @@ test("a backup that failed or never came is a finding, which says neither where 
   assert.deepEqual(keptAgo(1, { kept: undefined, everyMs: hour }), ["backup"]);
 });
 
+test("The leader is advised to move only if a majority has much faster disks", () => {
+  const advised = (...reports: readonly Partial<Report>[]): readonly string[] => {
+    const members = reports.map((said, at) => member(at + 1, {}, said));
+    return adviceOf({ members, leaderId: 1, needed: 2 }).map(({ advice }) => advice);
+  };
+  const slow = { flushP99Ms: 130 };
+  assert.deepEqual(advised(slow, {}, { flushP99Ms: 1 }), ["raft-kv transfer 3"]);
+  assert.deepEqual(advised({ flushP99Ms: 100 }, {}, {}), []);
+  assert.deepEqual(advised({}, slow, {}), []);
+  for (const unfit of [slow, { flushP99Ms: 120 }, { flushP99Ms: 0 }, { ready: false }]) {
+    assert.deepEqual(advised(slow, {}, unfit), [], JSON.stringify(unfit));
+  }
+});
+
 test("docs/monitoring.md names every finding", () => {
-  const source = readFileSync(new URL("./findings.ts", import.meta.url), "utf8");
+  const source = ["./findings.ts", "./advice.ts"]
+    .map((file) => readFileSync(new URL(file, import.meta.url), "utf8"))
+    .join();
   const documented = readFileSync(new URL("../../../docs/monitoring.md", import.meta.url), "utf8");
   const found = [...source.matchAll(/code: "([\w-]+)"/gu)].map(([, code = ""]) => code);
   assert.ok(found.length >= 12);

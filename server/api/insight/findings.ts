@@ -57,7 +57,7 @@ const RULES: readonly Rule[] = [
         'Do not upgrade the node or delete any of its files meanwhile. If this lasts, look for "could not save a snapshot" in its log, and free some space.',
     },
   ({ id }, { flushP99Ms, electionTimeoutMs }) =>
-    flushP99Ms > electionTimeoutMs / 2 && {
+    hasSlowDisk({ flushP99Ms, electionTimeoutMs }) && {
       level: "warning",
       code: "slow-disk",
       text: `The disk of node ${id} needs ${flushP99Ms} ms to make a write durable; after ${electionTimeoutMs} ms without a leader, elections begin.`,
@@ -221,6 +221,10 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   ];
   const all = [...common, ...ofNodes, ...linksOf(members), ...backups];
   return all.sort((one, other) => Number(other.level === "error") - Number(one.level === "error"));
+}
+
+export function hasSlowDisk(report: Pick<Report, "flushP99Ms" | "electionTimeoutMs">): boolean {
+  return report.flushP99Ms > report.electionTimeoutMs / 2;
 }
 
 /** Completes a sentence about a lagging node. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
+import { type Report, reportSchema } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../../platform/logger.ts";
@@ -239,4 +240,33 @@ test("The advice of a part of the node is in its report", () => {
     { level: "warning", nodeId: 1, code: "dust", text: "Node 1 is dusty.", advice: "Wipe it." },
   ]);
   insight.stop();
+});
+
+/** Returns the report after twenty flushes of 250 ms, each with a pause of the process. */
+function reportAfterFlushes(pausedMs: number, isSeenBeforeTimers: boolean): Report {
+  const clock = new ManualClock();
+  const insight = newInsight(SILENT, clock);
+  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  for (let flushes = 0; flushes < 20; flushes++) {
+    clock.advance(250);
+    if (isSeenBeforeTimers) insight.flushed(250);
+    insight.timerFired(clock.now() - pausedMs);
+    if (!isSeenBeforeTimers) insight.flushed(250);
+  }
+  const report = reportSchema.parse(JSON.parse(insight.reportText()));
+  clock.advance(61_000);
+  assert.deepEqual(JSON.parse(insight.reportText()).advice, [], "the advice ends after a minute");
+  insight.stop();
+  return report;
+}
+
+test("A lack of CPU is not blamed on the disk, nor a slow disk on the CPU", () => {
+  for (const isSeenBeforeTimers of [false, true]) {
+    const starved = reportAfterFlushes(245, isSeenBeforeTimers);
+    assert.ok(starved.flushP99Ms <= 10, `${starved.flushP99Ms} ms`);
+    assert.equal(starved.advice?.[0]?.code, "slow-cpu");
+    const slow = reportAfterFlushes(2, isSeenBeforeTimers);
+    assert.ok(slow.flushP99Ms >= 200, `${slow.flushP99Ms} ms`);
+    assert.deepEqual(slow.advice, []);
+  }
 });

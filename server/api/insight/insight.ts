@@ -3,7 +3,7 @@
  * /v1/events, and the cluster for /v1/cluster. The parts of the node maintain plain numbers;
  * everything else is computed on request.
  */
-import type { Finding, NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
+import type { NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
 import type { Clock, Member, MonotonicMs } from "../../../raft/index.ts";
 import type { ByteString } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
@@ -13,6 +13,7 @@ import { backupsIn } from "../access/backup-notes.ts";
 import { hasInheritedErrors } from "../access/settings.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Activity } from "./activity.ts";
+import { type Advice, adviceOnCpu } from "./advice.ts";
 import { AuditLog } from "./audit-log.ts";
 import { cacheReport } from "./cache.ts";
 import { Causes } from "./causes.ts";
@@ -57,8 +58,8 @@ export interface Served extends Pick<Sources, "connections" | "memory"> {
   readonly etcdUrl: () => string | undefined;
 }
 
-/** Returns the present advice of one part of a node. Each text names the node. */
-type Adviser = (nodeId: number) => readonly Pick<Finding, "code" | "text" | "advice">[];
+/** Returns the present advice of one part of a node. */
+type Adviser = (nodeId: number) => readonly Advice[];
 
 export class Insight {
   /** All its messages are also recorded as events. */
@@ -74,7 +75,7 @@ export class Insight {
   readonly #longMs: number;
   readonly #surroundings: Surroundings;
   readonly #runway = new Runway();
-  readonly #advisers: Adviser[] = [];
+  readonly #advisers: Adviser[] = [(nodeId) => adviceOnCpu(nodeId, this.#pulse.pausedMs)];
   #lookedMs = Number.NEGATIVE_INFINITY;
   #lastWork = { endedMs: Number.NEGATIVE_INFINITY, durationMs: 0 };
   #served: Served | undefined;
@@ -160,13 +161,15 @@ export class Insight {
     this.#pulse.worked(durationMs);
   };
 
-  /** The end of a flush is only seen after long work, which says nothing about the disk. */
+  /** Long work and pauses hide the end of a flush, which says nothing about the disk. */
   readonly flushed = (seenAfterMs: number): void => {
     const work = this.#lastWork;
     const isBehindWork = this.#options.clock.now() - seenAfterMs < work.endedMs;
-    const durationMs = Math.max(0, seenAfterMs - (isBehindWork ? work.durationMs : 0));
-    this.#flushes.observe(durationMs / 1000);
-    if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
+    this.#pulse.pausedWithin(seenAfterMs, (pausedMs) => {
+      const durationMs = Math.max(0, seenAfterMs - pausedMs - (isBehindWork ? work.durationMs : 0));
+      this.#flushes.observe(durationMs / 1000);
+      if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
+    });
   };
 
   /** The adviser is called for each report, so it must be cheap. */

@@ -10,6 +10,9 @@ import { Histogram } from "./histogram.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 
 const SECOND_MS = 1_000;
+const MINUTE_MS = 60_000;
+/** A delay of this length is a pause. Linux enforces a CPU limit by pauses of up to 100 ms. */
+const PAUSE_MS = 30;
 
 const COLLECTIONS: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, "minor"],
@@ -45,6 +48,8 @@ export class Pulse {
   /** When `onSecond` is due. Undefined unless the pulse runs. */
   #secondDueMs: MonotonicMs | undefined;
   #earlierBlockedMs = 0;
+  /** The pauses of the last minute, without announced work. */
+  #pauses: { readonly fromMs: MonotonicMs; readonly toMs: MonotonicMs }[] = [];
 
   constructor(options: PulseOptions) {
     this.#options = options;
@@ -69,6 +74,31 @@ export class Pulse {
     return this.#earlierBlockedMs + Math.max(0, nowMs - (this.#secondDueMs ?? nowMs));
   }
 
+  /** How long the process has paused in the last minute. */
+  get pausedMs(): number {
+    return this.#pausedBefore(this.#options.clock.now(), MINUTE_MS);
+  }
+
+  /** Tells `done` how long the process has paused within the last `spanMs`. */
+  pausedWithin(spanMs: number, done: (pausedMs: number) => void): void {
+    if (spanMs < PAUSE_MS || this.#timer === undefined) {
+      done(0);
+      return;
+    }
+    const { clock } = this.#options;
+    const nowMs = clock.now();
+    const tell = (): void => done(this.#pausedBefore(nowMs, spanMs));
+    // A pause that has just ended is unknown until the late timers have fired.
+    if (nowMs - this.#ranMs >= PAUSE_MS) clock.after(0, tell);
+    else tell();
+  }
+
+  #pausedBefore(endMs: MonotonicMs, spanMs: number): number {
+    return this.#pauses
+      .map(({ fromMs, toMs }) => Math.min(toMs, endMs) - Math.max(fromMs, endMs - spanMs))
+      .reduce((sum, ms) => sum + Math.max(0, ms), 0);
+  }
+
   start(): void {
     this.#observer.observe({ entryTypes: ["gc"] });
     const { clock, onSecond } = this.#options;
@@ -78,6 +108,8 @@ export class Pulse {
       this.#awaitSecond(clock.now() + SECOND_MS);
       onSecond(clock.now(), this.#latestMs);
       this.#latestMs = 0;
+      const oldestMs = clock.now() - MINUTE_MS;
+      this.#pauses = this.#pauses.filter(({ toMs }) => toMs > oldestMs);
     });
   }
 
@@ -103,6 +135,7 @@ export class Pulse {
     this.#latestMs = Math.max(this.#latestMs, lateMs);
     const stoodMs = lateMs - this.#announcedMs;
     this.#announcedMs = 0;
+    if (stoodMs >= PAUSE_MS) this.#pauses.push({ fromMs: nowMs - stoodMs, toMs: nowMs });
     if (stoodMs >= stallMs) {
       this.stalls++;
       // The duration of garbage collections is reported a moment later.
