@@ -35,6 +35,7 @@ import {
   unpackedMemoryOf,
 } from "./request-size.ts";
 import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
+import { later, type Stage } from "./stage.ts";
 
 interface Waiting extends Sent {
   readonly bytes: number;
@@ -85,11 +86,7 @@ export class Connection {
   /** Ends a command that waits for elements. */
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
   readonly #dismissal: Dismissal;
-  #isOver = false;
-  #isStopping = false;
-  /** The client has closed its sending side, so it may have gone. */
-  #isHalfClosed = false;
-  #isInputOver = false;
+  #stage: Stage = "open";
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
@@ -136,7 +133,7 @@ export class Connection {
   }
 
   receive(chunk: Buffer): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
     this.#input.push(chunk);
     this.#advance();
   }
@@ -162,7 +159,7 @@ export class Connection {
 
   /** Ends the connection after the commands that are in progress. */
   stop(): void {
-    this.#isStopping = true;
+    this.#stage = later(this.#stage, "stopping");
     if (!this.#isBusy || this.#leaveQueue?.(true) === true) this.#end();
   }
 
@@ -171,7 +168,7 @@ export class Connection {
    * command ends the connection, and does not take elements that would be lost.
    */
   halfClosed(): void {
-    this.#isHalfClosed = true;
+    this.#stage = later(this.#stage, "half-closed");
     const action = this.#waiting[0]?.action;
     if (this.#leaveQueue === undefined || !isBlocking(action)) return;
     // Only a pop can be given back, so any other attempt in progress is answered.
@@ -181,7 +178,7 @@ export class Connection {
 
   /** The connection ends once all received commands are answered. */
   endInput(): void {
-    this.#isInputOver = true;
+    this.#stage = later(this.#stage, "input-over");
     this.#advance();
   }
 
@@ -189,7 +186,7 @@ export class Connection {
     this.#leaveQueue?.(false);
     this.#account.close();
     this.#memory.close();
-    this.#isOver = true;
+    this.#stage = "over";
     this.#pieces?.return?.();
     this.#pieces = undefined;
     this.#session.transaction.close();
@@ -201,7 +198,7 @@ export class Connection {
 
   /** Sends a message between replies. A client that does not read messages is disconnected. */
   #tell(text: ByteString): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
     if (!this.#unread.add(text)) {
       this.#unread.clear();
       this.#output.clear();
@@ -220,7 +217,7 @@ export class Connection {
   }
 
   #mayStart(): boolean {
-    if (this.#isBusy || this.#isOver) return false;
+    if (this.#isBusy || this.#stage === "over") return false;
     if (!this.#output.isFull) return true;
     return (this.#input.isMuch || !this.#memory.mayWait) && this.#output.askForRoom();
   }
@@ -254,9 +251,9 @@ export class Connection {
     const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
     const run = nextRun(this.#commandAt, commandsMax);
     const [first] = run;
-    const isLeaving = this.#isHalfClosed || this.#dismissal.isDraining;
+    const isLeaving = this.#stage !== "open" || this.#dismissal.isDraining;
     if (first === undefined ? this.#isFinished() : isLeaving && isBlocking(first)) this.#end();
-    if (first === undefined || this.#isOver) return false;
+    if (first === undefined || this.#stage === "over") return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
     if (!isShort(first)) this.#session.tracking?.beginRun(run);
@@ -268,9 +265,8 @@ export class Connection {
 
   #isFinished(): boolean {
     if (this.#early !== undefined) return false;
-    return (
-      this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#input.parser.isEmpty)
-    );
+    if (this.#stage === "input-over") return true;
+    return this.#dismissal.isDue(this.#session) && this.#input.parser.isEmpty;
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
@@ -280,7 +276,7 @@ export class Connection {
     this.#input.count(this.#session.transaction.heldBytes, isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
     const hasEnough = this.#input.isMuch || this.#dismissal.isDraining;
-    this.#input.pace(isWaiting && hasEnough && !this.#isOver);
+    this.#input.pace(isWaiting && hasEnough && this.#stage !== "over");
   }
 
   #start(run: readonly Short[]): void {
@@ -309,7 +305,7 @@ export class Connection {
     for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#memory.hold(-heldBytes);
     this.#isBusy = false;
     if (this.#replies.mode === "skip" && answered > 0) this.#replies.skipped();
-    if (this.#isStopping) this.#end();
+    if (this.#stage === "stopping") this.#end();
     this.#advance();
   }
 
@@ -338,7 +334,7 @@ export class Connection {
   #startLong({ start }: Extract<Action, { kind: "long" }>): void {
     const { work } = this.#parts.accounts.parts;
     this.#account.runs.long(this.#reply, start, work, (pieces) => {
-      if (this.#isOver) pieces.return?.();
+      if (this.#stage === "over") pieces.return?.();
       else this.#sendPieces(pieces);
     });
   }
@@ -349,7 +345,7 @@ export class Connection {
     this.#needsRoom = false;
     this.#parts.accounts.parts.work(() => {
       this.#needsRoom = !this.#output.askForRoom();
-      if (this.#isOver || this.#needsRoom) return true;
+      if (this.#stage === "over" || this.#needsRoom) return true;
       const { done, value } = pieces.next();
       if (done !== true) {
         this.#sendReply(value);
@@ -449,7 +445,7 @@ export class Connection {
     this.#unread.sendAllDue();
     const pieces = this.#reply.takePieces();
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
-    if (pieces.length > 0 && this.#replies.mode === "on" && !this.#isOver) {
+    if (pieces.length > 0 && this.#replies.mode === "on" && this.#stage !== "over") {
       for (const { length } of pieces) this.#account.spend(length);
       this.#output.writePieces(pieces);
     }
@@ -465,14 +461,14 @@ export class Connection {
 
   #send(text: ByteString): void {
     this.#account.spend(text.length);
-    if (!this.#isOver) this.#output.write(text);
+    if (this.#stage !== "over") this.#output.write(text);
   }
 
   /** Earlier replies are still sent. */
   #end(): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
     this.#sendReplies();
-    this.#isOver = true;
+    this.#stage = "over";
     // An element that a blocked command took now could not be sent.
     this.#leaveQueue?.(false);
     this.#output.end();
