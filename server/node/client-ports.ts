@@ -95,6 +95,7 @@ export class ClientPorts {
       clock: new SystemClock(),
       electionTimeoutMs: config.electionTimeoutMs,
       clients: () => this.redisService.clients,
+      onLeft: () => this.redisService.paceAll(),
     });
   }
 

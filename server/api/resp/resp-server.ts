@@ -161,7 +161,7 @@ export class RespServer {
       destroy: () => socket.destroy(),
     });
     this.#connections.set(socket, connection);
-    readInput(socket, connection, this.#options);
+    readInput(socket, connection, service);
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {
       this.#connections.delete(socket);
@@ -171,36 +171,14 @@ export class RespServer {
   }
 }
 
-/**
- * After a hang, input waits until the socket was read once more, which shows whether its client has
- * left meanwhile. A client that is still there notices nothing. Nor does one that has had no reply
- * yet: it is no library that has moved, and may close its side to await its replies.
- */
-function readInput(socket: Socket, connection: Connection, options: RespServerOptions): void {
-  const { service, clock } = options;
-  let held: Buffer[] | undefined;
-  const release = (): void => {
-    const chunks = socket.destroyed ? [] : (held ?? []);
-    held = undefined;
-    for (const chunk of chunks) connection.receive(chunk);
-  };
+function readInput(socket: Socket, connection: Connection, { traffic }: RespService): void {
   socket.on("data", (chunk) => {
-    service.traffic.reads += 1;
-    service.traffic.inputBytes += chunk.length;
-    if (held !== undefined) held.push(chunk);
-    else if (service.sentinel?.mayHaveLostClients() !== true || socket.bytesWritten === 0) {
-      connection.receive(chunk);
-    } else {
-      held = [chunk];
-      clock.soon(() => clock.soon(release));
-    }
+    traffic.reads += 1;
+    traffic.inputBytes += chunk.length;
+    connection.receive(chunk);
   });
   socket.allowHalfOpen = true;
   socket.on("end", () => {
-    if (held !== undefined) {
-      socket.destroy();
-      return;
-    }
     connection.halfClosed();
     connection.endInput();
   });

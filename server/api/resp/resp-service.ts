@@ -22,6 +22,7 @@ import { sentinelsOf } from "./commands/sentinel.ts";
 import { Accounts } from "./connection/accounts.ts";
 import { clientIdOf } from "./connection/client-ids.ts";
 import { Connection } from "./connection/connection.ts";
+import { Departure } from "./connection/departure.ts";
 import { CommandMeters, Observer } from "./connection/observer.ts";
 import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
@@ -241,11 +242,25 @@ export class RespService {
       channels: sentinel?.channels ?? this.#options.channels,
       notifications: sentinel?.notifications ?? this.#notifications,
       shouldMove: transport.isSocket === true ? () => this.#shouldMove(client) : undefined,
+      departure: this.#departureOf(transport),
       opening: this.#opening,
       allUnread: this.#allUnread,
     });
     this.#connections.set(connection, transport);
     return connection;
+  }
+
+  /** A client that comes long after the Sentinels have left this node does not follow them. */
+  #departureOf({ isSocket, client }: Transport): Departure | undefined {
+    if (isSocket !== true || client.isAtSentinel === true) return undefined;
+    const { sentinel } = this;
+    if (sentinel === undefined || sentinel.choice.isLongLeft) return undefined;
+    return new Departure({ clock: this.#options.clock, sentinel });
+  }
+
+  /** Lets each connection decide again whether its socket is read. */
+  paceAll(): void {
+    for (const connection of this.#connections.keys()) connection.pace();
   }
 
   closed(connection: Connection): void {

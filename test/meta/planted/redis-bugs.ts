@@ -95,4 +95,16 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/api/resp/connection/watched-keys.test.ts")],
   },
+  {
+    number: 212,
+    title: "a node that is not ready executes the old commands of a client that has left it",
+    edits: [
+      {
+        file: "server/api/resp/sentinel/sentinel-service.ts",
+        find: "(choice.mayBeLeft || this.#waking.hasJustWoken())",
+        replace: "this.#waking.hasJustWoken()",
+      },
+    ],
+    finders: [testFile("server/api/resp/connection/departure.test.ts")],
+  },
 ];

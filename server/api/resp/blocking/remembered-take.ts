@@ -97,7 +97,7 @@ interface Question {
 
 /** Calls `done` without an outcome if that cannot be found out. */
 function settle(parts: TakeParts, question: Question, done: (fate?: TakeOutcome) => void): void {
-  parts.store.submit(encodeSettle(question.requestKey), true, (outcome) => {
+  parts.store.forCleanUp.submit(encodeSettle(question.requestKey), true, (outcome) => {
     if (outcome.kind === "applied") {
       const { result } = outcome;
       if (result.kind === "request-settled" && question.isCertain()) done({ kind: "undone" });

@@ -13,7 +13,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { LINEARIZABLE, OVERLOADS, type ReadRefusal } from "../../../replica/outcome.ts";
 import type { Elements, Take } from "../action.ts";
 import { unchanged } from "../commands/derived.ts";
-import type { Store } from "../execution/patience.ts";
+import type { PatientStore } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN, WRONG_TYPE } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
 import { type OnWait, type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
@@ -34,7 +34,7 @@ const PASSING: ReadonlySet<string> = new Set([
 ]);
 
 export interface TakeParts extends PendingParts {
-  readonly store: Store;
+  readonly store: PatientStore;
 }
 
 /** Executes one command, with its attempts and waits, until it has a reply. */

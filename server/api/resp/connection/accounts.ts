@@ -89,15 +89,16 @@ export class Accounts {
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }
 
-  /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
+  /** `caller` is undefined until it has authenticated. For the functions, see `PatientStore`. */
   runsOf(
     caller: Caller | undefined,
     memory: RequestMemory,
     hasGone: () => boolean,
+    endIfLeft: () => boolean,
     touchesKeys: () => boolean,
   ): Runs {
     const { clock, workClock, waiting, written, limits, valueBytesMax } = this.parts;
-    const store = new PatientStore(this.#gatewayOf(caller), this.outage, hasGone);
+    const store = new PatientStore(this.#gatewayOf(caller), this.outage, hasGone, endIfLeft);
     return new Runs({
       store,
       clock,
@@ -124,6 +125,13 @@ export class Accounts {
   }
 }
 
+interface ConnectionEnds {
+  /** Closes the connection when its token becomes invalid. */
+  readonly stop: () => void;
+  /** See `PatientStore`. */
+  readonly endIfLeft: () => boolean;
+}
+
 /** The account of one connection. */
 export class Account {
   /** Whether reads count for eviction, which CLIENT NO-TOUCH turns off. */
@@ -131,7 +139,7 @@ export class Account {
   readonly #accounts: Accounts;
   readonly #memory: RequestMemory;
   readonly #address: string;
-  readonly #end: () => void;
+  readonly #ends: ConnectionEnds;
   #principal: Principal | undefined;
   #forget: () => void;
   /** Releases the place of a subscribed connection. */
@@ -140,22 +148,22 @@ export class Account {
   #hasGone = false;
   #runs: { readonly caller: Caller | undefined; readonly runs: Runs } | undefined;
 
-  /** `end` closes the connection when its token becomes invalid. `address` has no port. */
+  /** `address` has no port. */
   constructor(
     accounts: Accounts,
     memory: RequestMemory,
     address: string,
-    end: () => void,
+    ends: ConnectionEnds,
     principal?: Principal,
   ) {
     this.#accounts = accounts;
     this.#memory = memory;
     this.#address = address;
-    this.#end = end;
+    this.#ends = ends;
     const { keyring, longCalls } = accounts.parts;
     this.#principal = principal;
     const caller = principal ?? (keyring.isOpen ? EVERYBODY : undefined);
-    this.#forget = caller === undefined ? () => {} : longCalls.add(caller, end);
+    this.#forget = caller === undefined ? () => {} : longCalls.add(caller, ends.stop);
   }
 
   /** Undefined until the client has authenticated, if that is required. */
@@ -217,6 +225,7 @@ export class Account {
         caller,
         this.#memory,
         () => this.#hasGone,
+        this.#ends.endIfLeft,
         () => this.touchesKeys,
       );
       this.#runs = { caller, runs };
@@ -248,7 +257,7 @@ export class Account {
     if (principal === undefined || !isSame) return false;
     this.leave();
     this.#principal = principal;
-    this.#forget = longCalls.add(principal, this.#end);
+    this.#forget = longCalls.add(principal, this.#ends.stop);
     return true;
   }
 

@@ -19,6 +19,7 @@ import { Reply } from "../wire/reply.ts";
 import { Account } from "./accounts.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
+import type { Departure } from "./departure.ts";
 import { Dismissal } from "./dismissal.ts";
 import { Input } from "./input.ts";
 import type { Observer, Sent } from "./observer.ts";
@@ -50,6 +51,8 @@ export interface ConnectionParts extends SessionParts {
   readonly observer?: Observer | undefined;
   /** See `Dismissal`. */
   readonly shouldMove?: (() => boolean) | undefined;
+  /** Undefined for a client that no Sentinel port can move. */
+  readonly departure?: Departure | undefined;
   /** All connections of a port share this field and the following ones. */
   readonly opening: Pick<FirstLevelWait, "wait">;
   readonly allUnread: AllUnread;
@@ -105,8 +108,8 @@ export class Connection {
     this.#output = output;
     const send = (text: ByteString): void => this.#send(text);
     this.#unread = new Unread({ all: parts.allUnread, memory, output, send });
-    const stop = (): void => this.stop();
-    this.#account = new Account(parts.accounts, this.#memory, address, stop, client.principal);
+    const ends = { stop: () => this.stop(), endIfLeft: () => this.#endIfLeft() };
+    this.#account = new Account(parts.accounts, this.#memory, address, ends, client.principal);
     this.#session = connectionSession(parts, {
       account: this.#account,
       reply: this.#reply,
@@ -134,6 +137,7 @@ export class Connection {
 
   receive(chunk: Buffer): void {
     if (this.#stage === "over") return;
+    if (!this.#isBusy && this.#input.parser.isEmpty) this.#parts.departure?.askedAgain();
     this.#input.push(chunk);
     this.#advance();
   }
@@ -169,6 +173,8 @@ export class Connection {
    */
   halfClosed(): void {
     this.#stage = later(this.#stage, "half-closed");
+    this.#parts.departure?.closed();
+    if (!this.#isBusy) this.#endIfLeft();
     const action = this.#waiting[0]?.action;
     if (this.#leaveQueue === undefined || !isBlocking(action)) return;
     // Only a pop can be given back, so any other attempt in progress is answered.
@@ -182,7 +188,15 @@ export class Connection {
     this.#advance();
   }
 
+  /** A run in progress is answered first, so that the library need not repeat that run. */
+  #endIfLeft(): boolean {
+    if (this.#parts.departure?.hasLeft !== true) return false;
+    this.#end();
+    return true;
+  }
+
   closed(): void {
+    this.#parts.departure?.closed();
     this.#leaveQueue?.(false);
     this.#account.close();
     this.#memory.close();
@@ -218,6 +232,7 @@ export class Connection {
 
   #mayStart(): boolean {
     if (this.#isBusy || this.#stage === "over") return false;
+    if (this.#parts.departure?.isReading === true) return false;
     if (!this.#output.isFull) return true;
     return (this.#input.isMuch || !this.#memory.mayWait) && this.#output.askForRoom();
   }
@@ -234,7 +249,7 @@ export class Connection {
       else break;
     }
     this.#isAdvancing = false;
-    this.#pace();
+    this.pace();
   }
 
   #yield(): void {
@@ -248,6 +263,8 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
+    // Announced work must begin in this turn.
+    if (!this.#isAnnounced && this.#parts.departure?.waits(this.#continue) === true) return false;
     const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
     const run = nextRun(this.#commandAt, commandsMax);
     const [first] = run;
@@ -270,13 +287,14 @@ export class Connection {
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
-  #pace(): void {
+  pace(): void {
     if (this.#input.isLittle && !this.#dismissal.isDraining) return;
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
     this.#input.count(this.#session.transaction.heldBytes, isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
     const hasEnough = this.#input.isMuch || this.#dismissal.isDraining;
-    this.#input.pace(isWaiting && hasEnough && this.#stage !== "over");
+    const mayLeave = this.#parts.departure?.isExpected === true;
+    this.#input.pace(isWaiting && hasEnough && this.#stage !== "over", mayLeave);
   }
 
   #start(run: readonly Short[]): void {
@@ -305,7 +323,7 @@ export class Connection {
     for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#memory.hold(-heldBytes);
     this.#isBusy = false;
     if (this.#replies.mode === "skip" && answered > 0) this.#replies.skipped();
-    if (this.#stage === "stopping") this.#end();
+    if (this.#stage === "stopping" || this.#parts.departure?.hasLeft === true) this.#end();
     this.#advance();
   }
 
@@ -461,6 +479,7 @@ export class Connection {
 
   #send(text: ByteString): void {
     this.#account.spend(text.length);
+    if (text !== "") this.#parts.departure?.replied();
     if (this.#stage !== "over") this.#output.write(text);
   }
 

@@ -4,7 +4,8 @@
  *
  * But the end of a connection is only noticed behind all of its input, and a client that has gone
  * must take no element. So a connection is read on while its command waits for elements. Where the
- * input has no more room, that wait ends as if its time were up.
+ * input has no more room, that wait ends as if its time were up. A connection is also read on
+ * while its client may be leaving for another node (departure.ts).
  */
 import { RESP_LIMITS } from "../limits.ts";
 import { CommandParser, type ParserLimits } from "../wire/parser.ts";
@@ -61,9 +62,10 @@ export class Input {
   }
 
   /** Must be the last step of its caller, since the end of a wait starts the next command. */
-  pace(hasEnough: boolean): void {
+  pace(hasEnough: boolean, mayLeave: boolean): void {
     const { endWait } = this;
-    const isFull = hasEnough && (endWait === undefined || !this.#memory.hasRoomForInput);
+    const looksForEnd = mayLeave || endWait !== undefined;
+    const isFull = hasEnough && !(looksForEnd && this.#memory.hasRoomForInput);
     if (isFull !== this.#isPaused) {
       this.#isPaused = isFull;
       if (isFull) this.#port.pause();

@@ -40,7 +40,7 @@ export class RequestMemory {
     return this.#executing.bytes + this.#arriving.bytes <= SMALL_BYTES;
   }
 
-  /** Whether more may be read behind a command that waits for elements. */
+  /** Whether more may be read in order to notice the end of the connection. */
   get hasRoomForInput(): boolean {
     const { account } = this;
     return account.bytesOf("redis-pipelines") < BLOCKED_SHARE * account.limits.reserveBytes;

@@ -17,6 +17,8 @@ import type { Gateway, NodeGateway } from "../../gateway.ts";
 const PATIENCE_MS = 2_000;
 /** A node that has just lost the leadership refuses at once. */
 const AGAIN_MS = 20;
+/** The connection is over, so no client reads this reason. No command is repeated after it. */
+const CLIENT_LEFT = { kind: "not-applied", reason: "stopping", leader: undefined } as const;
 
 /** The time without a leader, as far as clients have noticed it. All connections share it. */
 export class Outage {
@@ -60,12 +62,22 @@ export class PatientStore implements Store {
   readonly hasty: Gateway;
   readonly #outage: Outage;
   readonly #hasGone: () => boolean;
+  readonly #endIfLeft: () => boolean;
 
-  /** `hasGone` says whether the client has closed its connection. */
-  constructor(gateway: Gateway, outage: Outage, hasGone: () => boolean) {
+  /**
+   * `hasGone` says whether the client has closed its connection. `endIfLeft` ends the connection
+   * and returns true if the client has moved to another node (connection/departure.ts).
+   */
+  constructor(gateway: Gateway, outage: Outage, hasGone: () => boolean, endIfLeft: () => boolean) {
     this.hasty = gateway;
     this.#outage = outage;
     this.#hasGone = hasGone;
+    this.#endIfLeft = endIfLeft;
+  }
+
+  /** The store for the writes that save the elements of a client, even after it has left. */
+  get forCleanUp(): Store {
+    return new PatientStore(this.hasty, this.#outage, this.#hasGone, () => false);
   }
 
   get clocks(): Gateway["clocks"] {
@@ -99,6 +111,10 @@ export class PatientStore implements Store {
     done: (outcome: WriteOutcome) => void,
     untilMs: MonotonicMs | undefined,
   ): void {
+    if (this.#endIfLeft()) {
+      done(CLIENT_LEFT);
+      return;
+    }
     this.hasty.submit(command, forward && !this.#outage.isLong, (outcome) => {
       const isOver = outcome.kind !== "not-applied" || !isLeaderOutOfReach(outcome.reason);
       const again = (nextUntilMs: MonotonicMs): void =>

@@ -7,6 +7,7 @@
  * - If all Sentinels that are up agree that the master is down, the one with the highest id chooses
  *   itself in the next epoch.
  * - Only a ready node counts the silence of others, so a node that is cut off chooses nothing.
+ * - Such a node may not learn that the Sentinels have left it, so each node also judges itself.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
@@ -23,6 +24,8 @@ const CLOSED_DOWN_AFTER_MS = 1_000;
 const CUT_OFF_AFTER_MS = 2_000;
 /** A leader that is cut off steps down within fewer election timeouts. */
 const ALONE_ELECTION_TIMEOUTS = 3;
+/** Clients may still be moving for this long after the cause has ended. */
+const MOVING_MS = 1_500;
 
 export interface SentinelNode {
   readonly id: number;
@@ -39,12 +42,16 @@ export interface MasterChoiceParts {
   readonly electionTimeoutMs: number;
   /** Called whenever `master` or `deputy` may have changed. */
   readonly changed: () => void;
+  /** Called when `mayBeLeft` becomes true. */
+  readonly onLeft: () => void;
 }
 
 interface Heard {
   readonly beacon: Beacon;
   /** The time since the node last said that it is ready. */
   silentMs: number;
+  /** The age of the beacon. It also grows while this node is not ready. */
+  ageMs: number;
 }
 
 export class MasterChoice {
@@ -62,6 +69,10 @@ export class MasterChoice {
   #aloneMs = 0;
   #leaderlessMs = Number.POSITIVE_INFINITY;
   #longWorkMs = 0;
+  /** How long this node has not been ready while another Sentinel may have counted that time. */
+  #unreadyMs = 0;
+  /** For how much longer clients may be moving away. */
+  #movingMs = 0;
 
   constructor(parts: MasterChoiceParts) {
     this.#parts = parts;
@@ -77,6 +88,16 @@ export class MasterChoice {
   /** Whether this node has been without a leader for so long that its choice may be outdated. */
   get isCutOff(): boolean {
     return this.#leaderlessMs >= CUT_OFF_AFTER_MS && this.#parts.gateway.leader() === undefined;
+  }
+
+  /** Whether the Sentinels may be naming another node in place of this one, as master or deputy. */
+  get mayBeLeft(): boolean {
+    return this.#movingMs > 0;
+  }
+
+  /** Whether no Sentinel has named this node for a while, because the node is down. */
+  get isLongLeft(): boolean {
+    return this.#unreadyMs >= 2 * DOWN_AFTER_MS && this.#choice.master !== this.#parts.own.id;
   }
 
   /** The other members that have a Sentinel port. */
@@ -106,6 +127,7 @@ export class MasterChoice {
   /** Lets the other Sentinels choose another master at once. */
   leave(): void {
     this.#isStopping = true;
+    this.#expectMoves();
     this.#decide();
     this.#sendBeacon();
   }
@@ -146,8 +168,33 @@ export class MasterChoice {
     const seemsAlone = this.#isReady && highest(this.others) === undefined;
     this.#aloneMs = seemsAlone ? this.#aloneMs + countedMs : 0;
     this.#leaderlessMs = gateway.leader() === undefined ? this.#leaderlessMs + TICK_MS : 0;
+    this.#judgeSelf(TICK_MS - excusedMs);
     this.#decide();
     this.#sendBeacon();
+  }
+
+  /** Applies the rule of the others, a little sooner. If no node is ready, none of them counts. */
+  #judgeSelf(passedMs: number): void {
+    const { others, electionTimeoutMs } = this.#parts;
+    // If this node has stayed ready for so long without another one, the fault is at the other one.
+    const goneMs = DOWN_AFTER_MS + ALONE_ELECTION_TIMEOUTS * electionTimeoutMs;
+    for (const heard of this.#heard.values()) heard.ageMs += passedMs;
+    const states = others.ports.flatMap(({ id, isConnected }) => {
+      const heard = this.#heard.get(id);
+      if (heard === undefined || heard.silentMs > goneMs) return [];
+      return [isConnected && heard.ageMs < CUT_OFF_AFTER_MS ? heard.beacon.state : "unheard"];
+    });
+    const missesMost = 2 * states.filter((state) => state === "unheard").length > states.length;
+    if (this.#isReady) this.#unreadyMs = 0;
+    else if (missesMost || states.includes("ready")) this.#unreadyMs += passedMs;
+    if (this.#isStopping || missesMost || this.#unreadyMs >= CUT_OFF_AFTER_MS) this.#expectMoves();
+    else this.#movingMs = Math.max(0, this.#movingMs - TICK_MS);
+  }
+
+  #expectMoves(): void {
+    const isNew = !this.mayBeLeft;
+    this.#movingMs = MOVING_MS;
+    if (isNew) this.#parts.onLeft();
   }
 
   #hear(id: number, beacon: Beacon): void {
@@ -155,10 +202,12 @@ export class MasterChoice {
     // A new node gets time to become ready, so that the nodes of a new cluster name the same one.
     const unreadyMs = this.#heard.get(id)?.silentMs ?? 0;
     const silentMs = { ready: 0, unready: unreadyMs, stopping: DOWN_AFTER_MS }[state];
-    this.#heard.set(id, { beacon, silentMs });
+    this.#heard.set(id, { beacon, silentMs, ageMs: 0 });
     this.isUsed ||= beacon.isUsed;
     const known = this.#choice;
     if ((epoch - known.epoch || master - known.master) > 0) this.#choice = { epoch, master };
+    const ownId = this.#parts.own.id;
+    if (known.master === ownId && this.#choice.master !== ownId) this.#expectMoves();
     this.#decide();
     if (this.#choice !== known || this.#isMasterDown !== this.#wasMasterDown) this.#sendBeacon();
   }

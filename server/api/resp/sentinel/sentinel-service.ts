@@ -67,10 +67,11 @@ export class SentinelService implements SubscriptionSources {
     this.table = new CommandTable(() => gateway.reader.featureLevel, commands);
   }
 
-  /** Whether this process has just woken from a hang, in which others may have named a master. */
+  /** Whether other Sentinels may have sent the clients of this node to another one. */
   mayHaveLostClients(): boolean {
     const { choice } = this;
-    return this.#waking.hasJustWoken() && choice.isUsed && choice.others.length > 0;
+    if (!choice.isUsed) return false;
+    return (choice.mayBeLeft || this.#waking.hasJustWoken()) && choice.others.length > 0;
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 /**
  * Notices that this process has hung for so long that the other Sentinels may have moved its
  * clients. Those have closed their connections and repeated their commands at another node. The
- * first copies still wait in the sockets here, and must not be executed (resp-server.ts).
+ * first copies still wait in the sockets here, and must not be executed (departure.ts).
  */
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import type { NodeGateway } from "../../gateway.ts";

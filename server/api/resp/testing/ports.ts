@@ -70,6 +70,7 @@ export class PortNode {
       clock,
       electionTimeoutMs: 1_000,
       clients: () => this.service.clients,
+      onLeft: () => this.service.paceAll(),
     });
   }
 
