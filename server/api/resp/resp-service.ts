@@ -158,6 +158,7 @@ export class RespService {
       get hasLeader() {
         return gateway.leader() !== undefined;
       },
+      isStuck: () => this.#accounts.outage.isStuck,
       get runId() {
         return runIdOf(gateway.status());
       },
@@ -183,7 +184,8 @@ export class RespService {
 
   /** A client without Sentinels would only come back, and lose the state of its connection. */
   #shouldMove(client: ClientInfo): boolean {
-    if (!this.#accounts.outage.isLong) return false;
+    const { outage } = this.#accounts;
+    if (!outage.isLong && !outage.isStuck) return false;
     return this.sentinel !== undefined || this.#askers.has(hostOf(client));
   }
 

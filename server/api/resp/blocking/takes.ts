@@ -14,7 +14,7 @@ import { LINEARIZABLE, OVERLOADS, type ReadRefusal } from "../../../replica/outc
 import type { Elements, Take } from "../action.ts";
 import { unchanged } from "../commands/derived.ts";
 import type { PatientStore } from "../execution/patience.ts";
-import { failureText, refusalText, UNKNOWN, WRONG_TYPE } from "../execution/refusals.ts";
+import { failureText, readRefusalText, UNKNOWN, WRONG_TYPE } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
 import { type OnWait, type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
 import { submitTake } from "./remembered-take.ts";
@@ -151,7 +151,7 @@ export class TakeCall {
     const isPassing = PASSING.has(reason) && this.#refusals <= AGAIN_TIMES_MAX;
     if (this.#pending.isOver) after();
     else if (waitMs === undefined || !mayRepeat || !isPassing) {
-      this.#pending.fail(refusalText(reason));
+      this.#pending.fail(readRefusalText(reason, this.#parts.store));
       after();
     } else if (this.#pending.isLate) {
       this.#pending.answer(answerNone);

@@ -17,7 +17,7 @@ import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
 import { isWaited, type Wait } from "../channels/waits.ts";
-import { refusalText } from "../execution/refusals.ts";
+import { readRefusalText } from "../execution/refusals.ts";
 
 export interface Waiter {
   readonly of: CollectionKind;
@@ -260,7 +260,8 @@ export class Waiting {
       if (isLost) this.#onLost?.();
       if (!isLost) for (const key of [...this.#places.keys()]) this.#serve(key);
       else if (wasLost) {
-        for (const { waiter } of [...this.#all]) waiter.lost?.(refusalText(outcome.reason));
+        const text = readRefusalText(outcome.reason, this.#gateway);
+        for (const { waiter } of [...this.#all]) waiter.lost?.(text);
       }
       if (this.#all.size === 0) return;
       this.#check ??= this.#clock.after(CHECK_MS, () => this.#checkCluster(isLost));

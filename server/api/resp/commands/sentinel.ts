@@ -22,6 +22,7 @@ import { runIdOf } from "./info.ts";
 export const MASTER_NAME = "mymaster";
 export const NO_LEADER_TEXT = "CLUSTERDOWN this node has no leader: use another one";
 export const NO_LEADER = fail(NO_LEADER_TEXT);
+const STUCK = fail("CLUSTERDOWN this node does not keep up with the others: use another one");
 /** The fields that a master and a Sentinel share. */
 const LINK = {
   "link-pending-commands": 0,
@@ -40,7 +41,8 @@ interface Shown extends HostPort {
 
 /** What a port tells one client. */
 export interface SentinelView {
-  readonly hasLeader: boolean;
+  /** The reply of a port that can name no master. */
+  readonly refusal: Action | undefined;
   readonly epoch: number;
   readonly downAfterMs: number;
   readonly master: Shown;
@@ -70,11 +72,13 @@ function viewOfRedisPort({ client, node }: Session): SentinelView {
   const leader = others.find(({ isLeader, isConnected }) => isPolling && isLeader && isConnected);
   const reached = reachedAddress(client);
   const master = leader ?? { ...(node.advertised?.(reached) ?? reached), runId };
+  const ownRefusal = leader === undefined && node.isStuck?.() === true ? STUCK : undefined;
+  const refusal = hasLeader ? ownRefusal : NO_LEADER;
   return {
-    hasLeader,
+    refusal,
     epoch: 0,
     downAfterMs: 30_000,
-    master: { ...master, isDown: !hasLeader },
+    master: { ...master, isDown: refusal !== undefined },
     sentinels: others.map((other) => ({ ...other, isDown: !other.isConnected })),
   };
 }
@@ -144,10 +148,10 @@ export function answerAsSentinel(
   if (name === undefined) {
     return fail(`ERR wrong number of arguments for 'sentinel|${what.toLowerCase()}' command`);
   }
-  const { hasLeader, master } = view;
+  const { refusal, master } = view;
   switch (asked) {
     case "GET-MASTER-ADDR-BY-NAME":
-      return hasLeader ? now((reply) => reply.bulks([master.host, `${master.port}`])) : NO_LEADER;
+      return refusal ?? now((reply) => reply.bulks([master.host, `${master.port}`]));
     case "MASTER":
       return now((reply) => describe(name, view, reply));
     case "REPLICAS":
@@ -156,7 +160,7 @@ export function answerAsSentinel(
     case "SENTINELS":
       return now((reply) => listSentinels(view, reply));
     case "CKQUORUM":
-      return hasLeader ? now((reply) => reply.ok()) : NO_LEADER;
+      return refusal ?? now((reply) => reply.ok());
     default:
       return fail(`ERR unknown subcommand '${what.slice(0, 128)}'. Try SENTINEL HELP.`);
   }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
+import type { ReplicaStatus } from "../../gateway.ts";
 import { type PortClient, PortNode } from "../testing/ports.ts";
 import { encode } from "../testing/talker.ts";
 
@@ -109,6 +111,71 @@ test("CLUSTERDOWN closes nothing while the node has a leader", async () => {
   node.gateway.writeOutcome = { kind: "not-applied", reason: "disputed", leader: undefined };
   assert.match(await client.say(INCR), /^-CLUSTERDOWN/u);
   assert.equal(client.isEnded, false);
+});
+
+const ASK = ["SENTINEL", "get-master-addr-by-name", "mymaster"];
+const HUNG = { isLagging: true, lagMs: 10_000 };
+
+/** The node has a leader, but has applied nothing for ten seconds, and its reads time out. */
+function failReads({ gateway }: PortNode, status: Partial<ReplicaStatus>): void {
+  gateway.ready = false;
+  gateway.statusOverrides = status;
+  gateway.readOutcome = { kind: "refused", reason: "timeout", leader: undefined };
+  gateway.clock.advance(10_000);
+}
+
+test("A node that is stuck sends its clients away, and does not name itself to them", async () => {
+  for (const status of [HUNG, { isLagUnknown: true }, { state: "fenced" }] as const) {
+    for (const hasSentinel of [true, false]) {
+      const node = start(hasSentinel);
+      const asker = node.atRedis();
+      const direct = node.atRedis("10.0.0.2");
+      const watching = node.atRedis();
+      await asker.command(...ASK);
+      await watching.command("WATCH", "k");
+      failReads(node, status);
+      assert.equal(await asker.command("PING"), "+PONG\r\n");
+      assert.equal(asker.isEnded, false);
+      for (const client of [asker, direct, watching]) await client.command("GET", "a");
+      const ends = [asker.isEnded, direct.isEnded, watching.isEnded];
+      assert.deepEqual(ends, [true, hasSentinel, false]);
+      assert.match(await node.atRedis().command(...ASK), /^-CLUSTERDOWN this node does not keep/u);
+    }
+  }
+});
+
+test("A node of a slow cluster keeps its clients, even if a read times out", async () => {
+  const node = start(true);
+  const client = node.atRedis();
+  failReads(node, { isLagging: true, isLagUnknown: true, lagMs: 6_000 });
+  await client.say(INCR);
+  node.gateway.clock.advance(6_000);
+  assert.match(await client.command("GET", "a"), /^-CLUSTERDOWN/u);
+  assert.match(await client.command(...ASK), /^\*2/u);
+  assert.equal(client.isEnded, false);
+});
+
+test("A read that times out names its cause, whatever the command", async () => {
+  const commands = ["GET a", "KEYS *", "SUNION a b", "BLPOP a 0", "XREAD BLOCK 0 STREAMS a $"];
+  for (const [status, cause] of [
+    [HUNG, /^-CLUSTERDOWN this node lags/u],
+    [{}, /^-CLUSTERDOWN this node has a leader, but/u],
+    [{ leaderId: 0 }, /^-CLUSTERDOWN no leader/u],
+  ] as const) {
+    const node = start(false);
+    node.gateway.raiseLevel(FEATURE_LEVEL_MAX);
+    const blocked = node.atRedis();
+    await blocked.command("BLPOP", "b", "0");
+    failReads(node, status);
+    for (const command of commands) {
+      const client = node.atRedis();
+      const early = await client.say(`${command}\r\n`);
+      node.gateway.clock.runSoon();
+      assert.match(early + (await client.say()), cause, command);
+    }
+    node.gateway.clock.advance(5_000);
+    assert.match(await blocked.say(), cause);
+  }
 });
 
 test("a node that stops answers all that it has received, and reads no more", async () => {

@@ -13,7 +13,7 @@ export class Dismissal {
   readonly #shouldMove: (() => boolean) | undefined;
   #wasRefused = false;
 
-  /** `shouldMove` says whether the node has long had no leader, and the client can find another. */
+  /** `shouldMove` says whether the node is cut off or stuck, and the client can find another. */
   constructor(shouldMove: (() => boolean) | undefined) {
     this.#shouldMove = shouldMove;
   }

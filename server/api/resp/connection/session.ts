@@ -66,6 +66,8 @@ export interface NodeView extends NodeLimits {
   /** The limit for a value that a client sends. */
   readonly valueBytesMax: number;
   readonly hasLeader: boolean;
+  /** See `Outage`. */
+  readonly isStuck?: () => boolean;
   /** 40 characters, which stay the same while the node is a member. */
   readonly runId: string;
   /** `activity` and `stateBytesMax` are undefined in a script. */

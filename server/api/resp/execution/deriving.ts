@@ -34,7 +34,7 @@ import { answerWrite } from "./blocks.ts";
 import { evaluate } from "./found.ts";
 import { type LargeReads, NO_ROOM } from "./large-reads.ts";
 import type { Store } from "./patience.ts";
-import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
+import { failureText, readRefusalText, refusalText, UNKNOWN } from "./refusals.ts";
 import { stepsOf } from "./steps.ts";
 
 /** How often a write is derived again because something that it depends on has changed. */
@@ -158,7 +158,7 @@ function read(
       () => done(errorOf(NO_ROOM)),
     );
   store.read(LINEARIZABLE, (outcome) => {
-    if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
+    if (outcome.kind === "refused") return done(errorOf(readRefusalText(outcome.reason, store)));
     const reader = store.reader.withCollections.pausable(limits);
     let next: Derivation = () => {};
     function* steps(): Steps {

@@ -17,24 +17,30 @@ import type { Gateway, NodeGateway } from "../../gateway.ts";
 const PATIENCE_MS = 2_000;
 /** A node that has just lost the leadership refuses at once. */
 const AGAIN_MS = 20;
+/** If all disks need 3 s for a flush, a follower is up to two flushes behind. */
+const STUCK_MS = 7_000;
 /** The connection is over, so no client reads this reason. No command is repeated after it. */
 const CLIENT_LEFT = { kind: "not-applied", reason: "stopping", leader: undefined } as const;
 
-/** The time without a leader, as far as clients have noticed it. All connections share it. */
+/** The time in which a node cannot serve its clients. All connections share it. */
 export class Outage {
   readonly clock: Pick<Clock, "after" | "now">;
-  readonly #gateway: Pick<NodeGateway, "leader">;
+  readonly #gateway: Pick<NodeGateway, "isReady" | "leader" | "status">;
+  /** When a client first noticed that there is no leader. */
   #sinceMs: MonotonicMs | undefined;
+  #advancedMs: MonotonicMs;
 
   constructor(
-    gateway: Pick<NodeGateway, "leader" | "onAdvance">,
+    gateway: Pick<NodeGateway, "isReady" | "leader" | "onAdvance" | "status">,
     clock: Pick<Clock, "after" | "now">,
   ) {
     this.#gateway = gateway;
     this.clock = clock;
+    this.#advancedMs = clock.now();
     // Each new leader begins with an entry of its own.
     gateway.onAdvance(() => {
       this.#sinceMs = undefined;
+      this.#advancedMs = clock.now();
     });
   }
 
@@ -42,6 +48,18 @@ export class Outage {
   get isLong(): boolean {
     if (this.#sinceMs === undefined || this.#gateway.leader() !== undefined) return false;
     return this.clock.now() >= this.#sinceMs + PATIENCE_MS;
+  }
+
+  /** Whether the cluster goes on without this node, which therefore cannot read. */
+  get isStuck(): boolean {
+    // Each reply asks this, and a status is costly.
+    if (this.#gateway.isReady()) return false;
+    const { state, leaderId, isLagging, isLagUnknown, lagMs = 0 } = this.#gateway.status();
+    if (state === "fenced") return true;
+    if (leaderId === 0) return false;
+    if (isLagging === true && lagMs >= STUCK_MS) return true;
+    // A node that hears its leader, but gets no answers from it, cannot measure its lag.
+    return isLagUnknown === true && this.clock.now() - this.#advancedMs >= STUCK_MS;
   }
 
   /** Something was refused. Returns until when it may be repeated. */

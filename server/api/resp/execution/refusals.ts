@@ -12,6 +12,7 @@ import {
   type ReadRefusal,
   type Refusal,
 } from "../../../replica/outcome.ts";
+import type { Gateway } from "../../gateway.ts";
 
 const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
 
@@ -40,6 +41,16 @@ export function refusalText(reason: ReadRefusal): string {
     return `TRYAGAIN overloaded: ${OVERLOAD_ADVICE[reason]}; nothing was done`;
   const isUnconfirmed = reason === "timeout" || reason === "beyond" || reason === "behind";
   return isUnconfirmed ? DOWN : REFUSALS[reason];
+}
+
+/** A read also times out at a node that has a leader. */
+export function readRefusalText(reason: ReadRefusal, node: Pick<Gateway, "status">): string {
+  if (reason !== "timeout") return refusalText(reason);
+  const { leaderId, isLagging } = node.status();
+  if (leaderId === 0) return DOWN;
+  const cause =
+    isLagging === true ? "lags behind the others" : "has a leader, but could not read in time";
+  return `CLUSTERDOWN this node ${cause}: check its disk, CPU and network; nothing was done`;
 }
 
 /** No client library repeats a command after this reply. */

@@ -34,7 +34,7 @@ import { type DerivingParts, derive } from "./deriving.ts";
 import { answerRefused, answerShort, evaluate, find, findOne, isUnchanged } from "./found.ts";
 import { NO_ROOM, SMALL_REPLY_BYTES } from "./large-reads.ts";
 import type { PatientStore } from "./patience.ts";
-import { refusalText, WRONG_TYPE } from "./refusals.ts";
+import { readRefusalText, WRONG_TYPE } from "./refusals.ts";
 import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
 import { writeRun } from "./write-run.ts";
 
@@ -161,7 +161,7 @@ export class Runs {
         return;
       }
       const refusal = newReply();
-      refusal.error(refusalText(outcome.reason));
+      refusal.error(readRefusalText(outcome.reason, this.#store));
       done([refusal.take()].values());
     });
   }
@@ -210,9 +210,10 @@ export class Runs {
     const isOptional = run.every(({ kind }) => kind === "now");
     (isOptional ? this.#store.hasty : this.#store).read(LINEARIZABLE, (outcome) => {
       if (outcome.kind === "refused") {
+        const text = readRefusalText(outcome.reason, this.#store);
         for (const action of run) {
           if (action.kind === "now") action.answer(reply);
-          else reply.error(refusalText(outcome.reason));
+          else reply.error(text);
         }
         done(run.length);
         return;

@@ -5,12 +5,7 @@ import { type Action, fail, now } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { CONNECTION_COMMANDS } from "../commands/connection.ts";
 import { sentinelInfoText } from "../commands/info.ts";
-import {
-  answerAsSentinel,
-  MASTER_NAME,
-  NO_LEADER,
-  type SentinelView,
-} from "../commands/sentinel.ts";
+import { answerAsSentinel, MASTER_NAME, type SentinelView } from "../commands/sentinel.ts";
 import { serverCommands } from "../commands/server.ts";
 import { SUBSCRIPTION_COMMANDS } from "../commands/subscriptions.ts";
 import type { ClientInfo, Session } from "../connection/session.ts";
@@ -75,7 +70,7 @@ function only(commands: Commands, names: readonly string[]): Commands {
  */
 function sentinel(words: readonly ByteString[], session: Session, view: SentinelView): Action {
   const [what = "", name = MASTER_NAME] = words;
-  if (!view.hasLeader) return NO_LEADER;
+  if (view.refusal !== undefined) return view.refusal;
   if (name !== MASTER_NAME) {
     if (ABOUT_A_MASTER.test(what)) return NO_SUCH_MASTER;
     if (/^get-master-addr-by-name$/iu.test(what)) return now((reply) => reply.noList());

@@ -10,7 +10,7 @@ import { Push } from "../channels/push.ts";
 import type { SubscriptionSources } from "../channels/subscriptions.ts";
 import { CommandTable } from "../command-table.ts";
 import { runIdOf } from "../commands/info.ts";
-import { MASTER_NAME, reachedAddress, type SentinelView } from "../commands/sentinel.ts";
+import { MASTER_NAME, NO_LEADER, reachedAddress, type SentinelView } from "../commands/sentinel.ts";
 import type { ClientInfo } from "../connection/session.ts";
 import { matches } from "../keys/glob.ts";
 import { sentinelPortCommands } from "./commands.ts";
@@ -92,7 +92,7 @@ export class SentinelService implements SubscriptionSources {
     });
     const named = choice[namedTo(client)];
     return {
-      hasLeader: !choice.isCutOff,
+      refusal: choice.isCutOff ? NO_LEADER : undefined,
       epoch: choice.epoch,
       downAfterMs: DOWN_AFTER_MS,
       master: shown(named, named.redis),

@@ -10,7 +10,7 @@ import { type OnWait, PendingReply, type WriteReply } from "../blocking/pending-
 import type { TakeParts } from "../blocking/takes.ts";
 import type { Waiter } from "../blocking/waiting.ts";
 import { evaluate } from "../execution/found.ts";
-import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
+import { failureText, readRefusalText, refusalText, UNKNOWN } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
 
 const STREAM_GONE = "UNBLOCKED the stream key no longer exists";
@@ -81,7 +81,8 @@ export class FollowCall {
 
   #read(work: () => void, after: () => void): void {
     this.#parts.store.read(LINEARIZABLE, (outcome) => {
-      if (outcome.kind === "refused") this.#pending.fail(refusalText(outcome.reason));
+      if (outcome.kind === "refused")
+        this.#pending.fail(readRefusalText(outcome.reason, this.#parts.store));
       else if (!this.#pending.isOver) work();
       after();
     });
