@@ -188,7 +188,7 @@ export class Connection {
     this.#advance();
   }
 
-  /** A run in progress is answered first, so that the library need not repeat that run. */
+  /** Not called while a write is under way: its reply spares the library a repetition. */
   #endIfLeft(): boolean {
     if (this.#parts.departure?.hasLeft !== true) return false;
     this.#end();
