@@ -13,6 +13,7 @@ import { backupsIn } from "../access/backup-notes.ts";
 import { hasInheritedErrors } from "../access/settings.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Activity } from "./activity.ts";
+import { type Advice, adviceOnCpu } from "./advice.ts";
 import { AuditLog } from "./audit-log.ts";
 import { cacheReport } from "./cache.ts";
 import { Causes } from "./causes.ts";
@@ -57,6 +58,9 @@ export interface Served extends Pick<Sources, "connections" | "memory"> {
   readonly etcdUrl: () => string | undefined;
 }
 
+/** Returns the present advice of one part of a node. */
+type Adviser = (nodeId: number) => readonly Advice[];
+
 export class Insight {
   /** All its messages are also recorded as events. */
   readonly log: Logger;
@@ -71,6 +75,7 @@ export class Insight {
   readonly #longMs: number;
   readonly #surroundings: Surroundings;
   readonly #runway = new Runway();
+  readonly #advisers: Adviser[] = [(nodeId) => adviceOnCpu(nodeId, this.#pulse.pausedMs)];
   #lookedMs = Number.NEGATIVE_INFINITY;
   #lastWork = { endedMs: Number.NEGATIVE_INFINITY, durationMs: 0 };
   #served: Served | undefined;
@@ -156,14 +161,21 @@ export class Insight {
     this.#pulse.worked(durationMs);
   };
 
-  /** The end of a flush is only seen after long work, which says nothing about the disk. */
+  /** Long work and pauses hide the end of a flush, which says nothing about the disk. */
   readonly flushed = (seenAfterMs: number): void => {
     const work = this.#lastWork;
     const isBehindWork = this.#options.clock.now() - seenAfterMs < work.endedMs;
-    const durationMs = Math.max(0, seenAfterMs - (isBehindWork ? work.durationMs : 0));
-    this.#flushes.observe(durationMs / 1000);
-    if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
+    this.#pulse.pausedWithin(seenAfterMs, (pausedMs) => {
+      const durationMs = Math.max(0, seenAfterMs - pausedMs - (isBehindWork ? work.durationMs : 0));
+      this.#flushes.observe(durationMs / 1000);
+      if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
+    });
   };
+
+  /** The adviser is called for each report, so it must be cheap. */
+  addAdviser(adviser: Adviser): void {
+    this.#advisers.push(adviser);
+  }
 
   setWatches(watches: () => number): void {
     this.#watches = watches;
@@ -273,6 +285,9 @@ export class Insight {
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
       memoryOverestimate,
+      advice: this.#advisers
+        .flatMap((adviser) => adviser(nodeId))
+        .map((advice) => ({ level: "warning", nodeId, ...advice })),
     };
   }
 

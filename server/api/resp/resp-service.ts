@@ -22,6 +22,7 @@ import { sentinelsOf } from "./commands/sentinel.ts";
 import { Accounts } from "./connection/accounts.ts";
 import { clientIdOf } from "./connection/client-ids.ts";
 import { Connection } from "./connection/connection.ts";
+import { Departure } from "./connection/departure.ts";
 import { CommandMeters, Observer } from "./connection/observer.ts";
 import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
@@ -157,6 +158,7 @@ export class RespService {
       get hasLeader() {
         return gateway.leader() !== undefined;
       },
+      isStuck: () => this.#accounts.outage.isStuck,
       get runId() {
         return runIdOf(gateway.status());
       },
@@ -182,7 +184,8 @@ export class RespService {
 
   /** A client without Sentinels would only come back, and lose the state of its connection. */
   #shouldMove(client: ClientInfo): boolean {
-    if (!this.#accounts.outage.isLong) return false;
+    const { outage } = this.#accounts;
+    if (!outage.isLong && !outage.isStuck) return false;
     return this.sentinel !== undefined || this.#askers.has(hostOf(client));
   }
 
@@ -241,11 +244,25 @@ export class RespService {
       channels: sentinel?.channels ?? this.#options.channels,
       notifications: sentinel?.notifications ?? this.#notifications,
       shouldMove: transport.isSocket === true ? () => this.#shouldMove(client) : undefined,
+      departure: this.#departureOf(transport),
       opening: this.#opening,
       allUnread: this.#allUnread,
     });
     this.#connections.set(connection, transport);
     return connection;
+  }
+
+  /** A client that comes long after the Sentinels have left this node does not follow them. */
+  #departureOf({ isSocket, client }: Transport): Departure | undefined {
+    if (isSocket !== true || client.isAtSentinel === true) return undefined;
+    const { sentinel } = this;
+    if (sentinel === undefined || sentinel.choice.isLongLeft) return undefined;
+    return new Departure({ clock: this.#options.clock, sentinel });
+  }
+
+  /** Lets each connection decide again whether its socket is read. */
+  paceAll(): void {
+    for (const connection of this.#connections.keys()) connection.pace();
   }
 
   closed(connection: Connection): void {

@@ -19,6 +19,7 @@ import { Reply } from "../wire/reply.ts";
 import { Account } from "./accounts.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
+import type { Departure } from "./departure.ts";
 import { Dismissal } from "./dismissal.ts";
 import { Input } from "./input.ts";
 import type { Observer, Sent } from "./observer.ts";
@@ -35,6 +36,7 @@ import {
   unpackedMemoryOf,
 } from "./request-size.ts";
 import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
+import { later, type Stage } from "./stage.ts";
 
 interface Waiting extends Sent {
   readonly bytes: number;
@@ -49,6 +51,8 @@ export interface ConnectionParts extends SessionParts {
   readonly observer?: Observer | undefined;
   /** See `Dismissal`. */
   readonly shouldMove?: (() => boolean) | undefined;
+  /** Undefined for a client that no Sentinel port can move. */
+  readonly departure?: Departure | undefined;
   /** All connections of a port share this field and the following ones. */
   readonly opening: Pick<FirstLevelWait, "wait">;
   readonly allUnread: AllUnread;
@@ -85,11 +89,7 @@ export class Connection {
   /** Ends a command that waits for elements. */
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
   readonly #dismissal: Dismissal;
-  #isOver = false;
-  #isStopping = false;
-  /** The client has closed its sending side, so it may have gone. */
-  #isHalfClosed = false;
-  #isInputOver = false;
+  #stage: Stage = "open";
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
@@ -108,8 +108,8 @@ export class Connection {
     this.#output = output;
     const send = (text: ByteString): void => this.#send(text);
     this.#unread = new Unread({ all: parts.allUnread, memory, output, send });
-    const stop = (): void => this.stop();
-    this.#account = new Account(parts.accounts, this.#memory, address, stop, client.principal);
+    const ends = { stop: () => this.stop(), endIfLeft: () => this.#endIfLeft() };
+    this.#account = new Account(parts.accounts, this.#memory, address, ends, client.principal);
     this.#session = connectionSession(parts, {
       account: this.#account,
       reply: this.#reply,
@@ -136,7 +136,8 @@ export class Connection {
   }
 
   receive(chunk: Buffer): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
+    if (!this.#isBusy && this.#input.parser.isEmpty) this.#parts.departure?.askedAgain();
     this.#input.push(chunk);
     this.#advance();
   }
@@ -162,7 +163,7 @@ export class Connection {
 
   /** Ends the connection after the commands that are in progress. */
   stop(): void {
-    this.#isStopping = true;
+    this.#stage = later(this.#stage, "stopping");
     if (!this.#isBusy || this.#leaveQueue?.(true) === true) this.#end();
   }
 
@@ -171,7 +172,9 @@ export class Connection {
    * command ends the connection, and does not take elements that would be lost.
    */
   halfClosed(): void {
-    this.#isHalfClosed = true;
+    this.#stage = later(this.#stage, "half-closed");
+    this.#parts.departure?.closed();
+    if (!this.#isBusy) this.#endIfLeft();
     const action = this.#waiting[0]?.action;
     if (this.#leaveQueue === undefined || !isBlocking(action)) return;
     // Only a pop can be given back, so any other attempt in progress is answered.
@@ -181,15 +184,23 @@ export class Connection {
 
   /** The connection ends once all received commands are answered. */
   endInput(): void {
-    this.#isInputOver = true;
+    this.#stage = later(this.#stage, "input-over");
     this.#advance();
   }
 
+  /** Not called while a write is under way: its reply spares the library a repetition. */
+  #endIfLeft(): boolean {
+    if (this.#parts.departure?.hasLeft !== true) return false;
+    this.#end();
+    return true;
+  }
+
   closed(): void {
+    this.#parts.departure?.closed();
     this.#leaveQueue?.(false);
     this.#account.close();
     this.#memory.close();
-    this.#isOver = true;
+    this.#stage = "over";
     this.#pieces?.return?.();
     this.#pieces = undefined;
     this.#session.transaction.close();
@@ -201,7 +212,7 @@ export class Connection {
 
   /** Sends a message between replies. A client that does not read messages is disconnected. */
   #tell(text: ByteString): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
     if (!this.#unread.add(text)) {
       this.#unread.clear();
       this.#output.clear();
@@ -220,7 +231,8 @@ export class Connection {
   }
 
   #mayStart(): boolean {
-    if (this.#isBusy || this.#isOver) return false;
+    if (this.#isBusy || this.#stage === "over") return false;
+    if (this.#parts.departure?.isReading === true) return false;
     if (!this.#output.isFull) return true;
     return (this.#input.isMuch || !this.#memory.mayWait) && this.#output.askForRoom();
   }
@@ -237,7 +249,7 @@ export class Connection {
       else break;
     }
     this.#isAdvancing = false;
-    this.#pace();
+    this.pace();
   }
 
   #yield(): void {
@@ -251,12 +263,14 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
+    // Announced work must begin in this turn.
+    if (!this.#isAnnounced && this.#parts.departure?.waits(this.#continue) === true) return false;
     const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
     const run = nextRun(this.#commandAt, commandsMax);
     const [first] = run;
-    const isLeaving = this.#isHalfClosed || this.#dismissal.isDraining;
+    const isLeaving = this.#stage !== "open" || this.#dismissal.isDraining;
     if (first === undefined ? this.#isFinished() : isLeaving && isBlocking(first)) this.#end();
-    if (first === undefined || this.#isOver) return false;
+    if (first === undefined || this.#stage === "over") return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
     if (!isShort(first)) this.#session.tracking?.beginRun(run);
@@ -268,19 +282,19 @@ export class Connection {
 
   #isFinished(): boolean {
     if (this.#early !== undefined) return false;
-    return (
-      this.#isInputOver || (this.#dismissal.isDue(this.#session) && this.#input.parser.isEmpty)
-    );
+    if (this.#stage === "input-over") return true;
+    return this.#dismissal.isDue(this.#session) && this.#input.parser.isEmpty;
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
-  #pace(): void {
+  pace(): void {
     if (this.#input.isLittle && !this.#dismissal.isDraining) return;
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
     this.#input.count(this.#session.transaction.heldBytes, isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
     const hasEnough = this.#input.isMuch || this.#dismissal.isDraining;
-    this.#input.pace(isWaiting && hasEnough && !this.#isOver);
+    const mayLeave = this.#parts.departure?.isExpected === true;
+    this.#input.pace(isWaiting && hasEnough && this.#stage !== "over", mayLeave);
   }
 
   #start(run: readonly Short[]): void {
@@ -309,7 +323,7 @@ export class Connection {
     for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#memory.hold(-heldBytes);
     this.#isBusy = false;
     if (this.#replies.mode === "skip" && answered > 0) this.#replies.skipped();
-    if (this.#isStopping) this.#end();
+    if (this.#stage === "stopping" || this.#parts.departure?.hasLeft === true) this.#end();
     this.#advance();
   }
 
@@ -338,7 +352,7 @@ export class Connection {
   #startLong({ start }: Extract<Action, { kind: "long" }>): void {
     const { work } = this.#parts.accounts.parts;
     this.#account.runs.long(this.#reply, start, work, (pieces) => {
-      if (this.#isOver) pieces.return?.();
+      if (this.#stage === "over") pieces.return?.();
       else this.#sendPieces(pieces);
     });
   }
@@ -349,7 +363,7 @@ export class Connection {
     this.#needsRoom = false;
     this.#parts.accounts.parts.work(() => {
       this.#needsRoom = !this.#output.askForRoom();
-      if (this.#isOver || this.#needsRoom) return true;
+      if (this.#stage === "over" || this.#needsRoom) return true;
       const { done, value } = pieces.next();
       if (done !== true) {
         this.#sendReply(value);
@@ -449,7 +463,7 @@ export class Connection {
     this.#unread.sendAllDue();
     const pieces = this.#reply.takePieces();
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
-    if (pieces.length > 0 && this.#replies.mode === "on" && !this.#isOver) {
+    if (pieces.length > 0 && this.#replies.mode === "on" && this.#stage !== "over") {
       for (const { length } of pieces) this.#account.spend(length);
       this.#output.writePieces(pieces);
     }
@@ -465,14 +479,15 @@ export class Connection {
 
   #send(text: ByteString): void {
     this.#account.spend(text.length);
-    if (!this.#isOver) this.#output.write(text);
+    if (text !== "") this.#parts.departure?.replied();
+    if (this.#stage !== "over") this.#output.write(text);
   }
 
   /** Earlier replies are still sent. */
   #end(): void {
-    if (this.#isOver) return;
+    if (this.#stage === "over") return;
     this.#sendReplies();
-    this.#isOver = true;
+    this.#stage = "over";
     // An element that a blocked command took now could not be sent.
     this.#leaveQueue?.(false);
     this.#output.end();

@@ -10,7 +10,7 @@ import { Push } from "../channels/push.ts";
 import type { SubscriptionSources } from "../channels/subscriptions.ts";
 import { CommandTable } from "../command-table.ts";
 import { runIdOf } from "../commands/info.ts";
-import { MASTER_NAME, reachedAddress, type SentinelView } from "../commands/sentinel.ts";
+import { MASTER_NAME, NO_LEADER, reachedAddress, type SentinelView } from "../commands/sentinel.ts";
 import type { ClientInfo } from "../connection/session.ts";
 import { matches } from "../keys/glob.ts";
 import { sentinelPortCommands } from "./commands.ts";
@@ -67,10 +67,11 @@ export class SentinelService implements SubscriptionSources {
     this.table = new CommandTable(() => gateway.reader.featureLevel, commands);
   }
 
-  /** Whether this process has just woken from a hang, in which others may have named a master. */
+  /** Whether other Sentinels may have sent the clients of this node to another one. */
   mayHaveLostClients(): boolean {
     const { choice } = this;
-    return this.#waking.hasJustWoken() && choice.isUsed && choice.others.length > 0;
+    if (!choice.isUsed) return false;
+    return (choice.mayBeLeft || this.#waking.hasJustWoken()) && choice.others.length > 0;
   }
 
   close(): void {
@@ -91,7 +92,7 @@ export class SentinelService implements SubscriptionSources {
     });
     const named = choice[namedTo(client)];
     return {
-      hasLeader: !choice.isCutOff,
+      refusal: choice.isCutOff ? NO_LEADER : undefined,
       epoch: choice.epoch,
       downAfterMs: DOWN_AFTER_MS,
       master: shown(named, named.redis),
