@@ -17,14 +17,23 @@ from_debian() {
   "${as_root[@]}" apt-get install -qy --no-install-recommends "${missing[@]}"
 }
 
-# from_conda PROGRAM PACKAGE: puts the program into the PATH.
+declare -A CONDA_VERSIONS=(
+  [kubernetes-client]=1.34.3
+  [kubernetes-helm]=4.2.0
+  [kubernetes-server]=1.34.3
+  [minio-server]=2025.01.20.14.49.07
+  [redis-server]=7.2.11
+)
+
+# from_conda PROGRAM PACKAGE: puts the program into the PATH, before the machine's own version.
 from_conda() {
-  if has "$1"; then return; fi
-  if [ ! -x "$TOOLS/$2/bin/$1" ]; then
-    has micromamba || skip "there is no $1, and no micromamba to install it"
-    micromamba create --quiet --yes --prefix "$TOOLS/$2" --channel conda-forge "$2"
+  local version=${CONDA_VERSIONS[$2]}
+  local home="$TOOLS/$2-$version"
+  if [ ! -x "$home/bin/$1" ]; then
+    has micromamba || skip "there is no micromamba to install $2 $version"
+    micromamba create --quiet --yes --prefix "$home" --channel conda-forge "$2==$version"
   fi
-  export PATH="$TOOLS/$2/bin:$PATH"
+  export PATH="$home/bin:$PATH"
 }
 
 # from_pypi PACKAGE VERSION: puts the package's programs into the PATH.
@@ -57,15 +66,7 @@ need_etcd() {
 }
 
 # Replies are compared with those of the version that nodes report, whichever the machine has.
-need_redis() {
-  local version=7.2.11
-  local home="$TOOLS/redis-server-$version"
-  if [ ! -x "$home/bin/redis-server" ]; then
-    has micromamba || skip "there is no micromamba to install Redis $version"
-    micromamba create --quiet --yes --prefix "$home" --channel conda-forge "redis-server=$version"
-  fi
-  export PATH="$home/bin:$PATH"
-}
+need_redis() { from_conda redis-server redis-server; }
 
 # What the tests and long runs call beside Node.js.
 need_programs() {
