@@ -12,7 +12,6 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -23,6 +22,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { buildCommand, LUA } from "./build-command.mjs";
 import { playgroundOptions } from "./build-playground.mjs";
+import { writeComponents } from "./components.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /**
@@ -113,13 +113,11 @@ await build({
   logLevel: "warning",
 });
 
-const { metafile } = await buildCommand(join(next, "bin"));
-writeFileSync(
-  join(next, "bin/LICENSES.txt"),
-  licenses([LUA, ...Object.keys({ ...metafile.inputs, ...library.metafile.inputs })]),
-);
-
-await buildPages();
+const command = await buildCommand(join(next, "bin"));
+const pages = await buildPages();
+// The load test is not published.
+const inputs = [library, command, pages].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+writeComponents(join(next, "bin"), [LUA, ...inputs]);
 replaceFolders();
 
 /** What a node shows besides its data (server/api/http/pages.ts). */
@@ -138,7 +136,7 @@ async function buildPages() {
   const { apiDocument } = await import(pathToFileURL(generator).href);
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   mkdirSync(join(next, "bin/pages"));
-  await build({
+  const built = await build({
     ...playgroundOptions(root),
     entryPoints: [
       { in: "ui/api/page.ts", out: "page" },
@@ -149,6 +147,7 @@ async function buildPages() {
       { in: "ui/playground/page.css", out: "playground" },
     ],
     outdir: join(next, "bin/pages"),
+    metafile: true,
   });
   copyFileSync(join(root, "ui/api/index.html"), join(next, "bin/pages/index.html"));
   for (const page of ["dashboard", "playground"]) {
@@ -156,6 +155,7 @@ async function buildPages() {
   }
   const json = `${JSON.stringify(apiDocument(version))}\n`;
   writeFileSync(join(next, "bin/pages/openapi.json"), json);
+  return built;
 }
 
 function remove(folder) {
@@ -198,31 +198,4 @@ function keepLibrary() {
     mkdirSync(join(next, dirname(path)), { recursive: true });
     writeFileSync(join(next, path), text);
   }
-}
-
-/** Of the packages in the command: they may be passed on with their notices only. */
-function licenses(files) {
-  const folders = files.flatMap(
-    (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
-  );
-  // The package with lua.wasm has only the notice of its own authors.
-  const lua = readFileSync(join(root, "scripts/lua-license.txt"), "utf8").trim();
-  const packages = new Map([[lua, ["Lua 5.1, in lua.wasm"]]]);
-  for (const folder of new Set(folders)) {
-    const text = licenseIn(folder);
-    packages.set(text, [...(packages.get(text) ?? []), folder.slice("node_modules/".length)]);
-  }
-  return [...packages]
-    .map(([text, names]) => `${names.join("\n")}\n\n${text}\n`)
-    .join(`\n${"-".repeat(80)}\n\n`);
-}
-
-function licenseIn(folder) {
-  if (!existsSync(join(root, folder))) return "";
-  const name = readdirSync(join(root, folder)).find((each) => /^licen[cs]e/i.test(each));
-  if (name !== undefined) return readFileSync(join(root, folder, name), "utf8").trim();
-  // Amazon leaves it out of some packages, and has the same one for all.
-  if (folder.startsWith("node_modules/@aws-sdk/"))
-    return licenseIn("node_modules/@aws-sdk/client-s3");
-  throw new Error(`${folder} comes without its license`);
 }

@@ -65,3 +65,7 @@ curl --silent --show-error --fail --output /dev/null --retry 60 --retry-delay 1 
 "${BUILDAH[@]}" run "$container" -- raft-kv put greeting hello --endpoint "127.0.0.1:$port" </dev/null
 [ "$(curl --silent --show-error "http://127.0.0.1:$port/v1/kv/greeting?raw")" = hello ]
 echo "ok: the image runs a node with the disk engine, and has raft-kv on its PATH"
+
+"${BUILDAH[@]}" run "$container" -- sh -c \
+  'cd /raft-kv && [ -s LICENSE ] && [ -s dist/bin/LICENSES.txt ] && [ -s dist/bin/raft-kv.cdx.json ]' </dev/null
+echo "ok: the image has the licenses, and lists its components"

@@ -68,8 +68,9 @@ describe("the package", () => {
       [],
     );
     const licenses = readFileSync(join(installed, "dist/bin/LICENSES.txt"), "utf8");
-    assert.match(licenses, /^hono\n/mu);
+    assert.match(licenses, /^hono@\d/mu);
     assert.match(licenses, /^Copyright .* Lua\.org, PUC-Rio/mu);
+    assert.ok(files.includes("dist/bin/raft-kv.cdx.json"));
   });
 
   test("its command and its client work without the packages of a checkout", async () => {
