@@ -463,9 +463,14 @@ describe("the rules of style", () => {
     assert.match(style("server/a.ts", `/** "${"a".repeat(98)}" */`), /:2: wider than 100/u);
     assert.equal(style("server/a.ts", `const sentence = "${"a b ".repeat(30)}";`), "");
     const lines = (count: number) => Array.from({ length: count }, () => "a();");
-    assert.match(style("server/a.ts", ...lines(500)), /501 lines, more than 500/u);
-    assert.equal(style("server/a.test.ts", ...lines(500)), "");
-    assert.match(style("server/a.test.ts", ...lines(800)), /801 lines, more than 800/u);
+    assert.match(style("server/a.ts", ...lines(501)), /501 lines of code, more than 500/u);
+    assert.equal(style("server/a.test.ts", ...lines(501)), "");
+    assert.match(style("server/a.test.ts", ...lines(801)), /801 lines of code, more than 800/u);
+  });
+
+  test("comments and blank lines do not count towards the length of a file", () => {
+    const explained = ["/**", " * Why.", " */", "// Why.", "a(); // Why.", ""].join("\n");
+    assert.equal(style("server/a.ts", ...Array.from({ length: 500 }, () => explained)), "");
   });
 
   test("a file opens by saying what it owns", () => {

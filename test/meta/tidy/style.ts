@@ -4,6 +4,7 @@ import { codeOf, functionsOf, lineAt } from "./scan.ts";
 
 const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
+/** Only lines with code count, so that the limit never costs a comment. */
 const FILE_LINES_MAX = 500;
 const TEST_FILE_LINES_MAX = 800;
 
@@ -95,10 +96,11 @@ function lengths({ path, text }: SourceFile, code: string): readonly Violation[]
   const lines = text.split("\n");
   const linesMax = isTestSupport(path) ? TEST_FILE_LINES_MAX : FILE_LINES_MAX;
   const found: Violation[] = [];
-  if (lines.length - 1 > linesMax) {
-    found.push({ path, line: 0, message: `${lines.length - 1} lines, more than ${linesMax}` });
-  }
   const codeLines = code.split("\n");
+  const count = codeLines.filter((line) => line.trim() !== "").length;
+  if (count > linesMax) {
+    found.push({ path, line: 0, message: `${count} lines of code, more than ${linesMax}` });
+  }
   lines.forEach((line, index) => {
     if ([...line].length <= COLUMNS_MAX || isOneText(line, codeLines[index] ?? "")) return;
     found.push({ path, line: index + 1, message: `wider than ${COLUMNS_MAX} columns` });
