@@ -15,9 +15,10 @@ import { projectWithPackage } from "../support/installed-package.ts";
 import { snippetsOf, withoutTypes } from "../support/snippets.ts";
 
 /**
- * A tenth of this keeps programs working that were written for earlier releases (test/releases).
+ * What a page may pay for the client, compressed: 0.2 s on a mobile link of 1.6 Mbit/s. If the
+ * client outgrows it, load a part on demand instead of raising it.
  */
-const CLIENT_BYTES_MAX = 28_400;
+const CLIENT_BYTES_MAX = 40_000;
 
 /**
  * Returns the compressed size of what a page loads at first, without the files that are imported on
