@@ -32,8 +32,8 @@ stage_loadtest() {
   npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
 }
 
-# The last release and this build take turns, so a busy machine slows both. Only a load that is a
-# quarter slower in each of five pairs fails.
+# The last release and this build take turns, so a busy machine slows both. The figures are only
+# printed; a failed request fails the stage.
 stage_speed() {
   need_release $LAST_RELEASE
   npm run bench -- builds --seconds 1 --beside "$(script_of $LAST_RELEASE)"

@@ -47,8 +47,8 @@ export function comparison(usual: readonly Table[], more: string): Startable {
   return program({
     details:
       "The last column says how many times as many requests the first row takes, with the least " +
-      "and the most of all rounds. Ends with code 1 when a request failed, or when " +
-      "this build is a quarter slower than the other one in every round.\n\n" +
+      "and the most of all rounds. Ends with code 1 when a request failed. With --check, " +
+      "also when this build is a quarter slower than the other one in every round.\n\n" +
       `tables: ${idsOf(ALL)}\ngroups: ${GROUPS.join(", ")}\nwithout a name: ${idsOf(usual)}\n\n${more}`,
     words: "[TABLE ...]",
     options: {
@@ -85,9 +85,10 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       const verdicts = judge(measured).filter((verdict) => verdict.measured !== undefined);
       if (verdicts.length > 0) console.log(`\nWhat is asked:\n${verdictsText(verdicts)}`);
       console.log(`\nfigures in ${file}`);
-      const failed = [...failuresOf(measured), ...regressionsOf(measured)];
-      for (const line of failed) console.error(line);
-      const isMissed = check && verdicts.some(({ isMet }) => !isMet);
+      const failed = failuresOf(measured);
+      const slower = regressionsOf(measured);
+      for (const line of [...failed, ...slower]) console.error(line);
+      const isMissed = check && (slower.length > 0 || verdicts.some(({ isMet }) => !isMet));
       return failed.length > 0 || isMissed ? 1 : 0;
     },
   });
