@@ -1,5 +1,6 @@
 /**
  * The site of all releases, in docs/site: the newest at the top, each older one below its version.
+ * A prerelease is at the top only while there is no other release.
  *
  *   npm run site [-- --base /raft-kv/]
  *
@@ -19,7 +20,9 @@ const site = join(root, "docs/site");
 const { values } = parseArgs({ options: { base: { type: "string", default: "/" } } });
 if (!/^\/(?:.*\/)?$/u.test(values.base)) throw new Error("--base begins and ends with a /");
 
-const tags = git("tag", "--list", "v[0-9]*", "--sort=-version:refname").split("\n").filter(hasSite);
+const all = git("tag", "--list", "v[0-9]*", "--sort=-version:refname").split("\n").filter(hasSite);
+const isPrerelease = (tag) => tag.includes("-");
+const tags = [...all.filter((tag) => !isPrerelease(tag)), ...all.filter(isPrerelease)];
 const versions = tags.map((tag) => tag.slice(1));
 
 rmSync(site, { recursive: true, force: true });

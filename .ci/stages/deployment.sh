@@ -60,14 +60,16 @@ stage_helm() {
   long helm --release "$TOOLS/release-$LAST_RELEASE"
 }
 
-# Builds the site as if this commit were two releases. A link to a missing page ends the build.
+# Builds the site as if this commit were two releases and a later prerelease. A link to a missing page
+# ends the build.
 stage_docs() {
   git clone --quiet . "$WORK/docs"
   git -C "$WORK/docs" tag v0.0.8
   git -C "$WORK/docs" tag v0.0.10
+  git -C "$WORK/docs" tag v99.0.0-rc.1
   (cd "$WORK/docs/docs" && npm run site -- --base /raft-kv/)
   local page
-  for page in index.html http.html 0.0.8/index.html 0.0.8/http.html \
+  for page in index.html http.html 0.0.8/index.html 0.0.8/http.html 99.0.0-rc.1/index.html \
     play/index.html play/playground/page.js 0.0.8/play/playground/page.css; do
     [ -s "$WORK/docs/docs/site/$page" ] || fail "the site has no $page"
   done
