@@ -22,6 +22,7 @@ declare -A CONDA_VERSIONS=(
   [kubernetes-helm]=4.2.0
   [kubernetes-server]=1.34.3
   [minio-server]=2025.01.20.14.49.07
+  [osv-scanner]=2.2.2
   [redis-server]=7.2.11
 )
 

@@ -1,4 +1,5 @@
-# Seeds that nobody has tried. Each run prints a command that repeats a seed that failed.
+# Seeds that nobody has tried, slow machines, and advisories. A run with seeds prints a command that
+# repeats the one that failed.
 
 # Prints a first seed, above those of the other stages and of the manual.
 new_seed() { node -p 'require("node:crypto").randomInt(1e6, 1e9)'; }
@@ -12,4 +13,22 @@ stage_new_redis() { compare_with_redis "$(new_seed)" 20; }
 stage_new_etcd() {
   need_etcd
   long etcd --from "$(new_seed)" --seeds 50
+}
+
+stage_slowness() {
+  [ "$(id -u)" -eq 0 ] || skip "only root can slow down disks and CPUs"
+  node --import tsx --input-type=module --eval '
+    import { limitCpu } from "./loadtest/processes/control-group.ts";
+    const group = limitCpu("raft-kv-probe", { quotaMs: 5, periodMs: 250 });
+    if (group === undefined) process.exit(1);
+    group.remove();' || skip "there is no right to make control groups"
+  from_debian strace:strace ss:iproute2
+  need_etcd
+  long slowness
+}
+
+# Fails if a bundled package has a known vulnerability, or if the advisories cannot be fetched.
+stage_audit() {
+  from_conda osv-scanner osv-scanner
+  osv-scanner scan source --lockfile dist/bin/raft-kv.cdx.json
 }

@@ -33,6 +33,8 @@ stage_node22() { try_node 22 23000; }
 
 stage_node24() { try_node 24 24000; }
 
+stage_node26() { try_node 26 24400; }
+
 # An older Node.js gets one sentence, and no stack trace.
 stage_too_old() {
   local version said

@@ -1,4 +1,4 @@
-# Every stage once a week, so that a release does not find them red.
+# The stages with fixed seeds once a week, so that a release does not find them red.
 name: all
 on:
   schedule:

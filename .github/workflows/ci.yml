@@ -8,6 +8,12 @@ permissions:
   contents: read
 jobs:
   gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest supported version, and that of the image.
+        node: ["20", "24"]
     uses: ./.github/workflows/parts.yml
     with:
       command: gate
+      node: ${{ matrix.node }}

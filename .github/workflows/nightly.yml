@@ -1,4 +1,5 @@
-# New seeds every night. The log of a failed job has the command that repeats its seed.
+# Looks for rare bugs, and for advisories about the bundled packages. The log of a failed job has the
+# command that repeats it.
 name: nightly
 on:
   schedule:

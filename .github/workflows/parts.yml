@@ -4,9 +4,13 @@ on:
   workflow_call:
     inputs:
       command:
-        description: gate, all or nightly
+        description: gate, release, nightly or all
         type: string
         required: true
+      node:
+        description: the major version of Node.js
+        type: string
+        default: "20"
 permissions:
   contents: read
 env:
@@ -36,8 +40,9 @@ jobs:
     # Stages mount file systems and make namespaces, so they need root with all its rights. They
     # install the packages of Debian 12.
     container:
-      image: node:20-bookworm
-      options: --privileged --init
+      image: node:${{ inputs.node }}-bookworm
+      # The container's own control group has processes, so it cannot give limits to groups below it.
+      options: --privileged --init --cgroupns host
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:

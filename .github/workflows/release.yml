@@ -1,10 +1,11 @@
 # A tag v1.2.3 becomes the package, the image and the pages of that version. Nothing here holds a
 # secret: npm and the registry of images know this workflow by its identity (for npm, name it once as
 # the package's trusted publisher), and say in public from which commit it built.
+# A tag v1.2.3-rc.1 becomes a prerelease, which only those get who ask for it.
 name: release
 on:
   push:
-    tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+    tags: ["v[0-9]+.[0-9]+.[0-9]+", "v[0-9]+.[0-9]+.[0-9]+-*"]
 permissions:
   contents: read
 concurrency: release
@@ -12,19 +13,32 @@ jobs:
   version:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
+    outputs:
+      channel: ${{ steps.version.outputs.channel }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
       - name: The tag, package.json and the changelog name the same version
-        run: .ci/version "$GITHUB_REF_NAME"
+        id: version
+        run: |
+          channel=$(.ci/version "$GITHUB_REF_NAME")
+          echo "channel=$channel" >>"$GITHUB_OUTPUT"
 
   test:
     needs: version
     uses: ./.github/workflows/parts.yml
     with:
-      command: all
+      command: release
+
+  # The image has this version of Node.js.
+  gate:
+    needs: version
+    uses: ./.github/workflows/parts.yml
+    with:
+      command: gate
+      node: "24"
 
   package:
-    needs: test
+    needs: [version, test, gate]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -39,10 +53,12 @@ jobs:
           registry-url: https://registry.npmjs.org
       - run: npm ci
       - run: npm pkg set repository.type=git repository.url="git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: npm publish --provenance --access public
+      - run: npm publish --provenance --access public --tag "$CHANNEL"
+        env:
+          CHANNEL: ${{ needs.version.outputs.channel }}
 
   image:
-    needs: test
+    needs: [version, test, gate]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -53,13 +69,14 @@ jobs:
       - name: Build and push for both kinds of machines
         env:
           TOKEN: ${{ github.token }}
+          CHANNEL: ${{ needs.version.outputs.channel }}
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}"
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           docker buildx create --use
           docker buildx build . --push --platform linux/amd64,linux/arm64 \
             --provenance mode=max --sbom true \
-            --tag "$image:${GITHUB_REF_NAME#v}" --tag "$image:latest"
+            --tag "$image:${GITHUB_REF_NAME#v}" --tag "$image:$CHANNEL"
 
   pages:
     needs: package

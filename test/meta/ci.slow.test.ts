@@ -51,6 +51,29 @@ test("Each stage belongs to all or to nightly, and all begins with the gate", OP
   assert.deepEqual(new Set([...all.stages, ...nightly.stages]), new Set(STAGES));
 });
 
+test("A release passes the gate first, tries no new seeds, and skips nothing", OPTIONS, () => {
+  const gate = run([]).stages;
+  const { code, stages } = run(["release"], { image: "skip 'no root'" });
+  assert.equal(code, 1);
+  assert.deepEqual(stages.slice(0, gate.length), gate);
+  for (const name of ["skipping", "redis", "etcd", "repair", "node26", "image"]) {
+    assert.ok(stages.includes(name), name);
+  }
+  assert.doesNotMatch(stages.join(), /new_|memory|planted/u);
+});
+
+test("Only a tag without a suffix is published as the latest version", OPTIONS, () => {
+  const channelOf = (tag: string, version: string): readonly [number | null, string] => {
+    writeFileSync(join(copy, "package.json"), JSON.stringify({ version }));
+    writeFileSync(join(copy, "CHANGELOG.md"), `## ${version}\n`);
+    const ended = spawnSync("bash", [join(copy, ".ci", "version"), tag], { encoding: "utf8" });
+    return [ended.status, ended.stdout];
+  };
+  assert.deepEqual(channelOf("v1.0.0", "1.0.0"), [0, "latest\n"]);
+  assert.deepEqual(channelOf("v1.0.0-rc.1", "1.0.0-rc.1"), [0, "next\n"]);
+  assert.deepEqual(channelOf("v1.0.0-rc.1", "1.0.0"), [1, ""]);
+});
+
 test("The parts that the workflows get are the whole command", OPTIONS, () => {
   const parts: readonly string[] = JSON.parse(run(["parts", "gate"]).output);
   const stages = parts.flatMap((part) => run(["gate", part]).stages);
