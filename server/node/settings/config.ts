@@ -27,7 +27,7 @@ import {
   SLOW_MS,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
-import type { CertificateFiles } from "../../platform/tls/certificate.ts";
+import type { CertificateFiles } from "../../platform/tls/certificate-files.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import type { SnapshotPolicy } from "../../replica/options.ts";
 import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";

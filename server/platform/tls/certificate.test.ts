@@ -3,7 +3,8 @@ import { truncateSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../logger.ts";
-import { Certificate, CertificateError } from "./certificate.ts";
+import { Certificate } from "./certificate.ts";
+import { CertificateError } from "./certificate-files.ts";
 import { OwnFiles, pem } from "./testing/files.ts";
 
 const LOOK_EVERY_MS = 10_000;

@@ -1,41 +1,36 @@
 /**
  * The certificate for clients, from files that are renewed externally.
  *
- * - The files are checked regularly. A complete and matching pair replaces the old certificate for
- *   new connections; an incomplete file, or a key that does not match, changes nothing.
+ * - The files are checked regularly. Usable files replace the old certificate for new connections.
+ *   If one of them is not usable, nothing changes.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { SecureContextOptions } from "node:tls";
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { wallTimeMs } from "../clock.ts";
 import type { Logger } from "../logger.ts";
-
-export interface CertificateFiles {
-  /** The certificate and its intermediate ones, as PEM. */
-  readonly certificate: string;
-  /** The key, as PEM. */
-  readonly key: string;
-  /** The authority of client certificates, as PEM; undefined if clients need none. */
-  readonly clientAuthorities: string | undefined;
-}
-
-/** The message names the file and the problem. */
-export class CertificateError extends Error {
-  override readonly name = "CertificateError";
-  readonly code = "CERTIFICATE";
-}
+import {
+  type AuthorityEnd,
+  CertificateError,
+  type CertificateFiles,
+  type LoadedCertificate,
+  loadCertificate,
+} from "./certificate-files.ts";
 
 const LOOK_EVERY_MS = 10_000;
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const WARN_BEFORE_MS = 14 * DAY_MS;
 
-interface Loaded {
-  readonly context: SecureContextOptions;
-  readonly parsed: X509Certificate;
-  readonly subject: string;
-  readonly expiresAtMs: number;
+/** The node's own certificate, or an authority in the file of an option. */
+type Expiring = "own" | AuthorityEnd["option"];
+
+/** What an operator should know about the files, besides the end of the certificate itself. */
+export interface CertificateStatus {
+  readonly authorities: readonly AuthorityEnd[];
+  /** Why the files on the disk are ignored. */
+  readonly refusal: string | undefined;
+  /** Why the authorities in use admit fewer clients than they seem to. */
+  readonly clientAuthorityProblem: string | undefined;
 }
 
 /** What a port needs of a certificate. */
@@ -50,16 +45,18 @@ export class Certificate implements PortCertificate {
   readonly #files: CertificateFiles;
   readonly #log: Logger;
   readonly #listeners = new Set<(context: SecureContextOptions) => void>();
-  #loaded: Loaded;
-  #refused = "";
-  #warnedForDay: number | undefined;
+  #loaded: LoadedCertificate;
+  #refusal: string | undefined;
+  /** The days that were left at the last warning. */
+  readonly #warnedForDay = new Map<Expiring, number>();
   readonly #timer: Timer;
 
   constructor(files: CertificateFiles, clock: Clock, log: Logger) {
     this.#files = files;
     this.#log = log;
-    this.#loaded = load(files);
-    this.#warnOfEnd();
+    this.#loaded = loadCertificate(files);
+    this.#warnOfClientAuthorities();
+    this.#warnOfEnds();
     this.#timer = clock.every(LOOK_EVERY_MS, () => this.#look());
   }
 
@@ -69,6 +66,11 @@ export class Certificate implements PortCertificate {
 
   get expiresAtMs(): number {
     return this.#loaded.expiresAtMs;
+  }
+
+  get status(): CertificateStatus {
+    const { authorityEnds: authorities, clients } = this.#loaded;
+    return { authorities, refusal: this.#refusal, clientAuthorityProblem: clients?.problem };
   }
 
   get needsClientCertificate(): boolean {
@@ -82,7 +84,9 @@ export class Certificate implements PortCertificate {
   /** Whether a client that connects to this name or address accepts the certificate. */
   covers(host: string): boolean {
     const { parsed } = this.#loaded;
-    return (isIP(host) === 0 ? parsed.checkHost(host) : parsed.checkIP(host)) !== undefined;
+    if (isIP(host) === 0) return parsed.checkHost(host) !== undefined;
+    // `checkIP` throws for the zone of a link-local address.
+    return parsed.checkIP(host.replace(/%.*/u, "")) !== undefined;
   }
 
   close(): void {
@@ -91,82 +95,50 @@ export class Certificate implements PortCertificate {
 
   #look(): void {
     try {
-      const found = load(this.#files);
-      this.#refused = "";
-      if (!isSame(found.context, this.#loaded.context)) this.#renew(found);
+      const found = loadCertificate(this.#files, this.#loaded);
+      this.#refusal = undefined;
+      if (found !== this.#loaded) this.#renew(found);
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
       // Logs each reason once, because the files are checked every few seconds.
-      if (error.message !== this.#refused) {
+      if (error.message !== this.#refusal) {
         this.#log.error({ error: error.message }, "keeping the old certificate");
       }
-      this.#refused = error.message;
+      this.#refusal = error.message;
     }
-    this.#warnOfEnd();
+    this.#warnOfEnds();
   }
 
-  #renew(found: Loaded): void {
+  #renew(found: LoadedCertificate): void {
     this.#loaded = found;
     const until = new Date(found.expiresAtMs).toISOString();
     this.#log.info({ subject: found.subject, until }, "using a new certificate");
+    this.#warnOfClientAuthorities();
     for (const listener of this.#listeners) listener(found.context);
   }
 
+  #warnOfClientAuthorities(): void {
+    const problem = this.#loaded.clients?.problem;
+    if (problem !== undefined)
+      this.#log.warn({ problem }, "the file of --tls-client-ca is incomplete");
+  }
+
+  #warnOfEnds(): void {
+    const { expiresAtMs, subject, authorityEnds } = this.#loaded;
+    this.#warnOfEnd("own", subject, expiresAtMs);
+    for (const end of authorityEnds) this.#warnOfEnd(end.option, end.subject, end.endsAt);
+  }
+
   /** Warns once a day. */
-  #warnOfEnd(): void {
-    const { expiresAtMs, subject } = this.#loaded;
-    const leftMs = expiresAtMs - wallTimeMs();
+  #warnOfEnd(kind: Expiring, subject: string, endsAt: number): void {
+    const leftMs = endsAt - wallTimeMs();
     const day = Math.floor(leftMs / DAY_MS);
-    if (leftMs > WARN_BEFORE_MS || day === this.#warnedForDay) return;
-    this.#warnedForDay = day;
-    const until = new Date(expiresAtMs).toISOString();
-    const what = leftMs > 0 ? "the certificate expires soon" : "the certificate has expired";
-    this.#log.warn({ subject, until, file: this.#files.certificate }, what);
+    if (leftMs > WARN_BEFORE_MS || day === this.#warnedForDay.get(kind)) return;
+    this.#warnedForDay.set(kind, day);
+    const until = new Date(endsAt).toISOString();
+    const file = this.#files[kind === "tls-client-ca" ? "clientAuthorities" : "certificate"];
+    const soon = kind === "own" ? "the certificate expires soon" : "an authority expires soon";
+    const over = kind === "own" ? "the certificate has expired" : "an authority has expired";
+    this.#log.warn({ subject, until, file }, leftMs > 0 ? soon : over);
   }
-}
-
-function load({ certificate, key, clientAuthorities }: CertificateFiles): Loaded {
-  const cert = read(certificate);
-  const parsed = parse(certificate, () => new X509Certificate(cert));
-  const privateKey = read(key);
-  const parsedKey = parse(key, () => createPrivateKey(privateKey));
-  if (!parsed.checkPrivateKey(parsedKey)) {
-    throw new CertificateError(
-      `the key in ${key} does not belong to the certificate in ${certificate}`,
-    );
-  }
-  const ca = clientAuthorities === undefined ? undefined : read(clientAuthorities);
-  if (clientAuthorities !== undefined && ca !== undefined) {
-    parse(clientAuthorities, () => new X509Certificate(ca));
-  }
-  return {
-    context: { cert, key: privateKey, ...(ca === undefined ? {} : { ca }) },
-    parsed,
-    subject: parsed.subjectAltName ?? parsed.subject,
-    expiresAtMs: Date.parse(parsed.validTo),
-  };
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    throw new CertificateError(`cannot read ${path}: ${messageOf(error)}`);
-  }
-}
-
-function parse<Parsed>(path: string, run: () => Parsed): Parsed {
-  try {
-    return run();
-  } catch (error) {
-    throw new CertificateError(`${path} is incomplete, or not a PEM file: ${messageOf(error)}`);
-  }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
-function isSame(a: SecureContextOptions, b: SecureContextOptions): boolean {
-  return a.cert === b.cert && a.key === b.key && a.ca === b.ca;
 }

@@ -1,12 +1,13 @@
 /**
  * Certificates for tests: two for a node and one for a client, which are valid for a hundred years.
- * foreign.pem has the client's key, but is signed by itself.
+ * foreign.pem has the client's key, but is signed by itself. root.pem and intermediate.pem are
+ * two further authorities, which expire earlier. weak.pem has a key that is too short for TLS.
  */
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { CertificateFiles } from "../certificate.ts";
+import type { CertificateFiles } from "../certificate-files.ts";
 
 export function pem(name: string): string {
   return readFileSync(pathOf(name), "utf8");
