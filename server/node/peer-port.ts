@@ -118,6 +118,7 @@ function logNotice(log: Logger, notice: TransportNotice): void {
   const { kind, id, reason } = notice;
   if (kind === "refused") log.warn({ peer: id, reason }, "a member refuses the connection");
   else if (kind === "link-lost") log.info({ peer: id, reason }, "lost the connection to a member");
+  else if (kind === "dial-failed") log.info({ peer: id, reason }, "cannot connect to a member");
   else if (kind === "duplicate") log.error({ peer: id, reason }, "refusing a copy of a member");
   else if (kind === "cannot-vouch") {
     log.warn(

@@ -15,8 +15,11 @@ const WITHOUT_DISCOVER = silence("it runs without --discover");
 
 export interface SurveyNetwork {
   connect(address: string, claim: BareClaim): WireConnection | undefined;
-  /** Finds all addresses for which a `host:port` stands; none if the name is unknown. */
-  resolve(name: string, done: (addresses: readonly string[]) => void): void;
+  /**
+   * Finds all addresses for which a `host:port` stands; none if the name is unknown. A name may
+   * have several lists of addresses, such as IPv4 and IPv6, of which `skipped` are left out.
+   */
+  resolve(name: string, skipped: number, done: (addresses: readonly string[]) => void): void;
 }
 
 export interface SurveyorParts {
@@ -32,6 +35,9 @@ export interface SurveyorParts {
 export type Reply =
   | ({ readonly kind: "answer" } & DiscoveryAnswer)
   | { readonly kind: "silent"; readonly reason: string };
+
+/** By address. */
+type Replies = ReadonlyMap<string, Reply>;
 
 export interface Survey {
   /** Each disk once, with an address at which it has answered. */
@@ -63,7 +69,7 @@ export class Surveyor {
   }
 
   survey(done: (survey: Survey) => void): void {
-    const { names, network } = this.#parts;
+    const { names } = this.#parts;
     const nodes = new Map<number, Survey["nodes"][number]>();
     const silent: string[] = [];
     const withoutDiscover: string[] = [];
@@ -74,23 +80,39 @@ export class Surveyor {
       silent.sort((a, b) => a.localeCompare(b));
       done({ nodes: [...nodes.values()], silent, withoutDiscover });
     };
-    const look = (address: string): void => {
-      this.ask(address, { kind: "look" }, (reply) => {
-        if (reply === WITHOUT_DISCOVER) withoutDiscover.push(address);
-        if (reply.kind === "silent") silent.push(`${address}: ${reply.reason}`);
-        else nodes.set(reply.standing.incarnation, { ...reply.standing, address });
-        oneDone();
-      });
-    };
     for (const name of names) {
-      const resolved = this.#limited<readonly string[]>([], (addresses) => {
-        if (addresses.length === 0) silent.push(`${name}: the name has no address`);
-        open += addresses.length;
-        for (const address of addresses) look(address);
+      this.#look(name, 0, (replies) => {
+        if (replies.size === 0) silent.push(`${name}: the name has no address`);
+        for (const [address, reply] of replies) {
+          if (reply === WITHOUT_DISCOVER) withoutDiscover.push(address);
+          if (reply.kind === "silent") silent.push(`${address}: ${reply.reason}`);
+          else nodes.set(reply.standing.incarnation, { ...reply.standing, address });
+        }
         oneDone();
       });
-      network.resolve(name, resolved);
     }
+  }
+
+  /**
+   * Each list of a name's addresses stands for the same nodes. So only the first list with a node
+   * counts, or the very first list if no node answers anywhere.
+   */
+  #look(name: string, skipped: number, done: (replies: Replies) => void): void {
+    const replies = new Map<string, Reply>();
+    const resolved = this.#limited<readonly string[]>([], (addresses) => {
+      let open = addresses.length;
+      if (open === 0) done(replies);
+      for (const address of addresses) {
+        this.ask(address, { kind: "look" }, (reply) => {
+          replies.set(address, reply);
+          open -= 1;
+          if (open > 0) return;
+          if (hasNode(replies)) done(replies);
+          else this.#look(name, skipped + 1, (next) => done(hasNode(next) ? next : replies));
+        });
+      }
+    });
+    this.#parts.network.resolve(name, skipped, resolved);
   }
 
   ask(peerAddress: string, question: Question, done: (reply: Reply) => void): void {
@@ -143,6 +165,10 @@ export class Surveyor {
     this.#pending.add(abort);
     return end;
   }
+}
+
+function hasNode(replies: Replies): boolean {
+  return [...replies.values()].some((one) => one.kind === "answer" || one === WITHOUT_DISCOVER);
 }
 
 function silence(reason: string): Reply {

@@ -5,8 +5,9 @@ import type { Clock } from "../../../raft/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../../platform/address.ts";
 import type { PeerDoor, PeerNetwork, Repeat } from "./inbound/peer-door.ts";
 import { PeerServer } from "./inbound/peer-server.ts";
+import { Connector } from "./outbound/connector.ts";
 import { HttpConnection } from "./outbound/http-connection.ts";
-import { HostResolver } from "./outbound/resolve-host.ts";
+import { HostResolver, type Source } from "./outbound/resolve-host.ts";
 import type { BareClaim } from "./security/bare-claim.ts";
 import {
   callerOptions,
@@ -38,6 +39,7 @@ export class HttpNetwork implements PeerNetwork {
   /** How each address was last reached. */
   readonly #routes = new Map<string, Pick<ThreadCall, "host" | "port" | "encryption">>();
   readonly #resolver: HostResolver;
+  readonly #connector: Connector;
   #thread: VouchThread | undefined;
   #server: PeerServer | undefined;
 
@@ -47,6 +49,7 @@ export class HttpNetwork implements PeerNetwork {
     this.#keys = options.encryption === "off" ? [] : options.secrets.map(callerOptions);
     this.#preshared = options.secrets.map(presharedOptions);
     this.#resolver = new HostResolver(clock);
+    this.#connector = new Connector(clock, this.#resolver);
   }
 
   /** Where the peer port is bound; undefined before `listen` is done. */
@@ -68,7 +71,7 @@ export class HttpNetwork implements PeerNetwork {
     const preshared = encryption && this.#preshared[turn];
     const reached = (host = parsed.host): void =>
       void this.#routes.set(address, { host, port: parsed.port, encryption: preshared });
-    const parts = { lookup: this.#resolver.lookup, encryption, claim, misunderstood, unknown };
+    const parts = { connector: this.#connector, encryption, claim, misunderstood, unknown };
     return new HttpConnection({ address: parsed, reached, ...parts });
   }
 
@@ -85,19 +88,28 @@ export class HttpNetwork implements PeerNetwork {
     };
   }
 
-  /** Finds all addresses of a name, of one family, since a node may listen for only one. */
-  resolve(name: string, done: (addresses: readonly string[]) => void): void {
+  /**
+   * Finds the addresses of a name from one source and of one family, since a node may listen for
+   * only one. The first `skipped` such lists are left out. `done` gets no address behind the last.
+   */
+  resolve(name: string, skipped: number, done: (addresses: readonly string[]) => void): void {
     const parsed = parseHostPort(name);
-    if (parsed === undefined || isIP(parsed.host) !== 0) {
-      process.nextTick(done, [name]);
+    if (parsed === undefined) {
+      process.nextTick(done, skipped === 0 ? [name] : []);
       return;
     }
-    this.#resolver.lookup(parsed.host, { all: true }, (_error, found) => {
-      const all = typeof found === "string" ? [] : found;
-      const family = Math.min(...all.map((each) => each.family));
-      const hosts = all.filter((each) => each.family === family);
-      done(hosts.map(({ address: host }) => formatHostPort({ host, port: parsed.port })));
-    });
+    const lists: (readonly string[])[] = [];
+    const ask = (source: Source, [next, ...rest]: readonly Source[]): void =>
+      this.#resolver.find(parsed.host, source, (_error, found) => {
+        for (const family of [4, 6]) {
+          const ips = found.filter((ip) => isIP(ip) === family);
+          if (ips.some((ip) => !lists.flat().includes(ip))) lists.push(ips);
+        }
+        const wanted = lists[skipped];
+        if (wanted === undefined && lists.length > 0 && next !== undefined) ask(next, rest);
+        else done((wanted ?? []).map((host) => formatHostPort({ host, port: parsed.port })));
+      });
+    ask("preferred", this.#resolver.furtherSources(parsed.host));
   }
 
   listen(address: string, door: PeerDoor, done: (error: Error | undefined) => void): void {

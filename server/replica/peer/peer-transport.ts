@@ -50,6 +50,8 @@ export type TransportNotice =
       readonly reason: string;
     }
   | { readonly kind: "link-lost"; readonly id: number; readonly reason: string }
+  /** A member does not answer a dial. Each reason is reported once in an outage. */
+  | { readonly kind: "dial-failed"; readonly id: number; readonly reason: string }
   /** A second process of the member is refused from now on. */
   | { readonly kind: "duplicate"; readonly id: number; readonly reason: string }
   /** The thread that vouches has ended, so long work may cost an election. */
@@ -78,6 +80,8 @@ export interface PeerTransportOptions {
   clients?(): string;
   discovery?(question: string): string;
   notice(notice: TransportNotice): void;
+  /** Called with the address of each member that this node begins to dial. */
+  dialling?(peerAddress: string): void;
   /** The interval of a leader's heartbeats. A peer that is alive must answer within this time. */
   readonly heartbeatMs: number;
   /**
@@ -159,6 +163,13 @@ export class PeerTransport implements Transport {
 
   get statistics(): TransportStatistics {
     return { droppedMessages: this.#droppedMessages, flushes: this.#flushes };
+  }
+
+  /** The last error of a dial for each member to which there is no connection. */
+  get dialErrors(): readonly { readonly id: number; readonly reason: string }[] {
+    return [...this.#links].flatMap(([id, { dialError: reason }]) =>
+      reason === undefined ? [] : { id, reason },
+    );
   }
 
   listen(done: (error: Error | undefined) => void): void {
@@ -275,6 +286,7 @@ export class PeerTransport implements Transport {
   }
 
   #newLink(member: Member): PeerLink {
+    this.#options.dialling?.(member.peerAddress);
     return new PeerLink(this.#context, member, this.#linkEvents);
   }
 
@@ -313,6 +325,7 @@ export class PeerTransport implements Transport {
         this.#options.events.refusedBy(member.id, code);
       }
     },
+    dialFailed: ({ id }, reason) => this.#options.notice({ kind: "dial-failed", id, reason }),
     snapshotSent: (member, ok) => this.#options.events.snapshotSent(member.id, ok),
   };
 

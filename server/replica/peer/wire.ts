@@ -51,6 +51,8 @@ export interface WireConnection {
    * empty.
    */
   request(request: WireRequest, events: RequestEvents): OutgoingBody;
+  /** The other end has not proven to be the member, so other addresses of its name come first. */
+  missed?(): void;
   /** Aborts the current request. Nothing more is reported. */
   close(): void;
 }

@@ -74,7 +74,8 @@ export function surveyorOn(host: VirtualHost, world: PodWorld, names = [SERVICE]
   const { clock } = host;
   const network: SurveyNetwork = {
     connect: (name) => host.connect(world.resolve(name)[0] ?? name),
-    resolve: (name, done) => clock.soon(() => done(world.resolve(name))),
+    resolve: (name, skipped, done) =>
+      clock.soon(() => done(skipped > 0 ? [] : world.resolve(name))),
   };
   return new Surveyor({ network, clock, secrets: SECRETS, token: "", names });
 }

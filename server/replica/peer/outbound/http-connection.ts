@@ -1,7 +1,7 @@
 /** Sends calls to another member over HTTP, on one socket that stays open between them. */
 import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
 import { request as encryptedRequest, Agent as SecureAgent } from "node:https";
-import type { LookupFunction, Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
 import type { HostPort } from "../../../platform/address.ts";
 import type { BareClaim } from "../security/bare-claim.ts";
@@ -15,6 +15,7 @@ import type {
   WireConnection,
   WireRequest,
 } from "../wire.ts";
+import type { Connector } from "./connector.ts";
 import { OTHER_SECRET } from "./member-calls.ts";
 
 /** The rest of a longer body is dropped. */
@@ -22,7 +23,7 @@ const BODY_LENGTH_MAX = 2 * 1024 * 1024;
 
 export interface HttpConnectionParts {
   readonly address: HostPort;
-  readonly lookup: LookupFunction;
+  readonly connector: Connector;
   /** Undefined without encryption. */
   readonly encryption: ConnectionOptions | undefined;
   /** The claim that is sent to a member that does not know this node's key. */
@@ -39,19 +40,41 @@ export class HttpConnection implements WireConnection {
   readonly #parts: HttpConnectionParts;
   readonly #agent: Agent;
   #request: ClientRequest | Socket | undefined;
+  #cancelConnecting: (() => void) | undefined;
+  /** The IP address that has accepted the connection. */
+  #ip: string | undefined;
   #isClosed = false;
 
   constructor(parts: HttpConnectionParts) {
     this.#parts = parts;
-    const keepOne = { keepAlive: true, maxSockets: 1, noDelay: true };
-    this.#agent = parts.encryption === undefined ? new Agent(keepOne) : new SecureAgent(keepOne);
+    const keepOne = { keepAlive: true, maxSockets: 1 };
+    const agent = parts.encryption === undefined ? new Agent(keepOne) : new SecureAgent(keepOne);
+    this.#agent = Object.assign(agent, { createConnection: this.#connect });
   }
 
+  readonly #connect = (
+    _options: unknown,
+    done: (error: Error | null, socket?: Socket) => void,
+  ): void => {
+    if (this.#isClosed) return;
+    const { address, connector, encryption } = this.#parts;
+    this.#cancelConnecting = connector.connect(address, (outcome) => {
+      if (outcome.kind === "failed") {
+        done(new Error(outcome.reason));
+        return;
+      }
+      const { socket, ip } = outcome;
+      this.#ip = ip;
+      // A proxy may choose the member by the name in the handshake.
+      const named = isIP(address.host) === 0 ? { servername: address.host } : {};
+      done(null, encryption === undefined ? socket : connect({ ...encryption, ...named, socket }));
+    });
+  };
+
   request({ method, path, headers }: WireRequest, events: RequestEvents): OutgoingBody {
-    const { address, lookup, encryption, misunderstood, unknown, reached } = this.#parts;
-    const options = { ...address, method, path, headers, agent: this.#agent, lookup };
-    const call =
-      encryption === undefined ? request(options) : encryptedRequest({ ...options, ...encryption });
+    const { address, encryption, misunderstood, unknown, reached } = this.#parts;
+    const options = { ...address, method, path, headers, agent: this.#agent };
+    const call = encryption === undefined ? request(options) : encryptedRequest(options);
     this.#request = call;
     let isOver = false;
     const finish = (report: () => void): void => {
@@ -107,8 +130,8 @@ export class HttpConnection implements WireConnection {
    */
   #tellClaim(done: () => void): void {
     if (this.#isClosed) return;
-    const { address, lookup, claim } = this.#parts;
-    const socket = connect({ ...address, lookup, ...claimOptions(claim) });
+    const { address, claim } = this.#parts;
+    const socket = connect({ host: this.#ip, port: address.port, ...claimOptions(claim) });
     this.#request = socket;
     // However the handshake ends, nothing more is sent.
     socket.on("error", () => socket.destroy());
@@ -116,8 +139,13 @@ export class HttpConnection implements WireConnection {
     socket.on("close", done);
   }
 
+  missed(): void {
+    if (this.#ip !== undefined) this.#parts.connector.missed(this.#parts.address, this.#ip);
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#cancelConnecting?.();
     this.#request?.destroy();
     this.#agent.destroy();
   }

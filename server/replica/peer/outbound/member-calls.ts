@@ -118,7 +118,10 @@ export class PeerCaller {
     const address = processes?.addresses.choose(member.peerAddress) ?? member.peerAddress;
     const connection = this.#options.connect(address, claim);
     if (connection === undefined) return undefined;
-    const missed = (): void => processes?.addresses.missed(member.peerAddress, address);
+    const missed = (): void => {
+      connection.missed?.();
+      processes?.addresses.missed(member.peerAddress, address);
+    };
     return new Conversation(this, member, connection, clock, missed);
   }
 
@@ -274,7 +277,7 @@ export class Conversation {
     }
     const { info, refusal } = told;
     const { id, incarnation } = this.#member;
-    if (info.id === id) this.#missed = undefined;
+    if (info.id === id || id === ANYBODY) this.#missed = undefined;
     if (refusal !== undefined) {
       const disk = info.id === id ? aboutDisk(refusal, info) : undefined;
       return refused(disk ?? reasonOf(answer), refusal);

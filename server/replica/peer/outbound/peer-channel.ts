@@ -59,6 +59,8 @@ export interface ChannelEvents {
   up(info: PeerInfo): void;
   down(reason: string): void;
   refused(refusal: CallRefusal): void;
+  /** A dial got no answer. */
+  failed(reason: string): void;
 }
 
 export class PeerChannel {
@@ -253,7 +255,10 @@ export class PeerChannel {
       return;
     }
     this.#scheduleRetry();
-    if (outcome.kind === "failed") return;
+    if (outcome.kind === "failed") {
+      this.#events.failed(outcome.reason);
+      return;
+    }
     this.#events.refused(outcome);
     if (this.#failures >= FAILURES_BEFORE_POST) this.#tryPosting();
   }

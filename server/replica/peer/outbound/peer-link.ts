@@ -11,11 +11,16 @@ import type { PeerInfo } from "../transport.ts";
 import type { CallRefusal } from "./member-calls.ts";
 import { type ChannelContext, PeerChannel } from "./peer-channel.ts";
 
+/** Dials alternate between addresses, so an outage may have several errors, but not many. */
+const REPORTED_ERRORS_MAX = 8;
+
 export interface LinkEvents {
   filled(channel: PeerChannel): void;
   up(member: Member, info: PeerInfo): void;
   down(member: Member, reason: string): void;
   refused(member: Member, channel: ChannelName, refusal: CallRefusal): void;
+  /** Each reason is reported once until the link is up again. */
+  dialFailed(member: Member, reason: string): void;
   snapshotSent(member: Member, ok: boolean): void;
 }
 
@@ -24,6 +29,8 @@ export class PeerLink {
   readonly #events: LinkEvents;
   readonly #control: PeerChannel;
   readonly #entries: PeerChannel;
+  readonly #reportedErrors = new Set<string>();
+  #dialError: string | undefined;
   #member: Member;
   #snapshot: SnapshotSender | undefined;
 
@@ -41,6 +48,11 @@ export class PeerLink {
 
   get isAnswering(): boolean {
     return this.#control.isAnswering && this.#entries.isAnswering;
+  }
+
+  /** Why the last dial failed or was refused; undefined while the link is up. */
+  get dialError(): string | undefined {
+    return this.#entries.isUp ? undefined : this.#dialError;
   }
 
   setMember(member: Member): void {
@@ -133,9 +145,21 @@ export class PeerLink {
         if (name === "entries") this.#events.up(this.#member, info);
       },
       down: (reason) => {
-        if (name === "entries") this.#events.down(this.#member, reason);
+        if (name !== "entries") return;
+        this.#dialError = undefined;
+        this.#reportedErrors.clear();
+        this.#events.down(this.#member, reason);
+      },
+      failed: (reason) => {
+        this.#dialError = reason;
+        const reported = this.#reportedErrors;
+        if (this.#entries.isUp || reported.has(reason) || reported.size >= REPORTED_ERRORS_MAX)
+          return;
+        reported.add(reason);
+        this.#events.dialFailed(this.#member, reason);
       },
       refused: (refusal) => {
+        this.#dialError = refusal.reason;
         if (refusal.reason === lastRefusal) return;
         lastRefusal = refusal.reason;
         this.#events.refused(this.#member, name, refusal);

@@ -8,16 +8,10 @@ import { HostResolver } from "./resolve-host.ts";
 test("localhost is both loopback addresses, without asking anybody", async () => {
   const resolver = new HostResolver(new HandTickedClock());
   const all = await new Promise((resolve) => {
-    resolver.lookup("localhost", { all: true }, (_error, addresses) => resolve(addresses));
+    resolver.find("localhost", "preferred", (_error, addresses) => resolve(addresses));
   });
-  assert.deepEqual(all, [
-    { address: "127.0.0.1", family: 4 },
-    { address: "::1", family: 6 },
-  ]);
-  const one = await new Promise((resolve) => {
-    resolver.lookup("localhost", {}, (_error, address, family) => resolve([address, family]));
-  });
-  assert.deepEqual(one, ["127.0.0.1", 4]);
+  assert.deepEqual(all, ["127.0.0.1", "::1"]);
+  assert.deepEqual(resolver.furtherSources("localhost"), []);
   resolver.close();
 });
 
@@ -35,7 +29,8 @@ async function askedFor(t: TestContext, host: string, settings: string): Promise
   });
   syncBuiltinESMExports();
   const resolver = new HostResolver(new HandTickedClock(), settings);
-  const find = () => new Promise((resolve) => resolver.lookup(host, {}, (_, ip) => resolve(ip)));
+  const find = () =>
+    new Promise((resolve) => resolver.find(host, "preferred", (_, [ip]) => resolve(ip)));
   const found = await Promise.all([find(), find(), find()]);
   t.mock.restoreAll();
   syncBuiltinESMExports();
@@ -52,6 +47,7 @@ test("a short name is asked once, and never without the search list", async (t) 
     ["node1", ""],
   ] as const) {
     assert.deepEqual(await askedFor(t, host, settings), ["with the search list"], host);
+    assert.deepEqual(new HostResolver(new HandTickedClock(), settings).furtherSources(host), []);
   }
 });
 

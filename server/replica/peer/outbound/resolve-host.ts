@@ -2,28 +2,32 @@
  * Resolves host names without the thread pool. `dns.lookup` blocks one of libuv's four threads
  * while a name server does not answer, and writes of the log use the same threads. So c-ares is
  * asked first, and `lookup` only for names that c-ares does not know, such as those in the hosts
- * file. IP addresses never get here, because `net.connect` handles them itself.
+ * file, or if nobody answers at the addresses from c-ares.
  *
  * c-ares is asked for a name as it stands. So a name with fewer dots than `ndots` of resolv.conf,
  * to which the search list applies first, goes only to `lookup`: a server outside the cluster would
- * be asked for it otherwise, and its answer believed. A name has one question under way at most.
+ * be asked for it otherwise, and its answer believed. Equal questions share one answer.
  */
-import { type LookupAddress, lookup, Resolver } from "node:dns";
+import { lookup, Resolver } from "node:dns";
 import { readFileSync } from "node:fs";
-import type { LookupFunction } from "node:net";
+import { isIP } from "node:net";
 import type { Clock } from "../../../../raft/index.ts";
 
 const CACHE_MS = 5_000;
 const RESOLV_CONF = "/etc/resolv.conf";
-const LOOPBACK: readonly LookupAddress[] = [
-  { address: "127.0.0.1", family: 4 },
-  { address: "::1", family: 6 },
-];
+const LOOPBACK: readonly string[] = ["127.0.0.1", "::1"];
 
-type Resolved = (error: Error | null, addresses: readonly LookupAddress[]) => void;
+/**
+ * Where addresses come from. `preferred` is the first of these that knows the name: IPv4 in DNS,
+ * IPv6 in DNS, and the system's resolver, by which a node also finds the address to listen at.
+ */
+export type Source = "preferred" | "ipv6" | "system";
+
+type Resolved = (error: Error | null, addresses: readonly string[]) => void;
 
 interface CachedHost {
-  readonly addresses: readonly LookupAddress[];
+  readonly error: Error | null;
+  readonly addresses: readonly string[];
   readonly until: number;
 }
 
@@ -42,69 +46,77 @@ export class HostResolver {
     this.#dotsMin = Number(options.at(-1)?.[1] ?? 1);
   }
 
-  /** For the `lookup` option of a connection. */
-  readonly lookup: LookupFunction = (host, options, callback) => {
-    this.#resolve(host, (error, addresses) => {
-      const first = addresses[0];
-      if (error !== null || first === undefined) {
-        callback(error ?? new Error(`no address for ${host}`), "", 0);
-      } else if (options.all === true) {
-        callback(null, [...addresses]);
-      } else {
-        callback(null, first.address, first.family);
+  /** Returns the sources that may know other addresses than the preferred one. */
+  furtherSources(host: string): readonly Source[] {
+    return fixedAddresses(host) !== undefined || this.#isShort(host) ? [] : ["ipv6", "system"];
+  }
+
+  find(host: string, source: Source, done: Resolved): void {
+    const question = `${source} ${host}`;
+    const cached = this.#cached(question);
+    const known = fixedAddresses(host) ?? cached?.addresses;
+    if (known !== undefined) {
+      process.nextTick(done, cached?.error ?? null, known);
+      return;
+    }
+    const others = this.#waiting.get(question);
+    if (others !== undefined) {
+      others.push(done);
+      return;
+    }
+    const waiting = [done];
+    this.#waiting.set(question, waiting);
+    this.#ask(host, source, (error, addresses) => {
+      this.#waiting.delete(question);
+      // An unknown name may appear at any moment, but most names never have further addresses.
+      if (error === null || source !== "preferred") {
+        this.#cache.set(question, { error, addresses, until: this.#clock.now() + CACHE_MS });
       }
+      for (const each of waiting) each(error, addresses);
     });
-  };
+  }
 
   close(): void {
     this.#isClosed = true;
     this.#resolver.cancel();
   }
 
-  #resolve(host: string, done: Resolved): void {
-    const known = host === "localhost" ? LOOPBACK : this.#cached(host);
-    if (known !== undefined) {
-      process.nextTick(done, null, known);
-      return;
-    }
-    const others = this.#waiting.get(host);
-    if (others !== undefined) {
-      others.push(done);
-      return;
-    }
-    const waiting = [done];
-    this.#waiting.set(host, waiting);
-    this.#ask(host, (error, addresses) => {
-      this.#waiting.delete(host);
-      if (error === null) this.#cache.set(host, { addresses, until: this.#clock.now() + CACHE_MS });
-      for (const each of waiting) each(error, addresses);
-    });
-  }
-
-  #ask(host: string, keep: Resolved): void {
-    const askSystem = (): void =>
-      lookup(host, { all: true }, (error, found) => keep(error, error === null ? found : []));
-    if (!host.endsWith(".") && host.split(".").length - 1 < this.#dotsMin) {
-      askSystem();
-      return;
-    }
-    this.#resolver.resolve4(host, (error4, found4) => {
-      if (error4 === null && found4.length > 0) {
-        keep(null, withFamily(found4, 4));
-        return;
-      }
-      this.#resolver.resolve6(host, (error6, found6) => {
-        if (error6 === null && found6.length > 0) keep(null, withFamily(found6, 6));
-        else if (this.#isClosed) keep(error6, []);
-        else askSystem();
+  #ask(host: string, source: Source, keep: Resolved): void {
+    if (this.#isClosed) {
+      process.nextTick(keep, new Error("the resolver is closed"), []);
+    } else if (source === "system" || this.#isShort(host)) {
+      lookup(host, { all: true }, (error, found) => {
+        keep(error, error === null ? found.map(({ address }) => address) : []);
       });
-    });
+    } else if (source === "ipv6") {
+      this.#resolver.resolve6(host, (error, found) => keep(error, error === null ? found : []));
+    } else {
+      this.#resolver.resolve4(host, (error, found4) => {
+        if (error === null && found4.length > 0) {
+          keep(null, found4);
+          return;
+        }
+        this.#ask(host, "ipv6", (_error, found6) => {
+          if (found6.length > 0) keep(null, found6);
+          else this.#ask(host, "system", keep);
+        });
+      });
+    }
   }
 
-  #cached(host: string): readonly LookupAddress[] | undefined {
-    const cached = this.#cache.get(host);
-    return cached !== undefined && cached.until > this.#clock.now() ? cached.addresses : undefined;
+  #isShort(host: string): boolean {
+    return !host.endsWith(".") && host.split(".").length - 1 < this.#dotsMin;
   }
+
+  #cached(question: string): CachedHost | undefined {
+    const cached = this.#cache.get(question);
+    return cached !== undefined && cached.until > this.#clock.now() ? cached : undefined;
+  }
+}
+
+function fixedAddresses(host: string): readonly string[] | undefined {
+  if (isIP(host) !== 0) return [host];
+  return host === "localhost" ? LOOPBACK : undefined;
 }
 
 function systemSettings(): string {
@@ -114,8 +126,4 @@ function systemSettings(): string {
     // Without a readable file, as on Windows, resolvers use their defaults.
     return "";
   }
-}
-
-function withFamily(addresses: readonly string[], family: 4 | 6): LookupAddress[] {
-  return addresses.map((address) => ({ address, family }));
 }

@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { type Survey, Surveyor } from "../discovery/survey.ts";
+import type { PeerEncryption } from "./security/encryption.ts";
+import { LoopbackNode, SECRET } from "./testing/loopback.ts";
+import { type Names, useNames } from "./testing/names.ts";
+
+const RIGHT = "127.0.0.1";
+/** An IPv6 address that also works on a machine without `::1`. */
+const RIGHT_IPV6 = "::ffff:7f00:1";
+const WRONG = "127.0.0.2";
+const LIMIT = { timeout: 20_000 };
+
+async function listening(t: TestContext, id: number, address: string, encryption?: PeerEncryption) {
+  const node = new LoopbackNode(id, 100 + id, address, [SECRET], encryption);
+  t.after(() => node.close());
+  await node.listen();
+  return node;
+}
+
+async function pair(t: TestContext, names: Names, encryption?: PeerEncryption) {
+  useNames(t, names);
+  const caller = await listening(t, 1, `${RIGHT}:0`, encryption);
+  const callee = await listening(t, 2, `${RIGHT}:0`, encryption);
+  const peerAddress = `kv.test.:${callee.port}`;
+  const members = [{ ...callee.member, peerAddress }];
+  const survey = (): Promise<Survey> => {
+    const { network, clock } = caller;
+    const parts = { network, clock, secrets: [SECRET], token: "", names: [peerAddress] };
+    return new Promise((resolve) => new Surveyor(parts).survey(resolve));
+  };
+  return { caller, callee, survey, dial: () => caller.transport.setMembers(members) };
+}
+
+for (const [where, names] of [
+  ["the IPv6 address from DNS", { ipv4: [WRONG], ipv6: [RIGHT_IPV6] }],
+  ["the address from the hosts file", { ipv4: [WRONG], system: [RIGHT] }],
+  ["the IPv6 address from the hosts file", { system: [WRONG, RIGHT_IPV6] }],
+] as const) {
+  for (const encryption of ["off", "on"] as const) {
+    test(`a member is reached at ${where}, with encryption ${encryption}`, LIMIT, async (t) => {
+      const { caller, dial } = await pair(t, names, encryption);
+      dial();
+      await caller.untilUp(2);
+    });
+  }
+
+  test(`a survey finds a node at ${where}, and counts the node once`, async (t) => {
+    const { silent, withoutDiscover } = await (await pair(t, names)).survey();
+    assert.equal(withoutDiscover.length, 1);
+    assert.deepEqual(silent, [`${withoutDiscover[0]}: it runs without --discover`]);
+  });
+}
+
+test("a survey keeps a silent address beside one that answers: it may have data", async (t) => {
+  const { survey } = await pair(t, { ipv4: [RIGHT, WRONG], ipv6: [RIGHT_IPV6] });
+  assert.match((await survey()).silent.join(), /ECONNREFUSED 127\.0\.0\.2/u);
+});
+
+test("a member is reached although another node accepts at the first address", LIMIT, async (t) => {
+  const { caller, callee, dial } = await pair(t, { ipv4: [WRONG], system: [RIGHT] });
+  await listening(t, 3, `${WRONG}:${callee.port}`);
+  dial();
+  await caller.untilUp(2);
+});
+
+test(
+  "the error of a dial is reported once, and kept until the member answers",
+  LIMIT,
+  async (t) => {
+    const { caller, callee, dial } = await pair(t, { ipv4: [WRONG] });
+    const reason = `connect ECONNREFUSED ${WRONG}:${callee.port}`;
+    dial();
+    await caller.until(({ kind }) => kind === "notice");
+    assert.deepEqual(caller.transport.dialErrors, [{ id: 2, reason }]);
+    await listening(t, 2, `${WRONG}:${callee.port}`);
+    await caller.untilUp(2);
+    assert.deepEqual(caller.transport.dialErrors, []);
+    const notices = caller.events.flatMap((event) => (event.kind === "notice" ? event.notice : []));
+    assert.deepEqual(notices, [{ kind: "dial-failed", id: 2, reason }]);
+  },
+);
