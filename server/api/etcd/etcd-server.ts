@@ -132,7 +132,7 @@ export class EtcdServer {
       clock,
       activity,
       leadership: new LeaderWatch(gateway, clock),
-      pages: new StatusPages({ gateway, metrics, visitors: this.#visitors, sites }),
+      pages: new StatusPages({ gateway, metrics, logger, visitors: this.#visitors, sites }),
       released: () => {},
     };
     this.#server = this.#createServer();

@@ -70,6 +70,18 @@ test("a request for the metrics does not change how long history is kept", async
   assert.equal(gateway.submitted, 0);
 });
 
+test("metrics whose module cannot be read fail only their request", async (context) => {
+  const logged: object[] = [];
+  const log = (fields: object): void => void logged.push(fields);
+  const server = await startServer(new FakeGateway(), {
+    metrics: () => Promise.reject(new Error("ENOENT")),
+    logger: { debug: log, info: log, warn: log, error: log },
+  });
+  context.after(() => closeServer(server));
+  assert.equal((await request(server.port, "GET /metrics")).status, 500);
+  assert.deepEqual(logged, [{ error: "Error: ENOENT" }]);
+});
+
 test("unknown fields are ignored, and /v3beta is another name for /v3", async () => {
   await withPort(async ({ url, gateway }) => {
     const body = '{"key":"YQ==","value":"Yg==","note":{"any":1}}';

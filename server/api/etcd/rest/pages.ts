@@ -3,6 +3,7 @@
  * metrics say something about the data, so they have the same protection as at the HTTP port.
  */
 import { featuresAt } from "../../../platform/features.ts";
+import type { Logger } from "../../../platform/logger.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { SiteCheck } from "../../http/index.ts";
 import { checkHost } from "../browsers.ts";
@@ -18,6 +19,7 @@ const CLUSTER_VERSION = ETCD_VERSION.replace(/\d+$/u, "0");
 interface PageParts {
   readonly gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">;
   readonly visitors: Pick<Visitors, "identify">;
+  readonly logger: Pick<Logger, "error">;
   readonly sites: SiteCheck;
   readonly metrics: () => Promise<string | undefined>;
 }
@@ -68,10 +70,17 @@ export class StatusPages {
         sendStatus(response, visitor === USER_EMPTY ? INVALID_TOKEN : visitor);
         return;
       }
-      void metrics().then((text) => {
-        if (text === undefined) sendText(response, 503, "this node is starting\n");
-        else sendText(response, 200, text);
-      });
+      void metrics().then(
+        (text) => {
+          if (text === undefined) sendText(response, 503, "this node is starting\n");
+          else sendText(response, 200, text);
+        },
+        (error: unknown) => {
+          // The first request loads a module, whose file an upgrade may have removed.
+          this.#parts.logger.error({ error: String(error) }, "A request handler failed.");
+          sendText(response, 500, "the metrics failed; the node's log says why\n");
+        },
+      );
     });
   }
 
