@@ -3,6 +3,7 @@
  * fallback. A field about a mechanism that raft-kv lacks is 0; one without a true value is absent.
  */
 import { machine, release, totalmem, type } from "node:os";
+import { heapUsage, residentBytes } from "../../../platform/process-memory.ts";
 import type { Names } from "../channels/names.ts";
 import type { Traffic } from "../connection/traffic.ts";
 import type { TrackingTable } from "../tracking/tracking-table.ts";
@@ -58,7 +59,8 @@ export function serverFigures({ port }: Figures, wallTimeMs: number): Section {
 
 /** As in Redis, fragmentation compares the resident memory with all that is allocated. */
 export function memoryFigures({ scripts }: Figures): Section {
-  const { rss, heapUsed, external } = process.memoryUsage();
+  const rss = residentBytes();
+  const { heapUsed, external } = heapUsage();
   const allocated = heapUsed + external;
   return {
     used_memory_rss: rss,
