@@ -15,7 +15,6 @@ import { type DiscoveringNode, Discovery } from "../replica/discovery/discovery.
 import { Surveyor } from "../replica/discovery/survey.ts";
 import type { FoundingOrder, Standing } from "../replica/discovery/talk.ts";
 import { HttpNetwork } from "../replica/peer/index.ts";
-import { loadPeerSecrets } from "../replica/peer/security/peer-secret.ts";
 import { foundEmpty, restoreBackup } from "./backup/restore.ts";
 import { completion } from "./completion.ts";
 import { withStore } from "./kept-state.ts";
@@ -45,7 +44,7 @@ export class Discovering {
   start(context: NodeContext, modes: Modes): void {
     const { config, clock, log } = context;
     if (context.discovery === undefined) return;
-    const secrets = loadPeerSecrets(config);
+    const secrets = context.peerSecrets();
     const network = new HttpNetwork(clock, { encryption: config.peerEncryption, secrets });
     const names = config.discover?.map(formatHostPort) ?? [];
     const surveyor = new Surveyor({ network, clock, secrets, token: config.token, names });

@@ -63,7 +63,7 @@ export function serveMachine(
   const { config, clock, random, log, insight, discovery } = context;
   const { identity } = storage;
   const { isUnpacked } = store;
-  const port = new PeerPort({ ...context, discovery, isUnpacked, identity, snapshots: storage });
+  const port = new PeerPort({ ...context, isUnpacked, identity, snapshots: storage });
   const options: ReplicaParts = {
     initialConfiguration: { members: config.members },
     absentFounders: config.absentFounders,

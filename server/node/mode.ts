@@ -26,6 +26,8 @@ export interface NodeContext {
   readonly random: Random;
   readonly log: Logger;
   readonly storage: StorageOptions;
+  /** Reads their file only once, so that a change of mode cannot fail for that file. */
+  readonly peerSecrets: () => readonly string[];
   /** Ends the process, because its answers can no longer be trusted. */
   readonly fail: (error: Error) => void;
   /** Called when the cluster has removed this node. */

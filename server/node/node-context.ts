@@ -5,6 +5,7 @@ import { NodeFileSystem, type StorageOptions, type StorageReport } from "../../s
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { mintFounding } from "../replica/members/cluster-id.ts";
+import { loadPeerSecrets } from "../replica/peer/security/peer-secret.ts";
 import { randomIdentifier, serve } from "./member-mode.ts";
 import type { Close, NodeContext, Serve } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
@@ -57,11 +58,16 @@ export function nodeContext(
     onFlush: insight.flushed,
     onReport: (report) => logReport(log, report),
   };
+  let secrets: readonly string[] | undefined;
   return {
     config,
     clock,
     random: new SeededRandom(randomBytes(4).readUInt32LE(0)),
     storage,
+    peerSecrets: () => {
+      secrets ??= loadPeerSecrets(config);
+      return secrets;
+    },
     serve: own,
     closeIfStartFails: surroundings.closeIfStartFails ?? (() => {}),
     servesOnce: own !== serve || !hasClientPort,

@@ -1,9 +1,6 @@
 /** The network between members, as a mode of the node opens it. */
 
-import type { Clock, Random } from "../../raft/index.ts";
 import type { Identity } from "../../storage/index.ts";
-import type { Insight } from "../api/insight/index.ts";
-import type { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX } from "../kv/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -17,29 +14,18 @@ import {
   type TransportEvents,
   type TransportNotice,
 } from "../replica/peer/index.ts";
-import { loadPeerSecrets, PeerSecretError } from "../replica/peer/security/peer-secret.ts";
+import { PeerSecretError } from "../replica/peer/security/peer-secret.ts";
 import type { NodeContext } from "./mode.ts";
-import type { ServerConfig } from "./settings/config.ts";
 
 const ELSEWHERE =
   "the members have different secrets, because their data directories are not in one folder: " +
   "give all of them the same file with --peer-secret-file";
 
-export interface PeerPortParts {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface PeerPortParts extends NodeContext {
   readonly identity: Identity;
   readonly snapshots: SnapshotDestination;
-  /** Tells other members how this node is, and asks them. */
-  readonly insight: Insight;
-  readonly channels: Channels;
-  readonly discovery: NodeContext["discovery"];
   /** See `PeerInfo`. */
   readonly isUnpacked?: boolean;
-  /** Ends the process. */
-  readonly fail: (error: Error) => void;
 }
 
 /** A replica opens its transport itself, because each knows the other. */
@@ -50,7 +36,7 @@ export class PeerPort {
 
   constructor(parts: PeerPortParts) {
     this.#parts = parts;
-    this.#secrets = loadPeerSecrets(parts.config);
+    this.#secrets = parts.peerSecrets();
   }
 
   readonly open = (events: TransportEvents, member: MembershipView): PeerTransport => {

@@ -56,8 +56,7 @@ export function openOrSurvey(options: StorageOptions, initial: Configuration): O
 
 /** `done` is called once the log is complete again, or ready for a recovering node. */
 export function repair(context: NodeContext, survey: DamageSurvey, done: () => void): Mode {
-  const { config, clock, random, log, storage, insight, channels, discovery } = context;
-  const parts = { config, clock, random, log, insight, channels, discovery, fail: context.fail };
+  const { config, clock, log, storage } = context;
   for (const { file, offset, reason } of survey.places) {
     log.error({ file, offset, reason }, "durable data is damaged: asking the other members");
   }
@@ -66,7 +65,7 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
     receiveSnapshot: () => receiveRepairSnapshot(storage, identity),
     discardSnapshot: ({ path }: ReceivedSnapshot) => storage.fileSystem.unlinkSync(path),
   };
-  const port = new PeerPort({ ...parts, identity, snapshots });
+  const port = new PeerPort({ ...context, identity, snapshots });
   const replica = new RepairingReplica<KvResult>({
     survey,
     initialConfiguration: { members: config.members },

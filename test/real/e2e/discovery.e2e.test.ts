@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -149,6 +149,20 @@ test("a cluster is founded, grows, shrinks, loses all disks and is restored", as
   assert.match(await pods.run("get", "key"), /^0 value/u);
   pods.start(4);
   await pods.says([4], /belongs to another cluster/u);
+});
+
+test("a founding does not read the file of the peer secret again", async (t) => {
+  const pods = new Pods(t, serverScript(), await freePorts(6));
+  pods.start(1);
+  await pods.says([1], /raft-kv found/u);
+  renameSync(join(pods.directory, "peer-secret"), join(pods.directory, "moved"));
+  writeFileSync(join(pods.directory, "peer-secret"), "");
+  const flags = ["--discover", pods.peerAddress(1), "--peer-secret-file", "moved"];
+  assert.match(
+    await pods.run("found", "--nodes", "1", "--wait-ms", `${PATIENCE_MS}`, ...flags),
+    /^0 /u,
+  );
+  await pods.says([1], READY);
 });
 
 test("a cluster with a list of members changes to --discover, and replaces a lost disk", async (t) => {
