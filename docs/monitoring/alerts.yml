@@ -167,3 +167,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The certificate of {{ $labels.instance }} has less than three days left."
+      - alert: RaftKvAuthority
+        expr: raft_kv_authority_left_seconds < 21 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "An authority in --{{ $labels.option }} of {{ $labels.instance }} expires within three weeks."

@@ -15,7 +15,7 @@ import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { PortLimits } from "../platform/places.ts";
-import { Certificate } from "../platform/tls/certificate.ts";
+import { Certificate, type CertificateStatus } from "../platform/tls/certificate.ts";
 import { completion } from "./completion.ts";
 import type { Modes } from "./modes.ts";
 import { openFilesLimit, type Shares, shareFiles } from "./open-files.ts";
@@ -100,6 +100,10 @@ export class ClientPorts {
 
   get certificateEndsAt(): number | undefined {
     return this.#certificate?.expiresAtMs;
+  }
+
+  get certificateStatus(): CertificateStatus | undefined {
+    return this.#certificate?.status;
   }
 
   get connections(): { readonly http: number; readonly redis: number; readonly etcd: number } {

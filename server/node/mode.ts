@@ -13,6 +13,7 @@ import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { CalledBack, Divergence, Replica, StartDoubt } from "../replica/index.ts";
 import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
+import type { Reachability } from "./reachability.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 export type Close = (done: () => void) => void;
@@ -55,6 +56,7 @@ export interface NodeContext {
     answer(question: string): string;
     doubt(): StartDoubt | undefined;
   };
+  readonly reachability: Reachability;
   readonly insight: Insight;
   readonly channels: Channels;
   readonly memory: MemoryAccount;

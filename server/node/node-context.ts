@@ -8,6 +8,7 @@ import { mintFounding } from "../replica/members/cluster-id.ts";
 import { loadPeerSecrets } from "../replica/peer/security/peer-secret.ts";
 import { randomIdentifier, serve } from "./member-mode.ts";
 import type { Close, NodeContext, Serve } from "./mode.ts";
+import { Reachability } from "./reachability.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** A cluster that was only tried out should not have written many zeros. */
@@ -68,6 +69,7 @@ export function nodeContext(
       secrets ??= loadPeerSecrets(config);
       return secrets;
     },
+    reachability: new Reachability(config, log),
     serve: own,
     closeIfStartFails: surroundings.closeIfStartFails ?? (() => {}),
     servesOnce: own !== serve || !hasClientPort,

@@ -32,11 +32,14 @@ export interface PeerPortParts extends NodeContext {
 export class PeerPort {
   readonly #parts: PeerPortParts;
   readonly #secrets: readonly string[];
+  readonly #network: HttpNetwork;
   #transport: PeerTransport | undefined;
 
   constructor(parts: PeerPortParts) {
     this.#parts = parts;
     this.#secrets = parts.peerSecrets();
+    const encryption = parts.config.peerEncryption;
+    this.#network = new HttpNetwork(parts.clock, { encryption, secrets: this.#secrets });
   }
 
   readonly open = (events: TransportEvents, member: MembershipView): PeerTransport => {
@@ -54,10 +57,7 @@ export class PeerPort {
         isUnpacked: this.#parts.isUnpacked,
         secrets: this.#secrets,
       },
-      network: new HttpNetwork(clock, {
-        encryption: config.peerEncryption,
-        secrets: this.#secrets,
-      }),
+      network: this.#network,
       listenAddress,
       clock,
       random,
@@ -71,6 +71,7 @@ export class PeerPort {
       report: () => insight.reportText(),
       clients: () => JSON.stringify(insight.activity.view()),
       discovery: (question) => this.#parts.discovery?.answer(question) ?? "",
+      dialling: (address) => this.#parts.reachability.dialling(address),
       notice: (notice) => {
         logNotice(log, notice);
         if (member.isFresh && this.#isLookedForElsewhere(notice)) {
@@ -95,8 +96,13 @@ export class PeerPort {
   }
 
   listen(done: (error: Error | undefined) => void): void {
-    if (this.#transport === undefined) throw new Error("the replica opens its transport");
-    this.#transport.listen(done);
+    const transport = this.#transport;
+    if (transport === undefined) throw new Error("the replica opens its transport");
+    transport.listen((error) => {
+      if (error === undefined)
+        this.#parts.reachability.listening({ network: this.#network, transport });
+      done(error);
+    });
   }
 }
 

@@ -92,11 +92,13 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
     memory,
     memoryOverestimate: plan.overestimate,
     certificateEndsAt: () => clients.certificateEndsAt,
+    certificateStatus: () => clients.certificateStatus,
     etcdWatches: () => clients.etcdWatches,
     connections: () => clients.connections,
     admitsAdminsByName: () => clients.admitsAdminsByName,
     etcdUrl: () => clients.etcdUrl,
   });
+  insight.addAdviser((id) => context.reachability.advice(id, gateway.leader() !== undefined));
   logStart(config, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
   const running = { clients, modes, lock, adminToken, insight, discovering, stopClock };

@@ -160,6 +160,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   RaftKvAuditLog: [[`raft_kv_audit_lines_dropped_total{${AT}}`, "3x60", "0+2x60"]],
   RaftKvCertificate: [[`raft_kv_certificate_left_seconds{${AT}}`, "1900000x60", "1800000x60"]],
   RaftKvCertificateExpires: [[`raft_kv_certificate_left_seconds{${AT}}`, "300000x60", "250000x60"]],
+  RaftKvAuthority: [[`raft_kv_authority_left_seconds{${AT}}`, "1900000x60", "1800000x60"]],
 };
 
 test("each alert fires for what it warns of, and is silent otherwise", { skip }, (context) => {

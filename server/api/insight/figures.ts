@@ -258,6 +258,15 @@ const STORAGE: readonly Figure[] = [
       return endsAt === undefined ? undefined : Math.floor((endsAt - wallTimeMs()) / 1_000);
     },
   },
+  {
+    name: "raft_kv_authority_left_seconds",
+    type: "gauge",
+    help: "Time until the first authority expires in the file of each option: tls-cert and tls-client-ca.",
+    read: ({ certificateStatus }) =>
+      certificateStatus()?.authorities.map(
+        ({ option, endsAt }) => [{ option }, Math.floor((endsAt - wallTimeMs()) / 1_000)] as const,
+      ),
+  },
 ];
 
 const STATE: readonly Figure[] = [

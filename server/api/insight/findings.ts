@@ -12,9 +12,9 @@ type Judged = Omit<ClusterView, "findings">;
 type Rule = (member: MemberView, report: Report) => Omit<Finding, "nodeId"> | false;
 
 const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+export const DAY_MS = 24 * HOUR_MS;
 const RUNWAY_DAYS = 3;
-const CERTIFICATE_DAYS = 21;
+export const CERTIFICATE_DAYS = 21;
 const CLOCK_MS = 500;
 const BEHIND = 10_000;
 /** The used part of a limit from which on there is a finding. */

@@ -13,6 +13,7 @@ import { FIGURES } from "./figures.ts";
 import { Histogram, quantile } from "./histogram.ts";
 import { Insight } from "./insight.ts";
 import { Recorder, recordingLogger } from "./recorder.ts";
+import { readReport } from "./report.ts";
 
 const SILENT: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
@@ -23,6 +24,7 @@ const NOTHING = {
   etcdUrl: () => undefined,
   admitsAdminsByName: () => false,
   certificateEndsAt: () => undefined,
+  certificateStatus: () => undefined,
 };
 
 function newInsight(log = SILENT, clock: Clock = new ManualClock()): Insight {
@@ -269,4 +271,28 @@ test("A lack of CPU is not blamed on the disk, nor a slow disk on the CPU", () =
     assert.ok(slow.flushP99Ms >= 200, `${slow.flushP99Ms} ms`);
     assert.deepEqual(slow.advice, []);
   }
+});
+
+test("advice about a certificate's files fits into a header, whatever their names are", (t) => {
+  const insight = newInsight();
+  t.after(() => insight.stop());
+  const certificateStatus = () => ({
+    authorities: [
+      { option: "tls-cert", subject: "CN=認証局🔑", endsAt: 0 },
+      { option: "tls-client-ca", subject: "CN=later", endsAt: Date.now() + 22 * 86_400_000 },
+    ] as const,
+    refusal: "cannot read ключ.pem",
+    clientAuthorityProblem: "no root",
+  });
+  insight.start({ ...NOTHING, gateway: new FakeGateway(), certificateStatus });
+  insight.addAdviser(() => [{ code: "long", text: "x".repeat(16_000), advice: "" }]);
+  assert.match(insight.reportText(), /^[ -~]+$/u);
+  assert.deepEqual(
+    readReport(insight.reportText())?.advice?.map(({ text }) => text),
+    [
+      "The authority CN=認証局🔑 in --tls-cert of node 1 has expired.",
+      "Node 1 keeps its old certificate: cannot read ключ.pem.",
+      "The --tls-client-ca of node 1 is incomplete: no root.",
+    ],
+  );
 });

@@ -17,6 +17,7 @@ import { type Advice, adviceOnCpu } from "./advice.ts";
 import { AuditLog } from "./audit-log.ts";
 import { cacheReport } from "./cache.ts";
 import { Causes } from "./causes.ts";
+import { adviceOnCertificate } from "./certificate-advice.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
 import { Pulse } from "./pulse.ts";
@@ -25,7 +26,7 @@ import { QuotaWatch } from "./quota-watch.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 import { Recorder, recordingLogger } from "./recorder.ts";
 import { Refusals } from "./refusals.ts";
-import { readActivity } from "./report.ts";
+import { readActivity, writeReport } from "./report.ts";
 import { Runway } from "./runway.ts";
 import type { Sources } from "./sources.ts";
 import { Surroundings } from "./surroundings.ts";
@@ -48,7 +49,7 @@ export interface InsightOptions {
 const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
-export interface Served extends Pick<Sources, "connections" | "memory"> {
+export interface Served extends Pick<Sources, "certificateStatus" | "connections" | "memory"> {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
@@ -143,6 +144,12 @@ export class Insight {
     };
     this.#cluster = new ClusterWatch({ clock, wallTimeMs, status, report, ...known });
     if (this.#transport !== undefined) this.#cluster.connect(this.#transport);
+    this.addAdviser((nodeId) => {
+      const certificate = served.certificateStatus();
+      return certificate === undefined
+        ? []
+        : adviceOnCertificate(nodeId, certificate, wallTimeMs());
+    });
     this.#pulse.start();
   }
 
@@ -239,7 +246,7 @@ export class Insight {
 
   /** Returns the report for other members; empty before the node serves requests. */
   reportText(): string {
-    return this.#served === undefined ? "" : JSON.stringify(this.#report(this.#served));
+    return this.#served === undefined ? "" : writeReport(this.#report(this.#served));
   }
 
   #report(served: Served): Report {
@@ -292,7 +299,7 @@ export class Insight {
   }
 
   #sources(
-    { gateway, memory, etcdWatches, connections, certificateEndsAt }: Served,
+    { gateway, memory, etcdWatches, connections, certificateEndsAt, certificateStatus }: Served,
     queues: Sources["queues"],
   ): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
@@ -305,6 +312,7 @@ export class Insight {
       connections,
       memory,
       certificateEndsAt,
+      certificateStatus,
       meters: this.activity.meters,
       audit: this.audit,
       refusals: this.refusals.counts,

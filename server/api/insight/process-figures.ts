@@ -1,5 +1,6 @@
 /** Metrics of the process, with the names that dashboards for Node.js expect. */
 import { USES } from "../../platform/memory-account.ts";
+import { heapUsage, residentBytes } from "../../platform/process-memory.ts";
 import type { Figure } from "./sources.ts";
 
 export const PROCESS_FIGURES: readonly Figure[] = [
@@ -40,19 +41,19 @@ export const PROCESS_FIGURES: readonly Figure[] = [
     name: "process_resident_memory_bytes",
     type: "gauge",
     help: "Memory of the process.",
-    read: () => process.memoryUsage.rss(),
+    read: residentBytes,
   },
   {
     name: "nodejs_heap_size_used_bytes",
     type: "gauge",
     help: "Used part of the JavaScript heap.",
-    read: () => process.memoryUsage().heapUsed,
+    read: () => heapUsage().heapUsed,
   },
   {
     name: "nodejs_external_memory_bytes",
     type: "gauge",
     help: "Memory outside the heap that JavaScript objects use, such as the store and buffers.",
-    read: () => process.memoryUsage().external,
+    read: () => heapUsage().external,
   },
   {
     name: "raft_kv_client_memory_bytes",

@@ -1,4 +1,4 @@
-/** Checks what other members tell of themselves, since it comes from another process. */
+/** Encodes what a member tells of itself, and checks it, since it comes from another process. */
 import {
   type NodeClients,
   nodeActivitySchema,
@@ -7,6 +7,20 @@ import {
 } from "../../../clients/contract.ts";
 import { parseJson } from "../../platform/json.ts";
 import type { Reported } from "../../replica/peer/index.ts";
+
+/** Node.js refuses an answer whose headers have more than 16 KiB. */
+const REPORT_LENGTH_MAX = 12_000;
+
+/** A report is sent as a header, but its advice may quote any path, name or error. */
+export function writeReport(report: Report): string {
+  const text = JSON.stringify(report).replaceAll(
+    /[^ -~]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+  const { advice = [] } = report;
+  const fits = text.length <= REPORT_LENGTH_MAX || advice.length === 0;
+  return fits ? text : writeReport({ ...report, advice: advice.slice(0, -1) });
+}
 
 /** Returns undefined for an invalid report. */
 export function readReport(text: string): Report | undefined {

@@ -1,6 +1,7 @@
 /** The sources of a node's metrics. A scrape only reads existing data. */
 import type { Protocol } from "../../../clients/contract.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { CertificateStatus } from "../../platform/tls/certificate.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
 import type { ListedQueue } from "../queue-list.ts";
 import type { Histogram } from "./histogram.ts";
@@ -21,6 +22,7 @@ export interface Sources {
   readonly openFilesMax: number | undefined;
   readonly electionTimeoutMs: number;
   readonly certificateEndsAt: () => number | undefined;
+  readonly certificateStatus: () => CertificateStatus | undefined;
   readonly connections: () => {
     readonly http: number;
     readonly redis: number;

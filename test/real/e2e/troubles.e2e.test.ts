@@ -363,10 +363,14 @@ test("nearly no open files left", async (context) => {
   });
 });
 
-test("a certificate that ends soon", async (context) => {
+test("a certificate and its authority that end soon", async (context) => {
   const endsAt = Date.parse("2126-11-27T05:24:32Z");
   const script = buildWithClock(directoryFor(context), endsAt - 2 * 86_400_000 - Date.now());
-  const certificate = ["--tls-cert", join(CERTIFICATES, "first.pem")];
+  const chain = join(directoryFor(context), "chain.pem");
+  for (const name of ["first.pem", "authority.pem"]) {
+    appendFileSync(chain, readFileSync(join(CERTIFICATES, name)));
+  }
+  const certificate = ["--tls-cert", chain];
   const flags = [...certificate, "--tls-key", join(CERTIFICATES, "first-key.pem")];
   const cluster = await createCluster({ nodes: 1, flags, script });
   context.after(() => cluster.dispose());
@@ -381,6 +385,7 @@ test("a certificate that ends soon", async (context) => {
   ];
   await alerts(cluster, [], "RaftKvCertificate", scrape);
   await alerts(cluster, [], "RaftKvCertificateExpires", scrape);
+  await alerts(cluster, [], "RaftKvAuthority", scrape);
 });
 
 test("a port that turns clients away", async () => {
@@ -486,4 +491,16 @@ test("A node that repairs its log raises the alert, although it cannot check tok
     assert.equal(body, 'raft_kv_state{state="repairing"} 1\n');
     assert.equal((await ask(cluster, 1, "/v1/cluster")).status, 503);
   });
+});
+
+test("a member that cannot be dialled is named with the error, in the log and the advice", async (context) => {
+  const cluster = await createCluster({ nodes: 2, script: serverScript() });
+  context.after(() => cluster.dispose());
+  cluster.start(1);
+  const refused = `ECONNREFUSED ${cluster.node(2).peer}`;
+  await untilLogged(cluster, 1, refused);
+  await untilLogged(cluster, 1, "serving");
+  const { body } = await ask(cluster, 1, "/v1/cluster");
+  const advice = `at ${cluster.node(1).peer}, and cannot connect to node 2 (connect ${refused})`;
+  assert.ok(body.includes(advice), body);
 });

@@ -7,7 +7,9 @@ import { type Names, useNames } from "../testing/names.ts";
 import { Connector } from "./connector.ts";
 import { HostResolver } from "./resolve-host.ts";
 
-const [FIRST, SECOND, IPV6] = ["127.0.0.2", "127.0.0.3", "::1"];
+const FIRST = "127.0.0.2";
+const SECOND = "127.0.0.3";
+const IPV6 = "::1";
 
 /** No packet is sent: the test decides when each socket connects or fails. */
 async function connecting(t: TestContext, names: Names) {
