@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
+import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { type Survey, Surveyor } from "../discovery/survey.ts";
+import { HttpNetwork } from "./http-network.ts";
 import type { PeerEncryption } from "./security/encryption.ts";
 import { LoopbackNode, SECRET } from "./testing/loopback.ts";
 import { type Names, useNames } from "./testing/names.ts";
@@ -80,3 +84,28 @@ test(
     assert.deepEqual(notices, [{ kind: "dial-failed", id: 2, reason }]);
   },
 );
+
+test("an address that accepts keeps its place until it has been silent for a second", async (t) => {
+  const { caller, callee } = await pair(t, { ipv4: [WRONG], system: [RIGHT] });
+  const silent = createServer().listen(callee.port, WRONG);
+  t.after(() => silent.close());
+  await once(silent, "listening");
+  const clock = new ManualClock();
+  const network = new HttpNetwork(clock, { encryption: "off", secrets: [] });
+  t.after(() => network.close(() => {}));
+  const outcomes: string[] = [];
+  for (const waitMs of [999, 1_000, 0]) {
+    const claim = { clusterId: "", from: caller.id, to: callee.id };
+    const connection = network.connect(`kv.test.:${callee.port}`, claim);
+    const outcome = new Promise<string>((resolve) => {
+      silent.once("connection", (socket) => socket.on("data", () => resolve("silent")));
+      const events = { answered: () => resolve("answered"), upgraded() {}, failed: resolve };
+      connection?.request({ method: "GET", path: "/", headers: {} }, events).end();
+    });
+    outcomes.push(await outcome);
+    clock.advance(waitMs);
+    connection?.close();
+    connection?.missed?.();
+  }
+  assert.deepEqual(outcomes, ["silent", "silent", "answered"]);
+});

@@ -72,7 +72,7 @@ export class HttpNetwork implements PeerNetwork {
     const reached = (host = parsed.host): void =>
       void this.#routes.set(address, { host, port: parsed.port, encryption: preshared });
     const parts = { connector: this.#connector, encryption, claim, misunderstood, unknown };
-    return new HttpConnection({ address: parsed, reached, ...parts });
+    return new HttpConnection({ clock: this.#clock, address: parsed, reached, ...parts });
   }
 
   repeater(failed: (error: Error) => void): Repeat {

@@ -3,6 +3,7 @@ import { Agent, type ClientRequest, type IncomingMessage, request } from "node:h
 import { request as encryptedRequest, Agent as SecureAgent } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
+import type { Clock } from "../../../../raft/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { BareClaim } from "../security/bare-claim.ts";
 import { claimOptions, ENCRYPTED_ONLY, isKeyUnknown } from "../security/encryption.ts";
@@ -20,8 +21,11 @@ import { OTHER_SECRET } from "./member-calls.ts";
 
 /** The rest of a longer body is dropped. */
 const BODY_LENGTH_MAX = 2 * 1024 * 1024;
+/** A request that is cancelled earlier, as for a quicker one, says nothing against its address. */
+const SILENCE_MS = 1_000;
 
 export interface HttpConnectionParts {
+  readonly clock: Pick<Clock, "now">;
   readonly address: HostPort;
   readonly connector: Connector;
   /** Undefined without encryption. */
@@ -43,6 +47,8 @@ export class HttpConnection implements WireConnection {
   #cancelConnecting: (() => void) | undefined;
   /** The IP address that has accepted the connection. */
   #ip: string | undefined;
+  /** When the request began that has no outcome yet. */
+  #askedAtMs: number | undefined;
   #isClosed = false;
 
   constructor(parts: HttpConnectionParts) {
@@ -76,10 +82,12 @@ export class HttpConnection implements WireConnection {
     const options = { ...address, method, path, headers, agent: this.#agent };
     const call = encryption === undefined ? request(options) : encryptedRequest(options);
     this.#request = call;
+    this.#askedAtMs = this.#parts.clock.now();
     let isOver = false;
     const finish = (report: () => void): void => {
       if (isOver || this.#isClosed) return;
       isOver = true;
+      this.#askedAtMs = undefined;
       report();
     };
     const fail = (error: NodeJS.ErrnoException): void => {
@@ -140,7 +148,9 @@ export class HttpConnection implements WireConnection {
   }
 
   missed(): void {
-    if (this.#ip !== undefined) this.#parts.connector.missed(this.#parts.address, this.#ip);
+    const { clock, connector, address } = this.#parts;
+    const isEarly = this.#askedAtMs !== undefined && clock.now() - this.#askedAtMs < SILENCE_MS;
+    if (this.#ip !== undefined && !isEarly) connector.missed(address, this.#ip);
   }
 
   close(): void {
