@@ -5,6 +5,8 @@ import { type TestContext, test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { type Survey, Surveyor } from "../discovery/survey.ts";
 import { HttpNetwork } from "./http-network.ts";
+import { Connector } from "./outbound/connector.ts";
+import { HttpConnection } from "./outbound/http-connection.ts";
 import type { PeerEncryption } from "./security/encryption.ts";
 import { LoopbackNode, SECRET } from "./testing/loopback.ts";
 import { type Names, useNames } from "./testing/names.ts";
@@ -108,4 +110,23 @@ test("an address that accepts keeps its place until it has been silent for a sec
     connection?.missed?.();
   }
   assert.deepEqual(outcomes, ["silent", "silent", "answered"]);
+});
+
+test("the time for finding an address does not age the challenge", LIMIT, async (t) => {
+  const { caller, survey } = await pair(t, { ipv4: [RIGHT] });
+  const { connect } = Connector.prototype;
+  let nowMs = 0;
+  t.mock.method(caller.clock, "now", () => nowMs);
+  t.mock.method(
+    Connector.prototype,
+    "connect",
+    function (this: Connector, ...given: Parameters<typeof connect>) {
+      nowMs += 60_000;
+      return connect.apply(this, given);
+    },
+  );
+  const requests = t.mock.method(HttpConnection.prototype, "request");
+  await survey();
+  // With slow round trips, a second challenge would exceed the callee's limit for strangers.
+  assert.equal(requests.mock.callCount(), 2);
 });

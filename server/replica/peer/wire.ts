@@ -46,6 +46,8 @@ export interface OutgoingBody {
 
 /** One connection to another member. The first request opens it. */
 export interface WireConnection {
+  /** How long the last request waited for name servers and TCP before any of it was sent. */
+  readonly connectingMs?: number;
   /**
    * May only be called after the previous request has ended. The body must be ended even if it is
    * empty.

@@ -41,6 +41,7 @@ export interface HttpConnectionParts {
 }
 
 export class HttpConnection implements WireConnection {
+  connectingMs = 0;
   readonly #parts: HttpConnectionParts;
   readonly #agent: Agent;
   #request: ClientRequest | Socket | undefined;
@@ -63,7 +64,8 @@ export class HttpConnection implements WireConnection {
     done: (error: Error | null, socket?: Socket) => void,
   ): void => {
     if (this.#isClosed) return;
-    const { address, connector, encryption } = this.#parts;
+    const { clock, address, connector, encryption } = this.#parts;
+    const startedAtMs = clock.now();
     this.#cancelConnecting = connector.connect(address, (outcome) => {
       if (outcome.kind === "failed") {
         done(new Error(outcome.reason));
@@ -71,6 +73,7 @@ export class HttpConnection implements WireConnection {
       }
       const { socket, ip } = outcome;
       this.#ip = ip;
+      this.connectingMs = clock.now() - startedAtMs;
       // A proxy may choose the member by the name in the handshake.
       const named = isIP(address.host) === 0 ? { servername: address.host } : {};
       done(null, encryption === undefined ? socket : connect({ ...encryption, ...named, socket }));
@@ -79,6 +82,7 @@ export class HttpConnection implements WireConnection {
 
   request({ method, path, headers }: WireRequest, events: RequestEvents): OutgoingBody {
     const { address, encryption, misunderstood, unknown, reached } = this.#parts;
+    this.connectingMs = 0;
     const options = { ...address, method, path, headers, agent: this.#agent };
     const call = encryption === undefined ? request(options) : encryptedRequest(options);
     this.#request = call;

@@ -215,7 +215,9 @@ export class Conversation {
       answered: (answer) => {
         const challenge = answer.headers[CHALLENGE_HEADER];
         if (typeof challenge !== "string") return done(refused(reasonOf(answer)));
-        this.#challenge = { text: challenge, untilMs };
+        // No challenge is older than its connection, however long the search for an address took.
+        const { connectingMs = 0 } = this.#connection;
+        this.#challenge = { text: challenge, untilMs: untilMs + connectingMs };
         this.call(call, opened, done);
       },
       upgraded: (_answer, stream) => {
