@@ -5,8 +5,10 @@ import { NodeFileSystem, type StorageOptions, type StorageReport } from "../../s
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { mintFounding } from "../replica/members/cluster-id.ts";
+import { loadPeerSecrets } from "../replica/peer/security/peer-secret.ts";
 import { randomIdentifier, serve } from "./member-mode.ts";
 import type { Close, NodeContext, Serve } from "./mode.ts";
+import { Reachability } from "./reachability.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** A cluster that was only tried out should not have written many zeros. */
@@ -57,11 +59,17 @@ export function nodeContext(
     onFlush: insight.flushed,
     onReport: (report) => logReport(log, report),
   };
+  let secrets: readonly string[] | undefined;
   return {
     config,
     clock,
     random: new SeededRandom(randomBytes(4).readUInt32LE(0)),
     storage,
+    peerSecrets: () => {
+      secrets ??= loadPeerSecrets(config);
+      return secrets;
+    },
+    reachability: new Reachability(config, log),
     serve: own,
     closeIfStartFails: surroundings.closeIfStartFails ?? (() => {}),
     servesOnce: own !== serve || !hasClientPort,

@@ -67,6 +67,8 @@ export interface ChannelEvents {
   up(info: PeerInfo): void;
   down(reason: string): void;
   refused(refusal: CallRefusal): void;
+  /** A dial got no answer. */
+  failed(reason: string): void;
 }
 
 export class PeerChannel {
@@ -266,7 +268,10 @@ export class PeerChannel {
       return;
     }
     this.#scheduleRetry();
-    if (outcome.kind === "failed") return;
+    if (outcome.kind === "failed") {
+      this.#events.failed(outcome.reason);
+      return;
+    }
     this.#events.refused(outcome);
     if (this.#failures >= FAILURES_BEFORE_POST) this.#tryPosting();
   }
