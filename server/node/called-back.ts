@@ -37,7 +37,7 @@ export function answerCall(context: NodeContext, call: CalledBack): NodeContext 
   recallDirectory(storage, recall);
   const next = joining(context, recall);
   log.error(
-    { member: by, cluster: recall.clusterId, directory: storage.directory },
+    { event: "recalled", member: by, cluster: recall.clusterId, directory: storage.directory },
     "a member knows this node with another disk, which was lost: the node stops serving requests. What was " +
       "stored here since then is in files named refounded-…",
   );

@@ -315,7 +315,13 @@ function sharesOf(config: ServerConfig, hasHttp: boolean, log: Logger): Shares {
   });
   const facts = { connections: shares.connections, watches: shares.watches, openFiles };
   if (ports === 0) return shares;
-  if (shares.isShort) log.warn(facts, FEWER);
-  else log.info(facts, "limits on the connections of each client port");
+  if (shares.isShort) {
+    log.warn({ event: "few-open-files", ...facts }, FEWER);
+  } else {
+    log.info(
+      { event: "connection-limits", ...facts },
+      "limits on the connections of each client port",
+    );
+  }
   return shares;
 }

@@ -44,7 +44,7 @@ export async function takeDataDirectory(
   { log, clock, fail }: DirectoryUser,
 ): Promise<DirectoryLock> {
   const directory = resolve(settings.data);
-  log.info({ directory }, "opening the data directory");
+  log.info({ event: "data-directory", directory }, "opening the data directory");
   checkOverridden(settings, directory, log);
   return await lockDirectory({
     directory,
@@ -53,7 +53,7 @@ export async function takeDataDirectory(
     onCompromised: fail,
     onWait: (wait) =>
       log.warn(
-        { directory, ...wait },
+        { event: "lock-awaited", directory, ...wait },
         "waiting for the lock of the data directory to expire, because its owner may still run",
       ),
   });
@@ -72,7 +72,10 @@ function checkOverridden(settings: DataSettings, directory: string, log: Logger)
     }
     // `raft-kv dev` gives each node a folder inside the directory that the setting names.
     if (risk === undefined && ignored === dirname(directory)) continue;
-    log.warn({ problem }, "the setting of the data directory is overridden");
+    log.warn(
+      { event: "data-overridden", problem },
+      "the setting of the data directory is overridden",
+    );
   }
 }
 

@@ -108,7 +108,9 @@ export class ImageFile {
     if (!names.includes(NAME)) return undefined;
     const reason = this.#read();
     this.#isLeftOver = true;
-    if (reason !== undefined) this.#log.info({ reason }, "ignoring the image of the state");
+    if (reason !== undefined) {
+      this.#log.info({ event: "image-ignored", reason }, "ignoring the image of the state");
+    }
     return this.found;
   }
 

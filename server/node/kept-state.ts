@@ -79,15 +79,21 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
     spilling: {
       layerBytesMax: UNSAVED_BYTES_MAX,
       onFailed: (error) => {
-        log.warn({ directory, error: String(error) }, "could not save the state");
+        log.warn(
+          { event: "state-not-kept", directory, error: String(error) },
+          "could not save the state",
+        );
       },
     },
     onPassedOver: (reason) => {
-      log.warn({ directory, reason }, "filling the engine again from the snapshot and the log");
+      log.warn(
+        { event: "engine-refilled", directory, reason },
+        "filling the engine again from the snapshot and the log",
+      );
     },
     fail: (error) => {
       log.error(
-        { directory, reason: error.message },
+        { event: "engine-damaged", directory, reason: error.message },
         "the file of the engine is damaged; it was removed, and the next start fills a new one",
       );
       fail(error);

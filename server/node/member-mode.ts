@@ -44,7 +44,10 @@ export const serve: Serve = (context, storage, { openStore, engines, image }, en
   const { config, log, stateBytesMax } = context;
   const history = historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax));
   const machine = new KvStateMachine({ history, openStore });
-  log.info({ bytes: stateBytesMax }, "limit on the state (--state-bytes-max)");
+  log.info(
+    { event: "state-limit", bytes: stateBytesMax },
+    "limit on the state (--state-bytes-max)",
+  );
   return serveMachine(context, storage, ends, {
     machine,
     checkpointer: engines && new KeptState(machine, engines),
@@ -114,7 +117,7 @@ function scriptPartsOf({ channels, memory, clock, log }: NodeContext): KvParts["
     channels,
     memory,
     workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
-    log: (text) => log.info({ text }, "a script logs a warning"),
+    log: (text) => log.info({ event: "other", text }, "a script logs a warning"),
   };
 }
 

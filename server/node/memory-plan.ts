@@ -83,12 +83,18 @@ export function warnOfMemory(settings: Settings, plan: MemoryPlan, log: Logger):
   const { bytes, stateBytesMax, overestimate } = plan;
   if (overestimate !== undefined) {
     const advice = `set --memory-bytes ${overestimate.bytes}; that may shorten the history, and lower the limit on the data`;
-    log.warn({ advice }, "the limits of an earlier release assume more memory than the node has");
+    log.warn(
+      { event: "memory-overestimated", advice },
+      "the limits of an earlier release assume more memory than the node has",
+    );
     return;
   }
   if (settings.stateBytesMax !== undefined) return;
   const suitedBytes = stateBytesForHeap(stateBytesMax, bytes, nodeFlags());
   if (suitedBytes === undefined) return;
   const advice = `if the node has only ${bytes} bytes, set --state-bytes-max ${suitedBytes}`;
-  log.warn({ stateBytesMax, advice }, "the default limit on the data ignores --max-old-space-size");
+  log.warn(
+    { event: "data-limit-default", stateBytesMax, advice },
+    "the default limit on the data ignores --max-old-space-size",
+  );
 }

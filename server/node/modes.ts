@@ -122,7 +122,7 @@ export class Modes implements NodeName {
     this.gateway.enter(this.#present);
     this.#present.listen((error) => {
       if (error !== undefined) this.#context.fail(error);
-      else this.#context.log.info({}, "serving");
+      else this.#context.log.info({ event: "serving" }, "serving");
     });
   }
 
@@ -136,7 +136,7 @@ export class Modes implements NodeName {
     if (this.#isClosing || isKept === true) return;
     if (this.#hasReseeded) {
       log.error(
-        { index },
+        { event: "state-differs", index },
         "the state of this replica differs again since the process started: staying fenced",
       );
       return;
@@ -144,7 +144,10 @@ export class Modes implements NodeName {
     this.#hasReseeded = true;
     distrustImage(storage.directory);
     setAside(storage, term);
-    log.warn({ index }, "kept the files of the state as evidence; asking the leader for its state");
+    log.warn(
+      { event: "state-set-aside", index },
+      "kept the files of the state as evidence; asking the leader for its state",
+    );
     this.#serve();
   };
 
@@ -181,7 +184,7 @@ function openOwn(context: NodeContext, store: ChosenStore): Opened {
     if (!(error instanceof ForeignDirectoryError)) throw error;
     if (!vacateUnused(storage, error.found)) throw error;
     log.warn(
-      {},
+      { event: "cluster-renamed" },
       "the settings name another cluster than the first start did; nothing was stored yet",
     );
     return openOrSurvey(options, initial);

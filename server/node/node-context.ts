@@ -85,37 +85,46 @@ function logReport(log: Logger, report: StorageReport): void {
   switch (report.kind) {
     case "torn-batch-cut":
       log.warn(
-        { file: report.file, offset: report.offset },
+        { event: "log-cut", file: report.file, offset: report.offset },
         "removed a batch that a crash cut short",
       );
       return;
     case "hard-state-slot-repaired":
-      log.warn({ file: report.file, offset: report.offset }, "repaired a copy of the hard state");
+      log.warn(
+        { event: "hard-state-repaired", file: report.file, offset: report.offset },
+        "repaired a copy of the hard state",
+      );
       return;
     case "snapshot-skipped":
-      log.warn({ file: report.file, error: report.error.message }, "skipped a damaged snapshot");
+      log.warn(
+        { event: "snapshot-damaged", file: report.file, error: report.error.message },
+        "skipped a damaged snapshot",
+      );
       return;
     case "damage-found":
       log.error(
-        { error: report.error.message },
+        { event: "damaged", error: report.error.message },
         "a file that the start skipped is damaged: replacing it with a snapshot of the state",
       );
       return;
     case "damage-replaced":
-      log.info({}, "replaced the damaged files");
+      log.info({ event: "repaired" }, "replaced the damaged files");
       return;
     case "leftover-removed":
-      log.info({ file: report.file }, "removed a leftover file");
+      log.info({ event: "leftover-removed", file: report.file }, "removed a leftover file");
       return;
     case "allocation-failed":
-      log.error({ error: report.error.message }, "the disk is full: refusing writes");
+      log.error(
+        { event: "log-full", error: report.error.message },
+        "the disk is full: refusing writes",
+      );
       return;
     case "allocation-recovered":
-      log.info({}, "the disk has space again: accepting writes");
+      log.info({ event: "log-has-room" }, "the disk has space again: accepting writes");
       return;
     case "impossible-term":
       log.warn(
-        { term: report.term },
+        { event: "impossible-term", term: report.term },
         "a forged message contained a term that no cluster reaches: continuing in a new one; " +
           "start this version on all members",
       );

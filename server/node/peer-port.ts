@@ -108,14 +108,23 @@ export class PeerPort {
 
 function logNotice(log: Logger, notice: TransportNotice): void {
   const { kind, id, reason } = notice;
-  if (kind === "refused") log.warn({ peer: id, reason }, "a member refuses the connection");
-  else if (kind === "link-lost") log.info({ peer: id, reason }, "lost the connection to a member");
-  else if (kind === "dial-failed") log.info({ peer: id, reason }, "cannot connect to a member");
-  else if (kind === "duplicate") log.error({ peer: id, reason }, "refusing a copy of a member");
-  else if (kind === "cannot-vouch") {
+  if (kind === "refused") {
+    log.warn({ event: "call-refused", peer: id, reason }, "a member refuses the connection");
+  } else if (kind === "link-lost") {
+    log.info({ event: "link-lost", peer: id, reason }, "lost the connection to a member");
+  } else if (kind === "dial-failed") {
+    log.info({ event: "dial-failed", peer: id, reason }, "cannot connect to a member");
+  } else if (kind === "duplicate") {
+    log.error({ event: "member-duplicated", peer: id, reason }, "refusing a copy of a member");
+  } else if (kind === "cannot-vouch") {
     log.warn(
-      { reason },
+      { event: "vouching-failed", reason },
       "cannot vouch for long work, which may now cause elections; check the limit on threads, and restart",
     );
-  } else log.warn({ peer: id, reason }, "closed a connection that violated the protocol");
+  } else {
+    log.warn(
+      { event: "protocol-error", peer: id, reason },
+      "closed a connection that violated the protocol",
+    );
+  }
 }

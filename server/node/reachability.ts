@@ -40,7 +40,10 @@ export class Reachability {
     this.#port = port;
     this.#isHiddenByLoopback = false;
     if (this.#name === undefined) return;
-    this.#log.info({ host: this.#name, address: this.#bound }, "listening for members");
+    this.#log.info(
+      { event: "peer-address", host: this.#name, address: this.#bound },
+      "listening for members",
+    );
     this.#checkLoopback();
   }
 
@@ -97,7 +100,13 @@ export class Reachability {
     if (this.#isHiddenByLoopback || !isLocal(this.#bound)) return;
     this.#isHiddenByLoopback = true;
     this.#log.warn(
-      { host: this.#name, address: this.#bound, member, help: LOOPBACK_HELP },
+      {
+        event: "loopback-name",
+        host: this.#name,
+        address: this.#bound,
+        member,
+        help: LOOPBACK_HELP,
+      },
       "the name of this node means loopback here, so members on other machines cannot reach it",
     );
   }

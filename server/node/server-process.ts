@@ -71,11 +71,11 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
   });
   log.debug(codeCache, "loaded the program");
   const fail = (error: Error) => {
-    log.error({ error: error.message, code: codeOf(error) }, "stopping at once");
+    log.error({ event: "failed", error: error.message, code: codeOf(error) }, "stopping at once");
     process.exit(1);
   };
   process.on("uncaughtException", (error) => {
-    log.error({ stack: error.stack }, "an invariant is broken");
+    log.error({ event: "invariant-broken", stack: error.stack }, "an invariant is broken");
     try {
       distrustImage(config.data);
     } finally {
@@ -116,7 +116,10 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
     if (!(error instanceof Error)) throw error;
     const advice = adviceFor(error);
     const help = advice === undefined ? {} : { help: advice };
-    log.error({ error: error.message, code: codeOf(error), ...help }, "cannot start");
+    log.error(
+      { event: "not-started", error: error.message, code: codeOf(error), ...help },
+      "cannot start",
+    );
     // Exit at once: a half-started member that cannot be reached would still stand for election.
     process.exit(1);
   }
@@ -129,7 +132,7 @@ function stopSignal(log: Logger): Promise<void> {
     const ask = (why: string) => {
       if (isAsked) process.exit(1);
       isAsked = true;
-      log.info({ signal: why }, "stopping");
+      log.info({ event: "stopping", signal: why }, "stopping");
       resolve();
     };
     onStopSignal(ask);
@@ -144,14 +147,14 @@ function stopServer(server: RunningNode, patienceMs: number, log: Logger): Promi
   const endsMs = clock.now() + patienceMs;
   const exit = (code: number): void => {
     const open = [...new Set(process.getActiveResourcesInfo())].join(", ");
-    log.warn({ open }, "the shutdown takes too long: exiting now");
+    log.warn({ event: "stop-cut", open }, "the shutdown takes too long: exiting now");
     process.exit(code);
   };
   return new Promise((resolve) => {
     const patience = clock.after(patienceMs, () => exit(1));
     server.stop(() => {
       patience.cancel();
-      log.info({}, "stopped");
+      log.info({ event: "stopped" }, "stopped");
       // A supervisor waits for the exit, which any forgotten timer or socket would prevent.
       whileAlive(Math.max(0, endsMs - clock.now()), () => exit(0));
       resolve();

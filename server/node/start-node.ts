@@ -58,7 +58,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const lock = await takeDataDirectory(config, { log, clock, fail });
   given.closeIfStartFails?.((done) => void Promise.allSettled([lock.release()]).then(done));
   for (const problem of config.warnings) {
-    log.warn({ problem }, "a setting has another effect than given");
+    log.warn({ event: "setting", problem }, "a setting has another effect than given");
   }
   const plan = planMemory(config);
   warnOfMemory(config, plan, log);
@@ -138,8 +138,10 @@ function logStart(
   },
 ): void {
   const { listen, peerListen, redisListen, sentinelListen, etcdListen, members } = config;
+  const isServing = gateway.status().state !== "repairing";
   log.info(
     {
+      event: isServing ? "serving" : "repairing",
       client: hasClientPort ? formatHostPort(listen) : undefined,
       peer: formatHostPort(peerListen),
       redis: redisListen === undefined ? undefined : formatHostPort(redisListen),
@@ -147,9 +149,7 @@ function logStart(
       etcd: etcdListen === undefined ? undefined : formatHostPort(etcdListen),
       members: members.length,
     },
-    gateway.status().state !== "repairing"
-      ? "serving"
-      : "listening; serving once the log is repaired",
+    isServing ? "serving" : "listening; serving once the log is repaired",
   );
 }
 

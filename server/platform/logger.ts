@@ -6,18 +6,21 @@
  * - Logging never blocks the event loop and never ends the process (`standard-output.ts`).
  */
 import { pino } from "pino";
+import type { EventCode } from "./event-code.ts";
 import { formatLogLine } from "./log-line.ts";
 import { type LogSink, standardOutput } from "./standard-output.ts";
 
 export type LogFields = Readonly<Record<string, unknown>>;
+/** Each line above the level `debug` names its code. */
+export type EventFields = LogFields & { readonly event: EventCode };
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "auto" | "json" | "text";
 
 export interface Logger {
   debug(fields: LogFields, message: string): void;
-  info(fields: LogFields, message: string): void;
-  warn(fields: LogFields, message: string): void;
-  error(fields: LogFields, message: string): void;
+  info(fields: EventFields, message: string): void;
+  warn(fields: EventFields, message: string): void;
+  error(fields: EventFields, message: string): void;
 }
 
 export interface LoggerOptions {

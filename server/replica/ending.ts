@@ -173,7 +173,7 @@ export class Ending<Result> {
         });
         return;
       }
-      if (isDamaged) log.error({}, STOPPING_DAMAGED);
+      if (isDamaged) log.error({ event: "stopping" }, STOPPING_DAMAGED);
       done();
     };
     look();

@@ -310,7 +310,10 @@ export class Loop<Result> {
     // The newest file may be newer than the snapshot that the core named, so its own metadata is
     // sent.
     const { metadata } = source.description;
-    this.#options.log.info({ to: envelope.to, index: metadata.index }, "sending a snapshot");
+    this.#options.log.info(
+      { event: "snapshot-sent", to: envelope.to, index: metadata.index },
+      "sending a snapshot",
+    );
     const message = { kind: "install-snapshot", metadata } as const;
     this.transport.sendSnapshot({ ...envelope, message }, source);
   }
@@ -411,7 +414,7 @@ export class Loop<Result> {
       if (this.#isClosed) return;
       node.whole();
       this.#options.log.info(
-        { term: node.term },
+        { event: "whole", term: node.term },
         "the log is complete again: voting and acknowledging",
       );
       this.askTurn();

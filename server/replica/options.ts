@@ -13,6 +13,7 @@ import type {
 } from "../../raft/index.ts";
 import type { Recall, Storage } from "../../storage/index.ts";
 import type { StateHash } from "../kv/index.ts";
+import type { Logger } from "../platform/logger.ts";
 import type { ProgressListener } from "../platform/progress.ts";
 import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
@@ -109,11 +110,7 @@ export interface ImageOrder {
 }
 
 /** Receives reports of what the replica does. They never contain keys or values. */
-export interface ReplicaLog {
-  info(fields: Readonly<Record<string, unknown>>, message: string): void;
-  warn(fields: Readonly<Record<string, unknown>>, message: string): void;
-  error(fields: Readonly<Record<string, unknown>>, message: string): void;
-}
+export type ReplicaLog = Omit<Logger, "debug">;
 
 export interface ReplicaTiming {
   readonly tickMs: number;

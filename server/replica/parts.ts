@@ -209,10 +209,12 @@ function restoreState<Result>(options: ReplicaOptions<Result>): RestoredState {
   machine.setStarting?.(true);
   if (checkpointer !== undefined && aheadOfSnapshot !== undefined) {
     checkpointer.resume();
-    log.info({ index }, "continuing with the saved state");
+    log.info({ event: "state-kept", index }, "continuing with the saved state");
     return restored;
   }
-  if (index !== undefined) log.info({ index }, "the saved state does not fit the log");
+  if (index !== undefined) {
+    log.info({ event: "state-not-kept", index }, "the saved state does not fit the log");
+  }
   checkpointer?.discard();
   restoreMachine(machine, storage);
   return restored;

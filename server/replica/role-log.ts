@@ -1,5 +1,6 @@
 /** Logs changes of a node's role or leader. */
 import type { RaftNode, SoftState } from "../../raft/index.ts";
+import type { EventCode } from "../platform/event-code.ts";
 import type { ReplicaLog } from "./options.ts";
 
 const RECOVERED_TOGETHER =
@@ -7,15 +8,21 @@ const RECOVERED_TOGETHER =
 
 export function logRole(log: ReplicaLog, node: RaftNode, { role, leaderId }: SoftState): void {
   const leader = leaderId === 0 ? null : leaderId;
-  log.info({ term: node.term, role, leader }, describeRole(role, leaderId));
+  const [event, message] = describeRole(role, leaderId);
+  log.info({ event, term: node.term, role, leader }, message);
   if (role !== "leader" || node.status().election !== "all-voters") return;
   // No majority had a log that is proven complete, so missing entries are lost.
-  log.error({ term: node.term, lastIndex: node.lastIndex }, RECOVERED_TOGETHER);
+  log.error(
+    { event: "recovered-together", term: node.term, lastIndex: node.lastIndex },
+    RECOVERED_TOGETHER,
+  );
 }
 
-function describeRole(role: string, leaderId: number): string {
-  if (role === "leader") return "won the election: leading";
-  if (role === "candidate") return "starting an election";
-  if (role === "pre-candidate") return "no leader: asking for pre-votes";
-  return leaderId === 0 ? "following nobody" : `following node ${leaderId}`;
+function describeRole(role: string, leaderId: number): readonly [EventCode, string] {
+  if (role === "leader") return ["leading", "won the election: leading"];
+  if (role === "candidate") return ["candidate", "starting an election"];
+  if (role === "pre-candidate") return ["pre-candidate", "no leader: asking for pre-votes"];
+  return leaderId === 0
+    ? ["no-leader", "following nobody"]
+    : ["following", `following node ${leaderId}`];
 }

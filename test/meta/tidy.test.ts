@@ -4,14 +4,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { codeOfEvent, OTHER } from "../../server/api/insight/event-codes.ts";
 import { unusedExports } from "./tidy/exports.ts";
 import {
   browserViolations,
   deadFiles,
   ENTRIES,
   importViolations,
-  isTestSupport,
   type SourceFile,
   type Violation,
 } from "./tidy/layout.ts";
@@ -81,15 +79,6 @@ describe("this project", () => {
     assertNone(styleViolations(sources));
   });
 
-  test("all that the log tells has a code for programs", () => {
-    const told = sources.flatMap(({ path, text }) => {
-      return path.startsWith("server/") && !isTestSupport(path) ? textsLogged(text) : [];
-    });
-    assert.ok(told.length > 40, `only ${told.length} texts were found`);
-    const unnamed = told.filter((text) => codeOfEvent(text) === OTHER);
-    assert.deepEqual(unnamed, [], "give these a code in server/api/insight/event-codes.ts");
-  });
-
   test("every document has one title", () => {
     assertNone(markdownViolations(read(".md")));
   });
@@ -106,16 +95,6 @@ describe("this project", () => {
     }
   });
 });
-
-/**
- * Returns the last argument of each call of the logger. If that is divided into several strings,
- * returns the first.
- */
-function textsLogged(text: string): readonly string[] {
-  const calls = text.match(/\blog(?:ger)?\.(?:info|warn|error)\(.*?\);$/gmsu) ?? [];
-  const last = /"((?:[^"\\\n]|\\.)*)"(?:\s*\+\s*"(?:[^"\\\n]|\\.)*")*,?\s*\);$/u;
-  return calls.flatMap((call) => last.exec(call)?.[1] ?? []);
-}
 
 function imports(path: string, ...lines: readonly string[]): string {
   return report(importViolations([{ path, text: lines.join("\n") }]));

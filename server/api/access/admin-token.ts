@@ -84,7 +84,7 @@ export class AdminToken {
         if (kind === "changed") {
           const message =
             "the token in --admin-token-file is an admin's: every call needs a token now";
-          this.#log.info({}, message);
+          this.#log.info({ event: "tokens-needed" }, message);
         }
         // Also waits until the record has arrived on this node.
         this.#wait();

@@ -315,7 +315,10 @@ export class EtcdServer {
   listen(port: number, done: (error: Error | undefined) => void): void {
     const { bindAddress: host, logger } = this.#options;
     listenAt(this.#server, { host, port }, done, (error) => {
-      logger.error({ error: error.message }, "the server for etcd's clients reported an error");
+      logger.error(
+        { event: "etcd-problem", error: error.message },
+        "the server for etcd's clients reported an error",
+      );
     });
   }
 

@@ -150,7 +150,10 @@ export class HttpServer {
   listen(port: number, done: (error: Error | undefined) => void): void {
     const { bindAddress: host, logger } = this.#options;
     listenAt(this.#server, { host, port }, done, (error) => {
-      logger.error({ error: error.message }, "the HTTP server reported an error");
+      logger.error(
+        { event: "http-problem", error: error.message },
+        "the HTTP server reported an error",
+      );
     });
   }
 

@@ -38,7 +38,12 @@ export class AuditLog {
       throw new Error(`cannot write the file of --audit-log: ${messageOf(cause)}`, { cause });
     }
     this.#clock = clock;
-    this.#warning = new RateLimitedWarning(clock, log, "lines of the audit log are lost");
+    this.#warning = new RateLimitedWarning(
+      clock,
+      log,
+      "audit-lost",
+      "lines of the audit log are lost",
+    );
   }
 
   add(entry: object): void {

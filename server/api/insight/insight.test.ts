@@ -61,15 +61,17 @@ describe("the flight recorder", () => {
     const recorder = new Recorder(() => now++);
     const said: string[] = [];
     const log = recordingLogger(
-      { ...SILENT, info: (_f, text) => said.push(text) },
+      { ...SILENT, info: ({ event }) => said.push(event) },
       recorder,
       () => undefined,
     );
     log.debug({}, "a detail");
-    for (let at = 1; at <= 5_000; at++) log.info({ at, value: "secret" }, "counted");
-    log.warn({ peer: 2 }, "lost the connection to a member");
-    log.warn({ peer: 2 }, "lost the connection to a member");
+    for (let at = 1; at <= 5_000; at++)
+      log.info({ event: "other", at, value: "secret" }, "counted");
+    log.warn({ event: "link-lost", peer: 2 }, "lost the connection to a member");
+    log.warn({ event: "link-lost", peer: 2 }, "lost the connection to a member");
     assert.equal(said.length, 5_000);
+    assert.equal(said[0], "other");
     const events = recorder.after(0);
     assert.equal(events.length, 1_000);
     assert.deepEqual(events.at(-2)?.fields, { at: 5_000 });
@@ -220,9 +222,9 @@ test("A slow disk and a process that stood still are logged, but not each time",
   insight.stop();
   clock.advance(10_000);
   assert.deepEqual(said, [
-    'the disk was slow to make a write durable {"flushMs":150}',
-    'this process was not scheduled {"stallMs":150,"collectingMs":0}',
-    'the disk was slow to make a write durable {"flushMs":200,"timesBefore":2}',
+    'the disk was slow to make a write durable {"event":"slow-disk","flushMs":150}',
+    'this process was not scheduled {"event":"stall","stallMs":150,"collectingMs":0}',
+    'the disk was slow to make a write durable {"event":"slow-disk","flushMs":200,"timesBefore":2}',
   ]);
   assert.deepEqual(
     insight.eventsAfter(0).map(({ message }) => message),

@@ -112,6 +112,7 @@ export class Insight {
     this.#slowFlush = new RateLimitedWarning(
       clock,
       this.log,
+      "slow-disk",
       "the disk was slow to make a write durable",
     );
     this.#surroundings = new Surroundings(dataDirectory);

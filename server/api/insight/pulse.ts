@@ -56,6 +56,7 @@ export class Pulse {
     this.#stood = new RateLimitedWarning(
       options.clock,
       options.log,
+      "stall",
       "this process was not scheduled",
     );
     this.#observer = new PerformanceObserver((list) => {

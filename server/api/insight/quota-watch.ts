@@ -18,9 +18,15 @@ export class QuotaWatch {
     const warned = quotas.filter(isWarned).length;
     const fields = { quotas: warned };
     if (warned > this.#warned) {
-      this.#log.warn(fields, "the warning limit of a quota is exceeded");
+      this.#log.warn(
+        { event: "quota-warned", ...fields },
+        "the warning limit of a quota is exceeded",
+      );
     } else if (warned < this.#warned) {
-      this.#log.info(fields, "the warning limit of a quota is no longer exceeded");
+      this.#log.info(
+        { event: "quota-fits", ...fields },
+        "the warning limit of a quota is no longer exceeded",
+      );
     }
     this.#warned = warned;
     return warned;

@@ -3,6 +3,7 @@
  * ones.
  */
 import type { Clock } from "../../../raft/index.ts";
+import type { EventCode } from "../../platform/event-code.ts";
 import type { LogFields, Logger } from "../../platform/logger.ts";
 
 const APART_MS = 10_000;
@@ -10,13 +11,20 @@ const APART_MS = 10_000;
 export class RateLimitedWarning {
   readonly #clock: Pick<Clock, "now">;
   readonly #log: Pick<Logger, "warn">;
+  readonly #event: EventCode;
   readonly #message: string;
   #saidMs = Number.NEGATIVE_INFINITY;
   #unsaid = 0;
 
-  constructor(clock: Pick<Clock, "now">, log: Pick<Logger, "warn">, message: string) {
+  constructor(
+    clock: Pick<Clock, "now">,
+    log: Pick<Logger, "warn">,
+    event: EventCode,
+    message: string,
+  ) {
     this.#clock = clock;
     this.#log = log;
+    this.#event = event;
     this.#message = message;
   }
 
@@ -27,7 +35,7 @@ export class RateLimitedWarning {
       return;
     }
     const before = this.#unsaid === 0 ? {} : { timesBefore: this.#unsaid };
-    this.#log.warn({ ...fields, ...before }, this.#message);
+    this.#log.warn({ event: this.#event, ...fields, ...before }, this.#message);
     this.#saidMs = nowMs;
     this.#unsaid = 0;
   }

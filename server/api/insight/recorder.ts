@@ -5,8 +5,12 @@
  * Repeated events in a row are counted as one.
  */
 import type { NodeEvent } from "../../../clients/contract.ts";
-import { type LogFields, type Logger, SECRET_FIELDS } from "../../platform/logger.ts";
-import { codeOfEvent } from "./event-codes.ts";
+import {
+  type EventFields,
+  type LogFields,
+  type Logger,
+  SECRET_FIELDS,
+} from "../../platform/logger.ts";
 
 const EVENTS_MAX = 1_000;
 const UNKEPT: ReadonlySet<string> = new Set([...SECRET_FIELDS, "stack"]);
@@ -21,7 +25,7 @@ export class Recorder {
     this.#wallTimeMs = wallTimeMs;
   }
 
-  record(level: NodeEvent["level"], all: LogFields, message: string): void {
+  record(level: NodeEvent["level"], { event: code, ...all }: EventFields, message: string): void {
     const fields = Object.fromEntries(Object.entries(all).filter(([name]) => !UNKEPT.has(name)));
     const time = this.#wallTimeMs();
     const text = `${message} ${JSON.stringify(fields)}`;
@@ -34,7 +38,6 @@ export class Recorder {
       return;
     }
     this.#lastText = text;
-    const code = codeOfEvent(message);
     const said = { level, code, message, fields };
     this.#events.push({ id: this.#lastId, time, ...said, times: 1, lastTime: time });
     // Removes many at a time, since each removal moves all others.
@@ -58,7 +61,7 @@ export function recordingLogger(
   recorder: Recorder,
   causeOf: (fields: LogFields) => string | undefined,
 ): Logger {
-  const both = (level: NodeEvent["level"]) => (said: LogFields, message: string) => {
+  const both = (level: NodeEvent["level"]) => (said: EventFields, message: string) => {
     const cause = causeOf(said);
     const fields = cause === undefined ? said : { ...said, cause };
     recorder.record(level, fields, message);

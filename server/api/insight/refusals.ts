@@ -17,7 +17,12 @@ export class Refusals {
 
   constructor(clock: Pick<Clock, "now">, log: Logger) {
     this.#clock = clock;
-    this.#warning = new RateLimitedWarning(clock, log, "a limit of a port turned a client away");
+    this.#warning = new RateLimitedWarning(
+      clock,
+      log,
+      "client-refused",
+      "a limit of a port turned a client away",
+    );
   }
 
   add(protocol: Protocol, reason: string): void {

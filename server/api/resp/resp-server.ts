@@ -80,7 +80,10 @@ export class RespServer {
       if (this.#options.isSentinel !== true) this.#options.service.port = this.port;
     });
     listenAt(this.#server, { host, port }, done, (error) => {
-      logger.error({ error: error.message }, "the server for Redis clients reported an error");
+      logger.error(
+        { event: "redis-problem", error: error.message },
+        "the server for Redis clients reported an error",
+      );
     });
   }
 
@@ -197,7 +200,10 @@ function portOf(socket: Socket, client: ClientInfo, options: RespServerOptions):
     cutOff: (unreadBytes) => {
       const advice = "read the replies while sending, or send shorter pipelines";
       const facts = { client: client.address, name: client.name, unreadBytes, advice };
-      logger.warn(facts, "closed the connection of a Redis client that does not read its replies");
+      logger.warn(
+        { event: "replies-unread", ...facts },
+        "closed the connection of a Redis client that does not read its replies",
+      );
       traffic.cutOffConnections += 1;
       socket.destroy();
     },

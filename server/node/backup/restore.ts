@@ -54,7 +54,10 @@ interface Restore {
 export async function restoreBackup(restore: Restore): Promise<void> {
   const { file, storage, log } = restore;
   if (await isDone(restore)) {
-    log.info({ file }, "the backup was restored before: continuing with the existing data");
+    log.info(
+      { event: "restored-before", file },
+      "the backup was restored before: continuing with the existing data",
+    );
     return;
   }
   const { machine, archive } = await loadState(file, restore.openStore);
@@ -74,16 +77,19 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   held.release();
   machine.close();
   const { revision, keys, time } = archive;
-  log.info({ file, keys, taken: time, revision: revision + REVISIONS_AHEAD }, "restored a backup");
+  log.info(
+    { event: "restored", file, keys, taken: time, revision: revision + REVISIONS_AHEAD },
+    "restored a backup",
+  );
   if (tokens.length > 0) {
     log.warn(
-      { count: tokens.length, tokens: tokens.slice(0, TOKENS_NAMED_MAX) },
+      { event: "tokens-restored", count: tokens.length, tokens: tokens.slice(0, TOKENS_NAMED_MAX) },
       "the tokens of the backup are valid again: revoke those that were revoked after it was made",
     );
   }
   if ("hadUsers" in archive && archive.hadUsers) {
     log.warn(
-      { file },
+      { event: "etcd-users-left-out", file },
       "the users and roles of etcd are not restored: create tokens in their place",
     );
   }

@@ -30,7 +30,7 @@ export class EmbeddedMember {
     this.log = loggerOf(options);
     this.server = this.#start(options, own);
     this.server.catch((error: Error) => {
-      this.log.error({ error: error.message }, "cannot start");
+      this.log.error({ event: "not-started", error: error.message }, "cannot start");
       this.#stopWatching();
     });
     this.#stopWatching = this.#watchForBlocks();
@@ -62,7 +62,7 @@ export class EmbeddedMember {
         ...own,
         closeIfStartFails: (close) => closers.push(close),
         fail: (error) => {
-          this.log.error({ error: error.message }, "the node has failed");
+          this.log.error({ event: "failed", error: error.message }, "the node has failed");
           if (options.onFailure === undefined) process.exit(1);
           options.onFailure(error);
         },
@@ -80,10 +80,13 @@ export class EmbeddedMember {
     const tell = (block: Block): void => {
       const message =
         "this program blocked the event loop for too long; a leader loses its leadership this way";
-      this.log.warn({ ...block }, message);
+      this.log.warn({ event: "stall", ...block }, message);
     };
     const failed = ({ message: reason }: Error): void =>
-      this.log.warn({ reason }, "cannot watch for code that blocks the event loop");
+      this.log.warn(
+        { event: "block-watch-failed", reason },
+        "cannot watch for code that blocks the event loop",
+      );
     return watchForBlocks(this.clock, electionTimeoutMs, tell, failed);
   }
 

@@ -58,7 +58,10 @@ export function openOrSurvey(options: StorageOptions, initial: Configuration): O
 export function repair(context: NodeContext, survey: DamageSurvey, done: () => void): Mode {
   const { config, clock, log, storage } = context;
   for (const { file, offset, reason } of survey.places) {
-    log.error({ file, offset, reason }, "durable data is damaged: asking the other members");
+    log.error(
+      { event: "damaged", file, offset, reason },
+      "durable data is damaged: asking the other members",
+    );
   }
   const { identity } = survey;
   const snapshots = {
@@ -113,8 +116,11 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
 function logOutcome(log: Logger, { isRecovering, entries, hardState }: Rebuild): void {
   const lastIndex = entries.at(-1)?.index ?? hardState.commitIndex;
   if (isRecovering) {
-    log.warn({ lastIndex }, "recovering: the end of the log is lost; asking the leader");
+    log.warn(
+      { event: "recovering", lastIndex },
+      "recovering: the end of the log is lost; asking the leader",
+    );
   } else {
-    log.info({ lastIndex }, "repaired the log");
+    log.info({ event: "repaired", lastIndex }, "repaired the log");
   }
 }

@@ -204,7 +204,7 @@ export class RepairingReplica<Result> implements MembershipView {
     if (text === this.#lastWaiting) return;
     this.#lastWaiting = text;
     this.#options.log.warn(
-      { ...progress },
+      { event: "repair-waits", ...progress },
       "cannot repair the log yet: no member that answers has the missing entries",
     );
   }

@@ -18,9 +18,9 @@ import { readSurvivor } from "./survivor-state.ts";
 export function serveSurvivor({ storage, clock, log }: NodeContext): Mode {
   const { survey, machine, lastIndex } = readSurvivor(storage);
   for (const { file, offset, reason } of survey.places)
-    log.error({ file, offset, reason }, "damage");
+    log.error({ event: "damaged", file, offset, reason }, "damage");
   log.warn(
-    { lastIndex, revision: machine.revision },
+    { event: "serving", lastIndex, revision: machine.revision },
     "serving the data on this disk, read-only and separate from the cluster",
   );
   const startedAtMs = clock.now();

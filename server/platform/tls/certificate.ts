@@ -102,7 +102,10 @@ export class Certificate implements PortCertificate {
       if (!(error instanceof CertificateError)) throw error;
       // Logs each reason once, because the files are checked every few seconds.
       if (error.message !== this.#refusal) {
-        this.#log.error({ error: error.message }, "keeping the old certificate");
+        this.#log.error(
+          { event: "certificate-refused", error: error.message },
+          "keeping the old certificate",
+        );
       }
       this.#refusal = error.message;
     }
@@ -112,7 +115,10 @@ export class Certificate implements PortCertificate {
   #renew(found: LoadedCertificate): void {
     this.#loaded = found;
     const until = new Date(found.expiresAtMs).toISOString();
-    this.#log.info({ subject: found.subject, until }, "using a new certificate");
+    this.#log.info(
+      { event: "certificate-new", subject: found.subject, until },
+      "using a new certificate",
+    );
     this.#warnOfClientAuthorities();
     for (const listener of this.#listeners) listener(found.context);
   }
@@ -120,7 +126,10 @@ export class Certificate implements PortCertificate {
   #warnOfClientAuthorities(): void {
     const problem = this.#loaded.clients?.problem;
     if (problem !== undefined)
-      this.#log.warn({ problem }, "the file of --tls-client-ca is incomplete");
+      this.#log.warn(
+        { event: "client-authority", problem },
+        "the file of --tls-client-ca is incomplete",
+      );
   }
 
   #warnOfEnds(): void {
@@ -139,6 +148,7 @@ export class Certificate implements PortCertificate {
     const file = this.#files[kind === "tls-client-ca" ? "clientAuthorities" : "certificate"];
     const soon = kind === "own" ? "the certificate expires soon" : "an authority expires soon";
     const over = kind === "own" ? "the certificate has expired" : "an authority has expired";
-    this.#log.warn({ subject, until, file }, leftMs > 0 ? soon : over);
+    const event = kind === "own" ? "certificate-ends" : "authority-ends";
+    this.#log.warn({ event, subject, until, file }, leftMs > 0 ? soon : over);
   }
 }

@@ -22,7 +22,7 @@ import {
   questionSchema,
   type Standing,
 } from "./talk.ts";
-import { ASSIGNING, explainWaiting, type Waiting } from "./waiting.ts";
+import { ASSIGNING, eventOfWaiting, explainWaiting, type Waiting } from "./waiting.ts";
 
 const LOOK_MS = 500;
 /** Most reasons pass sooner, and are not worth a line in the log. */
@@ -105,12 +105,17 @@ export class Discovery {
     if (!isNamed || !this.#isFree) return;
     this.#isAssigning = true;
     const { clusterId: cluster, restore: file, attempt } = order;
-    log.info({ cluster, file }, "founding a cluster, as raft-kv found has ordered");
+    log.info(
+      { event: "founding", cluster, file },
+      "founding a cluster, as raft-kv found has ordered",
+    );
     node.found(order, (error) => {
       this.#isAssigning = false;
       const message = error?.message.slice(0, FAILURE_CHARACTERS_MAX);
       this.#failure = message === undefined ? undefined : { attempt, message };
-      if (error !== undefined) log.error({ error: message }, "could not found the cluster");
+      if (error !== undefined) {
+        log.error({ event: "founding-failed", error: message }, "could not found the cluster");
+      }
     });
   }
 
@@ -118,7 +123,10 @@ export class Discovery {
     const { node, log } = this.#parts;
     if (!this.#isFree) return;
     this.#isAssigning = true;
-    log.info({ cluster: clusterId }, "joining the cluster that has added this node");
+    log.info(
+      { event: "joining", cluster: clusterId },
+      "joining the cluster that has added this node",
+    );
     node.join(clusterId, () => {
       this.#isAssigning = false;
     });
@@ -176,9 +184,13 @@ export class Discovery {
     if (waiting !== this.#waiting) this.#noticeAtMs = clock.now() + NOTICE_AFTER_MS;
     this.#waiting = waiting;
     this.#doubt = waiting && explainWaiting(waiting, node.standing(), detail);
-    if (this.#doubt === undefined || clock.now() < this.#noticeAtMs) return;
+    if (waiting === undefined || this.#doubt === undefined) return;
+    if (clock.now() < this.#noticeAtMs) return;
     this.#noticeAtMs = clock.now() + NOTICE_EVERY_MS;
-    log.warn({ reason: waiting }, `${this.#doubt.text}. ${this.#doubt.advice}`);
+    log.warn(
+      { event: eventOfWaiting(waiting), reason: waiting },
+      `${this.#doubt.text}. ${this.#doubt.advice}`,
+    );
   }
 }
 

@@ -1,4 +1,6 @@
 /** Explains what a node with `--discover` waits for, and what to do about it. */
+
+import type { EventCode } from "../../platform/event-code.ts";
 import type { StartDoubt } from "../members/start-doubt.ts";
 import type { Admission, Standing } from "./talk.ts";
 
@@ -91,4 +93,9 @@ export function explainWaiting(waiting: Waiting, self: Standing, detail: string)
       .replaceAll("{client}", self.clientAddress);
   const { text, advice } = WORDS[waiting];
   return { text: detail === "" ? fill(text) : `${fill(text)} (${detail})`, advice: fill(advice) };
+}
+
+export function eventOfWaiting(waiting: Waiting): EventCode {
+  if (waiting === "unfinished-founding") return "founders-missing";
+  return waiting === "removed" ? "removed" : "joining-waits";
 }

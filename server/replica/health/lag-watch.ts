@@ -169,7 +169,10 @@ export class LagWatch {
     }
     if (this.isLagging === wasLagging) return;
     const lagMs = Math.round(this.#lagMs);
-    if (wasLagging) log.info({ lagMs }, "this node no longer lags");
-    else log.warn({ lagMs }, "this node lags behind the others, and is not ready");
+    if (wasLagging) {
+      log.info({ event: "lag-ended", lagMs }, "this node no longer lags");
+    } else {
+      log.warn({ event: "lagging", lagMs }, "this node lags behind the others, and is not ready");
+    }
   }
 }

@@ -146,7 +146,7 @@ export class StateGuard {
   forgotten(index: LogIndex, term: Term): void {
     if (this.#trust === "fenced") return;
     this.#deps.log.error(
-      { index, lastIndex: this.#deps.node.lastIndex },
+      { event: "older-copy", index, lastIndex: this.#deps.node.lastIndex },
       "this disk lacks entries that were durable on it; an older copy of the data may have been restored",
     );
     this.#fence({ index, term, own: "", majority: "" });
@@ -167,7 +167,7 @@ export class StateGuard {
     const isKept = role !== "learner" && role !== "observer";
     const { commitIndex } = node;
     log.error(
-      { index, commitIndex },
+      { event: "overruled", index, commitIndex },
       isKept
         ? "the cluster continues without entries that were committed, and this node has them: stop " +
             "it, and save them with raft-kv recover"
@@ -251,21 +251,27 @@ export class StateGuard {
     const { log } = this.#deps;
     const { index, judgement } = comparison.newest(voters);
     if (judgement.kind === "settled" && this.#trust === "disputed") {
-      log.warn({ index }, "a majority of the replicas agrees again: accepting writes");
+      log.warn(
+        { event: "state-agreed", index },
+        "a majority of the replicas agrees again: accepting writes",
+      );
       this.#setTrust("trusted");
     }
     if (judgement.kind !== "disputed") return;
     if (this.#trust === "disputed" && index === this.#disputedIndex) return;
     this.#disputedIndex = index;
     const message = "the states of the replicas differ and none has a majority: refusing writes";
-    log.error({ index, hashes: judgement.reports }, message);
+    log.error({ event: "state-disputed", index, hashes: judgement.reports }, message);
     this.#setTrust("disputed");
   }
 
   #outvoted(found: Omit<Divergence, "term">, nowMs: MonotonicMs): void {
     const { node, log, handOverMs } = this.#deps;
     const divergence = { ...found, term: node.term };
-    log.error({ ...divergence }, "the state of this replica differs from the majority's");
+    log.error(
+      { event: "state-differs", ...divergence },
+      "the state of this replica differs from the majority's",
+    );
     this.#leaving = { divergence, untilMs: nowMs + handOverMs };
     this.#setTrust("outvoted");
     if (node.role !== "leader") this.#fence(divergence);
@@ -287,7 +293,10 @@ export class StateGuard {
 
   #fence(divergence: Divergence): void {
     this.#setTrust("fenced");
-    this.#deps.log.error({ ...divergence }, "fenced: not voting, acknowledging or answering");
+    this.#deps.log.error(
+      { event: "fenced", ...divergence },
+      "fenced: not voting, acknowledging or answering",
+    );
     this.#deps.fence(divergence);
   }
 

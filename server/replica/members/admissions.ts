@@ -97,8 +97,14 @@ export class Admissions {
     if (changes.refusalOf(change, nowMs) === "majority-away") return "majority-away";
     changes.propose(change, nowMs, ({ kind }) => {
       if (kind !== "committed") return;
-      if (wish.kind === "add") log.info({ member: id }, "added a node that asked to join");
-      else log.warn({ member: id }, "removed a silent member: an empty disk takes its place");
+      if (wish.kind === "add") {
+        log.info({ event: "member-admitted", member: id }, "added a node that asked to join");
+      } else {
+        log.warn(
+          { event: "member-replaced", member: id },
+          "removed a silent member: an empty disk takes its place",
+        );
+      }
     });
     return "pending";
   }

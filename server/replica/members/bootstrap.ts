@@ -23,7 +23,7 @@ import type { Configuration, LogIndex, MonotonicMs, RaftNode } from "../../../ra
 import type { Founder } from "../../../storage/index.ts";
 import type { ReplicaLog } from "../options.ts";
 import type { Claim, PeerInfo } from "../peer/index.ts";
-import { type Doubt, explainDoubt, type StartDoubt } from "./start-doubt.ts";
+import { type Doubt, eventOfDoubt, explainDoubt, type StartDoubt } from "./start-doubt.ts";
 
 /** Founders that start together connect within this time. */
 const NOTICE_AFTER_MS = 2_000;
@@ -175,7 +175,7 @@ export class Bootstrap {
     this.#noticeAtMs = nowMs + NOTICE_EVERY_MS;
     this.#doubted = explainDoubt(doubt, this.#ownWords());
     const { text, advice } = this.#doubted;
-    this.#parts.log.warn({ members }, `${text}. ${advice}`);
+    this.#parts.log.warn({ event: eventOfDoubt(doubt), members }, `${text}. ${advice}`);
   }
 
   /** The argument of the command: this member's id, and the same id with its addresses. */

@@ -20,5 +20,7 @@ test("a change of members is said once, and not for what a start repeats", () =>
   members.applied([change(member(1), member(2))], false);
   members.applied([change(member(1, "voter", 7), member(2))], true);
   members.applied([change(member(3, "learner"), member(1), member(2))], true);
-  assert.deepEqual(said, [{ members: "1, 2, 3 (learner)", before: "1, 2" }]);
+  assert.deepEqual(said, [
+    { event: "members-changed", members: "1, 2, 3 (learner)", before: "1, 2" },
+  ]);
 });

@@ -19,7 +19,9 @@ export class MemberLog {
       if (members === this.#members) continue;
       const before = this.#members;
       this.#members = members;
-      if (isCaughtUp) this.#log.info({ members, before }, "the members have changed");
+      if (isCaughtUp) {
+        this.#log.info({ event: "members-changed", members, before }, "the members have changed");
+      }
     }
   }
 }

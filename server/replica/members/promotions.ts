@@ -33,7 +33,10 @@ export class Promotions {
       changes.propose(change, nowMs, ({ kind }) => {
         this.#isUnderWay = false;
         if (kind === "committed")
-          log.info({ member: id }, "a new member has all data: it becomes a voter");
+          log.info(
+            { event: "member-promoted", member: id },
+            "a new member has all data: it becomes a voter",
+          );
       });
       return;
     }

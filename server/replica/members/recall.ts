@@ -127,7 +127,7 @@ export class RecallWatch {
     if (this.#named.size >= NAMED_MAX || this.#named.has(name)) return;
     this.#named.add(name);
     log.warn(
-      { peer: caller.id, address: caller.peerAddress, cluster },
+      { event: "unproven-claim", peer: caller.id, address: caller.peerAddress, cluster },
       "a caller with another peer secret says that this node is a member of another cluster",
     );
   }

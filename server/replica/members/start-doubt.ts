@@ -1,5 +1,6 @@
 /** Explains why a node with an empty disk does not vote yet, and what to do about it. */
 import type { NodeId } from "../../../raft/index.ts";
+import type { EventCode } from "../../platform/event-code.ts";
 
 export interface Doubt {
   readonly kind: keyof typeof WORDS;
@@ -14,29 +15,38 @@ export interface StartDoubt {
 
 const WORDS = {
   missing: {
+    event: "founders-missing",
     text: "first start: waiting to reach these members",
     advice: "If one of them will never start, name it with --absent-founders on the others.",
   },
   past: {
+    event: "disk-empty",
     text: "this disk is empty and other members have data: no votes until a leader has been followed",
     advice: "Start the members that are down.",
   },
   /** The node knows no member. If it was added, the leader will call it. */
   uncalled: {
+    event: "uncalled",
     text: "this new member waits for the leader to connect",
     advice:
       "Check that it was added with this address (raft-kv member list) and has the same peer secret.",
   },
   wiped: {
+    event: "disk-empty",
     text:
       "this disk is empty, but these members know this node with another disk: the disk was wiped, and the node " +
       "cannot take part under its old id",
     advice: "To make it a new member, run at one of them: raft-kv member replace",
   },
   /** Members that know this node would call it now. */
-  listening: { text: "first start: listening for members that know this node", advice: "" },
+  listening: {
+    event: "other",
+    text: "first start: listening for members that know this node",
+    advice: "",
+  },
   /** They cannot prove it (recall.ts). */
   claimed: {
+    event: "disk-empty",
     text:
       "this disk is empty, and these members of another cluster, which has another peer secret, " +
       "expect this node as one of theirs: it does not found a cluster",
@@ -45,6 +55,7 @@ const WORDS = {
       "run at one of them: raft-kv member replace",
   },
   recalled: {
+    event: "recalled",
     text:
       "this disk was empty, but members of this node's cluster know it with another disk: it " +
       "does not serve requests until it is a member again",
@@ -60,4 +71,8 @@ export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt 
     text: `${text}${who}`,
     advice: advice.endsWith("replace") ? `${advice} ${own}` : advice,
   };
+}
+
+export function eventOfDoubt({ kind }: Doubt): EventCode {
+  return WORDS[kind].event;
 }

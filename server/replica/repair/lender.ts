@@ -64,7 +64,10 @@ export class Lender<Result> {
     if (source === undefined) return;
     const { metadata } = source.description;
     this.#sendingTo.add(to);
-    log.info({ to, index: metadata.index }, "sending a snapshot to a member that lost its own");
+    log.info(
+      { event: "snapshot-sent", to, index: metadata.index },
+      "sending a snapshot to a member that lost its own",
+    );
     const message = { kind: "install-snapshot", metadata } as const;
     const { isRecovering } = node;
     const { group } = metadata;

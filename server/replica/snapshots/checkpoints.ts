@@ -135,7 +135,10 @@ export class Checkpoints {
       if (error === undefined) return;
       this.#isWanted = true;
       this.#notBeforeMs = Math.max(this.#notBeforeMs, now() + this.#lastTookMs);
-      log.warn({ index, error: error.message }, "could not save the state");
+      log.warn(
+        { event: "state-not-kept", index, error: error.message },
+        "could not save the state",
+      );
     });
   }
 

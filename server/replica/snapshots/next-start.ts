@@ -235,10 +235,13 @@ export class NextStart {
       if (!isAbandoned) this.#imageShare.used(beganMs, clock.now());
       if (error === undefined) {
         this.#image = { index, workMs };
-        log.info({ index, reason }, "saved an image of the state");
+        log.info({ event: "image-saved", index, reason }, "saved an image of the state");
       } else if (!isAbandoned) {
         this.#ruledOut.add("image");
-        log.warn({ index, error: error.message }, "could not save an image of the state");
+        log.warn(
+          { event: "image-failed", index, error: error.message },
+          "could not save an image of the state",
+        );
       }
       this.#fileDone();
     });

@@ -252,11 +252,17 @@ export class Snapshotter<Result> {
       askTurn();
       if (error !== undefined) {
         this.#failed(before, index);
-        log.warn({ index, error: error.message }, "could not save a snapshot; keeping the log");
+        log.warn(
+          { event: "snapshot-failed", index, error: error.message },
+          "could not save a snapshot; keeping the log",
+        );
       } else {
         this.#beganScattered = false;
         this.#compact(metadata, before.applied.entries);
-        log.info({ index, term: metadata.term, reason }, "saved a snapshot");
+        log.info(
+          { event: "snapshot-saved", index, term: metadata.term, reason },
+          "saved a snapshot",
+        );
       }
       for (const tell of listeners) tell();
     };
@@ -317,7 +323,7 @@ export class Snapshotter<Result> {
         restore.end();
         this.#isInstalling = false;
         this.#beginAnew();
-        log.info({ index, term }, "installed a snapshot");
+        log.info({ event: "snapshot-installed", index, term }, "installed a snapshot");
         done();
       },
     };
@@ -365,7 +371,10 @@ export class Snapshotter<Result> {
     this.#held = isHeld ? { metadata, entriesBefore } : undefined;
     if (isCutShort) {
       this.#limitHits += 1;
-      log.warn({ from }, "a follower is too far behind; the log no longer waits for it");
+      log.warn(
+        { event: "follower-behind", from },
+        "a follower is too far behind; the log no longer waits for it",
+      );
     }
     node.compact(metadata, from);
     storage.compact(from - 1);

@@ -10,7 +10,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import threads from "node:worker_threads";
 import { freePorts } from "../../../loadtest/processes/free-ports.ts";
-import { codeOfEvent } from "../../../server/api/insight/event-codes.ts";
 import { createNode } from "../../../server/node/embed/node/create-node.ts";
 
 const IDS = [1, 2];
@@ -31,8 +30,8 @@ test("nodes that cannot start a thread warn once for each thread, and serve", as
   const settings = { peerSecretFile: join(directory, "secret") };
   const warnings: string[] = [];
   const nodes = IDS.map((id) => {
-    const warn = (fields: object, message: string): void => {
-      if (JSON.stringify(fields).includes("EAGAIN")) warnings.push(`${id} ${codeOfEvent(message)}`);
+    const warn = (fields: Readonly<Record<string, unknown>>): void => {
+      if (JSON.stringify(fields).includes("EAGAIN")) warnings.push(`${id} ${fields["event"]}`);
     };
     const log = { info: () => {}, warn, error: () => {} };
     return createNode({ id, cluster, data: join(directory, `${id}`), settings, log });

@@ -156,7 +156,7 @@ for (const kind of ["socket", "file"] as const) {
     const text = kind === "file" ? readFileSync(file, "utf8") : output;
     assert.equal(code, 0, text);
     assert.match(text, /^\{"time":.*"keys":\["a"\],"outcome":"ok"/mu);
-    assert.match(text, /^\{"level":.*"message":"stopped"\}$/mu);
+    assert.match(text, /^\{"level":.*"event":"stopped","message":"stopped"\}$/mu);
   });
 }
 

@@ -79,7 +79,7 @@ test("metrics whose module cannot be read fail only their request", async (conte
   });
   context.after(() => closeServer(server));
   assert.equal((await request(server.port, "GET /metrics")).status, 500);
-  assert.deepEqual(logged, [{ error: "Error: ENOENT" }]);
+  assert.deepEqual(logged, [{ event: "request-failed", error: "Error: ENOENT" }]);
 });
 
 test("unknown fields are ignored, and /v3beta is another name for /v3", async () => {

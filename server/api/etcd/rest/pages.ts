@@ -77,7 +77,10 @@ export class StatusPages {
         },
         (error: unknown) => {
           // The first request loads a module, whose file an upgrade may have removed.
-          this.#parts.logger.error({ error: String(error) }, "A request handler failed.");
+          this.#parts.logger.error(
+            { event: "request-failed", error: String(error) },
+            "A request handler failed.",
+          );
           sendText(response, 500, "the metrics failed; the node's log says why\n");
         },
       );

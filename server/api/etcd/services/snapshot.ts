@@ -75,7 +75,10 @@ class Sending implements Inlet {
       if (outcome.kind === "refused") return outlet.end(statusOfRefusal(outcome.reason));
       if (underWay.size >= BACKUPS_MAX) return outlet.end(BUSY);
       const backup = beginBackup({ ...this.#call, gateway }, gateway.reader, outcome.used);
-      logger.info({ principal: visitor.name }, "a client of etcd saves a snapshot");
+      logger.info(
+        { event: "snapshot-saved", principal: visitor.name },
+        "a client of etcd saves a snapshot",
+      );
       this.#backup = backup;
       underWay.add(backup);
       this.#sendNext(backup, withChecksum(backup.pieces));

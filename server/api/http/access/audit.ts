@@ -34,6 +34,6 @@ export class Audit {
     }
     const what = { method: request.method, path: pathOf(request.target), status };
     const from = { from: request.remoteAddress, ...traceOf(request) };
-    this.#logger.info?.({ ...who, ...from, ...what }, "an admin call");
+    this.#logger.info?.({ event: "other", ...who, ...from, ...what }, "an admin call");
   }
 }

@@ -48,7 +48,7 @@ export function portListener(parts: PortParts): Listener {
     if (error instanceof Error && error.name === "RequestError") {
       return respondError("BAD_REQUEST", "The request target or the Host header is invalid.");
     }
-    logger.error({ error: String(error) }, "The HTTP adapter failed.");
+    logger.error({ event: "request-failed", error: String(error) }, "The HTTP adapter failed.");
     return toResponse(internalErrorResponse());
   };
   port.onError(errorHandler);

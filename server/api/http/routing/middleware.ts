@@ -55,6 +55,9 @@ export function handlerFailed(
   request: RequestView,
 ): PlainResponse {
   const { message, stack } = error instanceof Error ? error : new Error(String(error));
-  logger.error({ error: message, stack, ...traceOf(request) }, "A request handler failed.");
+  logger.error(
+    { event: "request-failed", error: message, stack, ...traceOf(request) },
+    "A request handler failed.",
+  );
   return internalErrorResponse();
 }
