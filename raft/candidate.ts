@@ -160,15 +160,21 @@ export function hasElectionTimedOut(state: NodeState): boolean {
   return overdueMs >= 0 && overdueMs >= addedMs(state);
 }
 
-/** Returns how much longer than its random timeout the node waits for members that are slow. */
+/**
+ * Returns how much longer than its random timeout the node waits for members that are slow. Random
+ * timeouts are too close to separate slow rivals, so these campaign again in the order of their
+ * ids, one vote's time apart.
+ */
 function addedMs(state: NodeState): number {
-  const { role, config, configurations, id, voteMs } = state;
+  const { role, config, id, leaderHeardId } = state;
   if (leaderIdOf(state) !== 0) return patienceMs(state) - config.electionTimeoutMs;
-  // Random timeouts are too close to separate slow rivals, so these campaign again in the order of
-  // their ids, one vote's time apart.
-  const rank = configurations.voters.filter((voter) => voter < id).length;
-  if (role.kind !== "candidate") return rank * voteMs;
-  // The missing votes come later than a refusal, which needs no flush.
-  if (role.refusalMs !== undefined) return (2 + rank) * role.refusalMs;
-  return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
+  const { voters } = state.configurations;
+  const earlier = voters.filter((voter) => voter < id);
+  if (role.kind !== "candidate") return earlier.length * state.voteMs;
+  // A vote takes two flushes, each of which may reach the ceiling.
+  if (role.refusalMs === undefined) return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
+  const rivals = earlier.filter((voter) => role.votes.get(voter) === "refused").length;
+  // A vote comes later than a refusal, which needs no flush. The last leader is probably gone.
+  const awaitsVotes = voters.some((voter) => !role.votes.has(voter) && voter !== leaderHeardId);
+  return (rivals + (awaitsVotes ? 2 : 0)) * role.refusalMs;
 }

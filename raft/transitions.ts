@@ -29,11 +29,15 @@ import type { NodeId, Term } from "./types.ts";
 
 /** `leaderId` 0 means that the leader of `term` is not known. */
 export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): void {
+  const { role, config } = state;
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
   if (leaderId !== 0) state.voteMs = 0;
   restartElectionTimer(state);
+  if (leaderId !== 0 || role.kind !== "leader" || role.transfer === undefined) return;
+  // The target of the transfer asks for votes only after a flush.
+  state.electionTimeoutMs += role.flushWatch.acknowledgementMs - config.electionTimeoutMs;
 }
 
 /**

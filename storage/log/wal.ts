@@ -78,6 +78,10 @@ export interface WalStatistics {
  */
 type WalState = "idle" | "marked" | "writing" | "stopped";
 
+/** The next batch may depend on two flushes of another node, as in an election. */
+const IDLE_MARK_FLUSHES = 3;
+const IDLE_MARK_MS_MAX = 10_000;
+
 export class Wal {
   readonly #options: WalOptions;
   readonly #queue: WalQueue;
@@ -102,6 +106,8 @@ export class Wal {
   readonly #finished: (() => void)[] = [];
   #isCalling = false;
   #idleTimerRuns = false;
+  /** How long the last write took. */
+  #flushMs = 0;
   #closing: (() => void) | undefined;
 
   constructor(
@@ -338,9 +344,10 @@ export class Wal {
     this.statistics.syncs += 1;
     this.statistics.bytesWritten += bytes.length;
     const { clock, onFlush } = this.#options;
-    const begunMs = onFlush === undefined ? 0 : clock.now();
+    const begunMs = clock.now();
     this.#file.write(bytes, offset, (error) => {
-      onFlush?.(clock.now() - begunMs);
+      this.#flushMs = clock.now() - begunMs;
+      onFlush?.(this.#flushMs);
       if (error === undefined) finished();
       else {
         this.#state = "stopped";
@@ -434,13 +441,14 @@ export class Wal {
   /**
    * After a pause, a mark is written after the newest batch. If the batch is damaged later, the
    * mark proves that it was durable. Only one timer runs at a time, and it restarts only if batches
-   * were written meanwhile.
+   * were written meanwhile. A batch may have to wait for the mark, so a slow disk pauses longer.
    */
   #startIdleTimer(): void {
     if (this.#idleTimerRuns || this.#isStopped) return;
     this.#idleTimerRuns = true;
     const seen = this.#nextBatch;
-    this.#options.clock.after(this.#options.idleMarkMs, () => {
+    const pauseMs = Math.min(IDLE_MARK_FLUSHES * this.#flushMs, IDLE_MARK_MS_MAX);
+    this.#options.clock.after(Math.max(this.#options.idleMarkMs, pauseMs), () => {
       this.#idleTimerRuns = false;
       if (this.#isStopped || this.#state === "marked" || this.#closing !== undefined) return;
       const isIdle = seen === this.#nextBatch && !this.#isWriting && this.#queue.isEmpty;

@@ -227,7 +227,7 @@ export const serverSchema = z.strictObject({
   electionTimeoutMs: milliseconds(2, 600_000).default(250).meta({
     title: "TIME",
     description:
-      "How long a follower waits for a leader before an election: a random time between this and twice this.",
+      "How long a follower waits for a leader before an election: a random time between this and twice this. While nodes are slow, the wait grows, up to 32 times this.",
   }),
   leaseDriftBound: fraction().optional().meta({
     title: "FRACTION",

@@ -92,7 +92,7 @@ export class Surveyor {
         for (const address of addresses) look(address);
         oneDone();
       });
-      network.resolve(name, resolved);
+      network.resolve(name, (addresses) => resolved(addresses, addresses.length > 0));
     }
   }
 
@@ -108,7 +108,7 @@ export class Surveyor {
       () => {},
       (outcome) => {
         if (outcome.kind === "upgraded") outcome.stream.close();
-        else if (outcome.kind === "answered") end(this.#replyOf(outcome.note));
+        else if (outcome.kind === "answered") end(this.#replyOf(outcome.note), true);
         else if (outcome.reason.startsWith("404")) end(silence("it runs an older version"));
         else end(silence(outcome.reason));
       },
@@ -137,7 +137,7 @@ export class Surveyor {
     late: Value,
     done: (value: Value) => void,
     release?: () => void,
-  ): (value: Value) => void {
+  ): (value: Value, isAnswer?: boolean) => void {
     const { clock } = this.#parts;
     const startedAtMs = clock.now();
     let isLate = false;
@@ -158,9 +158,9 @@ export class Surveyor {
       else this.#timeoutsMs.delete(callee);
       if (!isLate) done(value);
     };
-    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, PATIENCE_MS));
+    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, 0));
     this.#pending.add(abort);
-    return (value) => end(value, 2 * (clock.now() - startedAtMs));
+    return (value, isAnswer) => end(value, isAnswer ? 2 * (clock.now() - startedAtMs) : 0);
   }
 }
 

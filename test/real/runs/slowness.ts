@@ -51,6 +51,8 @@ export const RUN = program({
   run: async ({ seconds, only = "" }) => {
     const causes = CAUSES.filter((cause) => nameOf(cause).includes(only));
     const faults = causes.length === 0 ? [`no cause has "${only}" in its name`] : [];
+    // Each child process has a listener that kills it when this process exits.
+    process.setMaxListeners(20);
     const hasEtcd = findProgram("etcd") !== undefined;
     for (const cause of causes) {
       const name = nameOf(cause);

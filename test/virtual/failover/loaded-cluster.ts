@@ -1,5 +1,6 @@
 /** Production replicas with their default timeouts, under a steady load, in virtual time. */
 import assert from "node:assert/strict";
+import { expectCommit } from "../simulation/checks/slow-liveness.ts";
 import { Cluster } from "../simulation/cluster.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
 import { drawShape } from "../simulation/shape.ts";
@@ -53,12 +54,8 @@ export class LoadedCluster {
     return assert.fail(`seed ${this.cluster.seed}: not within ${limitMs} ms: ${what}`);
   }
 
-  /** Waits until a leader has applied an entry that no log has now. */
   untilCommit(): number {
-    const { cluster } = this;
-    const ends = cluster.nodes.map(({ process }) => process?.replica.raft.lastIndex ?? 0);
-    const applied = (): number => cluster.leader?.process?.machine.appliedIndex ?? 0;
-    return this.until("a commit", () => applied() > Math.max(...ends));
+    return this.until("a commit", expectCommit(this.cluster));
   }
 
   assertKeepsLeader(durationMs: number): void {

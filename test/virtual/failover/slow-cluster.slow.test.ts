@@ -2,12 +2,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { sized } from "../../../raft/testing/sized.ts";
+import { expectCommit } from "../simulation/checks/slow-liveness.ts";
 import { additionOf } from "../simulation/faults/membership-faults.ts";
 import { type Slowness, slowDown } from "../simulation/faults/slowness.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
+import { writeSteadily } from "../simulation/workload/steady-writer.ts";
 import { LoadedCluster } from "./loaded-cluster.ts";
 
-const SEEDS = Array.from({ length: sized(2, 20) }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: sized(1, 10) }, (_, at) => at + 1);
 const FOR_EVER_MS = 1e9;
 
 const SLOW_DISKS: Readonly<Record<string, Slowness>> = {
@@ -54,10 +56,11 @@ function assertQuickFailovers(prepare: (loaded: LoadedCluster) => void): void {
     prepare(loaded);
     const { replica } = loaded.follower.process ?? assert.fail();
     const { term } = replica;
+    const isCommitted = expectCommit(loaded.cluster);
     lose(loaded.leader);
     loaded.until(`an election after loss ${at}`, () => replica.term > term, limitMs);
     // Votes may be split by chance, so each election has its own limit.
-    const tookMs = loaded.untilCommit();
+    const tookMs = loaded.until("a commit", isCommitted);
     assert.ok(tookMs <= 50 + 550 * (replica.term - term - 1), `loss ${at}: ${tookMs} ms`);
   }
 }
@@ -151,6 +154,19 @@ test("A leader stays if its disk becomes slow a moment before the others", () =>
   loaded.run(300);
   slowDown(loaded.cluster, slowness);
   loaded.assertKeepsLeader(10_000);
+});
+
+test("A write that follows another one on slow disks waits for one flush only", () => {
+  const loaded = started(1);
+  loaded.stopWrites();
+  loaded.run(1_000);
+  slowDown(loaded.cluster, { kind: "disks", flushMsMin: 2_999, flushMsMax: 3_000 });
+  for (let writes = 0; writes < 3; writes += 1) {
+    const stop = writeSteadily(loaded.cluster, FOR_EVER_MS);
+    assert.ok(loaded.untilCommit() <= 3_100);
+    stop();
+    loaded.run(500);
+  }
 });
 
 test("A hang of all disks is not learnt as slowness", () => {

@@ -13,6 +13,7 @@ import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { fork } from "../simulation/environment/chance.ts";
+import { type Slowness, slowDown } from "../simulation/faults/slowness.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
 import type { StoreWish } from "../simulation/workload/store-wishes.ts";
 import { encode } from "../simulation/workload/translation.ts";
@@ -246,5 +247,31 @@ for (const state of ["delayed", "claimed"] as const) {
     const lastTime = reader().clusterTime;
     cluster.scheduler.runFor(3 * UNLOGGED_MS);
     assert.equal(reader().clusterTime, lastTime, "the log rests once no deadline is ahead");
+  });
+}
+
+const SLOWNESSES: readonly Slowness[] = [
+  { kind: "disks", flushMsMin: 2_000, flushMsMax: 3_000 },
+  { kind: "links", roundTripMs: 2_000 },
+  { kind: "cpus" },
+];
+
+for (const slowness of SLOWNESSES) {
+  test(`A lock of 10 s that is renewed outlasts slow ${slowness.kind} and a failover`, () => {
+    const { cluster } = new Holders(1);
+    const lock = { name: "renewed", ttlMs: 10_000 };
+    const held = () => nextLeader(cluster).process?.machine.reader.lock(lock.name);
+    const acquire = { kind: "lock-acquire", ...lock, owner: "holder", waitMs: 0 } as const;
+    write(cluster, { kind: "coordination", request: acquire });
+    const token = held()?.token ?? assert.fail();
+    slowDown(cluster, slowness);
+    for (let renewals = 0; renewals < 20; renewals += 1) {
+      if (renewals === 5) nextLeader(cluster).crash("everything");
+      const request = { kind: "lock-renew", ...lock, token } as const;
+      send(cluster, { kind: "coordination", request }, () => {});
+      cluster.scheduler.runFor(lock.ttlMs / 3);
+    }
+    assert.equal(held()?.token, token);
+    runUntil(cluster, () => held()?.token !== token);
   });
 }

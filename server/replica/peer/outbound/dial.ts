@@ -90,7 +90,10 @@ export class Dial {
       this.#hasAnswer = true;
       this.#keepOnly(conversation);
       // The proof takes one round trip, and the steps so far have taken several.
-      this.#timeout = this.#failAfter(ATTEMPT_MS + clock.now() - startedAtMs);
+      const proofMs = ATTEMPT_MS + clock.now() - startedAtMs;
+      this.#timeout = this.#failAfter(
+        Math.min(proofMs, startedAtMs + HANDSHAKE_MS_MAX - clock.now()),
+      );
     };
     conversation?.call(call, answered, (outcome) => {
       this.#end(outcome.kind === "answered" ? NOT_UPGRADED : outcome);

@@ -32,7 +32,7 @@ export async function startOurs(proxies: PeerProxies): Promise<Store> {
   return {
     nodes,
     leader: nodeAt(nodes, cluster.node(nodeId).client),
-    // The log is opened with O_DSYNC.
+    // The log is opened with O_DSYNC. Writes to other files are delayed, too, unlike those of etcd.
     flushCalls: "pwrite64,fsync,fdatasync",
     put: ({ client }, key, signal) =>
       fetch(`http://${client}/v1/kv/${key}`, { method: "PUT", body: "1", signal }),
@@ -50,7 +50,7 @@ export async function startTheirs(proxies: PeerProxies): Promise<Store> {
   const status = z.object({ raftTerm: z.coerce.number() });
   return {
     nodes,
-    leader: nodeAt(nodes, await etcd.address("etcd")),
+    leader: nodeAt(nodes, await etcd.address("gateway")),
     flushCalls: "fsync,fdatasync",
     put: ({ client }, key, signal) =>
       fetch(`http://${client}/v3/kv/put`, { method: "POST", body: bodyOf(key), signal }),
