@@ -47,8 +47,10 @@ export interface Shape {
   readonly pipedKeys: number;
   /** Whether most keys of the clients are long, and share their first 15,000 bytes. */
   readonly hasLongKeys?: boolean;
-  /** Whether clients grow some values beyond 64 KiB and edit them, on disks with ample room. */
+  /** Whether clients grow some values beyond 64 KiB and edit them. */
   readonly hasLargeValues?: boolean;
+  /** Whether the disks report so much room that retired segments are kept as spares. */
+  readonly hasAmpleDisk?: boolean;
   /** Whether nodes with the store in memory save an image of it at each stop, and in pauses. */
   readonly hasImages?: boolean;
   /** As `--state-bytes-max`. Undefined means no limit. */

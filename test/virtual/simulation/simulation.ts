@@ -11,7 +11,8 @@ import { NotLinearizableError, requireLinearizable } from "../../judges/lineariz
 import { type Overheard, overhear } from "../../judges/trace/overhear.ts";
 import { watchGrowth } from "./checks/growth.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
-import { healAndAgree } from "./checks/liveness.ts";
+import { converge, healAndAgree } from "./checks/liveness.ts";
+import { commitWhileSlow } from "./checks/slow-liveness.ts";
 import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
 import { Cluster } from "./cluster.ts";
 import { chance, fork } from "./environment/chance.ts";
@@ -80,7 +81,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const long = hasLong ? drawLongShape(seed) : undefined;
   const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
   const hasImages = chance(fork(seed, "images"), 0.5);
-  const shape = { ...drawn, ...sizes, nodes, mixesEngines, hasImages, long };
+  const hasAmpleDisk = sizes.hasLargeValues || chance(fork(seed, "ample disk"), 0.4);
+  const shape = { ...drawn, ...sizes, nodes, mixesEngines, hasImages, hasAmpleDisk, long };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)
@@ -137,6 +139,10 @@ async function run(
   await scheduler.playUntil(durationMs);
   faults.end();
   await healAndAgree(cluster, clients);
+  if (kinds.includes("all-slow")) {
+    await commitWhileSlow(cluster);
+    await converge(cluster);
+  }
   requireLinearizable(cluster.history.history());
   requireGrowingLists(cluster);
   requireWholeQueues(cluster, readerOf(cluster));

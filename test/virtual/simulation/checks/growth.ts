@@ -196,6 +196,6 @@ function isSegment(name: string): boolean {
 /** Leaves out the spare segments of an ample disk, which storage's own tests bound. */
 function temporariesOf(shape: Cluster["shape"], names: readonly string[]): readonly string[] {
   const isSpare = (name: string): boolean =>
-    shape.hasLargeValues === true && isSegment(name.slice(0, -".tmp".length));
+    shape.hasAmpleDisk === true && isSegment(name.slice(0, -".tmp".length));
   return names.filter((name) => name.endsWith(".tmp") && !isSpare(name));
 }

@@ -40,13 +40,17 @@ export async function healAndAgree(cluster: Cluster, clients: readonly Client[])
     const busy = clients.filter(({ underWay }) => underWay > 0).length;
     return busy + cluster.owed === 0 ? undefined : `${cluster.owed} requests without an answer`;
   });
-  await waitFor(cluster, CONVERGENCE_MS_MAX, () => whatDiffers(cluster));
-  agree(cluster);
+  await converge(cluster);
   const isLeft = (): string | undefined =>
     cluster.ledger.staging.hasParts ? "parts of a long command are left" : whatWaits(cluster);
   await waitFor(cluster, patience(cluster), isLeft, "growth");
   await waitFor(cluster, REPLACEMENT_MS_MAX, () => whoHasDamage(cluster));
   await losePower(cluster);
+}
+
+export async function converge(cluster: Cluster): Promise<void> {
+  await waitFor(cluster, CONVERGENCE_MS_MAX, () => whatDiffers(cluster));
+  agree(cluster);
 }
 
 /** Acknowledged writes must be on the disks, because a power failure clears the caches. */
@@ -57,8 +61,7 @@ async function losePower(cluster: Cluster): Promise<void> {
   await waitFor(cluster, LEADER_MS_MAX, () =>
     cluster.leader === undefined ? "no leader" : undefined,
   );
-  await waitFor(cluster, CONVERGENCE_MS_MAX, () => whatDiffers(cluster));
-  agree(cluster);
+  await converge(cluster);
   const grows = (): string | undefined => whatWaits(cluster) ?? whatIsTooMuch(cluster);
   await waitFor(cluster, TIDYING_MS_MAX, grows, "growth");
 }

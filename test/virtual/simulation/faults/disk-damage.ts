@@ -101,6 +101,12 @@ export function filesOf(drive: Drive, prefix: string, suffix: string): readonly 
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+/** A segment that is being prepared is a temporary file, too, but comes after all others. */
+export function hasSpareSegment(drive: Drive): boolean {
+  const [oldest, ...later] = filesOf(drive, "wal-", "");
+  return later.length > 0 && oldest?.name.endsWith(".tmp") === true;
+}
+
 const ZEROS = Buffer.alloc(SECTOR_BYTES);
 
 function writtenSectors({ current }: DiskFile): readonly number[] {

@@ -65,6 +65,8 @@ export const FAULT_KINDS = [
   // A tiny budget, large commands and long work. The second aims other faults at them, too.
   "long-commands",
   "interrupted-work",
+  // Follows the other faults, because it has a check of its own (../checks/slow-liveness.ts).
+  "all-slow",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -75,6 +77,7 @@ export const FAULT_EFFECTS = [
   "death in a call",
   "unflushed writes lost",
   "write torn",
+  "ended with spare segments",
   "unflushed names lost",
   "torn-batch-cut",
   "allocation-failed",
@@ -240,6 +243,8 @@ export class Faults {
         return;
       case "long-commands":
         this.#cluster.tally.count(kind);
+        return;
+      case "all-slow":
         return;
       case "duplicate-request":
       case "bad-sequence":

@@ -24,7 +24,10 @@ const LONG_PAUSE_MS = 3_000;
 const LONG_PAUSE_CHANCE = 0.03;
 /** A node fails during one of its next calls that change the disk, up to this number. */
 const CALLS_TO_DEATH_MAX = 40;
-/** By this time a leader must have noticed that its disk hangs, regardless of its clock rate. */
+/**
+ * By this time a leader must have noticed that its disk hangs, regardless of its clock rate, if its
+ * followers have been quick.
+ */
 const HUNG_MS_MIN = 8 * ELECTION_TIMEOUT_MS_MAX;
 
 export function nodeStrikes(striking: Striking): readonly (readonly [FaultKind, Strike])[] {
@@ -154,14 +157,19 @@ function hangDisk({ cluster, bounded }: Striking): Strike {
     drive.hungUntilMs = Math.max(drive.hungUntilMs, scheduler.nowMs + durationMs);
     if (durationMs < HUNG_MS_MIN || nodes.length === 1) return;
     const { process } = victim;
+    let aheadIndex = 0;
+    scheduler.after(ELECTION_TIMEOUT_MS_MAX, () => {
+      aheadIndex = process?.replica.raft.commitIndex ?? 0;
+    });
     scheduler.after(durationMs - 1, () => {
       if (process === undefined || victim.process !== process || process.clock.isStalled) return;
-      const { role, term, stableIndex, lastIndex, configuration } = process.replica.raft;
+      const { role, term, stableIndex, configuration } = process.replica.raft;
       // The only voter cannot give up its leadership to another node.
       if (configuration.members.filter((member) => member.role === "voter").length === 1) return;
+      const isBehind = stableIndex < aheadIndex;
       promised(
         "not-live",
-        role !== "leader" || stableIndex === lastIndex,
+        role !== "leader" || !isBehind,
         () => `node ${victim.id} still leads term ${term} after its disk hung for ${durationMs} ms`,
       );
     });

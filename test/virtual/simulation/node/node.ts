@@ -55,6 +55,7 @@ import { SimulatedClock } from "../environment/simulated-clock.ts";
 import type { Port } from "../environment/simulated-network.ts";
 import { SimulatedTransport } from "../environment/simulated-transport.ts";
 import { STEP_MS_MAX } from "../environment/work.ts";
+import { hasSpareSegment } from "../faults/disk-damage.ts";
 import { DiskFaults } from "../faults/disk-faults.ts";
 import { type DurableStore, durableStoreOf } from "./durable-store.ts";
 import { longRulesOf } from "./long-parts.ts";
@@ -559,6 +560,7 @@ export class SimulatedNode {
     this.#repair = undefined;
     clock.end();
     this.#longWorkEndsMs = clock.longWorkEndsMs;
+    if (hasSpareSegment(this.drive)) tally.count("ended with spare segments");
     const loss = this.drive.crash(keeps);
     if (keeps !== "everything") this.faults.engines.cutPower();
     tally.count(keeps === "everything" ? "process ended" : "power lost");
