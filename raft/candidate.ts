@@ -4,7 +4,7 @@
  *
  * An election takes two flushes and a round trip, which may be far longer than the election
  * timeout. A new election would be no faster. So a candidate that nobody has refused keeps asking,
- * up to a ceiling. That delays nobody: voters that do not hear the candidate campaign themselves.
+ * up to a ceiling. Voters that do not hear the candidate campaign themselves.
  */
 import { unreachable } from "./assert.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
@@ -72,6 +72,9 @@ export function handleVoteResponse(
   const { role } = state;
   if (role.kind !== "candidate" && role.kind !== "pre-candidate") return;
   const phase = role.kind === "candidate" ? "vote" : "pre-vote";
+  if (role.kind === "candidate" && envelope.term === state.term) {
+    if (!role.expectedVoters.includes(envelope.from)) role.expectedVoters.push(envelope.from);
+  }
   if (response.phase !== phase) return;
   const isPreGrant = phase === "pre-vote" && response.granted;
   if (envelope.term !== (isPreGrant ? state.term + 1 : state.term)) return;
@@ -166,7 +169,7 @@ export function hasElectionTimedOut(state: NodeState): boolean {
  * ids, one vote's time apart.
  */
 function addedMs(state: NodeState): number {
-  const { role, config, id, leaderHeardId } = state;
+  const { role, config, id } = state;
   if (leaderIdOf(state) !== 0) return patienceMs(state) - config.electionTimeoutMs;
   const { voters } = state.configurations;
   const earlier = voters.filter((voter) => voter < id);
@@ -174,7 +177,7 @@ function addedMs(state: NodeState): number {
   // A vote takes two flushes, each of which may reach the ceiling.
   if (role.refusalMs === undefined) return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
   const rivals = earlier.filter((voter) => role.votes.get(voter) === "refused").length;
-  // A vote comes later than a refusal, which needs no flush. The last leader is probably gone.
-  const awaitsVotes = voters.some((voter) => !role.votes.has(voter) && voter !== leaderHeardId);
+  // A vote comes later than a refusal, which needs no flush.
+  const awaitsVotes = role.expectedVoters.some((voter) => !role.votes.has(voter));
   return (rivals + (awaitsVotes ? 2 : 0)) * role.refusalMs;
 }

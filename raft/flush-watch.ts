@@ -11,6 +11,7 @@ const FLUSH_ELECTION_TIMEOUTS = 4;
 const SLOW_DISK_BYTES_PER_MS = 1024;
 /** Equal disks can differ by this factor, since an entry may wait behind another flush. */
 const TIMES_FOLLOWER = 4;
+const JITTER_MAX = 16;
 
 export class FlushWatch {
   readonly #electionTimeoutMs: number;
@@ -21,12 +22,13 @@ export class FlushWatch {
   /** How long the fastest follower took for the last sample, or has taken for the current one. */
   #followerMs = 0;
   #isFollowerAhead = false;
+  /** How long the votes took; 0 after the first sample. */
+  #electionMs: number;
 
-  /** `electionMs`, the time that the votes took, stands in for the first samples. */
-  constructor(electionTimeoutMs: number, electionMs: number, nowMs: MonotonicMs) {
+  constructor(electionTimeoutMs: number, electionMs: number) {
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#patience = new Patience(electionTimeoutMs);
-    this.#patience.expect(electionMs, nowMs);
+    this.#electionMs = electionMs;
   }
 
   /** How long a follower may need to acknowledge an entry, by recent samples. */
@@ -54,6 +56,11 @@ export class FlushWatch {
     }
     this.#followerMs = tookMs;
     this.#sampleSinceMs = undefined;
+    // A first sample may be lucky. If it is far quicker than the votes, these met an outage.
+    if (this.#electionMs > 0) {
+      this.#patience.expect(Math.min(this.#electionMs, JITTER_MAX * tookMs), nowMs);
+      this.#electionMs = 0;
+    }
     this.#patience.waited(tookMs, nowMs);
   }
 

@@ -44,6 +44,7 @@ export type TransferStarted =
 
 export function tickLeader(state: NodeState, leader: LeaderRole): void {
   const { config, nowMs } = state;
+  state.patience.forget(state.time.awakeMs);
   leader.flushWatch.tick(nowMs, state.log, followerIndex(leader));
   if (!isQuorumActive(state, leader) || isDiskStalled(state, leader)) {
     becomeFollower(state, state.term, 0);

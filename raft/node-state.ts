@@ -60,6 +60,8 @@ export interface CandidateRole {
   readonly startedMs: number;
   /** How long the first refusal took. Undefined while the votes may only be slow. */
   refusalMs: number | undefined;
+  /** The voters that have answered the pre-vote, and so will probably vote. */
+  readonly expectedVoters: NodeId[];
 }
 
 export interface Transfer {
@@ -244,12 +246,13 @@ export function leaderIdOf(state: NodeState): NodeId {
  * Whether this node takes part in an election that is being decided. A node that gets no votes, or
  * has lost its quorum, may be cut off: it cannot know when there will be a leader.
  */
-export function isLeaderChanging({ role, vote, id, term, leaderHeardTerm }: NodeState): boolean {
+export function isLeaderChanging(state: NodeState): boolean {
+  const { role, vote, id, term, leaderHeardTerm } = state;
   switch (role.kind) {
     case "leader":
       return role.transfer !== undefined;
     case "candidate":
-      return true;
+      return state.time.awakeMs - state.electionTimerMs < state.electionTimeoutMs;
     case "pre-candidate":
       return false;
     case "follower":

@@ -14,6 +14,7 @@ import {
   patienceMs,
   send,
 } from "./node-state.ts";
+import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
@@ -78,11 +79,26 @@ export function quorumOf(
  * full disks.
  */
 export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
-  const { awakeMs } = state.time;
-  const heardMs = quorumOf(state, leader, awakeMs, (peer) => peer.aliveAwakeMs);
-  const silentMs = awakeMs - heardMs;
+  const silentMs = quorumSilenceMs(state, leader);
   if (silentMs < patienceMs(state)) return true;
-  return !hasCommittedInOwnTerm(state) && silentMs < 2 * leader.electionMs;
+  const ceilingMs = CEILING_TIMEOUTS * state.config.electionTimeoutMs;
+  return !hasCommittedInOwnTerm(state) && silentMs < Math.min(2 * leader.electionMs, ceilingMs);
+}
+
+/**
+ * Returns how much of a member's silence the leader should allow from now on. A member that no
+ * quorum has waited for earns the first step at most, and nothing if it has failed.
+ */
+export function silenceToLearnMs(state: NodeState, leader: LeaderRole, silenceMs: number): number {
+  const stepMs = FIRST_STEP_TIMEOUTS * state.config.electionTimeoutMs;
+  if (silenceMs <= stepMs / 2) return silenceMs;
+  const sharedMs = Math.min(silenceMs, quorumSilenceMs(state, leader));
+  return silenceMs > stepMs ? sharedMs : Math.max(sharedMs, stepMs / 2);
+}
+
+function quorumSilenceMs(state: NodeState, leader: LeaderRole): number {
+  const { awakeMs } = state.time;
+  return awakeMs - quorumOf(state, leader, awakeMs, (peer) => peer.aliveAwakeMs);
 }
 
 /**

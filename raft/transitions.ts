@@ -97,6 +97,7 @@ export function becomeCandidate(state: NodeState, transfer: boolean): void {
     askedMs: state.nowMs,
     startedMs: state.time.awakeMs,
     refusalMs: undefined,
+    expectedVoters: state.role.kind === "pre-candidate" ? [...state.role.votes.keys()] : [],
   };
   restartElectionTimer(state);
   requestVotes(state, transfer);
@@ -146,7 +147,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     workedUntil: 0,
     patience,
     electionMs,
-    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs, state.nowMs),
+    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs),
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
     scratch: [],

@@ -19,6 +19,7 @@ const LEFT_OUT = new Set([
   "encoded",
   "patience",
   "flushWatch",
+  "expectedVoters",
   "scratch",
   "timeReading",
   "$sent",
