@@ -96,11 +96,11 @@ export class PeerPort {
   }
 
   listen(done: (error: Error | undefined) => void): void {
+    const { reachability } = this.#parts;
     const transport = this.#transport;
     if (transport === undefined) throw new Error("the replica opens its transport");
     transport.listen((error) => {
-      if (error === undefined)
-        this.#parts.reachability.listening({ network: this.#network, transport });
+      if (error === undefined) reachability.listening({ network: this.#network, transport });
       done(error);
     });
   }

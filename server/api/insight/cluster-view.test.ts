@@ -37,6 +37,7 @@ class Watched {
   readonly gateway = new FakeGateway();
   /** The members whose links answer. */
   linked: readonly number[] = [];
+  own: Report = REPORT;
   questions = 0;
   #done: (id: number, reported: Reported) => void = () => {};
   readonly #watch: ClusterWatch;
@@ -48,7 +49,7 @@ class Watched {
       clock: this.clock,
       wallTimeMs: () => 1_000,
       status: () => gateway.status(),
-      report: () => REPORT,
+      report: () => this.own,
       backups: () => [],
       quotasWarned: () => 0,
       sessionCrowdedness: () => 0,
@@ -220,4 +221,12 @@ test("The advice of a member is no finding, and ends when its report is out of d
   assert.deepEqual([views[0]?.findings, views[0]?.advice], [[], advice]);
   watched.answerOf(2, { kind: "silent", reason: "ECONNREFUSED" });
   assert.deepEqual(watched.look().views[0]?.advice, []);
+});
+
+test("a node that is no member yet shows its advice, which may say why", () => {
+  const watched = new Watched();
+  const advice = [{ level: "warning", code: "any", nodeId: 1, text: "", advice: "" }] as const;
+  watched.own = { ...REPORT, advice };
+  watched.gateway.statusOverrides = { members: [] };
+  assert.deepEqual(watched.look().views[0]?.advice, advice);
 });

@@ -178,7 +178,9 @@ export class ClusterWatch {
       startDoubt,
       unmet,
     };
-    return { ...view, findings: findingsOf(view, known), advice: adviceOf(view) };
+    // A node that waits to join is not among the members, and its advice may say why.
+    const unlisted = members.some(({ id }) => id === nodeId) ? [] : (own.advice ?? []);
+    return { ...view, findings: findingsOf(view, known), advice: [...unlisted, ...adviceOf(view)] };
   }
 
   #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {
