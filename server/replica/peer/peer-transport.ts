@@ -165,7 +165,7 @@ export class PeerTransport implements Transport {
     return { droppedMessages: this.#droppedMessages, flushes: this.#flushes };
   }
 
-  /** The last error of a dial for each member to which there is no connection. */
+  /** The last error of a dial for each member that does not answer. */
   get dialErrors(): readonly { readonly id: number; readonly reason: string }[] {
     return [...this.#links].flatMap(([id, { dialError: reason }]) =>
       reason === undefined ? [] : { id, reason },

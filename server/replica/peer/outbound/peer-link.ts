@@ -50,7 +50,7 @@ export class PeerLink {
     return this.#control.isAnswering && this.#entries.isAnswering;
   }
 
-  /** Why the last dial failed or was refused; undefined while the link is up. */
+  /** Why the last dial got no answer; undefined after a refusal, and while the link is up. */
   get dialError(): string | undefined {
     return this.#entries.isUp ? undefined : this.#dialError;
   }
@@ -159,7 +159,7 @@ export class PeerLink {
         this.#events.dialFailed(this.#member, reason);
       },
       refused: (refusal) => {
-        this.#dialError = refusal.reason;
+        this.#dialError = undefined;
         if (refusal.reason === lastRefusal) return;
         lastRefusal = refusal.reason;
         this.#events.refused(this.#member, name, refusal);
