@@ -13,6 +13,7 @@ import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { CalledBack, Divergence, Replica, StartDoubt } from "../replica/index.ts";
 import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
+import type { Reachability } from "./reachability.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 export type Close = (done: () => void) => void;
@@ -26,6 +27,8 @@ export interface NodeContext {
   readonly random: Random;
   readonly log: Logger;
   readonly storage: StorageOptions;
+  /** Reads their file only once, so that a change of mode cannot fail for that file. */
+  readonly peerSecrets: () => readonly string[];
   /** Ends the process, because its answers can no longer be trusted. */
   readonly fail: (error: Error) => void;
   /** Called when the cluster has removed this node. */
@@ -53,6 +56,7 @@ export interface NodeContext {
     answer(question: string): string;
     doubt(): StartDoubt | undefined;
   };
+  readonly reachability: Reachability;
   readonly insight: Insight;
   readonly channels: Channels;
   readonly memory: MemoryAccount;

@@ -1,9 +1,6 @@
 /** The network between members, as a mode of the node opens it. */
 
-import type { Clock, Random } from "../../raft/index.ts";
 import type { Identity } from "../../storage/index.ts";
-import type { Insight } from "../api/insight/index.ts";
-import type { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX } from "../kv/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -17,40 +14,32 @@ import {
   type TransportEvents,
   type TransportNotice,
 } from "../replica/peer/index.ts";
-import { loadPeerSecrets, PeerSecretError } from "../replica/peer/security/peer-secret.ts";
+import { PeerSecretError } from "../replica/peer/security/peer-secret.ts";
 import type { NodeContext } from "./mode.ts";
-import type { ServerConfig } from "./settings/config.ts";
 
 const ELSEWHERE =
   "the members have different secrets, because their data directories are not in one folder: " +
   "give all of them the same file with --peer-secret-file";
 
-export interface PeerPortParts {
-  readonly config: ServerConfig;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface PeerPortParts extends NodeContext {
   readonly identity: Identity;
   readonly snapshots: SnapshotDestination;
-  /** Tells other members how this node is, and asks them. */
-  readonly insight: Insight;
-  readonly channels: Channels;
-  readonly discovery: NodeContext["discovery"];
   /** See `PeerInfo`. */
   readonly isUnpacked?: boolean;
-  /** Ends the process. */
-  readonly fail: (error: Error) => void;
 }
 
 /** A replica opens its transport itself, because each knows the other. */
 export class PeerPort {
   readonly #parts: PeerPortParts;
   readonly #secrets: readonly string[];
+  readonly #network: HttpNetwork;
   #transport: PeerTransport | undefined;
 
   constructor(parts: PeerPortParts) {
     this.#parts = parts;
-    this.#secrets = loadPeerSecrets(parts.config);
+    this.#secrets = parts.peerSecrets();
+    const encryption = parts.config.peerEncryption;
+    this.#network = new HttpNetwork(parts.clock, { encryption, secrets: this.#secrets });
   }
 
   readonly open = (events: TransportEvents, member: MembershipView): PeerTransport => {
@@ -68,10 +57,7 @@ export class PeerPort {
         isUnpacked: this.#parts.isUnpacked,
         secrets: this.#secrets,
       },
-      network: new HttpNetwork(clock, {
-        encryption: config.peerEncryption,
-        secrets: this.#secrets,
-      }),
+      network: this.#network,
       listenAddress,
       clock,
       random,
@@ -85,6 +71,7 @@ export class PeerPort {
       report: () => insight.reportText(),
       clients: () => JSON.stringify(insight.activity.view()),
       discovery: (question) => this.#parts.discovery?.answer(question) ?? "",
+      dialling: (address) => this.#parts.reachability.dialling(address),
       notice: (notice) => {
         logNotice(log, notice);
         if (member.isFresh && this.#isLookedForElsewhere(notice)) {
@@ -109,8 +96,13 @@ export class PeerPort {
   }
 
   listen(done: (error: Error | undefined) => void): void {
-    if (this.#transport === undefined) throw new Error("the replica opens its transport");
-    this.#transport.listen(done);
+    const { reachability } = this.#parts;
+    const transport = this.#transport;
+    if (transport === undefined) throw new Error("the replica opens its transport");
+    transport.listen((error) => {
+      if (error === undefined) reachability.listening({ network: this.#network, transport });
+      done(error);
+    });
   }
 }
 
@@ -118,6 +110,7 @@ function logNotice(log: Logger, notice: TransportNotice): void {
   const { kind, id, reason } = notice;
   if (kind === "refused") log.warn({ peer: id, reason }, "a member refuses the connection");
   else if (kind === "link-lost") log.info({ peer: id, reason }, "lost the connection to a member");
+  else if (kind === "dial-failed") log.info({ peer: id, reason }, "cannot connect to a member");
   else if (kind === "duplicate") log.error({ peer: id, reason }, "refusing a copy of a member");
   else if (kind === "cannot-vouch") {
     log.warn(

@@ -46,11 +46,15 @@ export interface OutgoingBody {
 
 /** One connection to another member. The first request opens it. */
 export interface WireConnection {
+  /** How long the last request waited for name servers and TCP before any of it was sent. */
+  readonly connectingMs?: number;
   /**
    * May only be called after the previous request has ended. The body must be ended even if it is
    * empty.
    */
   request(request: WireRequest, events: RequestEvents): OutgoingBody;
+  /** The other end has not proven to be the member, so other addresses of its name come first. */
+  missed?(): void;
   /** Aborts the current request. Nothing more is reported. */
   close(): void;
 }

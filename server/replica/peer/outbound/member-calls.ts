@@ -118,7 +118,10 @@ export class PeerCaller {
     const address = processes?.addresses.choose(member.peerAddress) ?? member.peerAddress;
     const connection = this.#options.connect(address, claim);
     if (connection === undefined) return undefined;
-    const missed = (): void => processes?.addresses.missed(member.peerAddress, address);
+    const missed = (): void => {
+      connection.missed?.();
+      processes?.addresses.missed(member.peerAddress, address);
+    };
     return new Conversation(this, member, connection, clock, missed);
   }
 
@@ -214,7 +217,9 @@ export class Conversation {
       answered: (answer) => {
         const challenge = answer.headers[CHALLENGE_HEADER];
         if (typeof challenge !== "string") return done(refused(reasonOf(answer)));
-        this.#challenge = { text: challenge, untilMs };
+        // No challenge is older than its connection, however long the search for an address took.
+        const { connectingMs = 0 } = this.#connection;
+        this.#challenge = { text: challenge, untilMs: untilMs + connectingMs };
         this.call(call, opened, done);
       },
       upgraded: (_answer, stream) => {
@@ -276,7 +281,7 @@ export class Conversation {
     }
     const { info, refusal } = told;
     const { id, incarnation } = this.#member;
-    if (info.id === id) this.#missed = undefined;
+    if (info.id === id || id === ANYBODY) this.#missed = undefined;
     if (refusal !== undefined) {
       const disk = info.id === id ? aboutDisk(refusal, info) : undefined;
       return refused(disk ?? reasonOf(answer), refusal);
