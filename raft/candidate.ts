@@ -4,7 +4,7 @@
  *
  * An election takes two flushes and a round trip, which may be far longer than the election
  * timeout. A new election would be no faster. So a candidate that nobody has refused keeps asking,
- * up to a ceiling. That delays nobody: voters that do not hear the candidate campaign themselves.
+ * up to a ceiling. Voters that do not hear the candidate campaign themselves.
  */
 import { unreachable } from "./assert.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
@@ -72,6 +72,9 @@ export function handleVoteResponse(
   const { role } = state;
   if (role.kind !== "candidate" && role.kind !== "pre-candidate") return;
   const phase = role.kind === "candidate" ? "vote" : "pre-vote";
+  if (role.kind === "candidate" && envelope.term === state.term) {
+    if (!role.expectedVoters.includes(envelope.from)) role.expectedVoters.push(envelope.from);
+  }
   if (response.phase !== phase) return;
   const isPreGrant = phase === "pre-vote" && response.granted;
   if (envelope.term !== (isPreGrant ? state.term + 1 : state.term)) return;
@@ -160,15 +163,21 @@ export function hasElectionTimedOut(state: NodeState): boolean {
   return overdueMs >= 0 && overdueMs >= addedMs(state);
 }
 
-/** Returns how much longer than its random timeout the node waits for members that are slow. */
+/**
+ * Returns how much longer than its random timeout the node waits for members that are slow. Random
+ * timeouts are too close to separate slow rivals, so these campaign again in the order of their
+ * ids, one vote's time apart.
+ */
 function addedMs(state: NodeState): number {
-  const { role, config, configurations, id, voteMs } = state;
+  const { role, config, id } = state;
   if (leaderIdOf(state) !== 0) return patienceMs(state) - config.electionTimeoutMs;
-  // Random timeouts are too close to separate slow rivals, so these campaign again in the order of
-  // their ids, one vote's time apart.
-  const rank = configurations.voters.filter((voter) => voter < id).length;
-  if (role.kind !== "candidate") return rank * voteMs;
-  // The missing votes come later than a refusal, which needs no flush.
-  if (role.refusalMs !== undefined) return (2 + rank) * role.refusalMs;
-  return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
+  const { voters } = state.configurations;
+  const earlier = voters.filter((voter) => voter < id);
+  if (role.kind !== "candidate") return earlier.length * state.voteMs;
+  // A vote takes two flushes, each of which may reach the ceiling.
+  if (role.refusalMs === undefined) return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
+  const rivals = earlier.filter((voter) => role.votes.get(voter) === "refused").length;
+  // A vote comes later than a refusal, which needs no flush.
+  const awaitsVotes = role.expectedVoters.some((voter) => !role.votes.has(voter));
+  return (rivals + (awaitsVotes ? 2 : 0)) * role.refusalMs;
 }

@@ -29,11 +29,15 @@ import type { NodeId, Term } from "./types.ts";
 
 /** `leaderId` 0 means that the leader of `term` is not known. */
 export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): void {
+  const { role, config } = state;
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
   if (leaderId !== 0) state.voteMs = 0;
   restartElectionTimer(state);
+  if (leaderId !== 0 || role.kind !== "leader" || role.transfer === undefined) return;
+  // The target of the transfer asks for votes only after a flush.
+  state.electionTimeoutMs += role.flushWatch.acknowledgementMs - config.electionTimeoutMs;
 }
 
 /**
@@ -93,6 +97,7 @@ export function becomeCandidate(state: NodeState, transfer: boolean): void {
     askedMs: state.nowMs,
     startedMs: state.time.awakeMs,
     refusalMs: undefined,
+    expectedVoters: state.role.kind === "pre-candidate" ? [...state.role.votes.keys()] : [],
   };
   restartElectionTimer(state);
   requestVotes(state, transfer);
@@ -142,7 +147,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     workedUntil: 0,
     patience,
     electionMs,
-    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs, state.nowMs),
+    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs),
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
     scratch: [],

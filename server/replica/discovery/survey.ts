@@ -102,7 +102,7 @@ export class Surveyor {
    */
   #look(name: string, skipped: number, done: (replies: Replies) => void): void {
     const replies = new Map<string, Reply>();
-    const resolved = this.#limited<readonly string[]>(`name ${name}`, [], (addresses) => {
+    const resolved = this.#limited<readonly string[]>(`${name} ${skipped}`, [], (addresses) => {
       let open = addresses.length;
       if (open === 0) done(replies);
       for (const address of addresses) {
@@ -115,7 +115,7 @@ export class Surveyor {
         });
       }
     });
-    this.#parts.network.resolve(name, skipped, resolved);
+    this.#parts.network.resolve(name, skipped, (found) => resolved(found, found.length > 0));
   }
 
   ask(peerAddress: string, question: Question, done: (reply: Reply) => void): void {
@@ -130,7 +130,7 @@ export class Surveyor {
       () => {},
       (outcome) => {
         if (outcome.kind === "upgraded") outcome.stream.close();
-        else if (outcome.kind === "answered") end(this.#replyOf(outcome.note));
+        else if (outcome.kind === "answered") end(this.#replyOf(outcome.note), true);
         else if (outcome.reason.startsWith("404")) end(silence("it runs an older version"));
         else end(silence(outcome.reason));
       },
@@ -159,7 +159,7 @@ export class Surveyor {
     late: Value,
     done: (value: Value) => void,
     release?: () => void,
-  ): (value: Value) => void {
+  ): (value: Value, isAnswer?: boolean) => void {
     const { clock } = this.#parts;
     const startedAtMs = clock.now();
     let isLate = false;
@@ -180,9 +180,9 @@ export class Surveyor {
       else this.#timeoutsMs.delete(callee);
       if (!isLate) done(value);
     };
-    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, PATIENCE_MS));
+    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, 0));
     this.#pending.add(abort);
-    return (value) => end(value, 2 * (clock.now() - startedAtMs));
+    return (value, isAnswer) => end(value, isAnswer ? 2 * (clock.now() - startedAtMs) : 0);
   }
 }
 
