@@ -37,7 +37,10 @@ test("A leader forgets the silences that it has seen as a follower", () => {
   assert.ok(msWhile(bench, () => bench.node.role === "follower") >= 4_000);
   bench.leadAndCommit([2, 3]);
   leadFor(bench, 20_000);
-  assert.equal(msWhile(bench, () => bench.node.role === "leader"), TIMEOUT_MS);
+  assert.equal(
+    msWhile(bench, () => bench.node.role === "leader"),
+    TIMEOUT_MS,
+  );
 });
 
 test("The silences of a member that no quorum needs raise the timeout by one step at most", () => {

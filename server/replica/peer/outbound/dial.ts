@@ -65,6 +65,7 @@ export class Dial {
   /** Replaces the second attempt, unless the member has answered. */
   attemptAgain(): void {
     if (this.#hasAnswer) return;
+    this.#first?.reportSilence();
     this.#second?.close();
     this.#second = this.#attempt();
   }
@@ -96,6 +97,8 @@ export class Dial {
       );
     };
     conversation?.call(call, answered, (outcome) => {
+      // The second attempt may have gone to a wrong address.
+      if (conversation === this.#second) return;
       this.#end(outcome.kind === "answered" ? NOT_UPGRADED : outcome);
     });
     return conversation;

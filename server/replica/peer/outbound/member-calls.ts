@@ -210,7 +210,7 @@ export class Conversation {
       [FROM_HEADER]: String(this.#caller.id),
     };
     const question = { method: "GET", path: CHALLENGE_PATH, headers } as const;
-    // Most of this time may pass before the challenge is issued, in the handshakes of TCP and TLS.
+    // Most of this time may pass before the challenge is issued, in the handshake of TLS.
     // A slow caller that asked again would exceed the member's limit for strangers.
     const untilMs = this.#clock.now() + CHALLENGE_LIFETIME_MS;
     const asked = this.#connection.request(question, {
@@ -229,6 +229,11 @@ export class Conversation {
       failed: (reason, isThere) => done(isThere ? refused(reason) : { kind: "failed", reason }),
     });
     asked.end();
+  }
+
+  /** Lets later conversations prefer other addresses of the member, while this one goes on. */
+  reportSilence(): void {
+    this.#missed?.();
   }
 
   /** Ends the present call without calling `done`. */
