@@ -86,7 +86,8 @@ export function handleVoteResponse(
 
 /**
  * The votes may be split, so the election timer begins. The first refusal shows how long a vote
- * takes, unless an outage has delayed it. So the measure that outlasts this election rises in steps.
+ * takes, unless an outage has delayed it. So the measure that outlasts this election rises in
+ * steps.
  */
 function noteRefusal(state: NodeState, role: CandidateRole): void {
   if (role.refusalMs !== undefined) return;

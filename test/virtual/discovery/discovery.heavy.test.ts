@@ -38,9 +38,9 @@ test("Pods with round trips of 2 s are founded, and another pod joins", () => {
   set.until("a pod serves", () => set.pods.some(({ serving }) => serving !== undefined));
   set.until("the founding step ends", () => job.outcome !== undefined);
   assert.equal(job.outcome?.kind, "founded");
-  set.create(4);
-  set.until("the new pod is added", () => set.invariants.members.length === 4);
-  set.until("the pods are the voters", () => set.isSettled);
+  const pod = set.create(4);
+  set.until("the new pod has a leader", () => pod.serving?.replica.leader !== undefined);
+  set.until("the new pod votes", () => pod.serving?.replica.raft.role === "follower");
 });
 
 test("after the loss of all volumes, the pods wait and found nothing", () => {
