@@ -24,8 +24,9 @@ export interface Surroundings {
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;
 /** Effects always reach all nodes. */
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
-/** Limits one script to a few hundred log lines. */
 const STEPS_PER_LINE = 10_000;
+/** A long script has no limit on its steps, so its further lines are dropped. */
+const LINES_MAX = 500;
 /** As in Redis. */
 const LINE_BYTES_MAX = 1_024;
 /** The lookbehind keeps the search linear. */
@@ -35,10 +36,12 @@ const VERSION_NUMBER = REDIS_VERSION.split(".").reduce((sum, part) => sum * 256 
 export class RedisLibrary {
   protocol: Protocol = 2;
   #surroundings: Surroundings | undefined;
+  #lines = 0;
 
   /** Begins a script. */
   use(surroundings: Surroundings): void {
     this.protocol = 2;
+    this.#lines = 0;
     this.#surroundings = surroundings;
   }
 
@@ -129,6 +132,8 @@ export class RedisLibrary {
     for (let at = 2; at <= lua.top; at += 1) parts.push(lua.textAt(at));
     if (severity !== LOG_LEVELS.LOG_WARNING) return 0;
     if (!lua.counter.spend(STEPS_PER_LINE)) throw failure(lua.counter.excess ?? "");
+    this.#lines += 1;
+    if (this.#lines > LINES_MAX) return 0;
     this.#surroundings?.log(parts.join(" ").slice(0, LINE_BYTES_MAX));
     return 0;
   }
