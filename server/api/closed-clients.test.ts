@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { LEVEL_8 } from "../kv/testing/levels.ts";
 import { encode } from "./resp/testing/talker.ts";
 import { httpRequest, openPorts } from "./testing/three-ports.ts";
 
@@ -16,8 +15,7 @@ async function until(isMet: () => boolean): Promise<void> {
 
 for (const command of ["BLPOP jobs 0", "XREADGROUP GROUP g c BLOCK 0 STREAMS events >"]) {
   test(`The end of a client in ${command} is noticed behind much input`, async (context) => {
-    const { gateway, servers, dial, ask } = await openPorts(context);
-    gateway.raiseLevel(LEVEL_8);
+    const { servers, dial, ask } = await openPorts(context);
     await ask("redis", "XGROUP CREATE events g 0 MKSTREAM\r\n");
     const socket = await dial("redis");
     socket.end(`${command}\r\n${encode(["ECHO", "v".repeat(1_000)]).repeat(400)}`);
@@ -41,8 +39,7 @@ for (const [what, request, answer] of [
   ["BLPOP over HTTP", httpRequest("POST /v1/redis", '["BLPOP","list",0]'), /nothing was done/u],
 ] as const) {
   test(`A ${what} stops waiting when its connection is no longer read`, async (context) => {
-    const { gateway, ask } = await openPorts(context);
-    gateway.raiseLevel(LEVEL_8);
+    const { ask } = await openPorts(context);
     assert.match(await ask("http", lock("first")), /^HTTP.{5}20/u);
     assert.match(await ask("http", request + LARGE_PUT), answer);
   });
@@ -50,7 +47,6 @@ for (const [what, request, answer] of [
 
 test("A claim goes on waiting before a small pipelined request", async (context) => {
   const { gateway, ask } = await openPorts(context);
-  gateway.raiseLevel(LEVEL_8);
   const small = httpRequest("PUT /v1/kv/result", "v");
   const answer = ask("http", httpRequest(CLAIM, "") + small);
   await until(() => gateway.lastRead?.consistency === "stale");

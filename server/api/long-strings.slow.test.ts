@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { LIMITS } from "../../clients/contract.ts";
-import { LEVEL_9 } from "../kv/testing/levels.ts";
 import { encode, Talker } from "./resp/testing/talker.ts";
 import { httpRequest, openPorts } from "./testing/three-ports.ts";
 
@@ -59,7 +58,6 @@ const COMMANDS = [
 
 test("long keys, members, channels and scripts of Redis clients", async (context) => {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_9);
   const places = placesOfLongStrings(context);
   for (const words of COMMANDS) assert.doesNotMatch(await talker.say(encode(words)), /^-/mu);
   assert.equal(await talker.beside().command("RPUSH", A, "v"), ":1\r\n");
@@ -67,8 +65,7 @@ test("long keys, members, channels and scripts of Redis clients", async (context
 });
 
 test("long keys and members over HTTP, and of etcd's clients", async (context) => {
-  const { gateway, ask } = await openPorts(context, { valueBytesMax: LIMITS.valueBytesMax });
-  gateway.raiseLevel(LEVEL_9);
+  const { ask } = await openPorts(context, { valueBytesMax: LIMITS.valueBytesMax });
   const places = placesOfLongStrings(context);
   const puts = [A, B].map((key) => ({ request_put: { key: btoa(key), value: "" } }));
   const requests = [

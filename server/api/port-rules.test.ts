@@ -31,7 +31,7 @@ const NO_PLACE: Answers = {
 };
 const NO_WATCH: Answers = {
   http: /^HTTP.{5}503.*--max-watches/su,
-  redis: /^-ERR .*--max-watches/u,
+  redis: /^-UNAVAILABLE .*--max-watches/u,
   etcd: /"canceled":true.*too many requests/u,
 };
 const FOREIGN: Answers = { http: /^HTTP.{5}4(?:03|21)/u, redis: /^$/u, etcd: /^HTTP.{5}403/u };

@@ -8,13 +8,11 @@ import { Collected } from "../../clients/testing/command-line.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
 import { encodeOperation, type Operation } from "../../server/kv/index.ts";
-import { COLLECTIONS_LEVEL, LEVEL_8 } from "../../server/kv/testing/levels.ts";
 
 let fixture: Fixture;
 let client: KvClient;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(COLLECTIONS_LEVEL);
   client = new KvClient({ endpoints: [`127.0.0.1:${fixture.port}`] });
 });
 after(async () => {
@@ -163,7 +161,6 @@ test("an import ends at a key with a collection, or leaves it out", {
 });
 
 test("undo refuses a transaction that added or acknowledged a job", async () => {
-  fixture.gateway.raiseLevel(LEVEL_8);
   const refused = [1, "", `that revision also changed ${OTHERS}; nothing changed\n`];
   const ordered = await client.txn().put("order", "new").enqueue("orders", 1).commit();
   assert.deepEqual(await type("undo", String(ordered.revision)), refused);

@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import type { ElementChange } from "../../clients/index.ts";
 import { request } from "../../server/api/http/testing/http-fixture.ts";
 import { encodeLease, encodeNested } from "../../server/kv/index.ts";
-import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import {
   closeAll,
@@ -275,7 +274,6 @@ describe("an export of all types", () => {
     for (const command of FILLING) assert.doesNotMatch(await store.redis(command), /^-/u, command);
     const text = await exported(store);
     const copy = await open();
-    copy.gateway.raiseLevel(LEVEL_6);
     assert.deepEqual(await imported(copy, text), { written: 8, skipped: 0 });
     await assert.rejects(imported(copy, text), /line 1: its key exists already: emptied/u);
     assert.deepEqual(await imported(copy, text, { existing: "skip" }), { written: 0, skipped: 8 });
@@ -343,8 +341,7 @@ describe("an export of all types", () => {
 
 describe("a database", () => {
   test("has its own keys in every call", async () => {
-    const { kv, gateway } = store;
-    gateway.raiseLevel(LEVEL_6);
+    const { kv } = store;
     const other = kv.database(15);
     await kv.put("a/1", "zero");
     await other.batch([

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import { hasInheritedErrors } from "../../server/api/access/settings.ts";
 import { request } from "../../server/api/http/testing/http-fixture.ts";
-import { LEVEL_9 } from "../../server/kv/testing/levels.ts";
-import { closeAll, openFirst, store } from "./two-protocols.ts";
+import { LEVEL_8, LEVEL_9 } from "../../server/kv/testing/levels.ts";
+import { closeAll, openFirstAt, store } from "./two-protocols.ts";
 
-beforeEach(openFirst);
+beforeEach(() => openFirstAt(LEVEL_8));
 afterEach(closeAll);
 
 async function firstWordOfUnknown(): Promise<string | undefined> {

@@ -4,20 +4,30 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Job } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
-import { LEVEL_6, LEVEL_7 } from "../../server/kv/testing/levels.ts";
-import { closeAll, exported, imported, numbers, openFirst, post, store } from "./two-protocols.ts";
+import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
+import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
+import {
+  closeAll,
+  exported,
+  imported,
+  numbers,
+  openFirst,
+  openFirstAt,
+  post,
+  store,
+} from "./two-protocols.ts";
 
 beforeEach(openFirst);
 afterEach(closeAll);
 
 describe("a queue", () => {
   test("has receipts only from feature level 7 on", async () => {
+    await openFirstAt(LEVEL_6);
     assert.equal((await post("/v1/queues/q/claim?receipts")).error.code, "UPGRADING");
   });
 
   test("gives a delayed job to a Redis worker once, and again after XGROUP SETID", async () => {
     const { kv, gateway, redis } = store;
-    gateway.raiseLevel(LEVEL_7);
     await kv.queue("q").add("first");
     await kv.queue("q").add("later", { delay: "1s" });
     gateway.clocks.clusterTime += 1_000;
@@ -30,7 +40,6 @@ describe("a queue", () => {
   });
 
   test("reports a lost claim as such after a retry", async () => {
-    store.gateway.raiseLevel(LEVEL_7);
     let acks = 0;
     const kv = new KvClient({
       endpoints: `127.0.0.1:${store.port}`,
@@ -48,7 +57,6 @@ describe("a queue", () => {
 
   test("keeps its deadlines from Redis consumers, and in every kind of copy", async () => {
     const { kv, gateway, redis } = store;
-    gateway.raiseLevel(LEVEL_7);
     const queue = kv.queue("q", { visibility: "1m" });
     for (const job of ["held", "new"]) await queue.add(job);
     await queue.add("later", { delay: "1h" });
@@ -146,8 +154,7 @@ describe("a queue", () => {
   });
 
   test("that has filled its quota before the first claim can be worked off", async () => {
-    const { kv, gateway } = store;
-    gateway.raiseLevel(LEVEL_6);
+    const { kv } = store;
     await kv.admin.setQuota("q", { bytesMax: 2_000 });
     let answer = await post("/v1/queues/q", "a");
     while (answer.status === 200) answer = await post("/v1/queues/q", "a");
@@ -186,10 +193,10 @@ describe("a queue", () => {
   });
 });
 
-for (const level of [LEVEL_6, LEVEL_7]) {
+for (const level of [LEVEL_6, FEATURE_LEVEL_MAX]) {
   test(`XGROUP SETID replays each job without a receipt once, at level ${level}`, async () => {
+    await openFirstAt(level);
     const { gateway, redis } = store;
-    gateway.raiseLevel(level);
     const claim = async () =>
       (await post("/v1/queues/q/claim?limit=9")).jobs.map(
         (job: Job<string>) => `${job.value} ${job.deliveries}`,
@@ -205,8 +212,7 @@ for (const level of [LEVEL_6, LEVEL_7]) {
 }
 
 test("the counts omit claimed and delayed jobs that a Redis client has deleted", async () => {
-  const { kv, gateway, redis } = store;
-  gateway.raiseLevel(LEVEL_7);
+  const { kv, redis } = store;
   const queue = kv.queue("q");
   for (const job of ["held", "new"]) await queue.add(job);
   const cancelled = await queue.add("cancelled", { delay: "1h" });
@@ -224,8 +230,7 @@ test("the counts omit claimed and delayed jobs that a Redis client has deleted",
 });
 
 test("an imported delay of a deleted job hides no other job", async () => {
-  const { kv, gateway, redis } = store;
-  gateway.raiseLevel(LEVEL_7);
+  const { kv, redis } = store;
   for (const [key, time] of [
     ["ordered", { idleMs: 0, dueInMs: 9_000 }],
     ["unordered", { idleMs: 0 }],

@@ -1,15 +1,14 @@
 /** A claim in a session over HTTP, whose first answer the client may never have seen. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
-import { LEVEL_8, LEVEL_9 } from "../../server/kv/testing/levels.ts";
-import { closeAll, numbers, openFirst, post, store } from "./two-protocols.ts";
+import { LEVEL_8 } from "../../server/kv/testing/levels.ts";
+import { closeAll, numbers, openFirst, openFirstAt, post, store } from "./two-protocols.ts";
 
 beforeEach(openFirst);
 afterEach(closeAll);
 
 /** Returns a function that sends the attempts of one claim. */
-async function claimOf(query: string, level = LEVEL_9) {
-  store.gateway.raiseLevel(level);
+async function claimOf(query: string) {
   const { id } = await post("/v1/sessions");
   const url = `http://127.0.0.1:${store.port}/v1/queues/q/claim?${query}`;
   const request = { method: "POST", headers: { session: `${id};1;1` } };
@@ -61,14 +60,14 @@ test("a claim whose command finds no job goes on with the next queue", async () 
 });
 
 test("during an upgrade a session is refused, and the client claims without one", async () => {
-  const claim = await claimOf("receipts", LEVEL_8);
+  await openFirstAt(LEVEL_8);
+  const claim = await claimOf("receipts");
   await store.kv.queue("q").add("job");
   assert.equal((await claim("first")).error.code, "UPGRADING");
   assert.equal((await store.kv.queue("q").receive())[0]?.deliveries, 1);
 });
 
 test("a claim that could not be repeated safely is refused", async () => {
-  store.gateway.raiseLevel(LEVEL_9);
   for (const [query, header, code] of [
     ["repeat", "Accept: */*", "BAD_REQUEST"],
     ["or=low", "Session: a;1;1", "BAD_REQUEST"],

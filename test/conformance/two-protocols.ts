@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import type { ImportOptions } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
+import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL } from "../../server/kv/testing/levels.ts";
 
 interface Store extends Fixture {
   readonly kv: KvClient;
@@ -21,6 +21,11 @@ export async function openFirst(): Promise<void> {
   store = await open();
 }
 
+/** Replaces the first store, for a test about an old feature level. */
+export async function openFirstAt(level: number): Promise<void> {
+  store = await open(FakeGateway.at(level));
+}
+
 export async function closeAll(): Promise<void> {
   for (const { kv, close, errors } of opened.splice(0)) {
     await kv.close();
@@ -29,9 +34,8 @@ export async function closeAll(): Promise<void> {
   }
 }
 
-export async function open(): Promise<Store> {
-  const fixture = await startFixture();
-  fixture.gateway.raiseLevel(COLLECTIONS_LEVEL);
+export async function open(gateway = new FakeGateway()): Promise<Store> {
+  const fixture = await startFixture({}, gateway);
   // An import compares the times of an export with its own clock.
   fixture.gateway.clocks.wallTimeMs = Date.now() + 60_000;
   const talker = new Talker(fixture.gateway);

@@ -8,9 +8,13 @@ import { encodeCommands } from "../../raft/index.ts";
 import type { ReplicaStatus } from "../../server/api/gateway.ts";
 import { QUEUE_FIGURES, QueueCensus } from "../../server/api/insight/queue-figures.ts";
 import type { Sources } from "../../server/api/insight/sources.ts";
-import { encodeOperation, KvStateMachine, type QueueChange } from "../../server/kv/index.ts";
+import {
+  encodeOperation,
+  FEATURE_LEVEL_MAX,
+  KvStateMachine,
+  type QueueChange,
+} from "../../server/kv/index.ts";
 import { commandEntry, LogWriter } from "../../server/kv/testing/entries.ts";
-import { LEVEL_8 } from "../../server/kv/testing/levels.ts";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
 import { hasPromtool, problemWithRules } from "../real/support/troubles/alerts.ts";
 
@@ -26,7 +30,7 @@ class Queues {
   #index = 1;
 
   constructor() {
-    new LogWriter(this.#machine).raiseLevel(LEVEL_8);
+    new LogWriter(this.#machine).raiseLevel(FEATURE_LEVEL_MAX);
     const { reader } = this.#machine;
     this.census = new QueueCensus({ reader, clocks: this.clocks }, this.#clock);
   }

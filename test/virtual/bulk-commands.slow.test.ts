@@ -8,7 +8,6 @@ import type { Fetch } from "../../clients/index.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { answerFetch, createApp, NodeHeaders } from "../../server/api/http/index.ts";
 import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
-import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
 import { SystemClock } from "../../server/platform/clock.ts";
 
 let fetch: Fetch;
@@ -16,7 +15,6 @@ let gateway: FakeGateway;
 /** Runs the command line against the application itself, without a socket. */
 function startEmpty(): void {
   gateway = new FakeGateway();
-  gateway.raiseLevel(3);
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
   const app = createApp({ gateway, clock: new SystemClock(), logger, version: "0.0.0" });
   const node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
@@ -61,7 +59,6 @@ test("what is exported can be imported, digits and bytes as they were", async ()
 });
 
 test("an export of the whole store has all databases, and an import puts each key back", async () => {
-  gateway.raiseLevel(LEVEL_6);
   const large = "v".repeat(300_000);
   const elements = Array.from({ length: 2_500 }, (_, at) => ({ value: `${at}` }));
   const list = JSON.stringify({ key: "list", type: "list", elements });
@@ -77,7 +74,6 @@ test("an export of the whole store has all databases, and an import puts each ke
   assert.match((await run(["export", "--strings-only"]))[2], /keys, too: --db 1, --db 15\n$/u);
   const listed = await run(["get", "list", "--db", "15"]);
   startEmpty();
-  gateway.raiseLevel(LEVEL_6);
   assert.match((await run(["import"], lines))[2], /^4 keys written/u);
   assert.deepEqual(await run(["get", "a", "--raw"]), [0, "zero", ""]);
   assert.deepEqual(await run(["get", "a", "--raw", "--db", "1"]), [0, large, ""]);

@@ -24,9 +24,14 @@ beforeEach(() => {
 /** Connects the client with the application itself, without a socket. */
 function start({ clock, onAnswer }: { clock?: ClientClock; onAnswer?: () => void } = {}) {
   const gateway = new FakeGateway();
-  gateway.raiseLevel(3);
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
-  const app = createApp({ gateway, clock: new SystemClock(), logger, version: "0.0.0" });
+  const app = createApp({
+    gateway,
+    clock: new SystemClock(),
+    logger,
+    version: "0.0.0",
+    valueBytesMax: 1024 * 1024,
+  });
   const node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
   const fetch: Fetch = async (url, { method, headers, body }) => {
     const answer = await answerFetch(app, node, new Request(url, { method, headers, body }));
@@ -225,12 +230,11 @@ test("keys that are there are refused, skipped or overwritten", async () => {
 
 test("the search for existing keys takes few calls, however far apart the keys are", async () => {
   let calls = 0;
-  const { client: counted, gateway: own } = start({
+  const { client: counted } = start({
     onAnswer: () => {
       calls += 1;
     },
   });
-  own.raiseLevel(5);
   const linesOf = (keys: readonly string[]) =>
     keys.map((key) => `{"key":"${key}","value":"1"}`).join("\n");
   const longest = "z".repeat(1_024);

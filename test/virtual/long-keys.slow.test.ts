@@ -11,7 +11,6 @@ function longest(last: number): Uint8Array {
 
 test("the client writes, reads, lists, watches and deletes the longest keys", async (context) => {
   const fixture = await startFixture();
-  fixture.gateway.raiseLevel(8);
   const endpoints = `127.0.0.1:${fixture.port}`;
   const zero = new KvClient({ endpoints });
   context.after(async () => {

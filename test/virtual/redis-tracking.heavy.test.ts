@@ -6,7 +6,7 @@ import { SeededRandom } from "../../raft/index.ts";
 import { sized } from "../../raft/testing/sized.ts";
 import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
 import { keyIn } from "../../server/kv/index.ts";
-import { LEVEL_6, LEVEL_8 } from "../../server/kv/testing/levels.ts";
+import { LEVEL_6, levelOfSeed } from "../../server/kv/testing/levels.ts";
 import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
 import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts";
@@ -119,7 +119,7 @@ function act(client: CachingClient, random: SeededRandom, step: number): void {
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`no cache is stale for two seconds under partitions, with seed ${seed}`, (context) => {
-    const cluster = new RedisCluster(seed, seed % 3 === 0 ? LEVEL_6 : LEVEL_8);
+    const cluster = new RedisCluster(seed, levelOfSeed(seed, LEVEL_6));
     const random = new SeededRandom(seed);
     const { nodes, network } = cluster;
     const clients = nodes.flatMap((node) =>
@@ -155,7 +155,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
 }
 
 function cachedAtFollower(): readonly [RedisCluster, GuardedNode, CachingClient] {
-  const cluster = new RedisCluster(1, LEVEL_6);
+  const cluster = new RedisCluster(1);
   const client = new CachingClient(cluster, cluster.follower);
   for (const key of ["text", "list", "same"]) client.send(`EXISTS ${key}`, key);
   cluster.until("the keys are cached", () => client.isIdle);

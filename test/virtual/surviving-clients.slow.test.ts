@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastPartIn } from "../../server/kv/5-machine/staging.ts";
-import { LEVEL_9 } from "../../server/kv/testing/levels.ts";
 import type { PeerMessage } from "../../server/replica/peer/index.ts";
 import type { Words } from "../real/support/redis/random-commands.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
@@ -103,7 +102,7 @@ function upTo(count: number): readonly number[] {
 for (const [fault, cause] of Object.entries(FAULTS)) {
   test(`${fault}, and no client of a surviving node sees an error`, () => {
     for (const seed of upTo(SEEDS)) {
-      const cluster = new RedisCluster(seed, LEVEL_9);
+      const cluster = new RedisCluster(seed);
       cluster.ask(cluster.leader, ["EVAL", INCREMENT, "1", "lua is loaded"]);
       let isOver = false;
       const clients = cluster.nodes.flatMap((node) =>
@@ -171,7 +170,7 @@ function endsLongCommand(data: Uint8Array): boolean {
 
 for (const leader of ["lives", "dies"]) {
   test(`The origin builds a long result itself while its leader ${leader}`, () => {
-    const cluster = new RedisCluster(1, LEVEL_9);
+    const cluster = new RedisCluster(1);
     const { follower } = cluster;
     const { term } = follower.replica.raft;
     const values = upTo(2_001).map((number) => String(number).padStart(4_000, "v"));
@@ -192,7 +191,7 @@ for (const [scripts, bytes, outcome] of [
   [1, MIB + 100, /outcome unknown/u],
 ] as const) {
   test(`${scripts} scripts with replies of ${bytes} bytes write once when the leader dies`, () => {
-    const cluster = new RedisCluster(2, LEVEL_9);
+    const cluster = new RedisCluster(2);
     const { follower } = cluster;
     cluster.ask(follower, ["EVAL", LONG_REPLY, "1", "other", "1"]);
     killBehind(cluster, has("counter"));
@@ -208,7 +207,7 @@ for (const [scripts, bytes, outcome] of [
 }
 
 test("A script that only reads is repeated, whatever the size of its reply", () => {
-  const cluster = new RedisCluster(2, LEVEL_9);
+  const cluster = new RedisCluster(2);
   const { follower } = cluster;
   killBehind(cluster, has("counter"));
   const script = `redis.call('get', KEYS[1]) return string.rep('r', ${2 * MIB})`;
@@ -216,7 +215,7 @@ test("A script that only reads is repeated, whatever the size of its reply", () 
 });
 
 test("A script that may have hung its leader gets little time at the next one", () => {
-  const cluster = new RedisCluster(3, LEVEL_9);
+  const cluster = new RedisCluster(3);
   const { leader, follower, scheduler } = cluster;
   leader.clock.stall(scheduler.nowMs + 60_000);
   const endless = "redis.call('incr', KEYS[1]) while true do end";

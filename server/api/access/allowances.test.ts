@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeSystemWrite, KvStateMachine } from "../../kv/index.ts";
+import { encodeSystemWrite, FEATURE_LEVEL_MAX, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
 import { Allowances, RateAllowance } from "./allowances.ts";
 import { limitsChange } from "./limits.ts";
@@ -59,7 +59,7 @@ test("each watch has one place, however often it says that it is over", () => {
 test("new limits count at once, and do not forget what was used", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
-  log.raiseLevel(3);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const allowances = new Allowances(machine);
   const shop = { number: 7, name: "shop", isAdmin: false, roles: [], roleNames: [], expiresAt: 0 };
   const limit = (requestsPerSecond: number) => {

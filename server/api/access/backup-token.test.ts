@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { GrpcClient } from "../etcd/testing/grpc-client.ts";
 import { NOTHING } from "../etcd/wire/kv-messages.ts";
 import { encode } from "../resp/testing/talker.ts";
@@ -19,7 +18,6 @@ const KEY = btoa("shop/a");
 
 async function opened(context: TestContext) {
   const ports = await openPorts(context, { connectionsMax: 32 });
-  ports.gateway.raiseLevel(LEVEL_6);
   const token = await giveToken(ports.gateway, { name: "job", backup: true });
   const { shop } = await requireToken(ports.gateway);
   await ports.ask("etcd", writing("etcd", "shop/a", { token: shop }));

@@ -24,8 +24,7 @@ function put(gateway: FakeGateway, key: string): Promise<WriteOutcome> {
 }
 
 async function atLevel7() {
-  const node = new FakeGateway();
-  node.raiseLevel(LEVEL_7);
+  const node = FakeGateway.at(LEVEL_7);
   for (const key of [KEY, "l"]) await put(node, key);
   return { node, guarded: new GuardedGateway(node, new Keyring(node), EVERYBODY) };
 }

@@ -14,10 +14,9 @@ async function pass(clock: ManualClock): Promise<void> {
 }
 
 test("the first node to open the port keeps history, and brings an empty store to 1", async () => {
-  const gateway = new FakeGateway();
+  const gateway = FakeGateway.at(3);
   const clock = new ManualClock();
   gateway.ready = false;
-  gateway.raiseLevel(3);
   const kept = new KeptHistory(gateway, clock);
   await pass(clock);
   gateway.ready = true;
@@ -39,7 +38,6 @@ test("the first node to open the port keeps history, and brings an empty store t
 test("what somebody chose stays, before and after", async () => {
   const gateway = new FakeGateway();
   const clock = new ManualClock();
-  gateway.raiseLevel(4);
   const change = (wanted: Parameters<typeof changeSettings>[0]): Promise<void> =>
     new Promise((resolve) => {
       changeSystem(asNode(gateway), true, changeSettings(wanted), () => resolve());

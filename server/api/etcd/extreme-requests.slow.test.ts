@@ -6,7 +6,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { SkipListEngine } from "../../kv/1-store/engines/skip-list.ts";
-import { EngineStore, type KvResult, KvStateMachine, type OpenStore } from "../../kv/index.ts";
+import {
+  EngineStore,
+  FEATURE_LEVEL_MAX,
+  type KvResult,
+  KvStateMachine,
+  type OpenStore,
+} from "../../kv/index.ts";
 import { captureChunks, restoreFrom } from "../../kv/testing/entries.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { openInnerPort } from "./testing/inner-port.ts";
@@ -127,8 +133,10 @@ function replicate({ machine }: FakeGateway): { readonly restart: () => void } {
 
 test(`extreme numbers and keys leave all replicas equal (seed ${SEED})`, async () => {
   const random = new SeededRandom(SEED);
-  const gateway = new FakeGateway();
+  const gateway = FakeGateway.at(0);
   const { restart } = replicate(gateway);
+  // The replica needs this entry, too.
+  gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const { methods, visitor } = openInnerPort(gateway);
   let answers = 0;
   for (let call = 0; call < CALLS; call += 1) {

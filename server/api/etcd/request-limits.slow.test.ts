@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_8 } from "../../kv/testing/levels.ts";
 import { RequestLimits } from "./request-limits.ts";
 import { type EtcdPort, withPort } from "./testing/etcd-port.ts";
 import {
@@ -33,7 +32,6 @@ async function transact({ client }: EtcdPort, count: number): Promise<string> {
 
 test("a node with raised limits takes larger values and longer transactions", () =>
   withPort(async (port) => {
-    port.gateway.raiseLevel(LEVEL_8);
     assert.deepEqual(await put(port, 5 * MIB), ["done", "done"]);
     assert.equal(port.gateway.reader.get("k")?.value.length, 5 * MIB);
     assert.deepEqual(await put(port, 6 * MIB), [TOO_LARGE, TOO_LARGE]);

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { HISTORY_LEVEL } from "../../kv/testing/levels.ts";
 import { SystemClock } from "../../platform/clock.ts";
 import { accountOf, fill, heldUses } from "../../platform/testing/accounts.ts";
 import { StillClock } from "../../platform/testing/still-clock.ts";
@@ -152,8 +151,7 @@ test("a long pipeline is parsed over several passes of the event loop", async ()
 });
 
 test("a long poll keeps waiting in front of a long pipeline", async () => {
-  await withFixture({}, async ({ port, gateway }) => {
-    gateway.raiseLevel(HISTORY_LEVEL);
+  await withFixture({}, async ({ port }) => {
     const socket = await openSocket(port);
     const answers = received(socket);
     for (const part of [get("/v1/watch?from=0&wait=30s"), get("/livez").repeat(99)]) {

@@ -5,7 +5,6 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect, type SecureContextOptions } from "node:tls";
 import type { Protocol } from "../../../clients/contract.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { createLogger } from "../../platform/logger.ts";
 import { Certificate } from "../../platform/tls/certificate.ts";
 import { OwnFiles, pem } from "../../platform/tls/testing/files.ts";
@@ -262,7 +261,6 @@ test("each error of a Redis pipeline is that of its own command, and EXEC stands
 
 test("a Redis write is audited with its database", async (context) => {
   const ports = await opened(context);
-  ports.gateway.raiseLevel(LEVEL_6);
   await pipeline(ports, [
     "SET a 1",
     "SELECT 3",
@@ -281,7 +279,6 @@ test("a Redis write is audited with its database", async (context) => {
 
 test("the audit log has the keys that a script or a command writes without declaring them", async (context) => {
   const ports = await opened(context);
-  ports.gateway.raiseLevel(LEVEL_6);
   const script = "redis.call('set','b','secret');redis.call('select',2);redis.call('del','c')";
   const replies = await pipeline(ports, [
     `EVAL ${script};return(redis.call('get','read')) 1 a`,

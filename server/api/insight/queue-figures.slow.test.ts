@@ -7,9 +7,8 @@ import { EngineStore } from "../../kv/1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../kv/1-store/engines/index.ts";
 import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
 import type { Operation } from "../../kv/2-commands/command/operation.ts";
-import { encodeOperation, KvStateMachine, keyIn } from "../../kv/index.ts";
+import { encodeOperation, FEATURE_LEVEL_MAX, KvStateMachine, keyIn } from "../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../kv/testing/entries.ts";
-import { LEVEL_7 } from "../../kv/testing/levels.ts";
 import { QueueCensus } from "./queue-figures.ts";
 
 const clocks = { clusterTime: 0, wallTimeMs: 0 };
@@ -17,7 +16,7 @@ const onEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), 
 
 function opened(machine = new KvStateMachine({})) {
   const log = new LogWriter(machine);
-  log.raiseLevel(LEVEL_7);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const apply = (operation: Operation<string>) => log.apply(encodeOperation(operation, {}));
   const add = (key: string) =>
     apply({ kind: "change-queue", key, change: { does: "add", value: "job", delayMs: 5_000_000 } });

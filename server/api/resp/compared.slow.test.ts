@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { textOf } from "../../kv/index.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../kv/testing/levels.ts";
+import { FEATURE_LEVEL_MAX, textOf } from "../../kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../kv/testing/levels.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
 /** The replies that are different on purpose. docs/redis.md explains why. */
@@ -49,8 +49,7 @@ async function differencesIn(
   featureLevel: number,
   database = 0,
 ): Promise<readonly string[]> {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(featureLevel);
+  const talker = Talker.at(featureLevel);
   if (protocol === "RESP3") await talker.command("HELLO", "3");
   const differences: string[] = [];
   if (database !== 0) await talker.command("SELECT", String(database));
@@ -78,11 +77,14 @@ for (const { name, featureLevel } of TRANSCRIPTS) {
   for (const part of readFileSync(path, "utf8").split("## ").slice(1)) {
     const [protocol = "", ...lines] = part.split("\n");
     test(`replies are those of Redis, byte for byte: ${protocol}, ${name}`, async () => {
-      assert.deepEqual(await differencesIn(protocol, lines, featureLevel), []);
+      assert.deepEqual(await differencesIn(protocol, lines, FEATURE_LEVEL_MAX), []);
     });
     if (protocol !== "RESP2") continue;
+    test(`the replies are the same at level ${featureLevel}: ${name}`, async () => {
+      assert.deepEqual(await differencesIn(protocol, lines, featureLevel), []);
+    });
     test(`the replies are the same in database 9, and 0 stays empty: ${name}`, async () => {
-      assert.deepEqual(await differencesIn(protocol, lines, LEVEL_6, 9), []);
+      assert.deepEqual(await differencesIn(protocol, lines, FEATURE_LEVEL_MAX, 9), []);
     });
   }
 }

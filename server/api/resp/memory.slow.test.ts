@@ -3,21 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cell } from "../../kv/1-store/packed/cell.ts";
-import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
-import type { RespLimits } from "./limits.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
 import { encode, Talker } from "./testing/talker.ts";
 import { PIECE_BYTES, Reply } from "./wire/reply.ts";
 
 const MIB = 1024 * 1024;
-
-function client(limits: Partial<RespLimits> = {}): Talker {
-  const talker = Talker.withLimits(limits);
-  talker.gateway.raiseLevel(LEVEL_6);
-  return talker;
-}
 
 /** The DUMP of a list whose items follow from these bytes, without a checksum. */
 function listPayload(count: number, items: string): string {
@@ -31,7 +23,7 @@ function packed(pieces: number): string {
 }
 
 test("A script whose messages need too much memory does nothing", async () => {
-  const talker = client({ scriptKeptBytesMax: 100_000 });
+  const talker = Talker.withLimits({ scriptKeptBytesMax: 100_000 });
   const publishing = (count: number, bytes: number): Promise<string> =>
     talker.command(
       "EVAL",
@@ -45,7 +37,7 @@ test("A script whose messages need too much memory does nothing", async () => {
 });
 
 test("A script cannot read one value more often than its memory allows", async () => {
-  const talker = client({ scriptKeptBytesMax: 2_500 });
+  const talker = Talker.withLimits({ scriptKeptBytesMax: 2_500 });
   await talker.command("SET", "k", "v".repeat(1_000));
   const counting = (call: string) => talker.command("EVAL", `return redis.call(${call})`, "0");
   assert.match(await counting("'mget','k','k'"), /^\*2/u);
@@ -56,7 +48,7 @@ test("A script cannot read one value more often than its memory allows", async (
 test("RESTORE stops unpacking at the first element beyond the budget", async () => {
   // The payload is damaged behind that element, which only a further look would find.
   const payload = listPayload(300_000, "\x00".repeat(200_001));
-  const reply = await client().command("RESTORE", "k", "0", payload, "REPLACE");
+  const reply = await new Talker().command("RESTORE", "k", "0", payload, "REPLACE");
   assert.match(reply, /^-ERR the command needs more than 200000 keys or elements/u);
 });
 
@@ -68,7 +60,7 @@ test("A transaction counts what its RESTOREs unpack", async () => {
     listPayload(12, packed(3_900).repeat(12)),
     "REPLACE",
   ]);
-  const replies = await client().say(encode(["MULTI"]) + restore.repeat(3) + encode(["EXEC"]));
+  const replies = await new Talker().say(encode(["MULTI"]) + restore.repeat(3) + encode(["EXEC"]));
   assert.match(
     replies,
     /^\+OK\r\n(\+QUEUED\r\n){2}-ERR the command writes \d+ bytes.*\r\n-EXECABORT/u,
@@ -76,7 +68,7 @@ test("A transaction counts what its RESTOREs unpack", async () => {
 });
 
 test("A transaction that needs more memory than the node has is refused", async () => {
-  const replies = await client({ requestBytesMax: 1_000 }).say(
+  const replies = await Talker.withLimits({ requestBytesMax: 1_000 }).say(
     "MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n",
   );
   assert.match(
@@ -104,7 +96,7 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
       signs += 1;
     }),
   );
-  await client().command(
+  await new Talker().command(
     "RESTORE",
     "k",
     "0",
@@ -115,7 +107,7 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
 });
 
 test("BITOP counts the values that it reads", async () => {
-  const talker = client({ keptBytesMax: 4 * MIB });
+  const talker = Talker.withLimits({ keptBytesMax: 4 * MIB });
   await talker.command("SET", "k", "v".repeat(MIB / 32));
   const combining = (count: number): Promise<string> =>
     talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));
@@ -124,8 +116,9 @@ test("BITOP counts the values that it reads", async () => {
 });
 
 test("A small node refuses a large command or transaction, and names its memory", async () => {
-  const talker = client({ commandBytesMax: MIB });
-  const value = "v".repeat(MIB / 2);
+  const talker = Talker.withLimits({ commandBytesMax: MIB });
+  // Keys may add 64 KiB to the limit.
+  const value = "v".repeat((MIB + 64 * 1024) / 2);
   const refusal = /-ERR the command is too large for the memory.*give the nodes more memory/u;
   assert.match(await talker.command("MSET", "a", value, "b", value), refusal);
   const writes = encode(["SET", "a", value]).repeat(2);
@@ -138,12 +131,12 @@ const BEYOND_STACK = 140_000;
 
 test("BITFIELD takes more writes than the stack could hold", async () => {
   const writes = Array.from({ length: BEYOND_STACK }, () => ["SET", "u1", "0", "1"]).flat();
-  assert.match(await client().say(encode(["BITFIELD", "k", ...writes])), /^\*140000\r/u);
+  assert.match(await new Talker().say(encode(["BITFIELD", "k", ...writes])), /^\*140000\r/u);
 });
 
 test("A script takes more flags than the stack could hold", async () => {
   const script = `#!lua flags=${",".repeat(BEYOND_STACK)}\nreturn 1`;
-  assert.equal(await client().command("EVAL", script, "0"), ":1\r\n");
+  assert.equal(await new Talker().command("EVAL", script, "0"), ":1\r\n");
 });
 
 test("A call takes more scripts than the stack could hold", () => {
@@ -158,7 +151,7 @@ for (const [fill, read] of [
   [["HSET", "k", "f"], "HGET k f"],
 ] as const) {
   test(`${read} copies no element once its transaction's reply is full`, async (context) => {
-    const talker = client();
+    const talker = new Talker();
     await talker.command(...fill, "v".repeat(MIB - 100));
     const copies = { count: 0 };
     const { toString: original } = Buffer.prototype;
@@ -176,13 +169,13 @@ for (const [fill, read] of [
 }
 
 test("A small node refuses to store a large result before it encodes the write", async () => {
-  const talker = client({ commandBytesMax: MIB });
+  const talker = Talker.withLimits({ commandBytesMax: MIB });
   for (const letter of "abc") await talker.command("SADD", "k", letter.repeat(MIB / 2));
   assert.match(await talker.command("SUNIONSTORE", "d", "k"), /too large for the memory/u);
 });
 
 test("COPY reads no more of a collection than the budget lets it write", async (context) => {
-  const talker = client();
+  const talker = new Talker();
   for (let left = 100; left > 0; left -= 1) await talker.command("RPUSH", "k", "v".repeat(MIB));
   const reads = context.mock.getter(Cell.prototype, "valueBytes").mock;
   assert.match(await talker.command("COPY", "k", "d"), /^-ERR the command writes more than/u);
@@ -190,7 +183,7 @@ test("COPY reads no more of a collection than the budget lets it write", async (
 });
 
 test("COPY of many batches copies each element once", async () => {
-  const talker = client();
+  const talker = new Talker();
   const members = Array.from({ length: 3_000 }, (_, at) => [`${at}`, `${at}`.padEnd(1_000, "m")]);
   await talker.command("ZADD", "k", ...members.flat());
   assert.equal(await talker.command("COPY", "k", "d"), ":1\r\n");
@@ -200,10 +193,10 @@ test("COPY of many batches copies each element once", async () => {
 });
 
 test("Each entry of a restored stream counts as an operation", async () => {
-  const talker = client();
+  const talker = new Talker();
   await talker.command("EVAL", "for i = 1, 1000 do redis.call('xadd', 'k', i, 'f', 'v') end", "0");
   const payload = (await talker.command("DUMP", "k")).replace(/^.*\r\n/u, "").slice(0, -2);
-  const small = client({ requestBytesMax: 300_000 });
+  const small = Talker.withLimits({ requestBytesMax: 300_000 });
   await small.command("MULTI");
   assert.match(await small.command("RESTORE", "d", "0", payload), /needs too much memory/u);
 });

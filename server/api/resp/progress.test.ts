@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { Talker } from "./testing/talker.ts";
 
@@ -20,7 +19,6 @@ const COMMANDS: readonly (readonly string[])[] = [
 
 test("commands that work on many elements, and loops in Lua, report their steps", async (context) => {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_7);
   await talker.command("SADD", "set", ...NUMBERS);
   let reports = 0;
   context.after(

@@ -138,7 +138,6 @@ async function countAfter(pause: Pause): Promise<string> {
   const { pauseMs, longWorkMs = 0, isNew, isAlone, isUnused } = pause;
   const node = new PortNode(1, true);
   const { clock } = node.gateway;
-  node.gateway.raiseLevel(3);
   if (isAlone === true) await node.atSentinel().command("SENTINEL", "masters");
   else await meetOtherSentinel(node, isUnused !== true);
   const server = await listening(node, false);

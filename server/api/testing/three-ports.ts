@@ -28,8 +28,11 @@ export interface PortOptions extends Partial<PortLimits> {
   readonly valueBytesMax?: number;
 }
 
-export async function openPorts(context: TestContext, options: PortOptions = {}) {
-  const gateway = new FakeGateway();
+export async function openPorts(
+  context: TestContext,
+  options: PortOptions = {},
+  gateway = new FakeGateway(),
+) {
   const clock = new StillClock();
   const refusals: string[] = [];
   const logger = createLogger({ level: "error", format: "json", nodeId: 1 });

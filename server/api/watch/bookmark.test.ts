@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeDropValues } from "../../kv/2-commands/command/wide-command.ts";
-import { encodePut, KvStateMachine } from "../../kv/index.ts";
+import { encodePut, FEATURE_LEVEL_MAX, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
 import { Bookmark } from "./bookmark.ts";
 
 test("a hub that keeps up gets large values that are dropped before it reads them", () => {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(8);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const { reader } = log.machine;
   const place = new Bookmark();
   place.moveToEnd(reader);

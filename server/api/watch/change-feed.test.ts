@@ -7,7 +7,6 @@ import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
 import { encodeCompaction } from "../../kv/2-commands/command/wide-command.ts";
 import { DATABASES, databaseOf, KvStateMachine, nameOf } from "../../kv/index.ts";
 import { captureChunks, restoreFrom } from "../../kv/testing/entries.ts";
-import { LEVEL_8 } from "../../kv/testing/levels.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Talker } from "../resp/testing/talker.ts";
 import { ChangeFeed } from "./index.ts";
@@ -20,7 +19,6 @@ const STORES: readonly (readonly [string, OpenStore])[] = [
 /** A feed that reads only when the test lets it. It hears `DATABASE:KEY` and `gap`. */
 function follow(changesMax: number, openStore = openMemoryStore) {
   const gateway = new FakeGateway(new KvStateMachine({ openStore }));
-  gateway.raiseLevel(LEVEL_8);
   const writer = new Talker(gateway);
   const heard: string[] = [];
   const portions: number[] = [];

@@ -9,6 +9,7 @@ import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
 import { encodeCompaction } from "../../kv/2-commands/command/wide-command.ts";
 import {
   encodeRun,
+  FEATURE_LEVEL_MAX,
   historyLimits,
   inOnePart,
   type KvReader,
@@ -16,7 +17,6 @@ import {
   textOf,
 } from "../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../kv/testing/entries.ts";
-import { LEVEL_6 } from "../../kv/testing/levels.ts";
 import { Bookmark, type Place, readOn } from "./index.ts";
 
 const KEYS = Array.from({ length: 1_500 }, (_, at) => `key ${(at * 7) % 1_500}`);
@@ -28,7 +28,7 @@ const STORES: readonly (readonly [string, OpenStore])[] = [
 function open(store: OpenStore): LogWriter {
   const history = { ...historyLimits(0), bytesMax: 10_000 };
   const log = new LogWriter(new KvStateMachine({ history, openStore: store }));
-  log.raiseLevel(LEVEL_6);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   return log;
 }
 

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCompaction, encodeTransaction } from "../../kv/2-commands/command/wide-command.ts";
-import { LEVEL_8 } from "../../kv/testing/levels.ts";
 import { fill, heldUses } from "../../platform/testing/accounts.ts";
 import { type Format, PART_LENGTH_MAX } from "./format.ts";
 import { EVENT_FORMAT, EventStream, POLL_FORMAT, type Start } from "./index.ts";
@@ -14,9 +13,7 @@ const LONG = JSON.stringify("v".repeat(PART_LENGTH_MAX));
 const PLAIN = { condition: { kind: "none" }, expiry: { kind: "none" } } as const;
 
 function open(unsentBytes = 100 * LONG.length): WatchedNode {
-  const node = new WatchedNode({ tailBytes: 100_000, unsentBytes });
-  node.log.raiseLevel(LEVEL_8);
-  return node;
+  return new WatchedNode({ tailBytes: 100_000, unsentBytes });
 }
 
 /** Writes the keys at one revision. */

@@ -1,4 +1,5 @@
 /** Feature levels at which tests run. Production code asks for features instead. */
+import { FEATURE_LEVEL_MAX } from "../5-machine/kv-state-machine.ts";
 
 export const HISTORY_LEVEL = 3;
 /** The level of release 0.2.0. */
@@ -11,3 +12,12 @@ export const LEVEL_7 = 7;
 export const LEVEL_8 = 8;
 /** The level of release 0.6.0. */
 export const LEVEL_9 = 9;
+
+/**
+ * New clusters have the newest level, and so have three seeds of four. The seeds 2, 6, 10 and so on
+ * take the old levels from `oldest` on in turn, so that even a test with few seeds has one.
+ */
+export function levelOfSeed(seed: number, oldest: number): number {
+  if (seed % 4 !== 2) return FEATURE_LEVEL_MAX;
+  return oldest + (Math.floor(seed / 4) % (FEATURE_LEVEL_MAX - oldest));
+}

@@ -1,7 +1,6 @@
 /** Sends random commands to a redis-server and to this store, and compares the answers. */
 
 import { count, one, oneOf, onOff, program } from "../../../loadtest/options.ts";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
 import { compareReplies, type Difference } from "../support/redis/compare.ts";
 import { FAMILIES } from "../support/redis/random-collections.ts";
@@ -22,7 +21,9 @@ export const RUN = program({
       oneOf([...FAMILIES, "derived"] as const),
     ),
     limits: onOff("all types in a cluster with tiny limits and quotas; the data is compared, too"),
-    level: count("the feature level of that cluster; from 6 on it has a tiny budget", LEVEL_6),
+    level: count(
+      "the feature level of that cluster (the newest; an old one for every fourth seed)",
+    ),
   },
   run: async ({ from, seeds, commands, together, scripts, type, limits, level }) => {
     const redis = await RedisServer.start();
@@ -31,7 +32,8 @@ export const RUN = program({
     let refused = 0;
     const replay = [
       `replay: npm run long -- redis --commands ${commands}`,
-      ...(limits ? [`--limits --level ${level}`] : [`--together ${together}`]),
+      ...(limits ? ["--limits"] : [`--together ${together}`]),
+      ...(level === undefined ? [] : [`--level ${level}`]),
       ...(scripts ? ["--scripts"] : []),
       ...(type === undefined ? [] : [`--type ${type}`]),
       "--seeds 1 --from",

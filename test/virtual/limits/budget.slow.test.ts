@@ -1,8 +1,8 @@
-/** Commands beyond a tiny budget at feature level 6, sent through a follower. */
+/** Commands beyond a tiny budget, sent through a follower. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
+import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
@@ -10,7 +10,10 @@ const BUDGET = 20;
 
 /** Parts, and pops with a name, have four elements. */
 function open(): RedisCluster {
-  const cluster = new RedisCluster(1, LEVEL_6, LEVEL_6, { elementsMax: 4, keysMax: 4 });
+  const cluster = new RedisCluster(1, FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX, {
+    elementsMax: 4,
+    keysMax: 4,
+  });
   cluster.setBudget({ elementsMax: BUDGET, bytesMax: 10_000 });
   return cluster;
 }
@@ -103,7 +106,7 @@ test("a stored union is done although its source changes during each attempt", (
 });
 
 test("SPOP draws more members than an ordinary entry allows, also in a script", () => {
-  const cluster = new RedisCluster(1, LEVEL_6);
+  const cluster = new RedisCluster(1);
   const { follower } = cluster;
   cluster.ask(follower, ["SADD", "s", ...Array.from({ length: 2_500 }, (_, at) => `m${at}`)]);
   assert.equal(cluster.ask(follower, ["SPOP", "s", "1100"]).length, 1 + 1_100);

@@ -13,7 +13,7 @@ import { RedisCluster } from "./redis-cluster.ts";
 
 const SCRIPT = "redis.call('GET', KEYS[1]) return redis.call('SET', KEYS[1], 'v')";
 
-function cacheOf(keysMax: number, level = LEVEL_8): RedisCluster {
+function cacheOf(keysMax: number, level: number = FEATURE_LEVEL_MAX): RedisCluster {
   const cluster = new RedisCluster(1, level);
   cluster.setQuota("page:", { keysMax, evict: "allkeys" });
   cluster.until("all nodes evict", () =>

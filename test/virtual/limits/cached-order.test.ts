@@ -3,14 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Talker } from "../../../server/api/resp/testing/talker.ts";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 
 for (const steps of [31, 32]) {
   const script = `for i = 2, ${steps} do redis.call('rpush', 'a', 'A') end redis.call('rpush', 'b', 'B')`;
 
   test(`keyspace events have the order of ${steps} writes`, async () => {
     const writer = new Talker();
-    writer.gateway.raiseLevel(LEVEL_6);
     const listener = new Talker(writer.gateway);
     await listener.command("SUBSCRIBE", "__keyevent@0__:rpush");
     await writer.command("EVAL", script, "0");
@@ -19,7 +17,6 @@ for (const steps of [31, 32]) {
 
   test(`blocked clients are served in the order of ${steps} writes`, async () => {
     const writer = new Talker();
-    writer.gateway.raiseLevel(LEVEL_6);
     for (const key of ["a", "b"]) {
       const waiter = new Talker(writer.gateway, writer.accounts);
       await waiter.command("BLMOVE", key, "out", "LEFT", "RIGHT", "0");

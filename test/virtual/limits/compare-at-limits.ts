@@ -18,7 +18,7 @@ import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type CommandLimits, KvStateMachine } from "../../../server/kv/index.ts";
 import { captureChunks, restoreFrom } from "../../../server/kv/testing/entries.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, levelOfSeed } from "../../../server/kv/testing/levels.ts";
 import { isUnknown } from "../../judges/redis/reply.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
@@ -73,7 +73,7 @@ export async function compareAtLimits(
   reference: Reference,
   seed: number,
   count: number,
-  level = COLLECTIONS_LEVEL,
+  level = levelOfSeed(seed, COLLECTIONS_LEVEL),
 ): Promise<Compared> {
   const random = new SeededRandom(seed);
   const family = [...FAMILIES, undefined][seed % (FAMILIES.length + 1)];

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuotaLimits } from "../../../clients/contract.ts";
-import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
@@ -16,7 +15,7 @@ class SmallCluster extends RedisCluster {
   #serial = 0;
 
   constructor(limits: QuotaLimits) {
-    super(1, FEATURE_LEVEL_MAX);
+    super(1);
     this.setQuota("page:", limits);
     this.until("all nodes evict", () => this.nodes.every(({ machine }) => machine.reader.evicts));
   }

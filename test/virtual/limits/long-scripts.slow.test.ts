@@ -11,7 +11,6 @@ import { DraftSteps } from "../../../server/kv/4-read-only/draft/draft-steps.ts"
 import { LongDraft } from "../../../server/kv/4-read-only/draft/long-draft.ts";
 import { MergedStep } from "../../../server/kv/4-read-only/draft/merged-step.ts";
 import { BUDGET_RECORDS } from "../../../server/kv/index.ts";
-import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {
   drawScript,
   historyOf,
@@ -58,7 +57,7 @@ function run(talker: Talker, script: string): Promise<string> {
 /** Merging changes the internal ids of new collections, so the hashes of states may differ. */
 async function outcomesOf(seed: number): Promise<readonly string[]> {
   const random = new SeededRandom(seed);
-  const talker = talkerWith(random.below(2) === 0 ? openEngineStore : undefined, LEVEL_8);
+  const talker = talkerWith(random.below(2) === 0 ? openEngineStore : undefined);
   for (const [name, value] of LIMITS[seed % LIMITS.length] ?? []) {
     await setSystem(talker, name, value);
   }
@@ -177,7 +176,7 @@ for (const [member, reply] of [
 
 test("an error keeps the merged writes before it, and a limit undoes them", async (t) => {
   makeAllLong(t);
-  const talker = talkerWith(undefined, LEVEL_8);
+  const talker = talkerWith();
   const pushes = "for i = 1, 9 do redis.call('rpush', 'l', i) end";
   assert.match(await run(talker, `${pushes} redis.call('sadd', 'l', 1) ${pushes}`), /^-WRONGTYPE/u);
   const tooLarge = "redis.call('rpush', 'l', string.rep('v', 2 * 1024 * 1024))";

@@ -10,7 +10,6 @@ import { SkipListEngine } from "../../../server/kv/1-store/engines/skip-list.ts"
 import type { OpenStore } from "../../../server/kv/1-store/records/record-store.ts";
 import { encodeSystemWrite } from "../../../server/kv/2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../../server/kv/index.ts";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 
 export const openEngineStore: OpenStore = (...parts) =>
   new EngineStore(new SkipListEngine(), ...parts);
@@ -101,10 +100,9 @@ export function drawScript(random: SeededRandom, rarity: number, repeatsMax = 1)
   return `local r = {} ${lines.flat().join("\n")} ${end} return r`;
 }
 
-export function talkerWith(open?: OpenStore, level = LEVEL_6): Talker {
+export function talkerWith(open?: OpenStore): Talker {
   const machine = new KvStateMachine({ openStore: open });
   const talker = new Talker(new FakeGateway(machine));
-  talker.gateway.raiseLevel(level);
   return talker;
 }
 

@@ -9,7 +9,6 @@ import { Collections } from "../../../server/kv/3-execution/collections/collecti
 import { Draft } from "../../../server/kv/4-read-only/draft/draft.ts";
 import { DraftElements } from "../../../server/kv/4-read-only/draft/draft-elements.ts";
 import { PostponedSteps } from "../../../server/kv/4-read-only/draft/postponed-steps.ts";
-import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import {
   drawScript,
   historyOf,
@@ -81,7 +80,7 @@ for (const [policy, reply] of [
   [" allkeys", /^:1\r/u],
 ] as const) {
   test(`the quota "0 1 0 0${policy}" slows only scripts that write its keys`, async ({ mock }) => {
-    const talker = talkerWith(undefined, LEVEL_8);
+    const talker = talkerWith();
     await setSystem(talker, "quota/cache:", `0 1 0 0${policy}`);
     const postponed = mock.method(PostponedSteps.prototype, "add");
     const cached = mock.method(Collections.prototype, "withCachedHeads");

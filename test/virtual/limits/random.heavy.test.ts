@@ -6,16 +6,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sized } from "../../../raft/testing/sized.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
+import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import { compareAtLimits, type Reference } from "./compare-at-limits.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const SEEDS = sized(4, 12);
 const COMMANDS = 400;
 
-for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
+for (const level of [COLLECTIONS_LEVEL, FEATURE_LEVEL_MAX]) {
   test(`at level ${level}, a command does all that it says, or is refused and does nothing`, async (context) => {
-    const unlimited = new RedisCluster(1);
+    const unlimited = new RedisCluster(1, level);
     const reference: Reference = {
       askAll: async (commands) => unlimited.askAll(unlimited.leader, commands),
     };

@@ -9,10 +9,10 @@ import {
   type CommandBudget,
   type CommandLimits,
   encodeSystemWrite,
+  FEATURE_LEVEL_MAX,
   quotaToName,
   quotaToValue,
 } from "../../../server/kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import { commandLimitsWith } from "../../../server/kv/testing/limits.ts";
 import { memberStatus } from "../../../server/node/member-status.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
@@ -41,7 +41,7 @@ export class RedisCluster extends GuardedCluster {
 
   constructor(
     seed: number,
-    featureLevel = COLLECTIONS_LEVEL,
+    featureLevel: number = FEATURE_LEVEL_MAX,
     buildLevel = featureLevel,
     limits: Partial<CommandLimits> = {},
     respLimits: Partial<RespLimits> = {},

@@ -200,7 +200,10 @@ for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get
     const script = ["EVAL", `return redis.call(${read})`, "0"];
     assert.doesNotMatch(String(cluster.ask(leader, script)), /^-/u);
     cluster.switchLinks(leader, "cut");
-    assert.match(String(cluster.ask(leader, script)), /^-(?:CLUSTERDOWN|ERR outcome unknown)/u);
+    assert.match(
+      String(cluster.ask(leader, script)),
+      /^-(?:CLUSTERDOWN|UNCERTAIN outcome unknown)/u,
+    );
   });
 }
 

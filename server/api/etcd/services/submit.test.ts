@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeNested, encodePut } from "../../../kv/index.ts";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { fill } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RequestLimits } from "../request-limits.ts";
@@ -9,7 +8,6 @@ import { submit, submitInTurn } from "./submit.ts";
 
 test("On a small node, only a write with a long result waits for room", async () => {
   const gateway = new FakeGateway();
-  gateway.raiseLevel(LEVEL_6);
   const writer = { gateway, limits: new RequestLimits() };
   const put = encodePut({ key: "long", value: "v".repeat(1_000), type: "text" });
   await new Promise((done) => submit(writer, put, done));

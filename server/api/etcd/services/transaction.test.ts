@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeOperation } from "../../../kv/index.ts";
 import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
+import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import {
   COMPACTION_REQUEST,
@@ -160,7 +161,6 @@ test("a stale transaction has what this node has answered", async () => {
 test("a key with a list of a Redis client can neither be created nor be read as a value", async () => {
   await withPort(async (port) => {
     const { gateway, client } = port;
-    gateway.raiseLevel(COLLECTIONS_LEVEL);
     const how = { end: "last", onlyExisting: false } as const;
     const push = { kind: "push", key: "a", values: [Buffer.from("x")], ...how } as const;
     await new Promise((done) => gateway.submit(encodeOperation(push, {}), false, done));
@@ -222,16 +222,20 @@ test("many ranges of a past revision cannot pass over the newer keys again and a
   });
 });
 
-test("the refusal of a large delete names the limit that holds", async () => {
-  await withPort(async (port) => {
-    await transact(
-      port,
-      nested(10, 50, (key) => [{ request_put: { key } }]),
-    );
-    await port.client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "l" });
-    const remove = (range_end: string) =>
-      transact(port, { success: [{ request_delete_range: { key: "k", range_end } }] });
-    assert.match(JSON.stringify(await remove("m")), /at most 5,000 keys/u);
-    assert.match(JSON.stringify(await remove("l")), /"deleted":5000\b/u);
-  });
+test("at level 5, the refusal of a large delete names the limit that holds", async () => {
+  await withPort(
+    async (port) => {
+      await transact(
+        port,
+        nested(10, 50, (key) => [{ request_put: { key } }]),
+      );
+      await port.client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "l" });
+      const remove = (range_end: string) =>
+        transact(port, { success: [{ request_delete_range: { key: "k", range_end } }] });
+      assert.match(JSON.stringify(await remove("m")), /at most 5,000 keys/u);
+      assert.match(JSON.stringify(await remove("l")), /"deleted":5000\b/u);
+    },
+    {},
+    FakeGateway.at(COLLECTIONS_LEVEL),
+  );
 });

@@ -14,13 +14,10 @@ export interface EtcdPort {
   readonly url: string;
 }
 
-const LEVEL = 4;
-
 export async function startServer(
   gateway: FakeGateway,
   options: Partial<EtcdServerOptions> = {},
 ): Promise<EtcdServer> {
-  gateway.raiseLevel(LEVEL);
   const server = new EtcdServer({
     gateway,
     clock: new SystemClock(),
@@ -50,8 +47,8 @@ export function closeServer(server: EtcdServer, graceMs = 0): Promise<void> {
 export async function withPort(
   use: (port: EtcdPort) => Promise<void>,
   options: Partial<EtcdServerOptions> = {},
+  gateway = new FakeGateway(),
 ): Promise<void> {
-  const gateway = new FakeGateway();
   const server = await startServer(gateway, options);
   const client = new GrpcClient(server.port);
   // The first call gives the store its first revision.

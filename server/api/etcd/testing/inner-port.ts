@@ -15,10 +15,7 @@ import { Methods } from "../methods.ts";
 import { Visitors } from "../visitors.ts";
 import { EtcdWatchHub } from "../watch/watch-hub.ts";
 
-const LEVEL = 4;
-
 export function openInnerPort(gateway = new FakeGateway()) {
-  gateway.raiseLevel(LEVEL);
   const clock = new SystemClock();
   const opening = { isOpen: true, open: () => {} };
   const visitors = new Visitors({ gateway, keyring: new Keyring(gateway), clock, opening });

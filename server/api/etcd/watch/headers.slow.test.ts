@@ -4,7 +4,6 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { encodeNested } from "../../../kv/index.ts";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import { JSON_FORM } from "../wire/form.ts";
 import { WATCH_REQUEST, WATCH_RESPONSE } from "../wire/watch-messages.ts";
@@ -19,7 +18,6 @@ async function write(
   counts: readonly number[],
   bytes: number,
 ): Promise<number> {
-  gateway.raiseLevel(LEVEL_8);
   const plain = {
     kind: "put",
     value: "v".repeat(bytes),

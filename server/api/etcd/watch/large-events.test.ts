@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { encodeTransaction } from "../../../kv/index.ts";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { accountOf, fill } from "../../../platform/testing/accounts.ts";
@@ -32,7 +31,6 @@ const PLAIN = { condition: { kind: "none" }, expiry: { kind: "none" } } as const
 function withAccount(use: (port: EtcdPort, memory: MemoryAccount) => Promise<void>): Promise<void> {
   const memory = accountOf(new SystemClock(), 1_000_000);
   const raised = (port: EtcdPort): Promise<void> => {
-    port.gateway.raiseLevel(LEVEL_8);
     return use(port, memory);
   };
   return withPort(raised, { memory });

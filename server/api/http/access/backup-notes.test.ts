@@ -5,7 +5,6 @@ import { errorCode, type Fixture, request, startFixture } from "../testing/http-
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(3);
 });
 after(() => fixture.close());
 

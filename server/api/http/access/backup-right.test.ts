@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { decodeCommand, encodeSystemWrite } from "../../../kv/index.ts";
+import { decodeCommand, encodeSystemWrite, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { unmetNeed } from "../../access/needs.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import { type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
 before(async () => {
-  fixture = await startFixture();
-  fixture.gateway.raiseLevel(LEVEL_6 - 1);
+  fixture = await startFixture({}, FakeGateway.at(LEVEL_6 - 1));
 });
 after(() => fixture.close());
 
@@ -23,7 +23,7 @@ test("a token for backups is refused while older nodes could not read it", async
 });
 
 test("a token for backups makes and reports backups, and does nothing else", async () => {
-  fixture.gateway.raiseLevel(LEVEL_6);
+  fixture.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   assert.equal((await create({ backup: true, admin: true })).status, 400);
   const job = JSON.parse((await create({ backup: true })).body);
   const reader = JSON.parse((await create({ roles: [{ prefix: "", may: ["read"] }] })).body);

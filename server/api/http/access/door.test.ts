@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { ROUTES } from "../app.ts";
 import { CALLS } from "../openapi/document.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import {
   errorCode,
   type Fixture,
@@ -18,7 +19,6 @@ const ids = new Map<string, number>();
 
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(3);
   for (const key of ["shop/a", "bank/a"]) await ask(`PUT /v1/kv/${key}`, "", "1");
   await create("root", { admin: true });
   await create("shop", { roles: [{ prefix: "shop/", may: ["read", "write", "lock"] }] });
@@ -399,19 +399,28 @@ test("settings count for all nodes, and null takes one away", async () => {
   assert.equal((await ask("PUT /v1/kv/kept", "root", "x".repeat(2_001))).status, 200);
   assert.equal((await ask("POST /v1/sessions", "root")).status, 201);
   assert.equal((await patch('{"valueBytesMax":67108865}')).status, 400);
-  assert.equal((await patch('{"valueBytesMax":4194305}')).status, 503, "that needs level 8");
   assert.deepEqual(JSON.parse(away.body), { tokensRequired: true });
   assert.equal((await patch('{"historyMs":5}')).status, 400);
   assert.equal((await patch("{}")).status, 400);
 });
 
-test("rights and quotas for another database need level 6, and leave database 0 alone", async () => {
+test("at level 5, large values and the rights and quotas of another database are refused", async (context) => {
+  const old = await startFixture({}, FakeGateway.at(COLLECTIONS_LEVEL));
+  context.after(() => old.close());
+  for (const [line, body] of [
+    ["PATCH /v1/cluster/settings", { valueBytesMax: 4_194_305 }],
+    ["POST /v1/tokens", { name: "cache", roles: [{ db: 1, prefix: "", may: ["read"] }] }],
+    ["PUT /v1/quotas?db=1", { keysMax: 1 }],
+  ] as const) {
+    assert.equal((await request(old.port, line, [], JSON.stringify(body))).status, 503, line);
+  }
+});
+
+test("rights and quotas for another database leave database 0 alone", async () => {
   const roles = (db: number) => [{ db, prefix: "", may: ["read", "write"] }];
   const token = (db: number) =>
     ask("POST /v1/tokens", "root", JSON.stringify({ name: "cache", roles: roles(db) }));
   const quota = (db: number) => ask(`PUT /v1/quotas?db=${db}`, "root", '{"keysMax":1}');
-  assert.deepEqual([(await token(1)).status, (await quota(1)).status], [503, 503]);
-  fixture.gateway.raiseLevel(LEVEL_6);
   assert.deepEqual([(await token(16)).status, (await quota(16)).status], [400, 400]);
   await create("cache", { roles: roles(1) }, "root");
   assert.equal((await ask("GET /v1/kv/shop/a", "cache")).status, 403);

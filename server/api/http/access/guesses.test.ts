@@ -11,7 +11,6 @@ let admin = "";
 before(async () => {
   // More guesses are allowed as time passes, and three hundred take seconds on a busy machine.
   fixture = await startFixture({ clock: new StillClock() });
-  fixture.gateway.raiseLevel(3);
   const made = await request(fixture.port, "POST /v1/tokens", [], '{"name":"root","admin":true}');
   admin = JSON.parse(made.body).token;
   const settings = '{"tokensRequired":true}';

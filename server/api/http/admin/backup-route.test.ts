@@ -18,7 +18,6 @@ let clock: ManualClock;
 let app: App;
 beforeEach(async () => {
   gateway = new FakeGateway();
-  gateway.raiseLevel(3);
   clock = new ManualClock(0.25);
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
   app = createApp({ gateway, clock, logger, version: "1.2.3" });

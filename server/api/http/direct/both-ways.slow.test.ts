@@ -94,7 +94,12 @@ async function converse(socket: Socket, pieces: readonly string[]): Promise<stri
   return Buffer.concat(chunks)
     .toString("latin1")
     .replaceAll(/^Date: .*$/gmu, "Date: …")
-    .replaceAll(/"id":"rs-[^"]*"/gu, '"id":"…"');
+    .replaceAll(/"id":"rs-[^"]*"/gu, '"id":"…"')
+    .replaceAll(/(?<=Content-Length: )(\d+)(\r\n\r\n.*)/gu, (_, length: string, body: string) => {
+      // The random ids of leases differ in length.
+      const rest = body.replaceAll(/(?<="id":)\d+(?=,"ttlMs")/gu, "");
+      return `${Number(length) - body.length + rest.length}${rest}`;
+    });
 }
 
 function bothAnswers(pieces: readonly string[], isSecure = false): Promise<[string, string]> {

@@ -6,7 +6,6 @@ import {
   listResponseSchema,
 } from "../../../../clients/contract.ts";
 import { encodeOperation } from "../../../kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
@@ -179,7 +178,6 @@ test("a count says how many keys it lacks, since they have a collection", async 
   const { gateway } = fixture;
   const values = ["item"];
   const push = { kind: "push", key: "b/list", end: "last", values, onlyExisting: false } as const;
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   await new Promise((done) => gateway.submit(encodeOperation(push, {}), false, done));
   const counted = async (query: string) =>
     JSON.parse((await request(port, `GET /v1/kv${query}`)).body);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
-import { encodeDelete, encodePut } from "../../../kv/index.ts";
+import { encodeDelete, encodePut, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import {
   errorCode,
   type Fixture,
@@ -13,11 +14,12 @@ import { encodeCursor } from "./cursor.ts";
 let fixture: Fixture;
 let port = 0;
 beforeEach(async () => {
-  fixture = await startFixture();
+  fixture = await startFixture({}, FakeGateway.at(0));
   port = fixture.port;
   await put("a", "compacted");
   await put("a", "oldest");
-  fixture.gateway.raiseLevel(3);
+  // The history begins here.
+  fixture.gateway.raiseLevel(FEATURE_LEVEL_MAX);
 });
 afterEach(() => fixture.close());
 
@@ -109,7 +111,7 @@ test("a cursor whose revision is compacted says where to go on", async () => {
 });
 
 test("before the cluster keeps history, cursors name no revision", async () => {
-  const older = await startFixture();
+  const older = await startFixture({}, FakeGateway.at(0));
   for (const key of ["a", "b"]) await request(older.port, `PUT /v1/kv/${key}`, [], "old");
   const { cursor } = JSON.parse((await request(older.port, "GET /v1/kv?limit=1")).body);
   await request(older.port, "PUT /v1/kv/b", [], "new");

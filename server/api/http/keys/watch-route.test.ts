@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { after, before, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import {
   errorCode,
   type Fixture,
@@ -15,7 +14,6 @@ let fixture: Fixture;
 
 before(async () => {
   fixture = await startFixture({ watchesMax: 8 });
-  fixture.gateway.raiseLevel(HISTORY_LEVEL);
 });
 after(() => fixture.close());
 
@@ -153,7 +151,6 @@ test("a long poll answers with the first change, or with nothing and where to go
 test("a watch from a revision that the cluster lacks is refused as a read is", async (context) => {
   const { gateway, port, close } = await startFixture();
   context.after(close);
-  gateway.raiseLevel(HISTORY_LEVEL);
   const next = gateway.reader.revision + 1;
   gateway.readOutcome = { kind: "refused", reason: "beyond", leader: undefined };
   for (const query of [`from=${next + 1}`, "from=999999", "from=999999&wait=9s"]) {
@@ -166,7 +163,6 @@ test("a watch from a revision that the cluster lacks is refused as a read is", a
 test("a client that leaves while its revision is confirmed keeps no place", async (context) => {
   const { gateway, server, port, close } = await startFixture({ watchesMax: 1 });
   context.after(close);
-  gateway.raiseLevel(HISTORY_LEVEL);
   const asked = new Promise<() => void>((resolve) => {
     const hold: typeof gateway.read = (_, done) =>
       resolve(() => done({ kind: "granted", used: "stale" }));
@@ -249,7 +245,6 @@ test("what makes no sense is refused", async () => {
 
 test("a node that stops ends its streams", async () => {
   const own = await startFixture();
-  own.gateway.raiseLevel(HISTORY_LEVEL);
   const socket = await openSocket(own.port);
   const stream = new Stream(socket);
   socket.write("GET /v1/watch HTTP/1.1\r\nHost: localhost\r\n\r\n");

@@ -68,7 +68,6 @@ function byText(one: string, other: string): number {
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(9);
 });
 after(() => fixture.close());
 

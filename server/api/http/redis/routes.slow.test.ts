@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { LATE_MS } from "../../access/allowances.ts";
 import { encode } from "../../resp/testing/talker.ts";
@@ -21,7 +20,6 @@ async function start(context: TestContext) {
     connectionsMax: 64,
     valueBytesMax: ENTRY_VALUE_BYTES_MAX,
   });
-  ports.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const url = `http://127.0.0.1:${ports.servers.http.port}/v1`;
   /** Resolves with the status and the body. */
   const post = async (path: string, body: string, headers = {}): Promise<string> => {
@@ -247,7 +245,7 @@ test("a killed connection is answered, so that its client does not repeat it", a
   await untilInfo("blocked_clients:1");
   const [, id] = /id=(\d+)[^\\]*name=doomed/u.exec(await post("", '["CLIENT","LIST"]')) ?? [];
   await post("", `["CLIENT","KILL","ID",${id}]`);
-  assert.match(await answer, /^400 \{"error":"ERR outcome unknown/u);
+  assert.match(await answer, /^400 \{"error":"UNCERTAIN outcome unknown/u);
 });
 
 test("SCAN can name the types, and a format other than JSON is refused", async (context) => {

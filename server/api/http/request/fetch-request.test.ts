@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listKeysResponseSchema, recordSchema } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import { answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
@@ -52,7 +51,6 @@ test("the body of a Fetch request has the same bounds", async () => {
 });
 
 test("a stream goes on until its reader has had enough", async () => {
-  gateway.raiseLevel(HISTORY_LEVEL);
   const response = await call("/v1/watch?prefix=w/");
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   assert(reader !== undefined);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(8);
 });
 after(() => fixture.close());
 
@@ -46,9 +46,8 @@ test("a tunnel refuses an invalid line, and what the route within refuses", asyn
 });
 
 test("below level 8, a long key is missing, and its write asks for the upgrade", async (context) => {
-  const old = await startFixture();
+  const old = await startFixture({}, FakeGateway.at(7));
   context.after(() => old.close());
-  old.gateway.raiseLevel(7);
   const path = `/v1/kv/${"k".repeat(1_025)}`;
   assert.equal((await tunnel(`GET ${path}`, [], old)).status, 404);
   assert.match(

@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LIMITS } from "../../../../clients/contract.ts";
-import { encodeLease, encodeSystemWrite, encodeTransaction } from "../../../kv/index.ts";
+import {
+  encodeLease,
+  encodeSystemWrite,
+  encodeTransaction,
+  FEATURE_LEVEL_MAX,
+} from "../../../kv/index.ts";
 import { LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
@@ -17,10 +22,9 @@ const TEXT = '€"\x01\x01'.repeat(60_000);
 const BYTES = bytesOf(TEXT);
 const PIECE_BYTES_MAX = 200_000;
 
-async function open(level = LEVEL_8) {
-  const talker = new Talker();
+async function open(level: number = FEATURE_LEVEL_MAX) {
+  const talker = Talker.at(level);
   const { gateway, clock } = talker;
-  gateway.raiseLevel(level);
   const changes = [{ name: VALUE_RECORD, value: "8000000", ttlMs: 0 }];
   const command = encodeSystemWrite({ compares: [], changes });
   await new Promise((resolve) => gateway.submit(command, true, resolve));

@@ -10,7 +10,6 @@ import {
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import { encodeDelete, encodePut } from "../../../kv/index.ts";
-import { HISTORY_LEVEL, LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
@@ -229,7 +228,6 @@ for (const target of ["/watch?from=0&wait=30s", "/export"]) {
   test(`the answer of ${target} counts as memory until its client has read it`, async () => {
     useAccountOf(1_000_000);
     const value = "\x01é".repeat(600_000);
-    gateway.raiseLevel(HISTORY_LEVEL);
     await put("k", value);
     const first = await ask(target);
     assert.equal((await ask(target)).ok, false);
@@ -245,7 +243,6 @@ function postToQueue(ending: string, body = ""): Promise<Response> {
 }
 
 test("claims of large jobs count until they are read, and a refused claim takes no job", async () => {
-  gateway.raiseLevel(LEVEL_7);
   const large = 'é"'.padEnd(999_000, "x");
   // All claims see the small job first, although only one claim gets that job.
   for (const job of ["small", ...Array(11).fill(large)]) await postToQueue("", job);
@@ -348,7 +345,6 @@ test("streamed lists take turns with their large values", async () => {
 
 test("an answer with a value of many megabytes announces about its size", async () => {
   useAccountOf(100_000_000);
-  gateway.raiseLevel(LEVEL_8);
   const large = "v".repeat(6_000_000);
   await put("small", "v".repeat(100_000));
   await put("large", large);

@@ -4,15 +4,15 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { decodeCommand } from "../../../kv/index.ts";
 import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import { request, startFixture } from "../testing/http-fixture.ts";
 import { requestFingerprintOf } from "./retries.ts";
 
 const KEY = "Idempotency-Key: once";
 
 async function start(context: TestContext, level: number) {
-  const fixture = await startFixture();
+  const fixture = await startFixture({}, FakeGateway.at(level));
   context.after(() => fixture.close());
-  fixture.gateway.raiseLevel(level);
   const submit = context.mock.method(fixture.gateway, "submit");
   /** The fingerprint of the request in each submitted command. */
   const submitted = (): readonly (number | undefined)[] =>

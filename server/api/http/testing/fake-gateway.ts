@@ -1,12 +1,14 @@
 /**
  * A gateway without a cluster. A real state machine applies commands immediately. A test sets the
- * fields below to get outcomes that only a cluster can cause.
+ * fields below to get outcomes that only a cluster can cause. Like a new cluster, the gateway
+ * starts at the newest feature level.
  */
 
 import type { Entry, Member } from "../../../../raft/index.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import {
   type Clocks,
+  FEATURE_LEVEL_MAX,
   inOnePart,
   type KvResult,
   KvStateMachine,
@@ -84,7 +86,16 @@ export class FakeGateway implements NodeGateway {
   readonly #listeners: (() => void)[] = [];
   #index = 0;
 
-  constructor(machine = new KvStateMachine(), scriptLimits?: RespLimits) {
+  /** For a test about an old level. At level 0, the members have not agreed on one yet. */
+  static at(level: number): FakeGateway {
+    return new FakeGateway(undefined, undefined, level);
+  }
+
+  constructor(
+    machine = new KvStateMachine(),
+    scriptLimits?: RespLimits,
+    level: number = FEATURE_LEVEL_MAX,
+  ) {
     this.machine = machine;
     this.reader = machine.reader;
     this.#calls = new ScriptHost({
@@ -96,6 +107,7 @@ export class FakeGateway implements NodeGateway {
       memory: this.memory,
       log: (text) => this.logged.push(text),
     });
+    if (level > 0) this.raiseLevel(level);
   }
 
   submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
@@ -113,6 +125,9 @@ export class FakeGateway implements NodeGateway {
 
   /** Raises the feature level, as the leader's entry does when all members know it. */
   raiseLevel(level: number): void {
+    // The machine would ignore the entry, and the test would run at another level than it says.
+    if (level <= this.reader.featureLevel)
+      throw new Error(`the gateway has level ${level} already`);
     this.#index += 1;
     const place = { group: 0, term: 3, index: this.#index, time: 1_000 };
     this.machine.apply([{ ...place, type: "feature-level", level }], () => {});

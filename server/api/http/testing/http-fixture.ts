@@ -34,8 +34,10 @@ export type FixtureOptions = Partial<Omit<HttpServerOptions, "app" | "logger" | 
   readonly fastPath?: AppOptions["fastPath"];
 };
 
-export async function startFixture(options: FixtureOptions = {}): Promise<Fixture> {
-  const gateway = new FakeGateway();
+export async function startFixture(
+  options: FixtureOptions = {},
+  gateway = new FakeGateway(),
+): Promise<Fixture> {
   const errors: string[] = [];
   const audit: string[] = [];
   const logger = {

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { LIMITS } from "../../../../clients/contract.ts";
+import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
 before(async () => {
-  fixture = await startFixture();
+  fixture = await startFixture({ valueBytesMax: LIMITS.valueBytesMax });
 });
 after(() => fixture.close());
 
@@ -93,14 +95,25 @@ test("conditions of every kind decide which branch is done", async () => {
     { key: "if/a", target: "revision", op: ">", value: revision },
     { key: "if/a", target: "value", value: "50" },
     { key: "if/none", target: "exists", value: true },
+    { start: "if/a", end: "if/c", target: "changed", op: "<=", value: revision },
   ];
   for (const compare of failing) {
     const { succeeded, results } = await run({ compare: [holding[0], compare], ...branches });
     assert.deepEqual([succeeded, results.length], [false, 0], JSON.stringify(compare));
   }
-  // This store keeps no history, so it does not know the changes after that revision.
-  const forgotten = { start: "if/a", end: "if/c", target: "changed", value: revision };
-  const answer = await post({ compare: [forgotten], ...branches });
+});
+
+test("a condition on changes that the store has forgotten is refused", async (context) => {
+  const { port, close } = await startFixture({}, FakeGateway.at(HISTORY_LEVEL - 1));
+  context.after(close);
+  for (const key of ["a", "b"]) await request(port, `PUT /v1/kv/${key}`, [], "1");
+  const compare = [{ start: "a", end: "c", target: "changed", value: 1 }];
+  const answer = await request(
+    port,
+    "POST /v1/txn",
+    [],
+    JSON.stringify({ compare, then: [get("a")] }),
+  );
   assert.deepEqual([answer.status, errorCode(answer)], [410, "COMPACTED"]);
 });
 

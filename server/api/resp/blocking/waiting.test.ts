@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
@@ -11,7 +10,6 @@ import { cluster } from "../testing/wires.ts";
 
 function clients(count: number): readonly Talker[] {
   const gateway = new FakeGateway();
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const first = new Talker(gateway);
   const others = Array.from({ length: count - 1 }, () => new Talker(gateway, first.accounts));
   return [first, ...others];
@@ -141,7 +139,6 @@ test("a node that stops ends the connections that wait", async () => {
 
 test("clients at different nodes are served in the order in which they came", async () => {
   const gateway = new FakeGateway();
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const { one, two, wires } = cluster(gateway);
   const pushing = new Talker(gateway);
   for (const [at, node] of [two, one].entries()) {
@@ -328,7 +325,7 @@ test("a pop in doubt is given back if its client goes", async () => {
 test("a pop stays unknown if no leader comes while the log remembers it", async () => {
   const { taking, pass } = await leftInDoubt();
   await pass(13_000);
-  assert.match(taking.sent, /^-ERR outcome unknown/u);
+  assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
 });
 
 test("a pop that is too large to be remembered is unknown, and is not done twice", async () => {
@@ -338,7 +335,7 @@ test("a pop that is too large to be remembered is unknown, and is not done twice
   await taking.command("RPUSH", "jobs", large, large, "3");
   assert.equal(await taking.command("BLPOP", "jobs", "0"), popped("jobs", large));
   loseLeader(taking, "after");
-  assert.match(await taking.command("BLPOP", "jobs", "0"), /^-ERR outcome unknown/u);
+  assert.match(await taking.command("BLPOP", "jobs", "0"), /^-UNCERTAIN outcome unknown/u);
   assert.equal(await taking.command("LLEN", "jobs"), ":1\r\n");
 });
 

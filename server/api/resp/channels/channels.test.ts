@@ -153,7 +153,6 @@ test("a subscriber that keeps reading stays connected, although it never catches
 
 test("a reply does not overtake the messages that wait for the socket", async () => {
   const one = new Talker();
-  one.gateway.raiseLevel(3);
   const slow = one.beside();
   await slow.say("HELLO 3\r\nSUBSCRIBE news\r\n");
   one.gateway.isHolding = true;
@@ -182,13 +181,12 @@ test("there is a limit for all subscriptions of a node", async () => {
   for (let at = 0; at < 10 && !reply.startsWith("-"); at += 1) {
     reply = await one.command("PSUBSCRIBE", ...names.map((name) => `${at}${name}`));
   }
-  assert.match(reply, /^-ERR this node has the maximum number of subscriptions/u);
+  assert.match(reply, /^-UNAVAILABLE this node has the maximum number of subscriptions/u);
   assert.match(await one.command("SUBSCRIBE", "x".repeat(1_025)), /^-ERR the name of a channel/u);
 });
 
 test("a message to a name that no channel can have is refused before it is compared", async () => {
   const client = new Talker();
-  client.gateway.raiseLevel(3);
   const listener = new Talker(client.gateway, client.accounts);
   await listener.command("PSUBSCRIBE", `*${"a".repeat(1_000)}b`);
   const answer = await client.command("PUBLISH", "a".repeat(300_000), "hi");
@@ -197,7 +195,6 @@ test("a message to a name that no channel can have is refused before it is compa
 
 test("a pattern for all channels gets keyspace events only after CONFIG SET", async () => {
   const listener = new Talker();
-  listener.gateway.raiseLevel(3);
   await listener.say("HELLO 3\r\nPSUBSCRIBE * __key*__:a\r\n");
   const heard = async (command: string) =>
     (await listener.say(command)).match(/(?<=pmessage\r\n\$\d+\r\n)\S+/gu);

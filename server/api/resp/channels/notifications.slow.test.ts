@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
 
 /** How a key of each type is created with `count` elements, and the event of that write. */
@@ -25,7 +24,6 @@ const TYPES = [
 /** Returns the events of the key `k` that the commands of `change` cause. */
 async function eventsOf(before: string, change: string): Promise<readonly string[]> {
   const writer = new Talker();
-  writer.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const write = async (lines: string): Promise<void> =>
     assert.doesNotMatch(await writer.say(`${lines.replaceAll(";", "\r\n")}\r\n`), /^-/mu, lines);
   await write(before);

@@ -1,7 +1,6 @@
 /** A token for some keys subscribes to patterns that match more than these. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { setRole } from "../../access/named-roles.ts";
 import { asNode, changeSystem, type Decide } from "../../access/system-change.ts";
 import { type Grant, newToken } from "../../access/token.ts";
@@ -15,7 +14,6 @@ let admin: Talker;
 
 beforeEach(async () => {
   gateway = new FakeGateway();
-  gateway.raiseLevel(LEVEL_6);
   const token = await tokenFor({ admin: true });
   await change(requireTokens(true));
   admin = new Talker(gateway);

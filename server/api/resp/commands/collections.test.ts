@@ -3,14 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
-import type { RespLimits } from "../limits.ts";
 import { Talker } from "../testing/talker.ts";
-
-function newTalker(limits: Partial<RespLimits> = {}): Talker {
-  const talker = Talker.withLimits(limits);
-  talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
-  return talker;
-}
 
 async function inMulti(talker: Talker, ...commands: readonly string[]): Promise<string> {
   await talker.command("MULTI");
@@ -21,7 +14,7 @@ async function inMulti(talker: Talker, ...commands: readonly string[]): Promise<
 }
 
 test("in a transaction, writes that depend on reads see the commands before them", async () => {
-  const talker = newTalker();
+  const talker = new Talker();
   const reply = await inMulti(talker, "SADD a x", "SMOVE a b x", "SUNIONSTORE c a b", "SCARD c");
   assert.equal(reply, "*4\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
   await talker.command("RPUSH", "second", "1");
@@ -32,7 +25,7 @@ test("in a transaction, writes that depend on reads see the commands before them
 const TOO_LONG = /^-ERR the reply has more than 2 MiB; [^\r]*\r\n$/u;
 
 test("a transaction that only reads collections has a reply of limited length", async () => {
-  const talker = newTalker({ replyBytesMax: 2 * 1024 * 1024 });
+  const talker = Talker.withLimits({ replyBytesMax: 2 * 1024 * 1024 });
   for (const field of ["a", "b", "c"]) {
     await talker.command("HSET", "long", field, field.repeat(100_000));
   }
@@ -42,7 +35,7 @@ test("a transaction that only reads collections has a reply of limited length", 
 });
 
 test("a transaction about many clients has a reply of limited length", async () => {
-  const talker = newTalker({ replyBytesMax: 2 * 1024 * 1024 });
+  const talker = Talker.withLimits({ replyBytesMax: 2 * 1024 * 1024 });
   const client = { id: 1, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 };
   const named = { ...client, name: "x".repeat(1_000), library: "", libraryVersion: "" };
   talker.clients.push(...Array.from({ length: 100 }, () => named));
@@ -54,7 +47,7 @@ test("a transaction about many clients has a reply of limited length", async () 
 });
 
 test("scripts use collections, and see what they wrote", async () => {
-  const talker = newTalker();
+  const talker = new Talker();
   const script =
     "redis.call('RPUSH', KEYS[1], 'a', 'b') redis.call('ZADD', KEYS[2], 2, 'm') " +
     "return {redis.call('LPOP', KEYS[1]), redis.call('ZSCORE', KEYS[2], 'm'), " +
@@ -65,7 +58,7 @@ test("scripts use collections, and see what they wrote", async () => {
 });
 
 test("a range that is removed in parts is gone before the next command runs", async () => {
-  const talker = newTalker();
+  const talker = new Talker();
   for (let start = 0; start < 12_000; start += 2_000) {
     const pairs = Array.from({ length: 2_000 }, (_, at) => [String(start + at), `m${start + at}`]);
     await talker.command("ZADD", "z", ...pairs.flat());
@@ -82,8 +75,7 @@ test("a range that is removed in parts is gone before the next command runs", as
 });
 
 test("during an upgrade, the commands say what to do", async () => {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(COLLECTIONS_LEVEL - 1);
+  const talker = Talker.at(COLLECTIONS_LEVEL - 1);
   const again = /^-TRYAGAIN this command needs .* 'raft-kv upgrade finish'; nothing was done\r\n$/u;
   assert.match(await talker.command("HSET", "h", "f", "1"), again);
   await talker.command("MULTI");
@@ -92,7 +84,7 @@ test("during an upgrade, the commands say what to do", async () => {
 });
 
 test("in a cluster that has just started, they wait until the nodes know each other", async () => {
-  const talker = new Talker();
+  const talker = Talker.at(0);
   talker.isClusterNew = true;
   assert.equal(await talker.command("PING"), "+PONG\r\n");
   assert.equal(await talker.command("HSET", "h", "f", "1"), "");
@@ -104,7 +96,7 @@ test("in a cluster that has just started, they wait until the nodes know each ot
 test("every write waits for the feature level of a new cluster", async () => {
   const manyKeys = `DEL${" k".repeat(10_000)}`;
   for (const line of ["MOVE a 1", "COPY a b DB 1", "RESTORE a 0 x", "INCR a", manyKeys]) {
-    const talker = new Talker();
+    const talker = Talker.at(0);
     talker.isClusterNew = true;
     assert.equal(await talker.command(...line.split(" ")), "");
     talker.gateway.raiseLevel(LEVEL_6);
@@ -113,7 +105,7 @@ test("every write waits for the feature level of a new cluster", async () => {
 });
 
 test("if a new cluster does not become complete, they are refused", async () => {
-  const talker = new Talker();
+  const talker = Talker.at(0);
   talker.isClusterNew = true;
   await talker.command("HSET", "h", "f", "1");
   await talker.command("GET", "a");
@@ -131,8 +123,8 @@ async function fill(talker: Talker, key: string, count: number): Promise<void> {
   }
 }
 
-test("no command removes a part silently", async () => {
-  const talker = newTalker();
+test("at level 5, no command removes a part silently", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await fill(talker, "l", 6_000);
   assert.match(await talker.command("LPOP", "l", "5999"), /^-ERR the command has too many /u);
   assert.equal(await talker.command("LLEN", "l"), ":6000\r\n");
@@ -144,7 +136,7 @@ test("no command removes a part silently", async () => {
 });
 
 test("MEMORY USAGE counts the elements of a collection", async () => {
-  const talker = newTalker();
+  const talker = new Talker();
   const sizeOf = async (key: string): Promise<number> =>
     Number((await talker.command("MEMORY", "USAGE", key)).slice(1));
   await talker.command("HSET", "hash", "a", "x");

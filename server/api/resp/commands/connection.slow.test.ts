@@ -1,17 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeSystemWrite, quotaToName, quotaToValue } from "../../../kv/index.ts";
-import { LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
-function start(): Talker {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(3);
-  return talker;
-}
-
 test("commands are executed even if their replies are switched off", async () => {
-  const talker = start();
+  const talker = new Talker();
   const lines = [
     "PING",
     "CLIENT REPLY OFF",
@@ -33,7 +26,7 @@ test("commands are executed even if their replies are switched off", async () =>
 });
 
 test("CLIENT KILL ends the connections that match its filters", async () => {
-  const talker = start();
+  const talker = new Talker();
   const rest = { localAddress: "", sinceMs: 0, name: "", library: "", libraryVersion: "" };
   talker.clients.push(
     { id: 7, address: "1.1.1.1:1", ...rest },
@@ -51,8 +44,8 @@ test("CLIENT KILL ends the connections that match its filters", async () => {
 });
 
 test("CLIENT LIST and CLIENT KILL apply their filters", async () => {
-  const talker = start();
-  const subscriber = start();
+  const talker = new Talker();
+  const subscriber = new Talker();
   talker.clients.push(talker.client, { ...subscriber.client, id: 8 });
   const ids = async (filter: string): Promise<unknown> =>
     (await talker.say(`CLIENT LIST ${filter}\r\n`)).match(/(?<=id=)\d+/gu)?.join();
@@ -69,7 +62,7 @@ test("CLIENT LIST and CLIENT KILL apply their filters", async () => {
 });
 
 test("invalid and surplus arguments are refused instead of ignored", async () => {
-  const talker = start();
+  const talker = new Talker();
   await talker.command("SET", "k", "1");
   for (const line of [
     "CLIENT LIST x",
@@ -96,7 +89,7 @@ test("invalid and surplus arguments are refused instead of ignored", async () =>
 });
 
 test("arguments that both Redis and release 0.3.0 accept are not refused", async () => {
-  const talker = start();
+  const talker = new Talker();
   for (const line of ["CLIENT LIST ID", "MEMORY USAGE k SAMPLES"])
     assert.match(await talker.say(`${line} ${2n ** 63n - 1n}\r\n`), /^\$/u, line);
   for (const mode of ["YES", "sync", "NO"])
@@ -114,7 +107,7 @@ test("arguments that both Redis and release 0.3.0 accept are not refused", async
 });
 
 test("there are no modules, and BGSAVE names the command for backups", async () => {
-  const talker = start();
+  const talker = new Talker();
   assert.equal(await talker.command("MODULE", "LIST"), "*0\r\n");
   assert.match(await talker.command("BGSAVE"), /^-ERR .*raft-kv backup/u);
 });
@@ -126,8 +119,7 @@ async function inMulti(talker: Talker, ...lines: readonly string[]): Promise<str
 }
 
 test("KEYS in a transaction sees the earlier writes and the selected database", async () => {
-  const talker = start();
-  talker.gateway.raiseLevel(LEVEL_6);
+  const talker = new Talker();
   const written = await inMulti(talker, "SET a 1", "KEYS *", "SADD b 1");
   assert.equal(written, `*3\r\n+OK\r\n${encode(["a"])}:1\r\n`);
   const read = await inMulti(talker, "KEYS *", "SELECT 1", "KEYS *", "SELECT 0");
@@ -135,8 +127,7 @@ test("KEYS in a transaction sees the earlier writes and the selected database", 
 });
 
 test("the number of KEYS is limited only in a transaction that writes", async () => {
-  const talker = start();
-  talker.gateway.raiseLevel(LEVEL_6);
+  const talker = new Talker();
   const fill = async (prefix: string, length: number): Promise<void> => {
     const pairs = Array.from({ length }, (_, at) => [`${prefix}${at}`, ""]).flat();
     assert.equal(await talker.say(encode(["MSET", ...pairs])), "+OK\r\n");
@@ -150,7 +141,7 @@ test("the number of KEYS is limited only in a transaction that writes", async ()
 });
 
 test("the client's node answers CONFIG and CLIENT in a transaction with scripts", async () => {
-  const talker = start();
+  const talker = new Talker();
   const script = `EVAL "return {1, {'-a'}}" 0`;
   const replies = await inMulti(talker, "CONFIG GET timeout", script, "CLIENT ID", "INCR n");
   const nested = `*2\r\n:1\r\n${encode(["-a"])}`;
@@ -158,7 +149,7 @@ test("the client's node answers CONFIG and CLIENT in a transaction with scripts"
 });
 
 test("values that are too long for each other are not compared", async () => {
-  const talker = start();
+  const talker = new Talker();
   await talker.command("SET", "a", "x".repeat(2_100));
   await talker.command("SET", "b", "xy".repeat(300));
   assert.equal(await talker.command("LCS", "a", "b", "LEN"), ":300\r\n");
@@ -168,7 +159,6 @@ test("values that are too long for each other are not compared", async () => {
 test("after CLIENT NO-TOUCH ON, only TOUCH counts as a read of a cache", async () => {
   const client = new Talker();
   const { gateway } = client;
-  gateway.raiseLevel(LEVEL_8);
   const value = quotaToValue({ keysMax: 10, evict: "allkeys" });
   const changes = [{ name: quotaToName(""), value, ttlMs: 0 }];
   await new Promise((done) =>

@@ -9,12 +9,6 @@ import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { decodeTalk, encodeTalk } from "../channels/talk.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
-function cluster(level = LEVEL_6): FakeGateway {
-  const gateway = new FakeGateway();
-  gateway.raiseLevel(level);
-  return gateway;
-}
-
 /** Sends the commands together. Returns the lines of the replies without those of lengths. */
 async function ask(talker: Talker, commands: string): Promise<string> {
   const sent = commands.split("; ").map((command) => encode(command.split(" ")));
@@ -40,7 +34,7 @@ async function loggedIn(gateway: FakeGateway, grant: Omit<Grant, "name">): Promi
 }
 
 test("commands for all keys see only the selected database", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   await ask(talker, "SET \xff 0; SELECT 1; SET a 1; SADD b 1; SELECT 15; SET c 1; SELECT 1");
   assert.equal(await ask(talker, "KEYS *; DBSIZE; SCAN 0"), "a b :2 0 a b");
   assert.equal(await ask(talker, "FLUSHDB; RANDOMKEY; SELECT 15; RANDOMKEY"), "+OK $-1 +OK c");
@@ -54,14 +48,14 @@ test("commands for all keys see only the selected database", async () => {
 });
 
 test("a cursor of another database shows no key of that database", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   await ask(talker, "SELECT 1; MSET a 1 b 1");
   const [cursor] = (await ask(talker, "SCAN 0 COUNT 1")).split(" ");
   assert.equal(await ask(talker, `SELECT 2; SET c 1; SCAN ${cursor}`), "+OK +OK 0 c");
 });
 
 test("a key of the greatest length can be used and watched in any database", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   const key = "\xff".repeat(1_024);
   await ask(talker, `SELECT 2; SET a 2; SELECT 1; WATCH ${key}`);
   await ask(new Talker(talker.gateway), `SET ${key} 0; SELECT 2; SET a 3`);
@@ -70,7 +64,7 @@ test("a key of the greatest length can be used and watched in any database", asy
 });
 
 test("MOVE and COPY take a key with its expiry to another database", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   await ask(talker, "RPUSH a x; EXPIRE a 100; SET b 0");
   const first = await ask(
     talker,
@@ -86,7 +80,7 @@ test("MOVE and COPY take a key with its expiry to another database", async () =>
 });
 
 test("a SELECT within MULTI counts for the connection only if it is executed", async () => {
-  const gateway = cluster();
+  const gateway = new FakeGateway();
   const queued = "+OK +QUEUED +QUEUED";
   const talker = new Talker(gateway);
   const other = new Talker(gateway);
@@ -102,7 +96,7 @@ test("a SELECT within MULTI counts for the connection only if it is executed", a
 });
 
 test("a script begins in the database of its connection, and its select ends with it", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   await ask(talker, "SET z 0; SELECT 1; SET b 1");
   const script = [
     "redis.call('set',KEYS[1],KEYS[1])redis.call('select',2)redis.call('set',KEYS[1],2)",
@@ -116,7 +110,7 @@ test("a script begins in the database of its connection, and its select ends wit
 });
 
 test("a script that flushes its database removes its own keys there", async () => {
-  const talker = new Talker(cluster());
+  const talker = new Talker(new FakeGateway());
   await ask(talker, "SET z 0; SELECT 1");
   const script = [
     "redis.call('set','z',1)redis.call('flushdb')",
@@ -126,7 +120,7 @@ test("a script that flushes its database removes its own keys there", async () =
 });
 
 test("a blocked command is woken only by its database", async () => {
-  const gateway = cluster();
+  const gateway = new FakeGateway();
   const pusher = new Talker(gateway);
   const popper = new Talker(gateway);
   const reader = new Talker(gateway);
@@ -146,7 +140,7 @@ test("other nodes learn in which database a client waits", () => {
 });
 
 test("events name their database, and come in the order of the writes", async () => {
-  const gateway = cluster();
+  const gateway = new FakeGateway();
   const writer = new Talker(gateway);
   const listener = new Talker(gateway);
   await ask(listener, "PSUBSCRIBE __keyspace@*");
@@ -161,7 +155,7 @@ test("events name their database, and come in the order of the writes", async ()
 });
 
 test("a token without a database in its roles sees only database 0", async () => {
-  const gateway = cluster();
+  const gateway = new FakeGateway();
   const admin = await loggedIn(gateway, { admin: true });
   const roles: Grant["roles"] = [{ prefix: "", may: ["read", "write"] }];
   const old = await loggedIn(gateway, { roles });
@@ -197,7 +191,7 @@ test("a token without a database in its roles sees only database 0", async () =>
 });
 
 test("a token for one database can flush it, and no other", async () => {
-  const gateway = cluster();
+  const gateway = new FakeGateway();
   await ask(await loggedIn(gateway, { admin: true }), "SET a 0");
   const talker = await loggedIn(gateway, {
     roles: [{ db: 1, prefix: "", may: ["read", "write"] }],
@@ -209,7 +203,7 @@ test("a token for one database can flush it, and no other", async () => {
 });
 
 test("at level 5, FLUSHALL works and other databases are refused with advice", async () => {
-  const talker = new Talker(cluster(LEVEL_6 - 1));
+  const talker = new Talker(FakeGateway.at(LEVEL_6 - 1));
   assert.equal(await ask(talker, "SADD a 1; COPY a b DB 0; FLUSHALL; DBSIZE"), ":1 :1 +OK :0");
   assert.match(await talker.command("MOVE", "a", "1"), /^-ERR .*'raft-kv upgrade finish'/u);
 });

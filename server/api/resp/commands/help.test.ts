@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 test("each command that refers to its HELP has one, which lists subcommands that exist", async () => {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_6);
   const names =
     "ACL CLIENT COMMAND CONFIG MEMORY OBJECT PUBSUB SCRIPT SENTINEL SLOWLOG XGROUP XINFO";
   for (const name of names.split(" ")) {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Meter } from "../../insight/meters.ts";
 import { openPorts } from "../../testing/three-ports.ts";
@@ -43,7 +42,6 @@ function tableOf(text: string): ReadonlyMap<string, string> {
 test("INFO has the fields that tools expect, on every node", async () => {
   const gateway = new FakeGateway();
   const talker = new Talker(gateway);
-  gateway.raiseLevel(3);
   const commands = ["SET a 1", "SET b 1 EX 100", "SET c 1 EX 100", "PERSIST c"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
   gateway.statusOverrides = { uptimeMs: 49 * 3_600_000 };
@@ -59,7 +57,6 @@ test("INFO has the fields that tools expect, on every node", async () => {
 
 test("the keyspace has a line for each visible database with keys", async () => {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_6);
   const commands = ["SELECT 1", "SET a 1", "SADD b 1", "EXPIRE b 9", "SELECT 2", "SET a 1"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
   const info = infoText(talker.gateway, FACTS, ["keyspace"], {
@@ -71,7 +68,6 @@ test("the keyspace has a line for each visible database with keys", async () => 
 
 test("INFO counts traffic, subscriptions, tracking and expired keys", async (context) => {
   const { gateway, servers } = await openPorts(context, { connectionsMax: 64 });
-  gateway.raiseLevel(LEVEL_6);
   const socket = connect(servers.redis.port, "127.0.0.1").setEncoding("latin1");
   context.after(() => socket.destroy());
   let sentBytes = 0;

@@ -8,7 +8,6 @@ import { Talker } from "../testing/talker.ts";
 
 function start(): (line: string) => Promise<string> {
   const talker = new Talker();
-  talker.gateway.raiseLevel(3);
   return (line) => talker.command(...line.split(/ +/u));
 }
 

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CollectionKind } from "../../../kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { evaluate } from "../execution/found.ts";
 import { finish } from "../execution/steps.ts";
 import { RESP_LIMITS } from "../limits.ts";
@@ -21,7 +20,6 @@ const ADDING = {
 /** Returns three nodes with the same data, each of which remembers only its own cursors. */
 async function nodesWith(of: CollectionKind & keyof typeof ADDING) {
   const talker = new Talker();
-  talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
   await talker.command(...ADDING[of]);
   const reader = talker.gateway.reader.withCollections.pausable({
     ...RESP_LIMITS,

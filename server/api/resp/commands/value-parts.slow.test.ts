@@ -45,8 +45,7 @@ const WAYS: Readonly<Record<string, (client: Talker, words: string[]) => Promise
 for (const level of [7, 8]) {
   for (const [way, send] of Object.entries(WAYS)) {
     test(`parts of a value need no copy of its pieces: ${way}, level ${level}`, async (t) => {
-      const client = new Talker();
-      client.gateway.raiseLevel(level);
+      const client = Talker.at(level);
       await client.command("SET", "k", "\0".repeat(900_000));
       const listener = new Talker(client.gateway);
       await listener.command("PSUBSCRIBE", "__keyevent@0__:*");

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { setLimits } from "../../access/limits.ts";
 import type { Decide } from "../../access/system-change.ts";
 import { asNode, changeSystem } from "../../access/system-change.ts";
@@ -20,7 +19,6 @@ const NO_KEYS =
 
 beforeEach(async () => {
   gateway = new FakeGateway();
-  gateway.raiseLevel(3);
   [admin] = await give({ name: "root", admin: true });
   const may = ["read", "write"] as const;
   [shop, shopNumber] = await give({ name: "shop", roles: [{ prefix: "shop:", may: [...may] }] });
@@ -68,7 +66,6 @@ test("a client tracks and lists only keys that its token may read", async () => 
 });
 
 test("the patterns and targets of derived commands need rights, too", async () => {
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const client = new Talker(gateway);
   await client.command("AUTH", shop);
   await client.say("RPUSH shop:ids 1\r\nGEOADD shop:map 1 1 a\r\n");
@@ -86,7 +83,6 @@ test("the patterns and targets of derived commands need rights, too", async () =
 });
 
 test("a transaction is discarded if a command may not write its destination", async () => {
-  gateway.raiseLevel(LEVEL_6);
   const [token] = await give({
     name: "worker",
     roles: [
@@ -142,7 +138,6 @@ test("only an admin can flush the scripts", async () => {
 });
 
 test("a token switches events on, and only its own ones off", async () => {
-  gateway.raiseLevel(LEVEL_6);
   const [backup] = await give({ name: "nightly", roles: [], backup: true });
   const client = new Talker(gateway);
   for (const [token, letters, reply, shown] of [
@@ -162,7 +157,6 @@ test("a token switches events on, and only its own ones off", async () => {
 });
 
 test("INFO counts the keys of a database only for a token with a right in it", async () => {
-  gateway.raiseLevel(LEVEL_6);
   const [cache] = await give({ name: "cache", roles: [{ prefix: "", db: 1, may: ["read"] }] });
   const [backup] = await give({ name: "nightly", roles: [], backup: true });
   const client = new Talker(gateway);
@@ -292,7 +286,6 @@ test("a token reaches the keys of its roles, and no others", async () => {
 });
 
 test("a write that is derived from other keys is refused like any write, in scripts too", async () => {
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   await talker.command("AUTH", shop);
   await talker.command("SADD", "shop:set", "a");
@@ -314,7 +307,6 @@ test("a write that is derived from other keys is refused like any write, in scri
 });
 
 test("an element that was popped for a client with a token is given back", async () => {
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   await talker.command("AUTH", shop);
   const other = new Talker(gateway);
@@ -383,7 +375,7 @@ test("connections that have subscribed count as watches until they end", async (
   assert.match(await one.command("SUBSCRIBE", channel), /subscribe/u);
   assert.match(
     await other.command("SUBSCRIBE", channel),
-    /^-ERR this token has the maximum number/u,
+    /^-UNAVAILABLE this token has the maximum number/u,
   );
   one.connection.closed();
   assert.match(await other.command("SUBSCRIBE", channel), /subscribe/u);

@@ -1,25 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { cursorOf } from "../keys/scan-cursors.ts";
-import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { GUARANTEED_REQUEST } from "./request-size.ts";
 
-function start(limits: Partial<RespLimits> = {}): Talker {
-  const talker = Talker.withLimits(limits);
-  talker.gateway.raiseLevel(3);
-  return talker;
-}
-
 test("replies come in the order of the commands, reads seeing the writes before them", async () => {
-  const talker = start();
+  const talker = new Talker();
   const lines = ["SET a 1", "GET a", "INCR a", "GET a", "PING", "DEL a", "GET a", "SET a 5"];
   const reply = await talker.say(lines.map((line) => encode(line.split(" "))).join(""));
   assert.equal(reply, "+OK\r\n$1\r\n1\r\n:2\r\n$1\r\n2\r\n+PONG\r\n:1\r\n$-1\r\n+OK\r\n");
 });
 
 test("writes that come together are one command of the log", async () => {
-  const talker = start();
+  const talker = new Talker();
   const writes = Array.from({ length: 100 }, (_, n) => encode(["SET", `key ${n}`, "x"])).join("");
   assert.equal(await talker.say(writes), "+OK\r\n".repeat(100));
   assert.equal(talker.gateway.submitted, 1);
@@ -27,7 +21,7 @@ test("writes that come together are one command of the log", async () => {
 });
 
 test("commands that arrive during a run wait, and form the next run", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.gateway.isHolding = true;
   await talker.command("SET", "a", "1");
   await talker.command("SET", "a", "2");
@@ -40,8 +34,8 @@ test("commands that arrive during a run wait, and form the next run", async () =
   assert.equal(talker.gateway.submitted, 2);
 });
 
-test("a run that the log stops is sent again from there", async () => {
-  const talker = start();
+test("at level 5, a run that the log stops is sent again from there", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await talker.command("SET", "large", "x".repeat(1024 * 1024));
   const copies = Array.from({ length: 10 }, (_, n) => encode(["COPY", "large", `copy ${n}`]));
   assert.equal(await talker.say(copies.join("")), ":1\r\n".repeat(10));
@@ -50,7 +44,7 @@ test("a run that the log stops is sent again from there", async () => {
 });
 
 test("a transaction is one revision, and none at all when a watched key changed", async () => {
-  const talker = start();
+  const talker = new Talker();
   const other = new Talker(talker.gateway);
   await talker.command("SET", "a", "1");
   const before = talker.gateway.reader.revision;
@@ -70,9 +64,9 @@ test("a transaction is one revision, and none at all when a watched key changed"
 });
 
 test("no error claims that nothing was done if the outcome is unknown", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
-  assert.match(await talker.command("INCR", "a"), /^-ERR outcome unknown/u);
+  assert.match(await talker.command("INCR", "a"), /^-UNCERTAIN outcome unknown/u);
   talker.gateway.writeOutcome = { kind: "not-applied", reason: "no-leader", leader: undefined };
   assert.match(await talker.vainCommand("INCR", "a"), /^-CLUSTERDOWN .*nothing was done/u);
   talker.gateway.readOutcome = { kind: "refused", reason: "starting", leader: undefined };
@@ -80,7 +74,7 @@ test("no error claims that nothing was done if the outcome is unknown", async ()
 });
 
 test("a page in a browser cannot make its visitor write", async () => {
-  const talker = start();
+  const talker = new Talker();
   const request = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nSET a 1\r\n";
   assert.equal(await talker.say(request), "");
   assert.equal(talker.isEnded, true);
@@ -88,7 +82,7 @@ test("a page in a browser cannot make its visitor write", async () => {
 });
 
 test("KEYS, SCAN and FLUSHALL come to the end of many keys, a slice at a time", async () => {
-  const talker = start();
+  const talker = new Talker();
   const all = Array.from({ length: 4_500 }, (_, n) => `key ${n}`);
   await talker.say(all.map((key) => encode(["SET", key, "x"])).join(""));
   const listed = (await talker.command("KEYS", "key 4*")).split("\r\n");
@@ -109,7 +103,7 @@ test("KEYS, SCAN and FLUSHALL come to the end of many keys, a slice at a time", 
 });
 
 test("a subscriber is notified of changes, and in RESP2 its connection only listens", async () => {
-  const talker = start();
+  const talker = new Talker();
   const listener = new Talker(talker.gateway);
   const asked = await listener.command("SUBSCRIBE", "__keyspace@0__:a");
   assert.equal(asked, "*3\r\n$9\r\nsubscribe\r\n$16\r\n__keyspace@0__:a\r\n:1\r\n");
@@ -144,7 +138,7 @@ test("a subscriber is notified of changes, and in RESP2 its connection only list
 });
 
 test("a subscription reports no write that was acknowledged before it", async () => {
-  const talker = start();
+  const talker = new Talker();
   const listener = new Talker(talker.gateway);
   await listener.command("SUBSCRIBE", "__keyspace@0__:other");
   const before = listener.sent.length;
@@ -157,13 +151,13 @@ test("a subscription reports no write that was acknowledged before it", async ()
 });
 
 test("a subscription works without a leader", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
   assert.match(await talker.command("SUBSCRIBE", "__keyspace@0__:a"), /subscribe/u);
 });
 
 test("events tell a new deadline from a new value", async () => {
-  const talker = start();
+  const talker = new Talker();
   const listener = new Talker(talker.gateway);
   await listener.command("SUBSCRIBE", "__keyspace@0__:a");
   const before = listener.sent.length;
@@ -175,7 +169,7 @@ test("events tell a new deadline from a new value", async () => {
 });
 
 test("a scan goes on when the key of its cursor is gone, at whichever node", async () => {
-  const talker = start();
+  const talker = new Talker();
   const keys = ["a", "b", "c", "d", "e"];
   for (const key of keys) await talker.command("SET", key, "x");
   const cursor = (await talker.command("SCAN", "0", "COUNT", "2")).split("\r\n")[2] ?? "";
@@ -188,7 +182,7 @@ test("a scan goes on when the key of its cursor is gone, at whichever node", asy
 });
 
 test("EXEC minds watched keys of any length, and a WATCH that was refused", async () => {
-  const talker = start();
+  const talker = new Talker();
   const key = "k".repeat(1_024);
   await talker.command("WATCH", key);
   await talker.command("MULTI");
@@ -204,7 +198,7 @@ test("EXEC minds watched keys of any length, and a WATCH that was refused", asyn
 
 test("EXEC does nothing after a refused WATCH of a key that never existed", async () => {
   for (const command of ["INCR", "GET"]) {
-    const talker = start();
+    const talker = new Talker();
     talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
     assert.match(await talker.vainCommand("WATCH", "new"), /^-CLUSTERDOWN/u);
     talker.gateway.readOutcome = undefined;
@@ -214,8 +208,8 @@ test("EXEC does nothing after a refused WATCH of a key that never existed", asyn
   }
 });
 
-test("a transaction has a bounded number of keys, and does nothing beyond it", async () => {
-  const talker = start();
+test("at level 5, a transaction has a bounded number of keys, and does nothing beyond it", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   const { keysMax } = GUARANTEED_REQUEST;
   const inMulti = async (count: number): Promise<string> => {
     const queued = await talker.say(encode(["MULTI"]) + encode(["INCR", "n"]).repeat(count));
@@ -227,8 +221,8 @@ test("a transaction has a bounded number of keys, and does nothing beyond it", a
   assert.match(await inMulti(keysMax), /^\*2000\r\n:1\r\n/u);
 });
 
-test("a transaction that could not tell all that it deletes is not done", async () => {
-  const talker = start();
+test("at level 5, a transaction that could not tell all that it deletes is not done", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   const keys = ["a", "b", "c", "d", "e", "f"];
   for (const key of keys) await talker.command("SET", key, "x".repeat(1024 * 1024));
   await talker.command("MULTI");
@@ -238,7 +232,7 @@ test("a transaction that could not tell all that it deletes is not done", async 
 });
 
 test("more values than one reply may hold are refused, and counting keys reads none", async () => {
-  const talker = start({ keptBytesMax: 4 * 1024 * 1024 });
+  const talker = Talker.withLimits({ keptBytesMax: 4 * 1024 * 1024 });
   await talker.command("SET", "a", "x".repeat(1024 * 1024));
   const many = Array.from({ length: 600 }, () => "a");
   assert.match(await talker.command("MGET", ...many), /^-ERR the command needs more than 4 MiB/u);
@@ -247,7 +241,7 @@ test("more values than one reply may hold are refused, and counting keys reads n
 });
 
 test("a message comes after a long reply, not between its parts", async () => {
-  const talker = start();
+  const talker = new Talker();
   const other = new Talker(talker.gateway);
   const keys = Array.from({ length: 1_500 }, (_, n) => `key ${n}`);
   await talker.say(keys.map((key) => encode(["SET", key, "x"])).join(""));
@@ -265,7 +259,7 @@ test("a message comes after a long reply, not between its parts", async () => {
 });
 
 test("the state that KEYS holds is released when its client leaves", async (context) => {
-  const talker = start();
+  const talker = new Talker();
   await talker.command("SET", "a", "1");
   const reader = talker.gateway.reader.withCollections;
   const pin = reader.pin.bind(reader);
@@ -278,7 +272,7 @@ test("the state that KEYS holds is released when its client leaves", async (cont
 });
 
 test("a node that stops ends a connection after its KEYS, too", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.connection.receive(Buffer.from(encode(["KEYS", "*"])));
   talker.connection.stop();
   await talker.say("");
@@ -294,8 +288,8 @@ test("keys do not share a cursor", () => {
   assert.equal(cursors.size, count);
 });
 
-test("after a refused SELECT nothing is done before one that works", async () => {
-  const talker = start();
+test("at level 5, after a refused SELECT nothing is done before one that works", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await talker.command("SET", "a", "of database 0");
   const refused = /^-ERR nothing is executed after a refused SELECT; select a database again/u;
   // The commands are sent together, as `redis-cli -n 3` and ioredis with `db: 3` do.
@@ -317,8 +311,8 @@ test("after a refused SELECT nothing is done before one that works", async () =>
   assert.equal(await talker.command("EXISTS", "a"), ":1\r\n");
 });
 
-test("a SELECT within MULTI does not let the rest of it happen in another database", async () => {
-  const talker = start();
+test("at level 5, a SELECT within MULTI does not let the rest of it happen in another database", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await talker.command("SET", "a", "of database 0");
   const lines = ["MULTI", "SELECT 3", "FLUSHDB", "SET a 3", "EXEC", "SET a 3"];
   const replies = await talker.say(lines.map((line) => encode(line.split(" "))).join(""));

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import type { PortClient } from "../testing/ports.ts";
 import { Cluster } from "../testing/sentinels.ts";
@@ -19,7 +18,6 @@ class Scene extends Cluster {
     super(ids);
     this.#id = id;
     const { gateway } = this.node(id);
-    gateway.raiseLevel(FEATURE_LEVEL_MAX);
     const read = gateway.read.bind(gateway);
     gateway.read = (request, done) => void this.#reads.push(() => read(request, done));
   }

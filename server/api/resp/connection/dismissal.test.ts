@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import type { ReplicaStatus } from "../../gateway.ts";
 import { type PortClient, PortNode } from "../testing/ports.ts";
 import { encode } from "../testing/talker.ts";
@@ -10,9 +8,7 @@ const DOWN = "-CLUSTERDOWN no leader can be reached; nothing was done\r\n";
 const INCR = encode(["INCR", "a"]);
 
 function start(hasSentinel: boolean): PortNode {
-  const node = new PortNode(1, hasSentinel);
-  node.gateway.raiseLevel(COLLECTIONS_LEVEL);
-  return node;
+  return new PortNode(1, hasSentinel);
 }
 
 /** Returns the replies to commands that wait for a leader in vain. */
@@ -163,7 +159,6 @@ test("A read that times out names its cause, whatever the command", async () => 
     [{ leaderId: 0 }, /^-CLUSTERDOWN no leader/u],
   ] as const) {
     const node = start(false);
-    node.gateway.raiseLevel(FEATURE_LEVEL_MAX);
     const blocked = node.atRedis();
     await blocked.command("BLPOP", "b", "0");
     failReads(node, status);

@@ -15,7 +15,6 @@ const ECHOED = `$${waitingBytesMax}\r\n${"e".repeat(waitingBytesMax)}\r\n`;
 /** Returns a client whose socket is full. */
 async function stalled(): Promise<Talker> {
   const talker = new Talker();
-  talker.gateway.raiseLevel(3);
   await talker.command("SET", "a", VALUE);
   talker.isTaking = false;
   await talker.command("PING");

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7 } from "../../../kv/testing/levels.ts";
 import { WAIT_MS_MAX } from "../../../platform/memory-turns.ts";
 import { fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { length } from "../dump/payload.ts";
@@ -15,7 +14,6 @@ const NO_MEMORY = /^-TRYAGAIN other large commands fill the memory[^\n]*\n/u;
 
 async function client(): Promise<Talker> {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_7);
   await talker.command("MSET", "large", VALUE, "small", "v");
   await talker.command("HSET", "h", "f", VALUE);
   await talker.command("RPUSH", "l", VALUE, VALUE, VALUE);

@@ -21,12 +21,6 @@ const WAYS: Readonly<Record<string, (talker: Talker, words: Words) => Promise<st
 };
 const TOO_LONG = /^-.*(?:exceeds maximum allowed size|the limit is|too large|too much)/u;
 
-function talkerAt(level: number): Talker {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(level);
-  return talker;
-}
-
 function limitValues({ gateway }: Talker, most: number): Promise<unknown> {
   const changes = [{ name: VALUE_RECORD, value: `${most}`, ttlMs: 0 }];
   return new Promise((resolve) =>
@@ -39,7 +33,7 @@ const LAST_BIT = 8 * LENGTH - 1;
 
 /** The key "k" has a string that was stored before the limit was lowered to 100 bytes. */
 async function withLongString(level: number): Promise<Talker> {
-  const talker = talkerAt(level);
+  const talker = Talker.at(level);
   await talker.command("SETBIT", "k", `${LAST_BIT}`, "1");
   await limitValues(talker, 100);
   return talker;
@@ -80,7 +74,7 @@ for (const [way, send] of Object.entries(WAYS)) {
   test(`from level 9 on, a HyperLogLog above the limit changes unless it grows (${way})`, async () => {
     const many = Array.from({ length: 3_000 }, (_, at) => `${at}`);
     for (const level of [LEVEL_8, LEVEL_9]) {
-      const talker = talkerAt(level);
+      const talker = Talker.at(level);
       await talker.command("PFADD", "dense", ...many);
       await talker.command("PFADD", "sparse", ...many.slice(0, 100));
       await limitValues(talker, 100);
@@ -115,7 +109,7 @@ function build(talker: Talker, bytes: number, lua: string): Promise<string> {
 
 for (const level of [LEVEL_6, LEVEL_7]) {
   test(`at level ${level}, a script stores a string above 4 MiB, as in release 0.4.0`, async () => {
-    const talker = talkerAt(level);
+    const talker = Talker.at(level);
     const stores = "redis.call('set', 'k', text) redis.call('bitop', 'not', 'other', 'k')";
     assert.equal(await build(talker, 4 * MIB + 1, stores), ":1\r\n");
     for (const key of ["k", "other"]) {
@@ -128,7 +122,7 @@ for (const level of [LEVEL_6, LEVEL_7]) {
 }
 
 test("a lower limit on values binds scripts only from level 8 on", async () => {
-  const talker = talkerAt(LEVEL_7);
+  const talker = Talker.at(LEVEL_7);
   await limitValues(talker, 200);
   for (const lua of BUILDING) assert.equal(await build(talker, 1_000, lua), ":1\r\n", lua);
   await talker.command("FLUSHALL");

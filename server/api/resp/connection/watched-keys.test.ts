@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCompaction } from "../../../kv/2-commands/command/wide-command.ts";
 import { captureChunks, restoreFrom } from "../../../kv/testing/entries.ts";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 const ABORTED = /QUEUED\r\n\*-1\r\n$/u;
@@ -19,7 +18,6 @@ function send(talker: Talker, lines: string): Promise<string> {
 async function watching(before: string) {
   const client = new Talker();
   const { gateway } = client;
-  gateway.raiseLevel(LEVEL_8);
   const other = client.beside();
   await send(other, before);
   await send(client, "WATCH k");

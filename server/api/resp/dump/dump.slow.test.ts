@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { STREAM_LIMITS } from "../../../../clients/rdb/index.ts";
+import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { finish } from "../execution/steps.ts";
 import { Talker } from "../testing/talker.ts";
@@ -32,9 +33,8 @@ const VALUES: Readonly<
   empty: [["XGROUP CREATE K g $ MKSTREAM"], ["XINFO STREAM K", "XINFO GROUPS K"]],
 };
 
-async function filled(level = LEVEL_6) {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(level);
+async function filled(level: number = FEATURE_LEVEL_MAX) {
+  const talker = Talker.at(level);
   const say = async (lines: readonly string[], key: string): Promise<string> => {
     let replies = "";
     for (const line of lines)

@@ -2,24 +2,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
-import type { RespLimits } from "../limits.ts";
 import { Talker } from "../testing/talker.ts";
 
-function talker(limits: Partial<RespLimits> = {}): Talker {
-  const made = Talker.withLimits(limits);
-  made.gateway.raiseLevel(COLLECTIONS_LEVEL);
-  return made;
-}
-
 test("pipelined additions to a HyperLogLog are one revision", async () => {
-  const client = talker();
+  const client = new Talker();
   const before = client.gateway.reader.revision;
   assert.equal(await client.say("PFADD a 1\r\nPFADD a 2\r\nPFADD a 1\r\n"), ":1\r\n:1\r\n:0\r\n");
   assert.equal(client.gateway.reader.revision, before + 1);
 });
 
 test("a SORT whose patterns read too much is refused, and stores nothing", async () => {
-  const client = talker({ keptBytesMax: 16_000_000 });
+  const client = Talker.withLimits({ keptBytesMax: 16_000_000 });
   await client.command("SET", "large:1", "1".repeat(1_000_000));
   await client.command("RPUSH", "ids", ...Array.from({ length: 100 }, () => "1"));
   for (const option of ["BY", "GET"]) {
@@ -35,8 +28,7 @@ test("a slow command at the leader is done if its reply says so, and only then",
   for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
     for (const workMs of [0, 60, 400, 6_000]) {
       for (const line of ["PFADD to a", "PFMERGE to", "SORT from STORE to"]) {
-        const client = new Talker();
-        client.gateway.raiseLevel(level);
+        const client = Talker.at(level);
         await client.command("RPUSH", "from", "1");
         client.gateway.workMs = workMs;
         const isDone = !(await client.say(`${line}\r\n`)).startsWith("-");

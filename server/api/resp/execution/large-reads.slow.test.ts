@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SkipListEngine } from "../../../kv/1-store/engines/skip-list.ts";
 import { EngineStore, KvStateMachine, type OpenStore, openMemoryStore } from "../../../kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import type { RespLimits } from "../limits.ts";
@@ -104,7 +103,6 @@ const SHORT_READS = [
 
 async function filled(open: OpenStore = openMemoryStore): Promise<Talker> {
   const gateway = new FakeGateway(new KvStateMachine({ openStore: open }));
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   assert.doesNotMatch(await talker.say(lines(FILL)), /^-/mu);
   return talker;
@@ -188,10 +186,10 @@ test("a write that is derived from a large read is done once the read has ended"
 });
 
 const BEYOND = [
-  [{ replyBytesMax: 1_000 }, "the reply has more than"],
-  [{ keptBytesMax: 1_000 }, "the command needs more than"],
-  [{ heldMsMax: -1 }, "the read did not end within"],
-  [{ heldBytesMax: 0 }, "too much was written during the read"],
+  [{ replyBytesMax: 1_000 }, "ERR the reply has more than"],
+  [{ keptBytesMax: 1_000 }, "ERR the command needs more than"],
+  [{ heldMsMax: -1 }, "UNAVAILABLE the read did not end within"],
+  [{ heldBytesMax: 0 }, "UNAVAILABLE too much was written during the read"],
 ] as const;
 
 for (const [limits, text] of BEYOND) {
@@ -200,10 +198,7 @@ for (const [limits, text] of BEYOND) {
     const reply = repliesTo(talker, ["GET k1", "SUNION s t", "GET k3"]);
     await new Promise(setImmediate);
     await repliesTo(writer, ["SADD s more"]);
-    assert.match(
-      await reply,
-      new RegExp(`^\\$2\r\nv1\r\n-ERR ${text}[^\r]*\r\n\\$2\r\nv3\r\n$`, "u"),
-    );
+    assert.match(await reply, new RegExp(`^\\$2\r\nv1\r\n-${text}[^\r]*\r\n\\$2\r\nv3\r\n$`, "u"));
     await assertNothingIsHeld(writer);
   });
 }

@@ -22,7 +22,7 @@ const WRITES = [
 ];
 
 function clientAt(levels: readonly number[]): Talker {
-  const client = new Talker();
+  const client = Talker.at(0);
   for (const level of levels) client.gateway.raiseLevel(level);
   return client;
 }

@@ -2,17 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { LEADER } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 const SCRIPT = "return redis.call('incr', KEYS[1])";
-
-function start(): Talker {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
-  return talker;
-}
 
 function loseLeader({ gateway }: Talker): void {
   gateway.currentLeader = undefined;
@@ -51,7 +44,7 @@ const CALLS: readonly (readonly [string, readonly (readonly string[])[], string]
 
 for (const [name, commands, reply] of CALLS) {
   test(`${name} waits for the next leader`, async () => {
-    const talker = start();
+    const talker = new Talker();
     loseLeader(talker);
     await talker.say(commands.map(encode).join(""));
     talker.clock.advance(1_000);
@@ -63,7 +56,7 @@ for (const [name, commands, reply] of CALLS) {
 }
 
 test("a pipeline continues after the part that was done", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.gateway.isHolding = true;
   await talker.say(
     [
@@ -84,15 +77,15 @@ test("a pipeline continues after the part that was done", async () => {
 });
 
 test("a write that may have been done is not repeated", async () => {
-  const talker = start();
+  const talker = new Talker();
   talker.gateway.writeOutcome = { kind: "unknown", reason: "leadership-lost" };
-  assert.match(await talker.command("INCR", "a"), /^-ERR outcome unknown/u);
+  assert.match(await talker.command("INCR", "a"), /^-UNCERTAIN outcome unknown/u);
   await findLeader(talker);
   assert.equal(talker.gateway.submitted, 1);
 });
 
 test("a node that stays without a leader refuses, and from then on at once", async () => {
-  const talker = start();
+  const talker = new Talker();
   loseLeader(talker);
   await talker.command("INCR", "a");
   talker.clock.advance(1_900);
@@ -115,7 +108,7 @@ test("a node that stays without a leader refuses, and from then on at once", asy
 });
 
 test("a closed connection ends its wait", async () => {
-  const talker = start();
+  const talker = new Talker();
   loseLeader(talker);
   await talker.command("INCR", "a");
   talker.connection.closed();

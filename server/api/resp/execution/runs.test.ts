@@ -7,7 +7,6 @@ const GET = encode(["GET", "a"]);
 
 async function start(): Promise<Talker> {
   const talker = new Talker();
-  talker.gateway.raiseLevel(5);
   await talker.command("SET", "a", "1");
   return talker;
 }

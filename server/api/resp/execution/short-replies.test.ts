@@ -13,7 +13,7 @@ const REPLY_BYTES_MAX = 4 * VALUE_BYTES;
 
 /** As a leader with little memory does, the gateway refuses a command whose result is too large. */
 async function talkerAt(level: number): Promise<Talker> {
-  const talker = new Talker();
+  const talker = Talker.at(level);
   const { gateway } = talker;
   const submit = gateway.submit.bind(gateway);
   gateway.submit = (command, forward, done) => {
@@ -21,7 +21,6 @@ async function talkerAt(level: number): Promise<Talker> {
     if (result === undefined) submit(command, forward, done);
     else done({ kind: "applied", result });
   };
-  gateway.raiseLevel(level);
   const command = encodePut({ key: "k", value: Buffer.alloc(VALUE_BYTES, 1), type: "text" });
   await new Promise((resolve) => talker.gateway.submit(command, true, resolve));
   await talker.command("SET", "small", "1");
@@ -79,8 +78,7 @@ test("a range of bits has the same reply, whether its part is read or the whole 
     return `:${ones}\r\n:${some.includes("0") ? first + some.indexOf("0") : -1}\r\n`;
   });
   for (const level of [LEVEL_7, LEVEL_8]) {
-    const talker = new Talker();
-    talker.gateway.raiseLevel(level);
+    const talker = Talker.at(level);
     await talker.command("SET", "k", value);
     const commands = ranges.flatMap(([start, end]) => [
       ["BITCOUNT", "k", `${start}`, `${end}`, "BIT"],

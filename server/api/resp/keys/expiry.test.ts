@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
+import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
-
-function talker(level = LEVEL_6): Talker {
-  const made = new Talker();
-  made.gateway.raiseLevel(level);
-  return made;
-}
 
 /** The command is compiled `delayMs` before the log gets it. Returns the error of PEXPIRETIME. */
 async function errorAfter(client: Talker, command: string, delayMs: number): Promise<number> {
@@ -23,16 +17,16 @@ async function errorAfter(client: Talker, command: string, delayMs: number): Pro
 
 for (const command of ["SET k 1 PXAT", "PEXPIREAT k", "GETEX k PXAT"]) {
   test(`PEXPIRETIME returns the time of ${command}`, async () => {
-    assert.equal(await errorAfter(talker(), command, 30), 0);
+    assert.equal(await errorAfter(new Talker(), command, 30), 0);
   });
 }
 
 test("a deadline from an old reading of the cluster time does not shorten a key's life", async () => {
-  assert.equal(await errorAfter(talker(), "PEXPIREAT k", 5_000), 5_000);
+  assert.equal(await errorAfter(new Talker(), "PEXPIREAT k", 5_000), 5_000);
 });
 
 test("below feature level 6, the log gets only the duration", async () => {
-  assert.equal(await errorAfter(talker(COLLECTIONS_LEVEL), "PEXPIREAT k", 30), 30 + 1);
+  assert.equal(await errorAfter(Talker.at(COLLECTIONS_LEVEL), "PEXPIREAT k", 30), 30 + 1);
 });
 
 const AFTER_PAST = [
@@ -47,7 +41,7 @@ for (const past of ["SET k 5 PXAT 1", "SET k 5 IFNE 4 EXAT 1", "MSETEX 1 k 5 XX 
     for (const [write, reply] of AFTER_PAST) {
       const script = `EVAL "${call(past)} return ${call(write)}" 0`;
       for (const together of [script, `MULTI\r\n${past}\r\n${write}\r\nEXEC`]) {
-        const replies = await talker().say(`SET k old\r\n${together}\r\nPTTL k\r\n`);
+        const replies = await new Talker().say(`SET k old\r\n${together}\r\nPTTL k\r\n`);
         assert.ok(replies.endsWith(`\n${reply}\r\n:-1\r\n`), `${together}: ${replies}`);
       }
     }
@@ -55,7 +49,7 @@ for (const past of ["SET k 5 PXAT 1", "SET k 5 IFNE 4 EXAT 1", "MSETEX 1 k 5 XX 
 
   test(`a write after ${past} in a pipeline waits until the key has expired`, async () => {
     for (const [write, reply] of AFTER_PAST) {
-      const client = talker();
+      const client = new Talker();
       const listener = new Talker(client.gateway);
       await client.command("SET", "k", "old");
       await listener.command("SUBSCRIBE", "__keyspace@0__:k");

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
@@ -76,16 +77,15 @@ function wordsOf(line: string, key: string): readonly string[] {
   return line.split(" ").map((word) => (word === "#" ? key : word));
 }
 
-async function filled(level: number): Promise<Talker> {
-  const gateway = new FakeGateway();
-  gateway.raiseLevel(level);
+async function filled(level: number = FEATURE_LEVEL_MAX): Promise<Talker> {
+  const gateway = FakeGateway.at(level);
   const talker = new Talker(gateway);
   await talker.say(FILLING.map((line) => encode(line.split(" "))).join(""));
   return talker;
 }
 
 test("reading or deleting a key beyond the limit answers as for a missing key", async () => {
-  const talker = await filled(LEVEL_8);
+  const talker = await filled();
   await talker.command("SET", LONGEST, "another key");
   for (const line of [...READS, ...OTHERS_WITHOUT_KEY]) {
     const missing = await talker.command(...wordsOf(line, "missing"));
@@ -105,7 +105,7 @@ test("reading or deleting a key beyond the limit answers as for a missing key", 
 
 test("a command may create the longest key, and no longer one", async () => {
   for (const line of CREATING) {
-    const talker = await filled(LEVEL_8);
+    const talker = await filled();
     const refusal = await talker.command(...wordsOf(line, BEYOND));
     assert.equal(refusal, "-ERR a key has at most 16384 bytes\r\n", line);
     await talker.command(...wordsOf(line, LONGEST));
@@ -146,7 +146,7 @@ test("WATCH of a key of 1,024 bytes sees that key alone, at every level", async 
 });
 
 test("a client can subscribe to the events of the longest key", async () => {
-  const talker = await filled(LEVEL_8);
+  const talker = await filled();
   assert.match(await talker.command("SUBSCRIBE", `__keyspace@0__:${LONGEST}`), /:1\r\n$/u);
   await new Talker(talker.gateway).command("SET", LONGEST, "v");
   assert.ok(talker.sent.endsWith(`${LONGEST}\r\n$3\r\nset\r\n`));
@@ -159,7 +159,7 @@ test("the remembered cursors of SCAN are limited by their bytes", () => {
 });
 
 test("an error names a key beyond the limit without the ending of its stand-in", async () => {
-  const talker = await filled(LEVEL_8);
+  const talker = await filled();
   for (const line of ["XREADGROUP GROUP g c STREAMS # >", "XPENDING # g", "XCLAIM # g c 0 1-1"]) {
     const reply = await talker.command(...wordsOf(line, BEYOND));
     assert.match(reply, /^-NOGROUP No such key 'k+\.\.\.' or/u, line);
@@ -167,7 +167,7 @@ test("an error names a key beyond the limit without the ending of its stand-in",
 });
 
 test("a pattern that takes too long for a long key is refused, but never for a short key", async () => {
-  const talker = await filled(LEVEL_8);
+  const talker = await filled();
   const slow = `*${"k".repeat(512)}x`;
   await talker.command("SET", "k".repeat(1_024), "v");
   assert.equal(await talker.command("KEYS", slow), "*0\r\n");
@@ -181,7 +181,7 @@ test("a pattern that takes too long for a long key is refused, but never for a s
 });
 
 test("a pattern that takes too long for a long key gets no event of that key", async () => {
-  const talker = await filled(LEVEL_8);
+  const talker = await filled();
   await talker.command("PSUBSCRIBE", `__keyspace@0__:*${"k".repeat(512)}x`);
   const writer = new Talker(talker.gateway);
   for (const length of [16_384, 1_024]) await writer.command("SET", "x".padStart(length, "k"), "v");

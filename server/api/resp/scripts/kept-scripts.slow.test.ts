@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 const MIB = 1024 * 1024;
@@ -16,7 +15,6 @@ function liveBytes(): number {
 
 test("A kept script does not keep the arguments of its calls in memory", async () => {
   const talker = new Talker();
-  talker.gateway.raiseLevel(LEVEL_8);
   await talker.command("EVAL", "return 1", "0");
   const argument = "x".repeat(MIB / 2);
   const before = liveBytes();

@@ -5,7 +5,6 @@ import { Talker } from "../testing/talker.ts";
 /** Returns the reply to a script that finds the hash `h` and the sorted set `z`. */
 async function replyTo(script: string): Promise<string> {
   const client = new Talker();
-  client.gateway.raiseLevel(6);
   await client.command("HSET", "h", "a", "1", "b", "2");
   await client.command("ZADD", "z", "1", "m");
   const reply = await client.command("EVAL", `local c = redis.call ${script}`, "0");

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 import { ScriptTexts } from "./script-texts.ts";
 
@@ -34,7 +33,6 @@ test("Beyond 16 MiB, the loaded script that was not used for longest is forgotte
 
 test("The leader keeps a script that was loaded at another node", async () => {
   const loader = new Talker();
-  loader.gateway.raiseLevel(LEVEL_8);
   const [, sha = ""] = (await loader.command("SCRIPT", "LOAD", "return 7")).split("\r\n");
   const other = new Talker(loader.gateway);
   // The leader keeps a text before it looks at its first line, so Lua need not compile these.

@@ -4,18 +4,12 @@ import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 
-function talker(): Talker {
-  const made = new Talker();
-  made.gateway.raiseLevel(3);
-  return made;
-}
-
 const UNLOCK = `if redis.call("get", KEYS[1]) == ARGV[1] then
   return redis.call("del", KEYS[1])
 else return 0 end`;
 
 test("a script reads and writes as one step", async () => {
-  const client = talker();
+  const client = new Talker();
   await client.command("SET", "lock", "mine");
   assert.equal(await client.command("EVAL", UNLOCK, "1", "lock", "other"), ":0\r\n");
   assert.equal(await client.command("EVAL", UNLOCK, "1", "lock", "mine"), ":1\r\n");
@@ -23,15 +17,13 @@ test("a script reads and writes as one step", async () => {
 });
 
 test("a new script is known after a transaction that the leader executes", async () => {
-  const client = talker();
-  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  const client = new Talker();
   const pipeline = "MULTI\r\nSMOVE a b x\r\nEXEC\r\nEVAL 'return 7' 0\r\n";
   assert.equal(await client.say(pipeline), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n:7\r\n");
 });
 
 test("SCRIPT FLUSH makes every node forget its scripts", async () => {
   const { one: leader, two, wires } = cluster();
-  leader.gateway.raiseLevel(3);
   const follower = new Talker(leader.gateway, undefined, two.channels);
   const sha = (await follower.command("SCRIPT", "LOAD", "return 7")).split("\r\n")[1] ?? "";
   assert.equal(await leader.command("SCRIPT", "FLUSH"), "+OK\r\n");
@@ -40,7 +32,7 @@ test("SCRIPT FLUSH makes every node forget its scripts", async () => {
 });
 
 test("SCRIPT FLUSH takes no script from an EVAL that is queued or pipelined", async () => {
-  const client = talker();
+  const client = new Talker();
   const pipeline = "EVAL 'return 1' 0\r\nSCRIPT FLUSH\r\nEVAL 'return 2' 0\r\n";
   assert.equal(await client.say(pipeline), ":1\r\n+OK\r\n:2\r\n");
   await client.say("MULTI\r\nEVAL 'return 3' 0\r\n");
@@ -49,28 +41,28 @@ test("SCRIPT FLUSH takes no script from an EVAL that is queued or pipelined", as
 });
 
 test("the settings of cjson end with their script", async () => {
-  const client = talker();
+  const client = new Talker();
   assert.equal(await client.command("EVAL", "return cjson.encode_max_depth(1)", "0"), ":1\r\n");
   assert.equal(await client.command("EVAL", "return cjson.encode_max_depth()", "0"), ":1000\r\n");
 });
 
 test("the writes of a script before its error are kept", async () => {
-  const client = talker();
+  const client = new Talker();
   const script = "redis.call('set', 'a', '1') redis.call('incr', 'a') error('no')";
   assert.match(await client.command("EVAL", script, "0"), /^-ERR user_script:1: no script: /u);
   assert.equal(await client.command("GET", "a"), "$1\r\n2\r\n");
 });
 
-test("a script that runs too long has done nothing", async () => {
-  const client = talker();
+test("at level 5, a script that runs too long has done nothing", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const script = "redis.call('set', 'a', '1') while true do pcall(redis.call, 'incr', 'a') end";
   assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
   assert.equal(await client.command("GET", "a"), "$-1\r\n");
   assert.equal(await client.command("EVAL", "return 'well'", "0"), "$4\r\nwell\r\n");
 });
 
-test("NaN does not lift the limit of a script", async () => {
-  const client = talker();
+test("at level 5, NaN does not lift the limit of a script", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   for (const text of ["string.rep('x', 0/0)", "string.rep('', 1/0)"]) {
     const script = `local text = ${text} for n = 1, 9000000 do end return text`;
     assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
@@ -78,8 +70,8 @@ test("NaN does not lift the limit of a script", async () => {
   }
 });
 
-test("a script whose single steps take long has done nothing", async () => {
-  const client = talker();
+test("at level 5, a script whose single steps take long has done nothing", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const list = "local list = {} for n = 1, 100000 do list[n] = '' end for n = 1, 300 do";
   for (const script of [
     `${list} table.concat(list) end`,
@@ -95,8 +87,8 @@ test("a script whose single steps take long has done nothing", async () => {
   assert.match(await client.command("EVAL", comparing, "0"), /^-ERR the script runs too long/u);
 });
 
-test("a script cannot flood the log of its node", async () => {
-  const client = talker();
+test("at level 5, a script cannot flood the log of its node", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const many = "for n = 1, 20000 do redis.log(redis.LOG_WARNING, ARGV[1]) end";
   assert.match(
     await client.command("EVAL", many, "0", "x".repeat(2_000)),
@@ -107,8 +99,18 @@ test("a script cannot flood the log of its node", async () => {
   assert.equal(logged[0], "x".repeat(1_024));
 });
 
-test("functions for long texts cost as much as they do", async () => {
-  const client = talker();
+test("a long script cannot flood the log either, and the next script may log again", async () => {
+  const client = new Talker();
+  const many = "for n = 1, 2000 do redis.log(redis.LOG_WARNING, 'x') end return 1";
+  assert.equal(await client.command("EVAL", many, "0"), ":1\r\n");
+  const { logged } = client.gateway;
+  assert(logged.length <= 1_000, `${logged.length} lines`);
+  await client.command("EVAL", "redis.log(redis.LOG_WARNING, 'next')", "0");
+  assert.equal(logged.at(-1), "next");
+});
+
+test("at level 5, functions for long texts cost as much as they do", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   for (const script of [
     "return string.find(string.rep('a', 3000), '[' .. string.rep('x', 100000) .. ']')",
     "return tonumber(string.rep('1', 2000000), 16)",
@@ -121,8 +123,8 @@ test("functions for long texts cost as much as they do", async () => {
   }
 });
 
-test("a table that contains others many times is not written out without end", async () => {
-  const client = talker();
+test("at level 5, a table that contains others many times is not written out without end", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const nested = "local t = {} for n = 1, 21 do t = {t, t} end";
   const itself = "local t = {} for n = 1, 3 do t[n] = t end";
   for (const script of [
@@ -137,8 +139,8 @@ test("a table that contains others many times is not written out without end", a
   assert.equal(await client.command("EVAL", "return {{1, 2}}", "0"), "*1\r\n*2\r\n:1\r\n:2\r\n");
 });
 
-test("a script whose commands take long has done nothing", async () => {
-  const client = talker();
+test("at level 5, a script whose commands take long has done nothing", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   client.gateway.workMs = 30;
   const script = "for n = 1, 9 do redis.call('incr', 'a') end";
   assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
@@ -146,8 +148,8 @@ test("a script whose commands take long has done nothing", async () => {
   assert.equal(await client.command("EVAL", "return redis.call('incr', 'a')", "0"), ":1\r\n");
 });
 
-test("the commands of a script, or of a transaction with scripts, have a fifth of a second", async () => {
-  const client = talker();
+test("at level 5, the commands of a script, or of a transaction with scripts, have a fifth of a second", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const together = async (count: number): Promise<string> => {
     await client.command("MULTI");
     for (let left = count; left > 0; left -= 1) {
@@ -164,8 +166,8 @@ test("the commands of a script, or of a transaction with scripts, have a fifth o
   assert.match(await client.command("EVAL", counting, "0", "50"), /^-ERR the script runs too/u);
 });
 
-test("a script ends as soon as it has written too much", async () => {
-  const client = talker();
+test("at level 5, a script ends as soon as it has written too much", async () => {
+  const client = Talker.at(COLLECTIONS_LEVEL);
   const script = `local text = string.rep("x", 1000000)
     for n = 1, 100 do redis.pcall("set", n, text) redis.pcall("publish", "count", n) end`;
   const listener = new Talker(client.gateway, client.accounts);
@@ -177,16 +179,17 @@ test("a script ends as soon as it has written too much", async () => {
 });
 
 test("a transaction in which a script runs too long has done nothing", async () => {
-  const client = talker();
+  const client = new Talker();
   await client.command("MULTI");
   await client.command("SET", "a", "1");
   await client.command("EVAL", "while true do end", "0");
+  client.gateway.workMs = 100;
   assert.match(await client.command("EXEC"), /^-ERR the script runs too long/u);
   assert.equal(await client.command("GET", "a"), "$-1\r\n");
 });
 
 test("a script publishes once it has taken effect", async () => {
-  const client = talker();
+  const client = new Talker();
   const { gateway, accounts } = client;
   const listener = new Talker(gateway, accounts);
   await listener.command("SUBSCRIBE", "news");
@@ -197,8 +200,10 @@ test("a script publishes once it has taken effect", async () => {
     await client.command("EVAL", `${publish} + redis.call('incr', 'n')`, "0", "ho"),
     ":2\r\n",
   );
+  gateway.workMs = 100;
   const endless = "redis.call('publish', 'news', 'no') while true do end";
   assert.match(await client.command("EVAL", endless, "0"), /^-ERR/u);
+  gateway.workMs = 0;
   assert.match(await client.command("EVAL_RO", publish, "0", "no"), /^-ERR Write commands/u);
   assert.match(await client.command("EVAL", "redis.call('subscribe', 'a')", "0"), /not allowed/u);
   const [hi, ho] = ["hi", "ho"].map(
@@ -208,7 +213,7 @@ test("a script publishes once it has taken effect", async () => {
 });
 
 test("a script that only publishes leaves an entry, so that no later leader repeats it", async () => {
-  const client = talker();
+  const client = new Talker();
   const entriesOf = async (script: string): Promise<number> => {
     const before = client.gateway.status().commitIndex;
     assert.equal(await client.command("EVAL", script, "0"), ":0\r\n");
@@ -219,7 +224,7 @@ test("a script that only publishes leaves an entry, so that no later leader repe
 });
 
 test("a transaction with scripts can publish", async () => {
-  const client = talker();
+  const client = new Talker();
   const listener = new Talker(client.gateway, client.accounts);
   await listener.command("SUBSCRIBE", "news");
   await client.command("MULTI");
@@ -230,7 +235,7 @@ test("a transaction with scripts can publish", async () => {
 });
 
 test("a transaction with scripts refuses to subscribe, and does the rest", async () => {
-  const client = talker();
+  const client = new Talker();
   await client.command("MULTI");
   await client.command("EVAL", "return redis.call('incr', 'n')", "0");
   await client.command("SUBSCRIBE", "news");
@@ -241,14 +246,14 @@ test("a transaction with scripts refuses to subscribe, and does the rest", async
 });
 
 test("pipelined scripts see what earlier ones did", async () => {
-  const client = talker();
+  const client = new Talker();
   const one = "*3\r\n$4\r\nEVAL\r\n$29\r\nreturn redis.call('incr', 'n')\r\n$1\r\n0\r\n";
   const counted = one.replace("$29", `$${"return redis.call('incr', 'n')".length}`);
   assert.equal(await client.say(counted.repeat(3)), ":1\r\n:2\r\n:3\r\n");
 });
 
 test("scripts take part in transactions", async () => {
-  const client = talker();
+  const client = new Talker();
   await client.command("MULTI");
   await client.command("SET", "a", "5");
   await client.command("EVAL", "return redis.call('incrby', KEYS[1], ARGV[1])", "1", "a", "2");
@@ -262,7 +267,7 @@ test("scripts take part in transactions", async () => {
 });
 
 test("scripts call the few commands that do not concern data", async () => {
-  const client = talker();
+  const client = new Talker();
   for (const words of ["ping", "echo a", "select 0", "time", "dbsize", "memory usage a"]) {
     const command = words.split(" ");
     const script = "return redis.call(unpack(ARGV))";
@@ -277,7 +282,7 @@ test("scripts call the few commands that do not concern data", async () => {
 });
 
 test("a script is known by its hash once it was sent", async () => {
-  const client = talker();
+  const client = new Talker();
   const sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
   assert.match(await client.command("EVALSHA", sha, "0"), /^-NOSCRIPT /u);
   assert.equal(await client.command("SCRIPT", "LOAD", "return 1"), `$40\r\n${sha}\r\n`);
@@ -289,7 +294,6 @@ test("a script is known by its hash once it was sent", async () => {
 
 test("blocking commands return immediately in a script", async () => {
   const client = new Talker();
-  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
   const call = (words: string): Promise<string> =>
     client.command("EVAL", "return redis.call(unpack(ARGV))", "0", ...words.split(" "));
   for (const words of ["BLPOP a 0", "BLMOVE a b LEFT LEFT 0", "BZMPOP 0 1 a MIN", "BZPOPMAX a 0"]) {
@@ -301,7 +305,7 @@ test("blocking commands return immediately in a script", async () => {
 });
 
 test("odd arguments of Lua's functions have the effects that they have in Redis 8", async () => {
-  const client = talker();
+  const client = new Talker();
   for (const [expression, reply] of [
     ["{double = -0.1}", "$4\r\n-0.1\r\n"],
     ["{double = 0/0}", "$3\r\nnan\r\n"],
@@ -323,16 +327,14 @@ test("odd arguments of Lua's functions have the effects that they have in Redis 
 
 for (const other of ["DEL a", "SMOVE a b x"]) {
   test(`BRPOPLPUSH of an empty list gets a missing value in a MULTI with ${other}`, async () => {
-    const client = talker();
-    client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+    const client = new Talker();
     const replies = await client.say(`MULTI\r\n${other}\r\nBRPOPLPUSH a b 0\r\nEXEC\r\n`);
     assert.equal(replies.slice(replies.indexOf("*")), "*2\r\n:0\r\n$-1\r\n");
   });
 }
 
 test("a script finds the fields of a map in the order of Redis", async () => {
-  const client = talker();
-  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  const client = new Talker();
   await client.say("XGROUP CREATE x g 0 MKSTREAM ENTRIESREAD 0\r\n");
   const script = `redis.setresp(3) local names = ""
     for name in pairs(redis.call("XINFO", "GROUPS", "x")[1].map) do names = names .. " " .. name end
@@ -341,6 +343,6 @@ test("a script finds the fields of a map in the order of Redis", async () => {
 });
 
 test("struct.unpack checks its position before its format", async () => {
-  const reply = await talker().command("EVAL", "return struct.unpack('q', '', 2)", "0");
+  const reply = await new Talker().command("EVAL", "return struct.unpack('q', '', 2)", "0");
   assert.match(reply, /data string too short/u);
 });

@@ -42,7 +42,6 @@ test("the port takes no data commands, and shares no messages with the Redis por
     assert.match(await client.command(name, "a", "0"), /^-ERR unknown command/u, name);
   }
   await client.command("PSUBSCRIBE", "*");
-  node.gateway.raiseLevel(3);
   const writer = node.atRedis();
   await writer.command("CONFIG", "SET", "notify-keyspace-events", "KEA");
   assert.equal(await writer.command("PUBLISH", "+switch-master", "forged"), ":0\r\n");
@@ -55,7 +54,6 @@ test("the port needs a token, and any token may subscribe there", async () => {
   const node = new Cluster([1]).node(1);
   const change = (decide: Decide<TokenRefusal>) =>
     new Promise((resolve) => changeSystem(asNode(node.gateway), true, decide, resolve));
-  node.gateway.raiseLevel(3);
   const token = newToken();
   await change(issue(newToken(), { name: "root", admin: true }, 0, () => {}));
   await change(issue(token, { name: "a", roles: [{ prefix: "a:", may: ["read"] }] }, 0, () => {}));

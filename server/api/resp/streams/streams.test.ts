@@ -11,7 +11,6 @@ const REFUSED = { kind: "not-applied", reason: "no-leader", leader: undefined } 
 
 function clients<Count extends number>(count: Count): readonly Talker[] {
   const gateway = new FakeGateway();
-  gateway.raiseLevel(COLLECTIONS_LEVEL);
   const first = new Talker(gateway);
   const others = Array.from({ length: count - 1 }, () => new Talker(gateway, first.accounts));
   return [first, ...others];
@@ -52,13 +51,13 @@ test("XINFO STREAM FULL shows the pending entries of groups and consumers", asyn
   assert.equal(
     words.slice(words.indexOf("pel-count")).join(" "),
     `pel-count :2 pending 1-1 ann ${now} :1 ` +
-      `consumers name ann seen-time ${now} pel-count :2 pending 1-1 ${now} :1`,
+      `consumers name ann seen-time ${now} pel-count :2 pending 1-1 ${now} :1 active-time ${now}`,
   );
 });
 
 /** Returns a client of a cluster that has had these levels, with a stream `s` and a group `g`. */
 async function withGroup(...levels: readonly number[]): Promise<Talker> {
-  const client = new Talker();
+  const client = Talker.at(0);
   for (const level of levels) client.gateway.raiseLevel(level);
   await ask(client, "XGROUP CREATE s g 0 MKSTREAM");
   return client;
@@ -250,9 +249,8 @@ async function fill(talker: Talker, thousands: number): Promise<void> {
   }
 }
 
-test("XADD leaves as many entries as it says, however many have to go", async () => {
-  const [talker] = clients(1);
-  assert(talker);
+test("at level 5, XADD leaves as many entries as it says, however many have to go", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await fill(talker, 12);
   const replies = await talker.say("XADD s MAXLEN 10 * f v\r\nXLEN s\r\nXADD s * f v\r\n");
   assert.match(replies, /^\$\d+\r\n\d+-\d+\r\n:10\r\n\$/u);
@@ -266,9 +264,8 @@ test("XADD leaves as many entries as it says, however many have to go", async ()
   assert.equal(await ask(talker, "XLEN s"), ":6002\r\n");
 });
 
-test("an entry that was added is answered, whatever becomes of the others", async () => {
-  const [talker] = clients(1);
-  assert(talker);
+test("at level 5, an entry that was added is answered, whatever becomes of the others", async () => {
+  const talker = Talker.at(COLLECTIONS_LEVEL);
   await fill(talker, 12);
   const { gateway } = talker;
   const submit = gateway.submit.bind(gateway);

@@ -46,7 +46,7 @@ export class Talker {
   isPaused = false;
   /** Whether the client reads. */
   isTaking = true;
-  /** Whether commands wait for the first feature level, which many tests never set. */
+  /** Whether commands wait for the first feature level. */
   isClusterNew = false;
 
   readonly memory: MemoryAccount;
@@ -59,6 +59,11 @@ export class Talker {
     const limits = respLimitsWith(lower);
     const node = gateway ?? new FakeGateway(undefined, limits);
     return new Talker(node, accountsOf(node, node.channels, limits));
+  }
+
+  /** For a test about an old feature level. */
+  static at(level: number, lower: Partial<RespLimits> = {}): Talker {
+    return Talker.withLimits(lower, new FakeGateway(undefined, respLimitsWith(lower), level));
   }
 
   /** `accounts` and `channels` are those of a port that several clients share. */

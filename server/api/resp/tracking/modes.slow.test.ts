@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { requireToken } from "../../testing/three-ports.ts";
 import { clientIdOf } from "../connection/client-ids.ts";
 import type { RespLimits } from "../limits.ts";
@@ -17,7 +16,6 @@ beforeEach(() => connect());
 
 async function connect(limits: Partial<RespLimits> = {}): Promise<void> {
   client = Talker.withLimits(limits);
-  client.gateway.raiseLevel(LEVEL_8);
   writer = new Talker(client.gateway, client.accounts);
   target = new Talker(client.gateway, client.accounts);
   client.clients.push({ ...target.client, id: 8 });

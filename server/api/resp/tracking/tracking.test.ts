@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
@@ -13,7 +12,6 @@ beforeEach(() => connect());
 
 async function connect(limits: Partial<RespLimits> = {}): Promise<void> {
   client = Talker.withLimits(limits);
-  client.gateway.raiseLevel(LEVEL_6);
   writer = new Talker(client.gateway, client.accounts);
   await send("HELLO 3;CLIENT TRACKING ON");
 }

@@ -4,9 +4,8 @@
  */
 
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { KvStateMachine } from "../../../kv/index.ts";
+import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../../kv/testing/entries.ts";
-import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { accountOf } from "../../../platform/testing/accounts.ts";
 import type { ReadOutcome, ReadRequest } from "../../../replica/outcome.ts";
@@ -32,7 +31,7 @@ export class WatchedNode {
 
   constructor(limits?: HubLimits) {
     this.log = new LogWriter(this.machine);
-    this.log.raiseLevel(HISTORY_LEVEL);
+    this.log.raiseLevel(FEATURE_LEVEL_MAX);
     this.memory = accountOf(this.clock, limits && limits.unsentBytes / 2);
     this.hub = new WatchHub({
       gateway: this.#gateway(),

@@ -8,9 +8,10 @@ import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
 import {
   COLLECTIONS_LEVEL,
+  HISTORY_LEVEL,
   LEVEL_6,
   LEVEL_8,
-  LEVEL_9,
+  levelOfSeed,
 } from "../../../../server/kv/testing/levels.ts";
 import { COLLECTION_DRAWS } from "./random-collections.ts";
 import { Drawing, drawCommand, type Family, KEYS, LONG_KEYS } from "./random-commands.ts";
@@ -75,7 +76,6 @@ const APART: ReadonlyMap<string, number> = new Map([
   ...(["TTL", "EXPIRETIME"] as const).map((name) => [name, 1] as const),
   ...(["PTTL", "PEXPIRETIME"] as const).map((name) => [name, 2_000] as const),
 ]);
-const FEATURE_LEVEL = 3;
 /** Longer than any random command waits for elements. */
 const WAIT_MS = 100;
 /** A deadline this soon was meant to be in the past. */
@@ -107,20 +107,16 @@ export async function compareReplies(
   { inScripts = false, family, together = 1 }: Kind = {},
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
-  const talker = new Talker();
-  // Odd seeds run at level 6, or with long keys or large values at level 8, or with the active
-  // times of consumers at level 9. Even ones run at the first level that has the commands.
-  const firstLevel = family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL;
-  const level = seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel;
+  // The seeds with an old level are even, so they have neither long keys nor large values.
   const hasLongKeys = seed % 4 === 3;
   const keys = hasLongKeys ? LONG_KEYS : KEYS;
   const hasLargeValues = seed % 8 === 5 && family === undefined;
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
-  const hasActiveTimes = seed % 4 === 1 && family === "streams" && !isOld;
-  const usualLevel = hasActiveTimes ? LEVEL_9 : level;
-  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : usualLevel);
+  const level = levelOfSeed(seed, firstLevelOf(family));
+  // From level 9 on, a group counts its entries as Redis 7.2 does, and 7.0 counts them otherwise.
+  const talker = Talker.at(isOld && family === "streams" ? Math.min(level, LEVEL_8) : level);
   const protocol = String(2 + random.below(2));
   await redis.ask(["HELLO", protocol]);
   await talker.command("HELLO", protocol);
@@ -166,6 +162,11 @@ export async function compareReplies(
     }
   }
   return differences;
+}
+
+function firstLevelOf(family: Family | undefined): number {
+  if (family === undefined) return HISTORY_LEVEL;
+  return family === "derived" ? LEVEL_6 : COLLECTIONS_LEVEL;
 }
 
 async function answersOf(talker: Talker, batch: readonly Words[]): Promise<readonly Parsed[]> {
