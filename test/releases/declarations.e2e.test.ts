@@ -1,5 +1,6 @@
 /**
- * Compares the declarations that the package publishes with those of the last release.
+ * Compares the declarations that the package publishes with those of the last two releases. At the
+ * commit of a release, the last one is that commit itself, and only the one before can differ.
  * test/meta/declarations/compare.ts says what counts as a change.
  */
 import assert from "node:assert/strict";
@@ -13,17 +14,22 @@ import { ROOT, serverScript } from "../real/support/cluster-process.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
 /**
- * The changes since the last release that are intended, as the test prints them. Only what
+ * The intended changes since a release, by its version, as the test prints them. Only what
  * docs/upgrading.md permits belongs here, such as a new error code.
  */
-const ACCEPTED: readonly string[] = [];
+const ACCEPTED: Readonly<Record<string, readonly string[]>> = {};
 
-test("The published declarations have not changed since the last release", () => {
+test("The published declarations have not changed since the last two releases", async (context) => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");
-  const [, release] = /^## (\d+\.\d+\.\d+)$/mu.exec(changelog) ?? [];
-  assert(release !== undefined, "the changelog names a release");
-  const released = loadDeclarations(join(RELEASES_FOLDER, release, DECLARATIONS_FILE));
+  const releases = changelog.match(/(?<=^## )\d+\.\d+\.\d+$/gmu)?.slice(0, 2) ?? [];
+  assert.equal(releases.length, 2, "the changelog names two releases");
   // This builds the package if it is older than the sources.
   serverScript();
-  assert.deepEqual(changesBetween(released, readPackage(ROOT)), ACCEPTED);
+  const published = readPackage(ROOT);
+  for (const release of releases) {
+    await context.test(release, () => {
+      const released = loadDeclarations(join(RELEASES_FOLDER, release, DECLARATIONS_FILE));
+      assert.deepEqual(changesBetween(released, published), ACCEPTED[release] ?? []);
+    });
+  }
 });
