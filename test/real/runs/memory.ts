@@ -1,13 +1,14 @@
 /**
  * Sends every request at its largest size to a follower of a cluster with little memory. Each has
- * to be answered or refused, and no node may end or pass its memory. The part `slow` has all kinds
- * of slow clients at once.
+ * to succeed unless memory/expected.ts lists its refusal, and no node may end or pass its memory.
+ * The part `slow` has all kinds of slow clients at once.
  */
 import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
 import { type Cluster, serverScript, until } from "../support/cluster-process.ts";
 import { ENGINES } from "../support/redis/large-cluster.ts";
 import { type Attempt, type Outcome, SILENCE_MS, WAYS } from "./memory/attempt.ts";
 import { escapeAttempts } from "./memory/escapes.ts";
+import { isExpected } from "./memory/expected.ts";
 import { largestAttempts } from "./memory/largest.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
@@ -35,8 +36,8 @@ const LINES_SHOWN = 12;
 export const RUN = program({
   details:
     "Prints the peak of each node's resident memory, for which it needs Linux. Ends with code 1 " +
-    "if a request got no answer, or a node ended or passed its memory. With the disk engine, " +
-    "the peaks are sampled, and leave out cached pages of files.",
+    "if a request got no answer or an unexpected refusal, or a node ended or passed its memory. " +
+    "With the disk engine, the peaks are sampled, and leave out cached pages of files.",
   options: {
     clusters: list(
       "small: three nodes of 512 MiB; mixed: the leader has 2 GiB; single: one node (small,mixed)",
@@ -49,23 +50,24 @@ export const RUN = program({
     timeout: count(
       `--request-timeout-ms of the nodes (${TIMEOUT_MS.memory}, or ${TIMEOUT_MS.disk} for disk)`,
     ),
+    turn: count("only one part on one cluster; consecutive numbers take all in turn"),
     leader: onOff("sends the requests to the leader"),
   },
   run: async ({ clusters = USUAL_SHAPES, parts = PARTS, ways = WAYS, match = "", ...nodes }) => {
-    const { engine = "memory", leader, timeout = TIMEOUT_MS[engine] } = nodes;
+    const { engine = "memory", leader, turn, timeout = TIMEOUT_MS[engine] } = nodes;
     const isWanted = ({ title, way }: Attempt): boolean =>
       ways.includes(way) && new RegExp(match, "u").test(title);
     const script = serverScript();
     const totals = { attempts: 0, faults: 0, peakMiB: 0 };
-    for (const shape of clusters) {
-      for (const part of parts) {
-        console.log(`-- ${shape}: ${part}`);
-        await runPart(
-          CLUSTERS[shape],
-          { script, engine, timeout, part, isWanted, to: leader || shape === "single" ? 1 : 2 },
-          totals,
-        );
-      }
+    const turns = clusters.flatMap((shape) => parts.map((part) => ({ shape, part })));
+    for (const [at, { shape, part }] of turns.entries()) {
+      if (turn !== undefined && turn % turns.length !== at) continue;
+      console.log(`-- ${shape}: ${part}`);
+      await runPart(
+        CLUSTERS[shape],
+        { script, engine, timeout, part, isWanted, to: leader || shape === "single" ? 1 : 2 },
+        totals,
+      );
     }
     const { attempts, faults, peakMiB } = totals;
     console.log(
@@ -107,7 +109,7 @@ async function runPart(
       const peaks = peakTakers.map((take) => take());
       const isFault =
         peaks.some((peak, at) => peak > (memories[at] ?? 0)) ||
-        outcomes.some(({ kind }) => kind === "lost");
+        !isExpected(part, attempt, outcomes);
       totals.attempts += 1;
       totals.faults += isFault ? 1 : 0;
       totals.peakMiB = Math.max(totals.peakMiB, ...peaks.filter((_, at) => memories[at] === 512));

@@ -12,6 +12,8 @@ export interface Outcome {
 export interface Attempt {
   readonly title: string;
   readonly way: (typeof WAYS)[number];
+  /** The request is made up without regard to its call, and only measures the parser. */
+  readonly isMalformed?: boolean;
   /** Creates the data, unless it is there. */
   readonly prepare: () => Promise<void>;
   readonly send: () => Promise<Outcome>;

@@ -15,7 +15,6 @@ const END = "the-end-of-the-replies";
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 /** Lua passes 8,000 values to a function, so a script sends the repeated words in portions. */
 const IN_PORTIONS = `local times, head, replies = tonumber(ARGV[1]), tonumber(ARGV[2]), {}
-redis.call('set', 'written', 1)
 for _ = 1, times do
   for from = head + 3, math.max(#ARGV, head + 3), 7200 do
     local words = {unpack(ARGV, 3, head + 2)}
@@ -24,6 +23,8 @@ for _ = 1, times do
   end
 end
 return replies`;
+/** This takes a read through the log. It would take the largest writes beyond the budget. */
+const WRITE: Words = ["set", "written", "1"];
 
 export async function* redisAttempts(
   node: ClusterNode,
@@ -43,31 +44,40 @@ export async function* redisAttempts(
         await data.restore();
         request = requestOf(of(wordsOf(line, line.includes("$D") ? await data.dump() : "")));
       };
-      return { title: title + note, way, prepare, send: () => send(node, request) };
+      return {
+        title: title + note,
+        way,
+        isMalformed: name === "others",
+        prepare,
+        send: () => send(node, request),
+      };
     };
     yield attempt("alone", "", (words) => [words]);
     // All reads are refused alike beyond the limit, so only the first one tries that.
     const counts = reads.includes(line) ? group.times.slice(0, line === reads[0] ? 2 : 1) : [1];
+    const before = reads.includes(line) ? [WRITE] : [];
+    const script = [
+      ...before.map((words) => `redis.call('${words.join("','")}')`),
+      IN_PORTIONS,
+    ].join("\n");
     for (const times of name === "scripts" ? [] : counts) {
-      yield attempt("multi", ` x${times}`, (words) => inMulti(words, times));
+      yield attempt("multi", ` x${times}`, (words) => inMulti(before, words, times));
       const head = line.includes("{") ? line.split("{", 1).join().split(" ").length - 1 : undefined;
       yield attempt("script", ` x${times}`, (words) => [
-        ["eval", IN_PORTIONS, "0", `${fitting(words, times)}`, `${head ?? words.length}`].concat(
-          words,
-        ),
+        ["eval", script, "0", `${fitting(words, times)}`, `${head ?? words.length}`].concat(words),
       ]);
     }
     yield attempt("crowd", "", (words) => [words]);
     // The result of a write crosses the network between the nodes, unlike that of a read.
     if (line === group.reads[0] && name !== "scripts") {
-      yield attempt("crowd", " in a MULTI", (words) => inMulti(words, group.times[0] ?? 1));
+      yield attempt("crowd", " in a MULTI", (words) => inMulti(before, words, group.times[0] ?? 1));
     }
   }
 }
 
-function inMulti(words: Words, times: number): Words[] {
+function inMulti(before: readonly Words[], words: Words, times: number): Words[] {
   const repeated = Array.from({ length: fitting(words, times) }, () => words);
-  return [["multi"], ["set", "written", "1"], ...repeated, ["exec"]];
+  return [["multi"], ...before, ...repeated, ["exec"]];
 }
 
 /** A small node takes transactions of 8 MiB. A command with many arguments is large alone. */

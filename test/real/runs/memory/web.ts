@@ -29,6 +29,10 @@ export function* inBothWays(
   for (const way of ["alone", "crowd"] as const) yield { title, way, prepare, send };
 }
 
+function* malformed(attempts: Iterable<Attempt>): Iterable<Attempt> {
+  for (const attempt of attempts) yield { ...attempt, isMalformed: true };
+}
+
 function times<Item>(length: number, itemOf: (at: number) => Item): Item[] {
   return Array.from({ length }, (_, at) => itemOf(at));
 }
@@ -91,10 +95,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   for (const [method, path, content = ""] of cases) {
     yield* inBothWays(`${method} ${path} (${content.length} bytes)`, prepare, async () => {
       const whole = path.includes(OLDEST) ? path.replace(OLDEST, await oldestOf(node)) : path;
-      const outcome = await ask(node.client, method, whole, content);
-      // A case with a wrong parameter would measure nothing.
-      if (/BAD_REQUEST|COMPACTED/u.test(outcome.text)) throw new Error(`${path}: ${outcome.text}`);
-      return outcome;
+      return await ask(node.client, method, whole, content);
     });
   }
   // A body of many empty objects costs the most to parse.
@@ -103,7 +104,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     const path = route.replace(/:\w+/u, "9");
     const content = method === "GET" || method === "DELETE" ? "" : body;
     const send = (): Promise<Outcome> => ask(node.client, method, path, content);
-    yield* inBothWays(`${method} ${path} (${content.length} bytes)`, prepare, send);
+    yield* malformed(inBothWays(`${method} ${path} (${content.length} bytes)`, prepare, send));
   }
 }
 
@@ -159,7 +160,7 @@ export async function* etcdAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   yield* call("KV/Put", "", kv.PUT_REQUEST, { key: "d", value, prev_kv: true });
   // The second field of every message gets the largest value, if it can take one.
   for (const name of Object.keys(REST_PATHS))
-    yield* call(name, "with a value", kv.PUT_REQUEST, { value });
+    yield* malformed(call(name, "with a value", kv.PUT_REQUEST, { value }));
 }
 
 export function ask(
