@@ -1,6 +1,14 @@
 # Real processes under faults. Safety is judged. With --any-speed, times are only printed, because
 # the machine may be slow or shared.
 
+# with_last_release NAME [options]: repeats a long run with the last release, for its times.
+with_last_release() {
+  need_release $LAST_RELEASE
+  printf 'For comparison, the last release:\n'
+  LONG_RUN_BUILD=$(script_of $LAST_RELEASE) npm run long -- "$@" ||
+    printf 'The last release fails this run, which says nothing about this build.\n'
+}
+
 stage_kill() { long kill --cycles 6 --seed 1 --any-speed; }
 
 stage_chaos() {
@@ -27,7 +35,10 @@ stage_fuzz() {
   long fuzz --minutes 0.3 --seed 2 --tls
 }
 
-stage_abuse() { long abuse --any-speed; }
+stage_abuse() {
+  long abuse --any-speed
+  with_last_release abuse --any-speed
+}
 
 stage_jobs() { long jobs --jobs 5000 --kills 4 --seed 1; }
 
@@ -39,5 +50,8 @@ stage_queues() {
   long one-attempt --faults 4 --seed 1
 }
 
-# The load `values` limits the latency of other clients, which needs a quiet machine.
-stage_steady() { long steady --loads commands,scripts --minutes 0.2 --faults 2 --seed 1; }
+stage_steady() {
+  local options=(--minutes 0.2 --faults 2 --seed 1 --any-speed)
+  long steady "${options[@]}"
+  with_last_release steady "${options[@]}"
+}

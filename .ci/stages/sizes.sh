@@ -3,6 +3,9 @@
 # One part of the requests takes minutes, so this has only the largest ones and the slow clients.
 stage_memory() { long memory --clusters small --parts largest,slow --timeout 20000; }
 
+# All parts take many hours, so each day has the next one, on one kind of cluster.
+stage_memory_in_turn() { long memory --turn $(($(date +%s) / 86400)); }
+
 stage_large() { long large --elements 10000; }
 
 stage_etcd_large() {
@@ -12,9 +15,16 @@ stage_etcd_large() {
 
 stage_edits() { long edits --rounds 1 --calls 500; }
 
-stage_cache() { long cache --keys 5000 --writes 5000; }
+stage_cache() { long cache --keys 5000 --writes 5000 --any-speed; }
 
-# An export of fewer keys takes little longer than its start, and one stall decides a short p99.
-stage_bulk() { long bulk; }
+stage_bulk() {
+  long bulk
+  with_last_release bulk
+}
 
-stage_onlookers() { long onlookers --seconds 5; }
+stage_crowd() {
+  long crowd
+  with_last_release crowd
+}
+
+stage_onlookers() { long onlookers --seconds 5 --any-speed; }

@@ -119,7 +119,7 @@ function problemsOf(outcome: Outcome, isTimed: boolean): readonly string[] {
   if (elections > 0) problems.push(`${name}: ${elections} elections`);
   if (livezMs < 0) problems.push(`${name}: /livez was not answered`);
   if (isTimed && livezMs > LIVEZ_MS) problems.push(`${name}: /livez took ${livezMs.toFixed(0)} ms`);
-  if (turnMs > TURN_MS) problems.push(`${name}: a turn of ${turnMs.toFixed(0)} ms`);
+  if (isTimed && turnMs > TURN_MS) problems.push(`${name}: a turn of ${turnMs.toFixed(0)} ms`);
   if (growthMib > GROWTH_MIB) problems.push(`${name}: ${growthMib.toFixed(0)} MiB more memory`);
   return problems;
 }

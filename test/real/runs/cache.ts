@@ -15,7 +15,7 @@ import {
 import { ratioOf, ratioOfLru } from "../../../server/kv/testing/cache-trace.ts";
 import { type Cluster, clientOf, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
-import { machineLine } from "./this-machine.ts";
+import { ANY_SPEED, machineLine } from "./this-machine.ts";
 
 const VALUE = "v".repeat(300);
 /** So many keys are read together, and those that are missing are then written together. */
@@ -38,8 +38,9 @@ export const RUN = program({
     keys: count("keys that are read, of which a tenth fits", 20_000),
     rounds: count("rounds in which the empty and the full quota take turns", 3),
     writes: count("writes of 50 connections in each round", 20_000),
+    anySpeed: ANY_SPEED,
   },
-  run: async ({ keys, rounds, writes }) => {
+  run: async ({ keys, rounds, writes, anySpeed }) => {
     console.log(machineLine());
     const entries = Math.floor(keys / 10);
     const loads = Object.entries(CACHE_LOADS).map(([name, load]) => {
@@ -51,7 +52,7 @@ export const RUN = program({
       for (const [at, load] of loads.filter(({ name }) => REAL_LOADS.includes(name)).entries()) {
         verdicts.push(await compareHits(cluster, load, 5 + 2 * at));
       }
-      verdicts.push(await compareRates(cluster, rounds, writes));
+      verdicts.push((await compareRates(cluster, rounds, writes)) || anySpeed);
     });
     return verdicts.every(Boolean) ? 0 : 1;
   },

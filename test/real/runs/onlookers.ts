@@ -7,6 +7,7 @@ import * as z from "zod";
 import { count, program } from "../../../loadtest/options.ts";
 import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
 import { withCluster } from "../support/cluster-process.ts";
+import { ANY_SPEED } from "./this-machine.ts";
 
 /** The interval in ui/dashboard/live.ts. */
 const EVERY_MS = 500;
@@ -46,8 +47,9 @@ export const RUN = program({
   options: {
     dashboards: count("dashboards that are open at once", 50),
     seconds: count("length of each measurement", 10),
+    anySpeed: ANY_SPEED,
   },
-  run: async ({ dashboards, seconds }) => {
+  run: async ({ dashboards, seconds, anySpeed }) => {
     const shares: number[] = [];
     await withCluster({ nodes: 3 }, async (cluster) => {
       const { client } = cluster.node(1);
@@ -63,6 +65,6 @@ export const RUN = program({
     const [none = 0, , all = 0] = shares;
     const each = (all - none) / dashboards;
     console.log(`each takes ${(100 * each).toFixed(2)} %, asked ${100 * SHARE_MAX}`);
-    return each > SHARE_MAX ? 1 : 0;
+    return each > SHARE_MAX && !anySpeed ? 1 : 0;
   },
 });

@@ -3,7 +3,7 @@ import { count, program, seed } from "../../../loadtest/options.ts";
 import { sweep } from "./repair/sweep.ts";
 
 export const RUN = program({
-  details: "What is lost, different or late ends it with code 1 and the seed.",
+  details: "What is lost, different or never repaired ends it with code 1 and the seed.",
   options: {
     rounds: count("how often disks are damaged", 20),
     seed: seed(),

@@ -3,7 +3,7 @@ import { amount, count, list, oneOf, path, program, seed } from "../../../loadte
 import { ENGINES } from "../support/redis/large-cluster.ts";
 import { LOADS } from "./steady/load.ts";
 import { runSteady } from "./steady/run.ts";
-import { machineLine } from "./this-machine.ts";
+import { ANY_SPEED, machineLine } from "./this-machine.ts";
 
 const FAILOVER_MS_MAX = 1_500;
 const P99_MS_MAX = 300;
@@ -20,8 +20,9 @@ export const RUN = program({
     faults: count("how often the leader is then stopped or cut off", 20),
     upgradeFrom: path("FILE", "begin with this raft-kv.cjs, and upgrade under the load"),
     seed: seed(),
+    anySpeed: ANY_SPEED,
   },
-  run: async ({ engines = ENGINES, loads = LOADS, ...options }) => {
+  run: async ({ engines = ENGINES, loads = LOADS, anySpeed, ...options }) => {
     let problems = 0;
     for (const engine of engines) {
       // Earlier releases refuse large values.
@@ -31,11 +32,12 @@ export const RUN = program({
         const { answered, elections, errors, p99Ms } = calm;
         console.log(`  without a fault: ${answered} answers, ${elections} elections`);
         if (p99Ms !== undefined) console.log(`  p99 of other clients: ${Math.round(p99Ms)} ms`);
-        if (p99Ms !== undefined && p99Ms > P99_MS_MAX) problems += 1;
         for (const [error, times] of errors) console.log(`  ${times} times: ${error}`);
         console.log(`  failovers in ms: ${failoversMs.map(Math.round).join(" ")}`);
-        problems +=
-          elections + errors.size + failoversMs.filter((ms) => ms > FAILOVER_MS_MAX).length;
+        problems += elections + errors.size;
+        if (anySpeed) continue;
+        if (p99Ms !== undefined && p99Ms > P99_MS_MAX) problems += 1;
+        problems += failoversMs.filter((ms) => ms > FAILOVER_MS_MAX).length;
       }
     }
     console.log(`${machineLine()}\n${problems} problems`);

@@ -16,6 +16,8 @@ const COMPILED = ["raft", "storage", "server", "clients", "ui"];
 let isFresh = false;
 
 export function serverScript() {
+  // A stage repeats a long run with the last release, to print its times beside ours.
+  if (process.env.LONG_RUN_BUILD) return process.env.LONG_RUN_BUILD;
   // The result is stored, because the check takes 20 ms and some tests start a hundred processes.
   isFresh ||= wasBuiltLast();
   if (!isFresh) execFileSync(process.execPath, [BUILD], { stdio: "inherit" });
