@@ -13,6 +13,7 @@ import { OTHER_QUEUES_MAX } from "../../server/api/http/queues/queue-queries.ts"
 import { BODY_BYTES_MAX, COMMANDS_MAX } from "../../server/api/http/redis/commands.ts";
 import { PAIRS_MAX } from "../../server/api/resp/commands/lcs.ts";
 import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
+import { LOG_LINES_MAX } from "../../server/api/resp/scripts/lua/redis-library.ts";
 import { KEPT_SCRIPTS } from "../../server/api/resp/scripts/script-texts.ts";
 import { LONG_TIME, WALL_MS_MAX } from "../../server/api/resp/scripts/work-limit.ts";
 import { DEFAULT_BUDGET, namedMaxOf } from "../../server/kv/3-execution/limits/budget.ts";
@@ -95,6 +96,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "results remembered for a retry": [ANSWER_BYTES_MAX],
   read: [REPLY_BYTES_MAX, RESP_LIMITS.heldMsMax],
   script: [LONG_TIME.mostMs, WALL_MS_MAX],
+  "redis.log": [LOG_LINES_MAX],
   "kept scripts": [KEPT_SCRIPTS.loadedMax, KEPT_SCRIPTS.evaluatedMax, KEPT_SCRIPTS.bytesMax],
   "unread replies of one client": [RESP_LIMITS.replyBytesMax],
   "unread messages of a subscriber": [RESP_LIMITS.toldBytesMax],

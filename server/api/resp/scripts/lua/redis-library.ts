@@ -26,7 +26,7 @@ const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
 const STEPS_PER_LINE = 10_000;
 /** A long script has no limit on its steps, so its further lines are dropped. */
-const LINES_MAX = 500;
+export const LOG_LINES_MAX = 500;
 /** As in Redis. */
 const LINE_BYTES_MAX = 1_024;
 /** The lookbehind keeps the search linear. */
@@ -133,7 +133,7 @@ export class RedisLibrary {
     if (severity !== LOG_LEVELS.LOG_WARNING) return 0;
     if (!lua.counter.spend(STEPS_PER_LINE)) throw failure(lua.counter.excess ?? "");
     this.#lines += 1;
-    if (this.#lines > LINES_MAX) return 0;
+    if (this.#lines > LOG_LINES_MAX) return 0;
     this.#surroundings?.log(parts.join(" ").slice(0, LINE_BYTES_MAX));
     return 0;
   }
