@@ -37,6 +37,14 @@ export function hearTime(state: NodeState, time: ClusterTime): void {
 }
 
 /**
+ * Called when the term rises. Until the first entry is committed, each leader may begin at its own
+ * wall clock, so its time says nothing about the log of the next one.
+ */
+export function dropUncommittedTime(state: NodeState): void {
+  if (state.log.commitIndex === 0) state.timeReading = undefined;
+}
+
+/**
  * Begins to keep the cluster time, as the leader does. It continues from the last message of the
  * previous leader, however long ago that was. A node that merely missed those messages cannot turn
  * the time back far: it needs every committed entry to be elected, and a leader logs the time while

@@ -5,7 +5,7 @@
  * noop of its own term before anything else.
  */
 import { assert } from "./assert.ts";
-import { leadTime } from "./cluster-time.ts";
+import { dropUncommittedTime, leadTime } from "./cluster-time.ts";
 import { FlushWatch } from "./flush-watch.ts";
 import { entryBytes } from "./log.ts";
 import { LogReads } from "./log-reads.ts";
@@ -172,6 +172,7 @@ function raiseTerm(state: NodeState, term: Term): void {
   if (term === state.term) return;
   state.term = term;
   state.vote = 0;
+  dropUncommittedTime(state);
 }
 
 function restartElectionTimer(state: NodeState): void {
