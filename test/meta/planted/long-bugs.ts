@@ -60,10 +60,10 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "raft/busy.ts",
-        find: "peerOf(role, id)?.excuse({ nowMs, awakeMs: time.awakeMs });",
+        find: "peerOf(role, id)?.excuse(time.awakeMs);",
         replace: `{
     const peer = peerOf(role, id);
-    peer?.excuse({ nowMs, awakeMs: time.awakeMs });
+    peer?.excuse(time.awakeMs);
     if (peer !== undefined) peer.ackedRound = role.reads.newestRound;
     confirmReads(state, role);
   }`,
