@@ -330,7 +330,7 @@ describe("cluster time", () => {
 
   test("a new leader goes on from the time it heard, not from the last entry", () => {
     const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
-    bench.receive(2, 1, heartbeat(0, 1, 60_000));
+    bench.receive(2, 1, heartbeat(1, 1, 60_000));
     bench.leadAndCommit([2, 3]);
     const noop = bench.persisted.at(-1);
     assert.equal(noop?.time, 60_000, "while nobody led, nobody could renew anything");
@@ -338,17 +338,24 @@ describe("cluster time", () => {
     assert.equal(bench.node.clusterTime(bench.nowMs), 60_100);
   });
 
+  test("before the first commit, the wall clock of another leader does not move the time", () => {
+    const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
+    bench.receive(2, 2, heartbeat(0, 1, 60_000));
+    bench.leadAndCommit([2, 3]);
+    assert.equal(bench.persisted.at(-1)?.time, 100);
+  });
+
   test("no time without a leader counts, however long it was", () => {
     const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
-    bench.receive(2, 1, heartbeat(0, 1, 60_000));
+    bench.receive(2, 1, heartbeat(1, 1, 60_000));
     bench.stall(600_000);
     bench.leadAndCommit([2, 3]);
     assert.equal(bench.persisted.at(-1)?.time, 60_000);
   });
 
   test("a follower forgets the time without a leader as soon as it has one again", () => {
-    const bench = new Bench();
-    bench.receive(2, 1, heartbeat(0, 1, 60_000));
+    const bench = new Bench({ terms: [1] });
+    bench.receive(2, 1, heartbeat(1, 1, 60_000));
     bench.stall(40);
     bench.receive(3, 2, append(0, 0, []));
     assert.equal(bench.node.clusterTime(bench.nowMs), 60_000);
