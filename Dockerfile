@@ -24,7 +24,8 @@ RUN cp /build/package-lock.json . && echo {} > package.json && \
     "lmdb@$(node -p "require('/build/package.json').devDependencies.lmdb")"
 
 FROM node:24-slim
-COPY --from=build /build/package.json /build/LICENSE /raft-kv/
+COPY --from=build /build/package.json /raft-kv/
+COPY --from=build /build/LICENSE /raft-kv/
 COPY --from=build /build/dist/bin /raft-kv/dist/bin
 COPY --from=build /disk/node_modules /raft-kv/node_modules
 COPY --from=build /commands/ /usr/local/bin/

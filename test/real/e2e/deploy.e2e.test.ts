@@ -138,7 +138,7 @@ async function runImage(
 ): Promise<{ readonly client: number; readonly env: NodeJS.ProcessEnv }> {
   const image = mkdtempSync(join(tmpdir(), "raft-kv-image-"));
   const copied = [...dockerfile.matchAll(/^COPY --from=build \/build\/(\S+) (\S+)$/gmu)];
-  assert.equal(copied.length, 2);
+  assert.equal(copied.length, 3);
   for (const [, from = "", to = ""] of copied) {
     const source = from === "dist/bin" ? dirname(serverScript()) : join(ROOT, from);
     const target = to.endsWith("/") ? join(image, to, from) : join(image, to);
