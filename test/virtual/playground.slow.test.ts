@@ -175,11 +175,9 @@ test("each episode shows what it is called", () => {
   assert.equal(standing.length, 4);
   assert.match(split.world.headline, /leads in term 2/u);
   const late = played("Slow links");
-  for (const term of [1, 2, 3]) {
-    assert.ok(late.told.some((what) => what.endsWith(`asks for votes in term ${term}.`)));
-    assert.ok(!late.told.some((what) => what.endsWith(`leads in term ${term}.`)));
-  }
-  assert.equal(late.world.headline, "Node 5 leads in term 4.");
+  assert.equal(late.told.filter((what) => what.endsWith("asks for votes in term 1.")).length, 4);
+  assert.ok(!late.told.some((what) => what.endsWith("leads in term 1.")));
+  assert.equal(late.world.headline, "Node 1 leads in term 2.");
   const cut = played("A leader cut off");
   const texts = cut.world.nodes.map(({ entries }) => entries.map(({ text }) => text));
   assert.ok(cut.told.includes("Node 4 takes the write x = 2."));

@@ -51,11 +51,11 @@ export const EPISODES: readonly Episode[] = [
   {
     name: "Slow links",
     about:
-      "Votes take as long as the election timeout, so most elections fail. " +
-      "After the second failure each election gets more time, until one succeeds.",
+      "Votes take as long as the election timeout, so the votes are split. " +
+      "The rivals then wait for as long as the votes took, and the next election succeeds.",
     seed: 168,
     fromMs: 340,
-    untilMs: 3_700,
+    untilMs: 2_300,
     speed: "0.25",
     acts: [at(0, { kind: "slow", links: LINKS })],
   },

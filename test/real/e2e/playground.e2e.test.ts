@@ -90,9 +90,9 @@ test("a link is cut, slowed and mended by its dot, and messages crawl over a slo
     await page.getByRole("button", { name: "Mend all links" }).click();
     await page.getByText("All links work.").waitFor();
     await page.getByRole("button", { name: "Slow links" }).click();
-    await page.getByText("so most elections fail").waitFor();
+    await page.getByText("so the votes are split").waitFor();
     await page.getByLabel("Speed").selectOption("1");
-    await headline(page, /^Node 5 leads in term 4/u);
+    await headline(page, /^Node 1 leads in term 2/u);
     await assertAccessible(page);
   });
 });
