@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimulatedNode } from "./node/node.ts";
 import { Scene } from "./scene.ts";
+import { drawShape } from "./shape.ts";
 import { BareClient } from "./workload/bare-client.ts";
 
 const POLITE = { duplicate: 0, badSequence: 0 };
@@ -14,7 +15,10 @@ const KIB = 1024;
  */
 class SnapshotScene extends Scene {
   constructor(seed: number) {
+    // A follower that lags by the timeout of a request asks for a snapshot itself (catch-up.ts).
+    const times = { tickMs: 10, leaseDriftBound: undefined, requestTimeoutMs: 60_000 };
     super(seed, {
+      timing: { ...drawShape(seed).timing, ...times },
       snapshots: {
         everyEntries: 20,
         everyBytes: 1e9,
