@@ -164,3 +164,21 @@ test("who holds a lock has a name that leads to him, and no other client has", a
   assert.notEqual(one, other);
   assert.match(repeatable, /^\w+$/u);
 });
+
+test("A lock is renewed at nodes that need two seconds for each answer", async () => {
+  const clock = new FakeClock();
+  const cluster = new FakeCluster(NODES[0]);
+  cluster.fault = ({ method }) => (method === "POST" ? TAKEN : undefined);
+  let answerMs = 0;
+  const fetch: Fetch = async (url, init) => {
+    await new Promise<void>((resolve, reject) => {
+      clock.after(answerMs, resolve);
+      init.signal.addEventListener("abort", () => reject(new Error("aborted")));
+    });
+    return await cluster.fetch(url, init);
+  };
+  const lock = await clock.settle(harness({ clock, fetch }).client.elect("scheduler"));
+  answerMs = 2_000;
+  await clock.settle(new Promise<void>((resolve) => clock.after(AWAY_MS, resolve)));
+  assert.equal(lock.signal.aborted, false);
+});

@@ -215,7 +215,9 @@ export class Requester {
     const answerMs = Math.max(ANSWER_MS, tryTimeoutMs) + bodyMs + waitMs;
     if (!hasOthers || needsAnswer === true) return { ...common, answerMs };
     const health = `${endpoint}${healthPath}`;
-    const silenceMs = Math.min(this.#silenceMs, patienceMs ?? Infinity);
+    // If all nodes are slow, a call that is in a hurry would leave each one before its answer.
+    const leastMs = operation.retries === 0 ? 0 : this.#nodes.silenceMsMin;
+    const silenceMs = Math.max(leastMs, Math.min(this.#silenceMs, patienceMs ?? Infinity));
     const watch = (giveUp: () => void) => this.#nodes.watch(health, silenceMs, giveUp);
     return { ...common, answerMs, watch };
   }
