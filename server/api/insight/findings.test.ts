@@ -204,6 +204,12 @@ test("a backup that failed or never came is a finding, which says neither where 
   assert.deepEqual(keptAgo(1, { kept: undefined, everyMs: hour }), ["backup"]);
 });
 
+test("A node that is short of CPU has a slow disk only if its flushes take seconds", () => {
+  const advice = [{ level: "warning", nodeId: 3, code: "slow-cpu", text: "", advice: "" } as const];
+  assert.deepEqual(codes({}, { flushP99Ms: 497, advice }), []);
+  assert.match(codes({}, { flushP99Ms: 3_000, advice }).join(), /slow-disk/u);
+});
+
 test("The leader is advised to move only if a majority has much faster disks", () => {
   const advised = (...reports: readonly Partial<Report>[]): readonly string[] => {
     const members = reports.map((said, at) => member(at + 1, {}, said));

@@ -16,6 +16,8 @@ export const DAY_MS = 24 * HOUR_MS;
 const RUNWAY_DAYS = 3;
 export const CERTIFICATE_DAYS = 21;
 const CLOCK_MS = 500;
+/** A lack of CPU can explain flushes up to this length. */
+const STARVED_FLUSH_MS_MAX = 2_000;
 const BEHIND = 10_000;
 /** The used part of a limit from which on there is a finding. */
 const NEAR = 0.9;
@@ -56,8 +58,8 @@ const RULES: readonly Rule[] = [
       advice:
         'Do not upgrade the node or delete any of its files meanwhile. If this lasts, look for "could not save a snapshot" in its log, and free some space.',
     },
-  ({ id }, { flushP99Ms, electionTimeoutMs }) =>
-    hasSlowDisk({ flushP99Ms, electionTimeoutMs }) && {
+  ({ id }, { flushP99Ms, electionTimeoutMs, advice }) =>
+    hasSlowDisk({ flushP99Ms, electionTimeoutMs, advice }) && {
       level: "warning",
       code: "slow-disk",
       text: `The disk of node ${id} needs ${flushP99Ms} ms to make a write durable; after ${electionTimeoutMs} ms without a leader, elections begin.`,
@@ -223,7 +225,12 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   return all.sort((one, other) => Number(other.level === "error") - Number(one.level === "error"));
 }
 
-export function hasSlowDisk(report: Pick<Report, "flushP99Ms" | "electionTimeoutMs">): boolean {
+/** A lack of CPU also holds up the threads that flush, at times when no timer is late. */
+export function hasSlowDisk(
+  report: Pick<Report, "flushP99Ms" | "electionTimeoutMs" | "advice">,
+): boolean {
+  const isShortOfCpu = report.advice?.some(({ code }) => code === "slow-cpu") === true;
+  if (isShortOfCpu && report.flushP99Ms <= STARVED_FLUSH_MS_MAX) return false;
   return report.flushP99Ms > report.electionTimeoutMs / 2;
 }
 
