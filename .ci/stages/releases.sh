@@ -5,13 +5,14 @@ LAST_RELEASE=d76f16b7
 SECOND_LAST_RELEASE=e063208e
 EARLIER_RELEASES=(78ae7040 51669621)
 
-# upgrade_from COMMIT
+# upgrade_from COMMIT [options]
 upgrade_from() {
   need_release "$1"
-  long upgrade --seed 1 --from "$(script_of "$1")"
+  long upgrade --seed 1 --from "$(script_of "$1")" "${@:2}"
 }
 
-stage_upgrade() { upgrade_from $LAST_RELEASE; }
+# The option goes when this build gets a new feature level.
+stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
 
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {

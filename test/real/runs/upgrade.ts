@@ -34,9 +34,10 @@ export const RUN = program({
   options: {
     from: list("raft-kv.cjs of each release, beginning with the oldest", existingPath),
     rollBack: onOff("return to the first release instead of finishing the upgrade"),
+    sameLevel: onOff("the release has this build's feature level, so nothing is to be finished"),
     seed: seed(),
   },
-  run: async ({ from = [], rollBack, seed }) => {
+  run: async ({ from = [], rollBack, sameLevel, seed }) => {
     const [first, ...later] = from;
     if (first === undefined) throw new UsageError("--from must name a release");
     const cluster = await createCluster({ script: serverScript(), nodes: 3 });
@@ -52,7 +53,7 @@ export const RUN = program({
       workload.start();
       for (const build of [...later, serverScript()]) await upgrade.replaceAll(build);
       if (rollBack) await upgrade.replaceAll(first);
-      else await upgrade.finish();
+      else await upgrade.finish(sameLevel);
       await workload.stop();
       console.log(
         `seed ${seed}: ${workload.pulse.count} writes of clients, ${upgrade.retries} retries`,
@@ -104,11 +105,14 @@ class Upgrade {
   }
 
   /** Afterwards, the nodes take turns at the retries of all steps. */
-  async finish(): Promise<void> {
+  async finish(isSameLevel: boolean): Promise<void> {
     const client = clientOf(this.#cluster);
     const finished = client.members.finishUpgrade().finally(() => client.close());
     await this.#writeDuring(finished, 1);
-    if (!(await finished).changed) this.problems.push("there was no upgrade to finish");
+    const { changed } = await finished;
+    if (changed === isSameLevel) {
+      this.problems.push(`there was ${changed ? "an" : "no"} upgrade to finish`);
+    }
     console.log("the upgrade is finished");
     const { nodes } = this.#cluster;
     for (const [at, writes] of this.#rounds.entries()) {

@@ -86,9 +86,16 @@ function headerLines({ rawHeaders }: IncomingMessage, method: string): string {
     .join("; ");
 }
 
+/** The fields that the last release does not have yet. */
+const ADDED_FIELDS: ReadonlySet<string> = new Set(["advice"]);
+
 function comparable(call: string, body: string): string {
   if (ONLY_HEAD.test(call)) return "";
-  if (ONLY_FIELDS.test(call)) return Object.keys(JSON.parse(body)).join();
+  if (ONLY_FIELDS.test(call)) {
+    return Object.keys(JSON.parse(body))
+      .filter((field) => !ADDED_FIELDS.has(field))
+      .join();
+  }
   if (call === "GET /") return body.replace(OWN_VERSION, "raft-kv,");
   if (OWN_MESSAGE.test(body)) return body.replace(OWN_MESSAGE, "$1");
   const masked = body.replace(OWN_NUMBERS, "$1").replace(OWN_TEXTS, "$1").replace(OWN_IDS, "id");
