@@ -46,7 +46,10 @@ function throttle({ seed, scheduler, nodes }: Cluster): () => void {
     scheduler.after(CPU_PERIOD_MS, () => beginPeriod(node));
   };
   for (const node of nodes) {
-    scheduler.after(between(random, 0, CPU_PERIOD_MS), () => beginPeriod(node));
+    // Each node is somewhere within a period, whose quota it has used up.
+    const leftMs = between(random, 0, CPU_PERIOD_MS);
+    node.stall(leftMs);
+    scheduler.after(leftMs, () => beginPeriod(node));
   }
   return () => {
     isOver = true;
