@@ -117,7 +117,9 @@ function namesIn(error: unknown): string {
 }
 
 async function explainFailure(endpoint: string, code: string, ports: DiagnosisPorts) {
-  if (code.startsWith("HPE_")) return `${endpoint} is not a raft-kv node: it does not speak HTTP`;
+  if (code.startsWith("HPE_") || code === "HTTPParserError") {
+    return `${endpoint} is not a raft-kv node: it does not speak HTTP`;
+  }
   if (NO_TLS.test(code)) {
     return `${endpoint} does not speak TLS: use ${endpoint.replace(/^https:/u, "http:")}`;
   }
@@ -163,5 +165,7 @@ export function withoutAttempt(message: string): string {
 /** Returns the error code of a failed `fetch`, or an empty text. */
 export function failureCode(error: unknown): string {
   const innermost = innermostOf(error);
-  return innermost instanceof Error && "code" in innermost ? String(innermost.code) : "";
+  if (!(innermost instanceof Error && "code" in innermost)) return "";
+  // On Node.js 24, an error of the HTTP parser has only its name.
+  return String(innermost.code ?? innermost.name);
 }

@@ -32,7 +32,7 @@ test("servers that start together leave one entry, which V8 accepts at the next 
   assert.ok(outcomes.includes("written") && !outcomes.includes("unavailable"), outcomes.join());
   assert.equal(entriesIn("shared").length, 1);
   assert.equal(await start("shared"), "used");
-  assert.equal(await start("shared", 'NODE_OPTIONS=--max-old-space-size=300 "$@"'), "written");
+  assert.equal(await start("shared", 'NODE_OPTIONS=--stack-trace-limit=20 "$@"'), "written");
   assert.equal(entriesIn("shared").length, 2, "other flags of V8 get their own entry");
 });
 
