@@ -11,8 +11,8 @@ upgrade_from() {
   long upgrade --seed 1 --from "$(script_of "$1")" "${@:2}"
 }
 
-# The option goes when this build gets a new feature level.
-stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
+# Needs --same-level while this build has the feature level of the last release.
+stage_upgrade() { upgrade_from $LAST_RELEASE; }
 
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {

@@ -9,7 +9,7 @@ import { OPTIONS, type OptionSpelling } from "./option-spellings.ts";
 export type OptionName = keyof typeof OPTIONS;
 export type OptionTexts = { readonly [Name in OptionName]?: string };
 
-interface CommandText {
+export interface CommandText {
   /**
    * The arguments after the command's name: optional ones in brackets, and `...` after one that can
    * be repeated. The shell completes KEY and PREFIX with existing keys.
@@ -17,6 +17,8 @@ interface CommandText {
   readonly usage: string;
   readonly summary: string;
   readonly about: string;
+  /** The words that the command takes, with their meanings. */
+  readonly terms?: Readonly<Record<string, string>>;
   readonly options: OptionTexts;
   /** Complete command lines without `raft-kv`. The shell shows them, too. */
   readonly examples: readonly string[];
@@ -340,9 +342,29 @@ export const COMMANDS = {
     usage: "[NAME=VALUE...]",
     summary: "show and change the settings of the whole cluster",
     about:
-      "Changes the given settings and prints all of them. NAME=off restores a default. tokens=on: every call needs a token; an admin's token must exist first. history=1h: how long overwritten values can be read, as far as memory allows (default 5m); history=kept: until a client compacts them. answers=1h: how long answers to requests with an Idempotency-Key are remembered (default: --answers-kept-ms of each node). value=2MiB: lowers the largest value, which command-bytes otherwise sets (default: --value-bytes-max of each node). sessions=5000: the number of client sessions, up to 400,000 (default 100,000). command-elements=500000 and command-bytes=64MiB: how much one command of a Redis or etcd client may change (default 200,000 and 32MiB). legacy-errors=on: for Redis clients, an unknown outcome and passing refusals begin with ERR, and XINFO lacks the fields of Redis 7.2, as up to release 0.5.0; an upgrade sets it.",
+      "Changes the given settings. Then prints whether tokens are required, and every other setting that is set. NAME=off restores a default.",
+    terms: {
+      "tokens=on": "every call needs a token; an admin's token must exist first",
+      "clock=wall":
+        "the time of an outage counts towards every expiry, as in Redis; that includes leases and locks",
+      "outages=redis":
+        "Redis clients get LOADING without a leader, and subscribers that may have missed messages are disconnected",
+      "history=1h": "how long overwritten values can be read, as far as memory allows (default 5m)",
+      "history=kept": "overwritten values stay until a client compacts them",
+      "answers=1h":
+        "how long responses to requests with an Idempotency-Key are remembered (default: --answers-kept-ms of each node)",
+      "value=2MiB":
+        "lowers the largest value (default: --value-bytes-max of each node, or else command-bytes)",
+      "sessions=5000": "the number of client sessions, up to 400,000 (default 100,000)",
+      "command-elements=500000":
+        "how many keys or elements one Redis or etcd command may change (default 200,000)",
+      "command-bytes=64MiB": "how much one such command may write (default 32MiB)",
+      "legacy-xinfo=on": "XINFO lacks the fields of Redis 7.2, which go-redis 8 refuses",
+      "legacy-errors=on":
+        "the same, and Redis errors for an unknown outcome or a transient refusal begin with ERR; an upgrade from 0.5.0 or earlier sets it",
+    },
     options: {},
-    examples: ["settings", "settings history=1h"],
+    examples: ["settings", "settings history=1h", "settings clock=wall outages=redis"],
   },
   member: {
     usage: "ACTION [MEMBER...]",

@@ -3,6 +3,7 @@ import {
   COMMANDS,
   COMMON_OPTIONS,
   type CommandName,
+  type CommandText,
   namesOf,
   type OptionTexts,
   usageOf,
@@ -28,7 +29,7 @@ Any other backslash stands for itself: 'C:\\x41' is a key that contains a backsl
 `;
 
 export function helpText(name: CommandName): string {
-  const { about, examples } = COMMANDS[name];
+  const { about, terms = {}, examples }: CommandText = COMMANDS[name];
   // Options after -- belong to the program there.
   const [own = "", ...program] = usageOf(name).split(" -- ");
   return [
@@ -36,6 +37,7 @@ export function helpText(name: CommandName): string {
     "",
     ...wrapped(about, WIDTH),
     "",
+    ...tableLines(Object.entries(terms)),
     ...optionLines(COMMANDS[name].options),
     "Examples:",
     ...examples.map((line) => `${INDENT}raft-kv ${line}`),
@@ -48,13 +50,22 @@ export function helpText(name: CommandName): string {
     .concat("\n", CLOSING);
 }
 
-/** Returns the lines of the options, followed by an empty line if there are any. */
 function optionLines(texts: OptionTexts): readonly string[] {
-  const lines = namesOf(texts).flatMap((name) => {
+  const rows = namesOf(texts).map((name): Row => {
     const spelling: OptionSpelling = OPTIONS[name];
     const short = spelling.short === undefined ? "    " : `-${spelling.short}, `;
-    const typed = `${INDENT}${short}--${name} ${spelling.value ?? ""}`.trimEnd();
-    const text = wrapped(texts[name] ?? "", WIDTH - COLUMN).map(
+    return [`${short}--${name} ${spelling.value ?? ""}`.trimEnd(), texts[name] ?? ""];
+  });
+  return tableLines(rows);
+}
+
+type Row = readonly [term: string, meaning: string];
+
+/** Returns the rows in two columns, followed by an empty line if there are any. */
+function tableLines(rows: readonly Row[]): readonly string[] {
+  const lines = rows.flatMap(([term, meaning]) => {
+    const typed = INDENT + term;
+    const text = wrapped(meaning, WIDTH - COLUMN).map(
       (line, index) => (index === 0 && typed.length < COLUMN ? typed : "").padEnd(COLUMN) + line,
     );
     return typed.length < COLUMN ? text : [typed, ...text];

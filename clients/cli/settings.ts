@@ -16,7 +16,7 @@ import { jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { shown } from "./text.ts";
 
-/** Prints all settings after changing those given as NAME=VALUE. */
+/** Prints the settings that are set, after changing those given as NAME=VALUE. */
 export async function settings(context: Context, words: readonly string[]): Promise<number> {
   const { client, io, isJson } = context;
   const changes = words.map(changeOf);
@@ -29,7 +29,7 @@ export async function settings(context: Context, words: readonly string[]): Prom
 }
 
 const WRONG =
-  "a setting must be like tokens=on, history=1h, answers=10m, value=2MiB or sessions=5000, or NAME=off; not";
+  "a setting must be like tokens=on, history=1h, clock=wall, outages=redis or value=2MiB, or NAME=off; not";
 
 function changeOf(word: string): SettingsChange {
   const [, name = "", value = ""] = /^([\w-]+)=([\w.]+)$/u.exec(word) ?? [];
@@ -43,6 +43,12 @@ function changeOf(word: string): SettingsChange {
   if (name === "tokens" && /^(?:on|off)$/u.test(value)) return { tokensRequired: value === "on" };
   if (name === "legacy-errors" && /^(?:on|off)$/u.test(value))
     return { legacyErrors: value === "on" || null };
+  if (name === "legacy-xinfo" && /^(?:on|off)$/u.test(value))
+    return { legacyXinfo: value === "on" || null };
+  if (name === "clock" && /^(?:wall|off)$/u.test(value))
+    return { clock: value === "wall" ? value : null };
+  if (name === "outages" && /^(?:redis|off)$/u.test(value))
+    return { outages: value === "redis" ? value : null };
   if (name === "history") return value === "kept" ? { historyKept: true } : { historyMs: ms() };
   if (name === "answers") return { answersKeptMs: ms() };
   throw new UsageError(`${WRONG} ${word}`);
@@ -62,6 +68,9 @@ function linesOf(settings: ClusterSettings): readonly string[] {
     ...(commandElementsMax === undefined ? [] : [`command-elements=${commandElementsMax}`]),
     ...(commandBytesMax === undefined ? [] : [`command-bytes=${sizeText(commandBytesMax)}`]),
     ...(settings.legacyErrors === true ? ["legacy-errors=on"] : []),
+    ...(settings.legacyXinfo === true ? ["legacy-xinfo=on"] : []),
+    ...(settings.clock === undefined ? [] : [`clock=${settings.clock}`]),
+    ...(settings.outages === undefined ? [] : [`outages=${settings.outages}`]),
   ];
 }
 

@@ -89,6 +89,12 @@ const settingsFields = {
   commandBytesMax: optional(whole),
   /** Whether an unknown outcome and passing refusals begin with `ERR` for Redis clients. */
   legacyErrors: optional(yes),
+  /** Whether `XINFO` omits the fields of Redis 7.2, which go-redis 8 refuses. */
+  legacyXinfo: optional(yes),
+  /** With "wall", the time of an outage counts towards every expiry. */
+  clock: optional(wordLike("wall")),
+  /** With "redis", Redis clients get the signals on which they recover from an outage of Redis. */
+  outages: optional(wordLike("redis")),
 } as const;
 export interface ClusterSettings extends Infer<typeof settingsFields> {}
 export const clusterSettingsSchema: Schema<ClusterSettings> = object(settingsFields);
@@ -105,6 +111,9 @@ export interface SettingsChange {
   readonly commandElementsMax?: number | null | undefined;
   readonly commandBytesMax?: number | null | undefined;
   readonly legacyErrors?: true | null | undefined;
+  readonly legacyXinfo?: true | null | undefined;
+  readonly clock?: "wall" | null | undefined;
+  readonly outages?: "redis" | null | undefined;
 }
 
 const keptBackupFields = {

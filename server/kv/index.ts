@@ -207,11 +207,14 @@ export {
 export {
   HISTORY_MS,
   LEGACY_ERRORS,
+  LEGACY_XINFO,
   NODE_AUTHOR,
+  REDIS_OUTAGES,
   SESSIONS_MAX,
   type SystemReader,
   type SystemRecord,
   TOKENS_NEEDED,
+  WALL_OFFSET,
 } from "./3-execution/system/system-space.ts";
 export { isWarned, type Used } from "./3-execution/system/usage.ts";
 export { Draft } from "./4-read-only/draft/draft.ts";

@@ -97,6 +97,12 @@ const FIRST_LEVELS = {
   hasActiveTimes: 9,
   /** A group that reads on behind a trim counts the trimmed entries as read. */
   hasTrimmedAsRead: 9,
+
+  // Provisional.
+  /** Members tell each other their wall clocks, and every leader obeys the setting `clock`. */
+  hasWallClock: 10,
+  /** Every member obeys the settings `outages` and `legacy-xinfo`. */
+  hasRedisSettings: 10,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

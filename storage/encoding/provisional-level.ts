@@ -12,7 +12,8 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [8, 803],
   // Final: release 0.6.0.
   [9, 905],
-  // The next level begins at 1001. Until its release, each change of its meaning raises the number.
+  // Until its release, each change of this level's meaning raises the number.
+  [10, 1001],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -7,8 +7,11 @@ import {
   BUDGET_RECORDS,
   HISTORY_MS,
   LEGACY_ERRORS,
+  LEGACY_XINFO,
+  REDIS_OUTAGES,
   SESSIONS_MAX,
   type SystemReader,
+  WALL_OFFSET,
 } from "../../kv/index.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";
@@ -24,17 +27,30 @@ const RECORDS = {
 } as const;
 const NAMES = Object.keys(RECORDS) as readonly (keyof typeof RECORDS)[];
 
+/** The settings that are on while their record exists. Clients see them as `shown`. */
+const SWITCHES = [
+  {
+    name: "legacyErrors",
+    shown: true,
+    record: LEGACY_ERRORS.record,
+    stored: LEGACY_ERRORS.byAdmin,
+  },
+  { name: "legacyXinfo", shown: true, record: LEGACY_XINFO, stored: 1 },
+  { name: "clock", shown: "wall", record: WALL_OFFSET, stored: Number.POSITIVE_INFINITY },
+  { name: "outages", shown: "redis", record: REDIS_OUTAGES, stored: 1 },
+] as const;
+
 export function settingsIn(system: SystemReader): ClusterSettings {
   const numbers = NAMES.flatMap((name) => {
     const value = system.setting(RECORDS[name]);
     if (value === undefined) return [];
     return [Number.isFinite(value) ? ([name, value] as const) : (["historyKept", true] as const)];
   });
-  const isLegacy = system.setting(LEGACY_ERRORS.record) !== undefined;
+  const switchedOn = SWITCHES.filter(({ record }) => system.setting(record) !== undefined);
   return {
     tokensRequired: system.needsTokens,
     ...Object.fromEntries(numbers),
-    ...(isLegacy ? { legacyErrors: true } : {}),
+    ...Object.fromEntries(switchedOn.map(({ name, shown }) => [name, shown])),
   };
 }
 
@@ -67,10 +83,10 @@ export function changeSettings(wanted: SettingsChange): Decide<TokenRefusal> {
       if (value === undefined) return [];
       return [{ name: RECORDS[name], value: value === null ? undefined : `${value}`, ttlMs: 0 }];
     });
-    const { legacyErrors } = wanted;
-    const value = legacyErrors === true ? `${LEGACY_ERRORS.byAdmin}` : undefined;
-    const errors =
-      legacyErrors === undefined ? [] : [{ name: LEGACY_ERRORS.record, value, ttlMs: 0 }];
-    return { compares: tokens.compares, changes: [...tokens.changes, ...numbers, ...errors] };
+    const switches = SWITCHES.flatMap(({ name, record, stored }) => {
+      if (wanted[name] === undefined) return [];
+      return [{ name: record, value: wanted[name] === null ? undefined : `${stored}`, ttlMs: 0 }];
+    });
+    return { compares: tokens.compares, changes: [...tokens.changes, ...numbers, ...switches] };
   };
 }

@@ -65,7 +65,7 @@ import { dropStaged, lastPartIn } from "./staging.ts";
 import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
 
 /** The newest feature level that this build supports (docs/design/kv.md). */
-export const FEATURE_LEVEL_MAX = 9;
+export const FEATURE_LEVEL_MAX = 10;
 
 /** How many old versions a tick removes: half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;

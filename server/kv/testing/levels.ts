@@ -12,6 +12,7 @@ export const LEVEL_7 = 7;
 export const LEVEL_8 = 8;
 /** The level of release 0.6.0. */
 export const LEVEL_9 = 9;
+export const LEVEL_10 = 10;
 
 /**
  * New clusters have the newest level, and so have three seeds of four. The seeds 2, 6, 10 and so on

@@ -142,6 +142,14 @@ function setting(min: number, max: number) {
   return whole(min, max, `is a whole number from ${min} to ${max}, or null`).nullable().optional();
 }
 
+/** A setting that has one value beside its default. */
+function switched<const On extends string | true>(on: On) {
+  return z
+    .literal(on, { error: `is ${JSON.stringify(on)} or null` })
+    .nullable()
+    .optional();
+}
+
 export const settingsWanted = z
   .strictObject({
     tokensRequired: z
@@ -170,10 +178,13 @@ export const settingsWanted = z
     commandBytesMax: setting(BUDGET_FLOOR.bytesMax, BUDGET_CEILING.bytesMax).describe(
       "How many bytes one such command may write.",
     ),
-    legacyErrors: z
-      .literal(true, { error: "is true or null" })
-      .nullable()
-      .optional()
-      .describe("Keeps the first word ERR for an unknown outcome and for passing refusals."),
+    legacyErrors: switched(true).describe(
+      "Keeps the first word ERR for an unknown outcome and for transient refusals.",
+    ),
+    legacyXinfo: switched(true).describe("Omits the fields of Redis 7.2 from XINFO."),
+    clock: switched("wall").describe("Counts the time of an outage towards every expiry."),
+    outages: switched("redis").describe(
+      "Replies LOADING without a leader, and disconnects subscribers that may have missed messages.",
+    ),
   })
   .describe("The settings to change; omitted ones stay as they are.");

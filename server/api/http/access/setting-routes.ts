@@ -50,6 +50,8 @@ settingRoutes.add(
       hasBudget: names.some((name) => name.startsWith("command")),
       hasClientCompaction: wanted.historyKept === true,
       hasDistinctErrors: wanted.legacyErrors !== undefined,
+      hasWallClock: wanted.clock === "wall",
+      hasRedisSettings: wanted.outages === "redis" || wanted.legacyXinfo === true,
     };
     const show = (): object => {
       // This node may not have applied the change yet.

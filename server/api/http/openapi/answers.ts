@@ -279,6 +279,9 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
   commandBytesMax: "32 MiB if omitted.",
   legacyErrors:
     "For Redis clients, an unknown outcome and passing refusals begin with ERR, and XINFO lacks the fields of Redis 7.2.",
+  legacyXinfo: "XINFO lacks the fields of Redis 7.2.",
+  clock: "The time of an outage counts towards every expiry.",
+  outages: "Redis clients get the signals on which they recover from an outage of Redis.",
 });
 
 described(quorumSchema, "The number of voters, and how many are needed.", {

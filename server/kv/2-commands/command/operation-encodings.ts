@@ -43,7 +43,15 @@ import {
  * The header has 16 bits. From level 9 on, each level takes the next higher bit, which is not
  * stored: the command gets an envelope with the highest of those levels (envelope.ts).
  */
-export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000, 8: 0x4000, 9: 0x1_0000 } as const;
+export const LEVEL_FLAGS = {
+  3: 0,
+  5: 32,
+  6: 64,
+  7: 0x8000,
+  8: 0x4000,
+  9: 0x1_0000,
+  10: 0x2_0000,
+} as const;
 
 interface Encoding<One> {
   /** The first byte of the operation. */

@@ -72,6 +72,15 @@ export const HISTORY_MS = "setting/history-ms";
 export const SESSIONS_MAX = "setting/sessions-max";
 /** If the record exists, Redis errors have their old first word. Its value says who has set it. */
 export const LEGACY_ERRORS = { record: "setting/legacy-errors", byUpgrade: 1, byAdmin: 2 } as const;
+/** If this record exists, XINFO has the fields of release 0.5.0. */
+export const LEGACY_XINFO = "setting/legacy-xinfo";
+/** If this record exists, Redis clients get the signals of Redis during an outage. */
+export const REDIS_OUTAGES = "setting/redis-outages";
+/**
+ * If this record exists, outages count in the cluster time. Its value says how far the wall clock
+ * is ahead of that time, in milliseconds. It is Infinity until the clocks of a majority agree.
+ */
+export const WALL_OFFSET = "setting/wall-offset-ms";
 const DROPPED_REVISION = "history/dropped";
 /** These records can change without a new revision. */
 const QUIET_RECORDS = [DROPPED_REVISION, LEGACY_ERRORS.record] as const;
