@@ -6,7 +6,8 @@
  * Every node keeps a reading: the cluster time at a moment of its own monotonic clock. No wall
  * clock enters after the first stamp of the log. The time stands still while nobody can renew a
  * lease: without a leader, while the leader's process is suspended, and while it cannot commit.
- * Long work is no such time (busy.ts).
+ * Long work is no such time (busy.ts). A host that counts outages keeps the time running, and lets
+ * it jump over the rest.
  *
  * Invariants: no stamp is smaller than the one before it; a reading comes from a leader, never from
  * this node's own log of an earlier life, which cannot say how much time has passed since.
@@ -71,12 +72,16 @@ export function tickTime(state: NodeState, leader: LeaderRole): void {
   const time = exactTime(state);
   state.timeReading = { time, atMs: nowMs, term };
   const waitingSince = Math.max(log.entry(log.commitIndex + 1)?.time ?? time, leader.workedUntil);
-  leader.isTimeStopped = time - waitingSince >= stallMsMax(state);
+  leader.isTimeStopped = leader.mayStopTime && time - waitingSince >= stallMsMax(state);
 }
 
 export function stopTime(state: NodeState, leader: LeaderRole): void {
   state.timeReading = { time: exactTime(state), atMs: state.nowMs, term: state.term };
-  leader.isTimeStopped = true;
+  leader.isTimeStopped = leader.mayStopTime;
+}
+
+export function jumpTime(state: NodeState, ms: number): void {
+  state.timeReading = { time: exactTime(state) + ms, atMs: state.nowMs, term: state.term };
 }
 
 /** The time that passes beyond the limit is never made up, so that nothing expires early. */

@@ -80,6 +80,8 @@ export interface LeaderRole {
   heartbeatSentMs: MonotonicMs;
   /** Whether the cluster time stands still until the next tick (cluster-time.ts). */
   isTimeStopped: boolean;
+  /** Whether the cluster time may stand still while this leader cannot commit. */
+  mayStopTime: boolean;
   /** The cluster time stands still when it has reached this. */
   timeLimit: ClusterTime;
   /** When long work of some member last delayed commits (busy.ts). */

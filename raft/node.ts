@@ -7,7 +7,7 @@
 import { assert } from "./assert.ts";
 import { excuse, worked } from "./busy.ts";
 import { countOwnVote, tickCandidate } from "./candidate.ts";
-import { clusterTime, limitTime, skipPause, stopTime } from "./cluster-time.ts";
+import { clusterTime, jumpTime, limitTime, skipPause, stopTime } from "./cluster-time.ts";
 import type { RaftConfig } from "./config.ts";
 import type { IndexedConfiguration } from "./configuration-history.ts";
 import { receive } from "./dispatch.ts";
@@ -190,6 +190,21 @@ export class RaftNode {
   stopTime(now: MonotonicMs): void {
     const state = this.#observe(now);
     if (state.role.kind === "leader") stopTime(state, state.role);
+  }
+
+  /** While this is true, the cluster time of this leader runs even if nothing can be committed. */
+  keepTimeRunning(isKept: boolean): void {
+    const { role } = this.#state;
+    if (role.kind === "leader") role.mayStopTime = !isKept;
+  }
+
+  /** Moves the cluster time of this leader forward, and tells the followers. */
+  jumpTime(ms: number, now: MonotonicMs): void {
+    const state = this.#observe(now);
+    assert(ms >= 0, "the cluster time never runs back");
+    if (state.role.kind !== "leader") return;
+    jumpTime(state, ms);
+    broadcastHeartbeat(state, state.role);
   }
 
   /** Stops the cluster time of this leader at `limit`, until another limit is set. */

@@ -143,6 +143,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     // The first heartbeat can wait, because the noop below announces the leader.
     heartbeatSentMs: state.nowMs,
     isTimeStopped: false,
+    mayStopTime: true,
     timeLimit: Number.POSITIVE_INFINITY,
     workedUntil: 0,
     patience,

@@ -17,7 +17,14 @@ import {
 } from "../kv/index.ts";
 import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../replica/index.ts";
 
-type Rule = "acceptsCommand" | "quota" | "dryRuns" | "longRules" | "eviction" | "calls";
+type Rule =
+  | "acceptsCommand"
+  | "quota"
+  | "dryRuns"
+  | "longRules"
+  | "eviction"
+  | "calls"
+  | "wallClockRules";
 type Rules = Pick<ReplicaOptions<KvResult>, Rule>;
 export type ReplicaParts = Omit<ReplicaOptions<KvResult>, Rule>;
 
@@ -71,6 +78,7 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
     dryRuns: new DryRunRules(reader, clocks),
     longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),
     eviction: evictor,
+    wallClockRules: store.wallClock,
     calls: wrapCalls?.(newHost) ?? newHost(),
   };
 }

@@ -104,11 +104,11 @@ async function found(own: NodeContext, order: FoundingOrder, incarnation: number
   const context = inCluster(own, order.clusterId);
   const storage = { ...context.storage, mintIncarnation: () => incarnation };
   const members = order.founders.map((founder) => ({ ...founder, role: "voter" as const }));
-  const { restore: file } = order;
+  const { restore: file, restoreClock } = order;
   if (file === undefined) return await completion((done) => foundEmpty(storage, members, done));
   const { log } = context;
   await withStore(context, (openStore) =>
-    restoreBackup({ file, storage, members, openStore, log }),
+    restoreBackup({ file, restoreClock, storage, members, openStore, log }),
   );
 }
 

@@ -118,11 +118,11 @@ function insightOf(
 
 async function restoreIfAsked(context: NodeContext, isKeyValueStore: boolean): Promise<void> {
   const { config, storage, log } = context;
-  const { members, restore: file } = config;
+  const { members, restore: file, restoreClock } = config;
   if (file === undefined) return;
   if (!isKeyValueStore) throw new Error("only the key-value store has backups");
   await withStore(context, (openStore) =>
-    restoreBackup({ file, storage, members, openStore, log }),
+    restoreBackup({ file, restoreClock, storage, members, openStore, log }),
   );
 }
 

@@ -33,6 +33,10 @@ export type EventCode =
   | "uncalled"
   | "recalled"
   | "unproven-claim"
+  // Clocks.
+  | "time-jumped"
+  | "clocks-disagree"
+  | "clocks-stepped-back"
   // The process.
   | "state-limit"
   | "serving"
@@ -77,6 +81,7 @@ export type EventCode =
   | "state-not-kept"
   | "restored"
   | "tokens-restored"
+  | "clock-restored"
   | "etcd-users-left-out"
   | "restored-before"
   | "engine-refilled"

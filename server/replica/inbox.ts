@@ -63,6 +63,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     changes.tick(nowMs);
     members.tick(nowMs);
     bootstrap.tick(nowMs);
+    this.#parts.wallTime?.advance();
     leaderDuties.tick(nowMs, appliedIndex);
     featureLevels.tick(nowMs, appliedIndex);
     stateGuard.tick(nowMs, appliedIndex);
@@ -137,7 +138,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   /** Whether leadership is fresh, everything is applied, and nothing waits. */
   get isAtRest(): boolean {
     const { node, requests, members, longWork } = this.#parts;
-    if (!longWork.isAtRest) return false;
+    if (!longWork.isAtRest || this.#parts.wallTime?.isAtRest === false) return false;
     if (node.leaderId === 0 || node.lastIndex !== this.#loop.appliedIndex) return false;
     const isAlone = node.configuration.members.length === 1;
     const quietMs = this.#clock.now() - this.#heardAtMs;
@@ -206,6 +207,12 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
       case "keys-read":
         if (!isGuest) requests.writes.evictions.heard(message);
         return;
+      case "clock-question":
+        this.#parts.wallTime?.asked(message);
+        return;
+      case "clock-answer":
+        this.#parts.wallTime?.answered(message);
+        return;
       case "repair-answer":
         // A late answer: this node asked before it became a replica again.
         return;
@@ -247,7 +254,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     this.#parts.longWork.heard(envelope.from, nowMs);
     const { message } = envelope;
     if (isFromLeader && message.kind === "heartbeat") this.#parts.lag.heartbeat(message);
-    node.step(envelope, nowMs);
+    if (this.#parts.wallTime?.holds(envelope) !== true) node.step(envelope, nowMs);
   }
 
   vouched(vouch: Vouch): void {

@@ -193,6 +193,7 @@ export class Loop<Result> {
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
+    this.#parts.wallTime?.advance();
     requests.startTurn(this.transport);
     if (node.hasReady()) this.#handle(node.ready());
     else this.#applySome();
@@ -397,6 +398,7 @@ export class Loop<Result> {
     this.#appliedIndex = index;
     this.#appliedChecksum = checksum;
     lag.applied(index);
+    this.#parts.wallTime?.applied(index);
     requests.snapshotInstalled(index);
     changes.snapshotInstalled(index);
     stateGuard.restored();
@@ -456,6 +458,7 @@ export class Loop<Result> {
     const isSmall = !this.#isBusy && writes + longWrites < BUSY_COMMANDS;
     this.#smallBatches = isSmall ? this.#smallBatches + 1 : 0;
     this.#parts.lag.applied(last.index);
+    this.#parts.wallTime?.applied(last.index);
     this.#parts.catchUp.requests.applied(entries);
     requests.entriesApplied(entries, last.index);
     changes.applied(entries);

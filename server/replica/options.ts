@@ -22,6 +22,7 @@ import type { CallRunner } from "./requests/calls.ts";
 import type { DryRunner } from "./requests/dry-runs.ts";
 import type { EvictionRules } from "./requests/eviction-rules.ts";
 import type { LongRules } from "./requests/long-commands.ts";
+import type { WallClockRules } from "./wall-clock/wall-clock-rules.ts";
 
 /** A state machine that counts its changes and can be compared with those of other members. */
 export interface ReplicatedMachine<Result> extends StateMachine<Result> {
@@ -194,7 +195,7 @@ export interface ReplicaOptions<Result> {
   readonly place: string;
   /**
    * The time in milliseconds since 1970: the first time stamp of an empty log, and the times that
-   * entries show to people. It never affects what an entry does.
+   * entries show to people. Only the clocks of a majority can affect expiry (wall-clock/).
    */
   readonly wallClock: () => number;
   /** A random number that distinguishes this start of the node from all others. */
@@ -225,6 +226,8 @@ export interface ReplicaOptions<Result> {
   readonly longRules?: LongRules<Result> | undefined;
   /** Undefined for a state machine that evicts nothing. */
   readonly eviction?: EvictionRules | undefined;
+  /** Undefined for a state machine that has no use for the wall clock. */
+  readonly wallClockRules?: WallClockRules | undefined;
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
   readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */

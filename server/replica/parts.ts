@@ -22,6 +22,7 @@ import { CatchUpOffers, CatchUpRequests } from "./snapshots/catch-up.ts";
 import { Checkpoints } from "./snapshots/checkpoints.ts";
 import { NextStart } from "./snapshots/next-start.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
+import { WallTime } from "./wall-clock/wall-time.ts";
 
 /** How long an outvoted leader looks for a successor. */
 const HAND_OVER_ELECTION_TIMEOUTS = 2;
@@ -42,6 +43,7 @@ export interface Parts<Result> {
   readonly lender: Lender<Result>;
   readonly stateGuard: StateGuard;
   readonly commits: CommitWatch;
+  readonly wallTime: WallTime | undefined;
   readonly lag: LagWatch;
   readonly catchUp: { readonly requests: CatchUpRequests; readonly offers: CatchUpOffers };
   readonly checkpoints: Checkpoints | undefined;
@@ -67,8 +69,8 @@ export interface Owner {
 
 /** Restores the state machine as the last process left it, then builds everything else. */
 export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner): Parts<Result> {
-  const { storage, machine, checkpointer, log, snapshots: policy } = options;
-  const { askTurn } = owner;
+  const { storage, machine, checkpointer, log, wallClock, snapshots: policy } = options;
+  const { askTurn, tell } = owner;
   const restored = restoreState(options);
   // A vote is sent only after this mark is durable: see bootstrap.ts.
   const mayVote = storage.isRecovering || storage.mayVote;
@@ -80,12 +82,13 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     checkpointer &&
     new Checkpoints({ checkpointer, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const requests = buildRequests(options, { node, restored, longWork, linked, checkpoints }, owner);
+  const isHolding = (): boolean => wallTime?.holdsRequests() === true;
+  const forRequests = { node, restored, longWork, linked, checkpoints };
+  const requests = buildRequests(options, forRequests, owner, isHolding);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
   };
-  const { wallClock } = options;
   const { grace } = longWork;
   const trustsState = (): boolean => stateGuard.trustsState;
   const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
@@ -94,17 +97,11 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const leaderDuties = new LeaderDuties({ ...forDuties, checkpoints });
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
-  const featureLevels = new FeatureLevels({
-    node,
-    machine,
-    self: storage.identity.nodeId,
-    own: options.featureLevelMax,
-    risesAlone: options.levelRisesAlone === true,
-    absentFounders: options.absentFounders,
-    proposed: (id) => requests.writes.levelProposed(id),
-  });
+  const featureLevels = buildLevels(options, node, requests);
+  const commits = new CommitWatch();
+  const wallTime = buildWallTime(options, owner, { node, leaderDuties, commits, restored });
   const start = { node, mayVote, startedAtMs, isLinked, isCaughtUp };
-  const forMembers = { node, changes, leaderDuties, featureLevels, askTurn, tell: owner.tell };
+  const forMembers = { node, changes, leaderDuties, featureLevels, askTurn, tell };
   return {
     node,
     requests,
@@ -118,7 +115,8 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     members: new Members(options, forMembers),
     lender: new Lender({ node, storage, self: storage.identity.nodeId, log, trustsState }),
     stateGuard,
-    commits: new CommitWatch(),
+    commits,
+    wallTime,
     checkpoints,
     restored,
     linked,
@@ -243,6 +241,7 @@ function buildRequests<Result>(
   options: ReplicaOptions<Result>,
   parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints">,
   { askTurn, tell }: Owner,
+  isHolding: () => boolean,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
   const { node, restored, longWork, linked, checkpoints } = parts;
@@ -267,7 +266,43 @@ function buildRequests<Result>(
     longWork,
     checkpoints,
     isLinked: (id) => linked.has(id),
+    isHolding,
     askTurn,
+  });
+}
+
+function buildWallTime<Result>(
+  options: ReplicaOptions<Result>,
+  { askTurn, tell }: Owner,
+  parts: Pick<Parts<Result>, "node" | "leaderDuties" | "commits" | "restored">,
+): WallTime | undefined {
+  const { wallClockRules: rules, storage, machine, clock, wallClock, timing, log } = options;
+  if (rules === undefined) return undefined;
+  const { node, leaderDuties: duties, commits, restored } = parts;
+  const forPolls = {
+    self: storage.identity.nodeId,
+    firstId: options.processIncarnation,
+    // A request that is held for so long can still succeed.
+    patienceMs: timing.requestTimeoutMs / 2,
+  };
+  const deps = { node, rules, machine, clock, wallClock, duties, commits, log, tell, askTurn };
+  return new WallTime({ ...deps, ...forPolls }, restored.snapshot?.index ?? 0);
+}
+
+function buildLevels<Result>(
+  options: ReplicaOptions<Result>,
+  node: RaftNode,
+  requests: Requests<Result>,
+): FeatureLevels<Result> {
+  const { storage, machine } = options;
+  return new FeatureLevels({
+    node,
+    machine,
+    self: storage.identity.nodeId,
+    own: options.featureLevelMax,
+    risesAlone: options.levelRisesAlone === true,
+    absentFounders: options.absentFounders,
+    proposed: (id) => requests.writes.levelProposed(id),
   });
 }
 

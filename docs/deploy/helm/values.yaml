@@ -4,6 +4,8 @@
 found: false
 # Creates a new cluster from this backup, s3://BUCKET/NAME. Only `helm install` acts on this.
 restore: ""
+# Turns the backup's clock=wall off, so that keys get back the time that they had left.
+restoreClockOff: false
 
 # 1 to 7. Remove the members with `raft-kv member remove` before you lower it.
 replicas: 3

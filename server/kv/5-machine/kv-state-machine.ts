@@ -63,6 +63,7 @@ import type { CapturedRecords, KvStateCapture } from "./snapshot/state-capture.t
 import { type RestoredKvState, StateReader } from "./snapshot/state-reader.ts";
 import { dropStaged, lastPartIn } from "./staging.ts";
 import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
+import { WallClockState } from "./wall-clock-state.ts";
 
 /** The newest feature level that this build supports (docs/design/kv.md). */
 export const FEATURE_LEVEL_MAX = 10;
@@ -89,6 +90,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** The protocols' read access to the state. */
   readonly reader: KvReader;
   readonly evictor: Evictor;
+  readonly wallClock: WallClockState;
   /** Only affects `stateBytes`. */
   peers: { readonly hasUnpackedPeer: boolean } = { hasUnpackedPeer: false };
   readonly #sessionLimits: SessionLimits;
@@ -125,10 +127,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
       keyedAnswers: new KeyedAnswers(noKeyedAnswers(this.#sum)),
       featureLevel: 0,
       clusterTime: 0,
-      wallTimeMs: 0,
+      scriptTimeUs: 0,
       cache: new CacheUse(),
     };
     this.evictor = new Evictor(this.#state, () => this.#savedBytes());
+    this.wallClock = new WallClockState(this.#state);
     this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
       capture: () => this.#captureForReader(),
@@ -269,7 +272,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** Returns the work of the entry. */
   #applyEntry(entry: Entry, answer: OnResult<KvResult>, isLong: boolean): number {
     this.#state.clusterTime = entry.time;
-    this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
+    this.#state.scriptTimeUs = Math.max(this.#state.scriptTimeUs, wallClockOf(entry) * 1_000);
     const isTimeAlone = bringsTimeAlone(entry);
     this.#state.sessions.removeExpired(entry.time, isTimeAlone);
     if (isTimeAlone) this.#state.keyedAnswers.removeDue(entry);

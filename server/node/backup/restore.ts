@@ -7,7 +7,8 @@
  * - Revisions go on so far ahead that the lost cluster never reached them: whoever still knows one
  *   of its last revisions is told that it is gone, and takes no new one for it.
  * - All else is as it was, as if nobody had reached the cluster meanwhile: keys, leases, locks and
- *   sessions have the time left that they had.
+ *   sessions have the time left that they had. With `clock=wall`, the first leader then counts the
+ *   time since the backup, unless the restore turns that setting off.
  * - Once that is done, later starts with the same setting change nothing.
  */
 import { stat } from "node:fs/promises";
@@ -25,7 +26,7 @@ import {
 } from "../../../storage/index.ts";
 import { tokensIn } from "../../api/access/tokens.ts";
 import type { LoadedStore } from "../../kv/1-store/records/record-store.ts";
-import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
+import { type Archive, ArchiveParser, markOf } from "../../kv/5-machine/snapshot/archive.ts";
 import { KvStateMachine, type OpenStore, openMemoryStore } from "../../kv/index.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { isBolt } from "./etcd/bolt-file.ts";
@@ -40,9 +41,14 @@ const REVISION_MAX = 2 ** 47;
 /** Keeps the line of the log short; `raft-kv token list` shows all. */
 const TOKENS_NAMED_MAX = 100;
 
-interface Restore {
+interface Source {
   /** A file, or `s3://BUCKET/NAME`. */
   readonly file: string;
+  /** What becomes of the backup's setting `clock`. By default it is kept. */
+  readonly restoreClock?: "keep" | "off" | undefined;
+}
+
+interface Restore extends Source {
   readonly storage: StorageOptions;
   /** The first members of the new cluster. */
   readonly members: readonly Member[];
@@ -63,11 +69,14 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   const { machine, archive } = await loadState(file, restore.openStore);
   if (archive.revision > REVISION_MAX) throw new Error(`${file} was restored too often`);
   machine.leap(archive.revision + REVISIONS_AHEAD);
+  if (restore.restoreClock === "off") machine.wallClock.turnOff(machine.revision);
+  const countsOutage = machine.wallClock.offsetMs !== undefined;
+  const mark = markWith(restore, archive.mark);
   const tokens = tokensIn(machine.reader.system).map(({ number, name }) => ({ id: number, name }));
   const held = machine.capture();
-  const metadata = foundingMetadata(archive, restore.members);
+  const metadata = foundingMetadata({ ...archive, mark }, restore.members);
   const { summary } = held;
-  const options = { ...storage, clusterId: restoredId(storage, archive.mark) };
+  const options = { ...storage, clusterId: restoredId(storage, mark) };
   await new Promise<void>((resolve, reject) => {
     fillDirectory(options, { metadata, summary }, held.chunks(), (error) => {
       if (error === undefined) resolve();
@@ -81,6 +90,12 @@ export async function restoreBackup(restore: Restore): Promise<void> {
     { event: "restored", file, keys, taken: time, revision: revision + REVISIONS_AHEAD },
     "restored a backup",
   );
+  if (countsOutage) {
+    log.info(
+      { event: "clock-restored", taken: time },
+      "the backup has clock=wall, so whatever has expired since is removed; to keep it, restore again with --restore-clock off",
+    );
+  }
   if (tokens.length > 0) {
     log.warn(
       { event: "tokens-restored", count: tokens.length, tokens: tokens.slice(0, TOKENS_NAMED_MAX) },
@@ -161,6 +176,11 @@ export async function loadArchive(file: string, machine: KvStateMachine): Promis
   return archive;
 }
 
+/** Members that restore with different options have different states, so they must not mix. */
+function markWith({ restoreClock }: Source, mark: string): string {
+  return restoreClock === "off" ? markOf(Buffer.from(`${mark} clock=off`)) : mark;
+}
+
 function restoredId({ clusterId }: Place, mark: string): string {
   return `${clusterId}-${mark}`;
 }
@@ -191,12 +211,13 @@ export function mayShareRevisions(one: number, other: number): boolean {
 }
 
 /** Whether this backup is already restored. Throws if there is other data. */
-async function isDone({ file, storage }: Restore): Promise<boolean> {
+async function isDone(restore: Restore): Promise<boolean> {
+  const { storage } = restore;
   const { fileSystem, directory } = storage;
   const found = findIdentity(fileSystem, directory);
   if (found === undefined || hasRestoreMark(fileSystem, directory)) return false;
   if (isUnassigned(found)) return false;
-  if (await isFrom(file, storage, found)) return true;
+  if (await isFrom(restore, storage, found)) return true;
   if (vacateUnused(storage, found)) return false;
   throw new DirectoryInUseError(directory);
 }
@@ -204,18 +225,19 @@ async function isDone({ file, storage }: Restore): Promise<boolean> {
 type Place = Pick<StorageOptions, "fileSystem" | "directory" | "clusterId">;
 
 /** Whether a restore would refuse the directory because of its data. Changes nothing. */
-export async function holdsOtherData(file: string, place: Place): Promise<boolean> {
+export async function holdsOtherData(source: Source, place: Place): Promise<boolean> {
   const found = findIdentity(place.fileSystem, place.directory);
   if (found === undefined || hasRestoreMark(place.fileSystem, place.directory)) return false;
-  return !((await isFrom(file, place, found)) || isUnused(place, found));
+  return !((await isFrom(source, place, found)) || isUnused(place, found));
 }
 
 /** The file may have been deleted after the restore. */
-async function isFrom(file: string, storage: Place, found: Identity): Promise<boolean> {
+async function isFrom(source: Source, storage: Place, found: Identity): Promise<boolean> {
+  const { file } = source;
   try {
     const isEtcd = await isOfEtcd(file);
     const mark = isEtcd ? await markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
-    return found.clusterId === restoredId(storage, mark);
+    return found.clusterId === restoredId(storage, markWith(source, mark));
   } catch (error) {
     if (!isMissing(error)) throw error;
     return found.clusterId.startsWith(`${storage.clusterId}-`);

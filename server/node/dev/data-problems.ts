@@ -11,10 +11,11 @@ export async function restoreProblems({
   nodes,
 }: DevPlan): Promise<readonly string[]> {
   const fileSystem = new NodeFileSystem();
-  const refusing = nodes.map(async ({ restore, data: directory, clusterId }) => {
+  const refusing = nodes.map(async ({ restore, restoreClock, data: directory, clusterId }) => {
     if (restore === undefined || !existsSync(directory)) return false;
     // The nodes report a backup that cannot be read.
-    return await holdsOtherData(restore, { fileSystem, directory, clusterId }).catch(() => false);
+    const source = { file: restore, restoreClock };
+    return await holdsOtherData(source, { fileSystem, directory, clusterId }).catch(() => false);
   });
   if (!(await Promise.all(refusing)).includes(true)) return [];
   return [

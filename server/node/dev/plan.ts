@@ -43,6 +43,7 @@ export interface PlannedNode {
   readonly clusterId: string;
   /** The backup with which the node begins. */
   readonly restore: string | undefined;
+  readonly restoreClock?: "keep" | "off" | undefined;
   /** The arguments after the script. */
   readonly args: readonly string[];
 }
@@ -176,6 +177,7 @@ function planNode(
     data: config.data,
     clusterId: config.clusterId,
     restore: config.restore,
+    restoreClock: config.restoreClock,
     args: ["server", ...flags, ...(hasOwnFormat ? [] : format)],
   };
 }

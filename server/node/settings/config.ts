@@ -191,6 +191,11 @@ export const serverSchema = z.strictObject({
     description:
       "First start only: create a new cluster from this backup (or s3://BUCKET/NAME), or from a file of etcdctl snapshot save. All first members need the same one. Later starts ignore this option.",
   }),
+  restoreClock: choice(["keep", "off"]).optional().meta({
+    title: "MODE",
+    description:
+      "With off, a restore turns clock=wall off, so that keys get back the time that they had left in the backup. All first members need the same mode. Default: keep.",
+  }),
   adminTokenFile: text().optional().meta({
     title: "FILE",
     description:

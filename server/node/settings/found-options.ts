@@ -21,6 +21,7 @@ export const foundSchema = z.strictObject({
     description:
       "Begin with this backup (or s3://BUCKET/NAME), or a file of etcdctl snapshot save. Each node reads it itself, under this name.",
   }),
+  restoreClock: serverSchema.shape.restoreClock,
   waitMs: milliseconds(1, DAY_MS)
     .default(300_000)
     .meta({ title: "TIME", description: "How long to wait for the nodes and their first leader." }),

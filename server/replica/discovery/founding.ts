@@ -18,7 +18,7 @@ const LOOK_MS = 300;
 const KEEP_THE_DATA =
   "Start its other members. If their disks are lost for good, make a backup of a remaining one with raft-kv recover, and restore it on empty disks. Only to give up the data, delete it on all nodes";
 
-export interface FoundingWish extends Pick<FoundingOrder, "restore" | "attempt"> {
+export interface FoundingWish extends Pick<FoundingOrder, "restore" | "restoreClock" | "attempt"> {
   /** The first members have the ids from 1 to this. */
   readonly nodes: number;
   readonly waitMs: number;
@@ -72,7 +72,7 @@ export function foundCluster(
 }
 
 function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
-  const { restore, attempt } = wish;
+  const { restore, restoreClock, attempt } = wish;
   const source = restore === undefined ? "" : `-${digest(restore).slice(0, 8)}`;
   const running = nodes.find(({ leader }) => leader !== undefined)?.clusterId;
   if (running !== undefined) {
@@ -112,7 +112,7 @@ function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
     return { kind: "failed", reason };
   }
   const to = first.filter((node) => node.clusterId === undefined).map(({ address }) => address);
-  return { kind: "order", order: { clusterId, founders, restore, attempt }, to };
+  return { kind: "order", order: { clusterId, founders, restore, restoreClock, attempt }, to };
 }
 
 /** The step may have been given fewer addresses than the nodes have. */

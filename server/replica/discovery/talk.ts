@@ -55,6 +55,7 @@ const orderSchema = z.object({
   founders: z.array(z.object(place)).min(1).max(FOUNDERS_MAX),
   /** The backup with which the cluster begins. */
   restore: z.string().min(1).optional(),
+  restoreClock: z.enum(["keep", "off"]).optional(),
   /** Distinguishes the runs of `raft-kv found`, so that each sees only its own failures. */
   attempt: z.string().max(64),
 });

@@ -10,6 +10,7 @@ import {
   type LogIndex,
   type MonotonicMs,
   type NodeId,
+  type Proposed,
   type RaftNode,
   type RaftStatus,
   type Term,
@@ -63,14 +64,20 @@ export class LeaderDuties<Result> {
     this.#deps = deps;
   }
 
+  /** Whether the disk and the engine can take another entry. */
+  get hasRoom(): boolean {
+    const { storage, checkpoints } = this.#deps;
+    return storage.hasRoom(0) && checkpoints?.isFull !== true;
+  }
+
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, storage, checkpoints, isServing } = this.#deps;
-    const hasRoom = storage.hasRoom(0) && checkpoints?.isFull !== true;
+    const { node, isServing } = this.#deps;
+    const { hasRoom } = this;
     if (hasRoom) this.#transferredIn = 0;
     if (node.role !== "leader") return;
     if (!hasRoom || !isServing()) node.stopTime(nowMs);
     if (hasRoom) {
-      this.#carryTime(nowMs, appliedIndex);
+      this.carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
     } else this.#transferOnce(nowMs);
   }
@@ -140,8 +147,8 @@ export class LeaderDuties<Result> {
    * list of commands also contains the wall-clock time; a time entry, which older members support,
    * does not.
    */
-  #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, machine, wallClock, grace } = this.#deps;
+  carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
+    const { node, machine } = this.#deps;
     const time = node.clusterTime(nowMs);
     const passiveDeadline = this.#passiveDeadline(time, appliedIndex);
     const deadline = Math.min(machine.nextDeadline() ?? Infinity, passiveDeadline);
@@ -149,8 +156,14 @@ export class LeaderDuties<Result> {
     if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
     const proposed = featuresAt(machine.featureLevel).hasCommandLists
-      ? node.propose(encodeCommands([], wallClock(), grace.leasesEndBy), nowMs)
+      ? this.proposeAtOnce([], nowMs)
       : node.proposeTime(nowMs);
     if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
+  }
+
+  /** Proposes an entry ahead of all writes that wait. */
+  proposeAtOnce(commands: readonly Uint8Array[], nowMs: MonotonicMs): Proposed {
+    const { node, wallClock, grace } = this.#deps;
+    return node.propose(encodeCommands(commands, wallClock(), grace.leasesEndBy), nowMs);
   }
 }

@@ -7,6 +7,8 @@ export { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK, OTHER_SECRET } from "./outbound/
 export type {
   Busy,
   BusyNoted,
+  ClockAnswer,
+  ClockQuestion,
   Forward,
   ForwardResults,
   HelperState,

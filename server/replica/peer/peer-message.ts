@@ -151,6 +151,23 @@ export interface KeysRead {
   readonly hashes: Uint8Array;
 }
 
+/** Asks a voter for its wall clock (../wall-clock/clock-poll.ts). */
+export interface ClockQuestion {
+  readonly kind: "clock-question";
+  readonly from: number;
+  readonly to: number;
+  /** The number of the poll. */
+  readonly id: number;
+  /** On the monotonic clock of the member that asks. */
+  readonly askedAtMs: number;
+}
+
+/** Repeats the id and the time of its question. */
+export interface ClockAnswer extends Omit<ClockQuestion, "kind"> {
+  readonly kind: "clock-answer";
+  readonly wallMs: number;
+}
+
 /** Messages between replicas that do not belong to Raft. Like an envelope, they may get lost. */
 export type ReplicaMessage =
   | RepairRequest
@@ -161,7 +178,9 @@ export type ReplicaMessage =
   | LeaderAnswer
   | Busy
   | BusyNoted
-  | KeysRead;
+  | KeysRead
+  | ClockQuestion
+  | ClockAnswer;
 
 export type PeerMessage<Result = KvResult> =
   | { readonly kind: "raft"; readonly envelope: Envelope }

@@ -1,7 +1,8 @@
 /**
  * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
- * once. The others wait in one of four lists (waiting-list.ts):
+ * once. The others wait in one of five lists (waiting-list.ts):
  *
+ * - after an outage, until everything that has expired is removed (../wall-clock/);
  * - with the calls (calls.ts), if the leader must run or check the command on the newest state;
  * - with the long commands (long-commands.ts), which take turns;
  * - for evictions (evictions.ts), if the command adds to a quota that is far beyond its limit,
@@ -32,6 +33,8 @@ export interface LeaderQueueDeps<Result>
   readonly longRules?: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly room: Pick<ResultRoom, "bytes">;
+  /** Whether this leader holds requests after an outage (../wall-clock/). */
+  readonly isHolding?: () => boolean;
 }
 
 interface Parts<Result> extends WaitingDeps<Result> {
@@ -52,6 +55,7 @@ export class LeaderQueue<Result> {
   readonly #deps: LeaderQueueDeps<Result>;
   readonly #parts: Parts<Result>;
   readonly #calls: Calls<Result>;
+  readonly #afterOutage: WaitingList<Result>;
   readonly #withCalls: WaitingList<Result>;
   readonly #forEvictions: WaitingList<Result>;
   /** Writes that wait until the calls before them have run alone. Late ones go on all the same. */
@@ -67,6 +71,7 @@ export class LeaderQueue<Result> {
     const patienceMs = PATIENCE_PART * requestTimeoutMs;
     const listOf = (ms: number, whenLate: Refusal) =>
       new WaitingList(parts, { patienceMs: ms, whenLate });
+    this.#afterOutage = listOf(patienceMs, "starting");
     this.#withCalls = listOf(requestTimeoutMs, "calls-slow");
     this.#behindCalls = listOf(service.patienceMs, "calls-slow");
     this.#forEvictions = listOf(patienceMs, "evictions-slow");
@@ -110,13 +115,16 @@ export class LeaderQueue<Result> {
   }
 
   get size(): number {
-    return this.#withCalls.size + this.#behindCalls.size + this.long.size + this.#forEvictions.size;
+    const forCalls = this.#withCalls.size + this.#behindCalls.size;
+    return forCalls + this.long.size + this.#forEvictions.size + this.#afterOutage.size;
   }
 
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, longRules, eviction } = this.#deps;
+    const { node, longRules, eviction, isHolding } = this.#deps;
     const { dryRuns, proposer } = this.#parts;
-    if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
+    const isHeld = this.#afterOutage.size > 0 || isHolding?.() === true;
+    if (isHeld) this.#afterOutage.add(command, waiter);
+    else if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
     else if (this.#calls.isCall(command)) this.#withCalls.add(command, waiter);
     else if (eviction?.isOn === true && this.#holds(command, waiter)) return;
     else if (dryRuns.isNeeded(command, node.term)) this.#withCalls.add(command, waiter, "dry-run");
@@ -126,7 +134,11 @@ export class LeaderQueue<Result> {
 
   /** Called in each turn in which this node may propose. */
   advance(appliedIndex: LogIndex, transport: Pick<Transport<Result>, "isBehindWithResults">): void {
-    const { eviction } = this.#deps;
+    const { eviction, isHolding } = this.#deps;
+    if (isHolding?.() === true) return;
+    if (this.#afterOutage.size > 0) {
+      for (const { command, waiter } of this.#afterOutage.take()) this.add(command, waiter);
+    }
     const isEvicting = eviction !== undefined && (eviction.isOn || this.#forEvictions.size > 0);
     // Otherwise scripts would run only to find that they must wait.
     if (isEvicting && this.#withCalls.size > 0 && eviction.isBehind) this.#evict(eviction);
@@ -173,6 +185,7 @@ export class LeaderQueue<Result> {
 
   tick(nowMs: MonotonicMs): void {
     this.evictions.tick();
+    this.#afterOutage.refuseLate(nowMs);
     for (const list of [this.#withCalls, this.longList, this.#forEvictions]) list.refuseLate(nowMs);
     if ((this.#behindCalls.writes[0]?.patientUntilMs ?? Infinity) <= nowMs) this.#goOn();
     if (this.long.size > 0) this.#deps.askTurn();
@@ -203,6 +216,7 @@ export class LeaderQueue<Result> {
       ...this.#parts.proposer.take(),
       ...this.#behindCalls.take(),
       ...this.#forEvictions.take(),
+      ...this.#afterOutage.take(),
     ];
   }
 

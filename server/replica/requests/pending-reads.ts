@@ -148,6 +148,11 @@ export class PendingReads {
     this.#refuseGathered(({ patientUntilMs }) => patientUntilMs <= nowMs, refusal);
   }
 
+  /** Refuses reads whose deadline has passed while the leader held them. */
+  expireHeld(nowMs: number, refusal: ReadOutcome): void {
+    this.#refuseGathered(({ deadlineMs }) => deadlineMs <= nowMs, refusal);
+  }
+
   /** Refuses the reads that only the leader may answer, because this node does not lead. */
   sendOn(refusal: ReadOutcome): void {
     this.#refuseGathered(({ forward }) => !forward, refusal);

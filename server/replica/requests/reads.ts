@@ -27,6 +27,8 @@ interface Deps {
   readonly hasLease: boolean;
   readonly appliedIndex: LogIndex;
   readonly service: Service;
+  /** Whether this leader holds requests after an outage (../wall-clock/). */
+  readonly isHolding?: () => boolean;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }
@@ -118,6 +120,8 @@ export class Reads {
     if (node.leaderId === 0) {
       this.#pending.expireGathered(nowMs, service.readRefusal("no-leader"));
       this.#sendOn();
+    } else if (this.#deps.isHolding?.() === true) {
+      this.#pending.expireHeld(nowMs, service.readRefusal("starting"));
     }
     if (this.#mustCatchUp) this.#deps.askTurn();
   }
@@ -152,9 +156,9 @@ export class Reads {
   // ---- Helpers ---------------------------------------------------------------------------------
 
   #startBatch(): void {
-    const { node, clock } = this.#deps;
+    const { node, clock, isHolding } = this.#deps;
     this.#sendOn();
-    if (!this.#pending.hasGathered || node.leaderId === 0) return;
+    if (!this.#pending.hasGathered || node.leaderId === 0 || isHolding?.() === true) return;
     const context = this.#pending.startBatch();
     const requested = node.readIndex(context, clock.now());
     if (requested.kind === "confirmed") {
@@ -178,7 +182,9 @@ export class Reads {
   }
 
   get #mustCatchUp(): boolean {
-    return !this.#isCaughtUp && !this.#isCatchingUp && this.#deps.node.leaderId !== 0;
+    const { node, isHolding } = this.#deps;
+    if (this.#isCaughtUp || this.#isCatchingUp) return false;
+    return node.leaderId !== 0 && isHolding?.() !== true;
   }
 
   /**

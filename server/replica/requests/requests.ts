@@ -40,6 +40,8 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly checkpoints: Checkpoints | undefined;
   /** Whether there is a connection to the member now. */
   readonly isLinked: (id: number) => boolean;
+  /** Whether this leader holds requests after an outage (../wall-clock/). */
+  readonly isHolding: () => boolean;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }

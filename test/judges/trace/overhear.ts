@@ -65,6 +65,8 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   whole: same({ kind: "trusted" }),
   transferLeadership: other("hands over"),
   stopTime: other("stops the time"),
+  keepTimeRunning: other("keeps the time running"),
+  jumpTime: other("lets the time jump"),
   limitTime: other("limits the time"),
   worked: other("has worked"),
   excuse: other("excuses a busy member"),

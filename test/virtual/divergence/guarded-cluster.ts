@@ -71,6 +71,8 @@ export class GuardedNode {
   readonly divergences: Divergence[] = [];
   /** The log lines about errors and changes of role. */
   readonly lines: string[] = [];
+  /** The wall clock stands still unless a test moves it. */
+  wallMs = WALL_CLOCK_MS;
   machine = new FallibleMachine();
   replica: Replica<KvResult>;
   #storage: Storage | undefined;
@@ -179,7 +181,7 @@ export class GuardedNode {
       initialConfiguration: { members: this.#founders },
       absentFounders: [],
       place: `${this.id}`,
-      wallClock: () => WALL_CLOCK_MS,
+      wallClock: () => this.wallMs,
       processIncarnation: this.#random.below(2 ** 31),
       timing: {
         tickMs: 10,

@@ -319,7 +319,7 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
   const { mixesEngines, promotesLearners, long, stateBytesMax, hasImages = false } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  const hasAmpleDisk = shape.hasAmpleDisk === true;
-  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk };
+  const { hasAmpleDisk = false, hasSetClocks = false } = shape;
+  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk, hasSetClocks };
   return { initialConfiguration, timing, hasImages, ...sizes, ...limits };
 }

@@ -82,7 +82,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
   const hasImages = chance(fork(seed, "images"), 0.5);
   const hasAmpleDisk = sizes.hasLargeValues || chance(fork(seed, "ample disk"), 0.4);
-  const shape = { ...drawn, ...sizes, nodes, mixesEngines, hasImages, hasAmpleDisk, long };
+  const machines = { hasImages, hasAmpleDisk, hasSetClocks: faults.includes("counted-outages") };
+  const shape = { ...drawn, ...sizes, ...machines, nodes, mixesEngines, long };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)

@@ -28,6 +28,9 @@ spec:
             - --peer-secret-file=/secrets/peer-secret
             {{- with .Values.restore }}
             - {{ printf "--restore=%s" . | quote }}
+            {{- if $.Values.restoreClockOff }}
+            - --restore-clock=off
+            {{- end }}
             {{- end }}
           resources:
             requests: { cpu: 100m, memory: 128Mi }

@@ -113,8 +113,6 @@ export class ScriptHost implements CallRunner<KvResult> {
   #steps = 0;
   /** The work of this turn, as the meter of the draft counts it. */
   #work = 0;
-  /** In microseconds: every script gets a later time than the one before. */
-  #lastTimeUs = 0;
 
   constructor(parts: ScriptHostParts) {
     this.#parts = parts;
@@ -157,8 +155,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const decoded = calls.map(({ command }) => decodeCall(command));
     const author = decoded[0]?.author ?? 0;
     const caller = this.#keyring.withNumber(author);
-    const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
-    const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
+    const draft = reader.draft(clocks.clusterTime, author, clocks.wallTimeMs, isLong, roomBytes);
     const rules = this.#rulesFor(draft, isLong, decoded[0]?.payload ?? "");
     const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
     const ran: number[] = [];
@@ -305,8 +302,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     replyBytesMax: number,
   ): { readonly text: ByteString; readonly isUndone: boolean; readonly keys: ByteString } {
     const { reader, clocks, log } = this.#parts;
-    const wallUs = Math.max(clocks.wallTimeMs, reader.wallTimeMs) * 1_000;
-    this.#lastTimeUs = Math.max(this.#lastTimeUs + 1, wallUs);
+    const { clusterTime, wallTimeMs } = clocks;
     const limit = this.#limit;
     const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
@@ -328,8 +324,8 @@ export class ScriptHost implements CallRunner<KvResult> {
       interpreter: this.#interpreter,
       scripts: this.#scripts,
       flushScripts: () => this.#parts.channels.others.flushScripts(),
-      timeUs: this.#lastTimeUs,
-      clusterTime: clocks.clusterTime,
+      timeUs: reader.nextScriptTimeUs(wallTimeMs),
+      clocks: { clusterTime, wallTimeMs },
     });
     let text: ByteString;
     try {

@@ -33,7 +33,8 @@ interface UnitRunParts extends Pick<DispatcherParts, "limits" | "onWrite" | "rep
   readonly log: (text: ByteString) => void;
   /** The time that scripts see, in microseconds since 1970. */
   readonly timeUs: number;
-  readonly clusterTime: number;
+  /** The present readings, by which dates are converted. `timeUs` may be ahead of them. */
+  readonly clocks: Clocks;
 }
 
 export const TOO_MUCH = "ERR the script reads or writes too much; nothing was done";
@@ -51,8 +52,7 @@ export class UnitRun {
 
   constructor(parts: UnitRunParts) {
     this.#parts = parts;
-    const { table, draft, caller, outbox, limits, written, replies, clusterTime, timeUs } = parts;
-    const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
+    const { table, draft, caller, outbox, limits, written, replies, clocks } = parts;
     this.#dispatcher = new Dispatcher({
       table,
       draft,

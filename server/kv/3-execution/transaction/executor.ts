@@ -152,13 +152,18 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   get nextDeadline(): number | undefined {
     // The next entry removes more leftovers.
     if (this.collections.hasLeftovers) return 0;
+    const next = this.nextExpiry;
+    return Number.isFinite(next) ? next : undefined;
+  }
+
+  /** Infinity if nothing expires. */
+  get nextExpiry(): number {
     const records = this.#deadlines.next ?? Number.POSITIVE_INFINITY;
     const collections = this.collections.deadlines.next ?? Number.POSITIVE_INFINITY;
     const system = this.system.nextDeadline ?? Number.POSITIVE_INFINITY;
     const locks = this.book.next ?? Number.POSITIVE_INFINITY;
     const leases = this.leases.nextDeadline ?? Number.POSITIVE_INFINITY;
-    const next = Math.min(records, collections, system, locks, leases);
-    return Number.isFinite(next) ? next : undefined;
+    return Math.min(records, collections, system, locks, leases);
   }
 
   /** Called with the current feature level of the state. */

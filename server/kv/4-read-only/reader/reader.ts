@@ -198,8 +198,11 @@ export interface KvReader extends RevisionReader {
   readonly featureLevel: number;
   /** The time of the newest log entry that was applied. Leases and locks expire by it. */
   readonly clusterTime: number;
-  /** The latest time on the wall clocks of the leaders that this node has seen in the log. */
-  readonly wallTimeMs: number;
+  /**
+   * Returns the TIME of the next script, in microseconds: `wallMs`, but later than every script and
+   * every applied entry before, unless the clocks of a majority have contradicted those.
+   */
+  nextScriptTimeUs(wallMs: number): number;
   /** Returns a draft above the newest state. The draft is only valid during this turn. */
   draft(
     clusterTime: number,

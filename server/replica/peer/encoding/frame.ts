@@ -57,6 +57,9 @@ export const FRAME_KINDS = {
   "keys-read": 23,
   /** Replaces `forward` from feature level 9 on. */
   "logged-forward": 24,
+  /** From feature level 10 on. */
+  "clock-question": 25,
+  "clock-answer": 26,
 } as const satisfies Record<Message["kind"], number> & Record<string, number>;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];

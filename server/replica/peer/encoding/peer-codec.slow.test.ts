@@ -51,7 +51,7 @@ for (const [at, message] of PEER_MESSAGES.entries()) {
 
 test("the messages that releases know keep their bytes", () => {
   const known = PEER_MESSAGES.filter(
-    ({ kind }) => !kind.startsWith("busy") && kind !== "keys-read" && kind !== "logged-forward",
+    ({ kind }) => !/^(?:busy|clock|keys-read|logged-forward)/u.test(kind),
   );
   const digest = createHash("sha256").update(Buffer.concat(known.map(encode)));
   assert.equal(digest.digest("hex").slice(0, 16), "3b6324a1b960e1e3");

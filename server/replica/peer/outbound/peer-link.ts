@@ -24,6 +24,14 @@ export interface LinkEvents {
   snapshotSent(member: Member, ok: boolean): void;
 }
 
+/** These messages must not wait behind entries. */
+const URGENT: ReadonlySet<ReplicaMessage["kind"]> = new Set([
+  "busy",
+  "busy-noted",
+  "clock-question",
+  "clock-answer",
+]);
+
 export class PeerLink {
   readonly #context: ChannelContext;
   readonly #events: LinkEvents;
@@ -87,8 +95,7 @@ export class PeerLink {
 
   /** Most of these messages may carry entries, so they must not delay a heartbeat. */
   tell(message: ReplicaMessage): boolean {
-    const isUrgent = message.kind === "busy" || message.kind === "busy-noted";
-    return (isUrgent ? this.#control : this.#entries).tell(message);
+    return (URGENT.has(message.kind) ? this.#control : this.#entries).tell(message);
   }
 
   /** Returns false if another snapshot is already being sent. */

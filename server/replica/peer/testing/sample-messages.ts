@@ -157,4 +157,6 @@ export const PEER_MESSAGES: readonly PeerMessage[] = [
   { kind: "busy", from: 1, to: 2, number: 3, forMs: 15_000, leadsIn: MAX },
   { kind: "busy-noted", from: 2, to: 1, number: 3 },
   { kind: "keys-read", from: 2, to: 1, hashes: Buffer.of(1, 2, 3, 4) },
+  { kind: "clock-question", from: 1, to: 2, id: MAX, askedAtMs: 7 },
+  { kind: "clock-answer", from: 2, to: 1, id: MAX, askedAtMs: 7, wallMs: 1_700_000_000_000 },
 ];

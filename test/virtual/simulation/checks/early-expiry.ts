@@ -13,6 +13,8 @@ const SLACK_MS = 25;
 export class EarlyExpiry {
   /** The highest rate that any clock has had. */
   rateMax = 1;
+  /** How much earlier the settings of the cluster let a deadline end. */
+  allowedMs = 0;
   readonly #scheduler: Pick<Scheduler, "nowMs">;
   readonly #sentMs = new Map<number, number>();
   /** The request whose stamp was furthest behind the time at which it was sent. */
@@ -35,7 +37,7 @@ export class EarlyExpiry {
   /** Called when the first node applies an entry. */
   applied({ index, time }: Entry): void {
     const earlyMs = time - this.#latestAt(this.#scheduler.nowMs);
-    require(earlyMs <= SLACK_MS, () =>
+    require(earlyMs <= SLACK_MS + this.allowedMs, () =>
       `a deadline of ${this.#tightest?.entry.index} can end ${earlyMs} ms early, at ${index}`);
   }
 

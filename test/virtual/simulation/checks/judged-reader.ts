@@ -72,8 +72,8 @@ export class JudgedReader implements KvReader {
     return this.#reader.sessionCrowdedness;
   }
 
-  get wallTimeMs(): number {
-    return this.#reader.wallTimeMs;
+  nextScriptTimeUs(wallMs: number): number {
+    return this.#reader.nextScriptTimeUs(wallMs);
   }
 
   draft(clusterTime: number, author: number, wallMs: number, isLong?: boolean): Draft {

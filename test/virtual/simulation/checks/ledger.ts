@@ -219,18 +219,21 @@ export class Ledger {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     const victims = victimsIn(command);
+    const own =
+      closed === undefined
+        ? ownSystemWriteIn(command)
+        : ({ kind: "close-session", session: closed } as const);
     if (compaction?.kind === "compact") this.specification.compact(compaction.revision);
     else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
-    else if (closed === undefined) this.#judge(nodeId, entry, command, result);
+    else if (own === undefined) this.#judge(nodeId, entry, command, result);
     else {
-      const intent = { kind: "close-session", session: closed } as const;
-      const expected = this.specification.execute(intent, this.#momentOf(entry), result);
+      const expected = this.specification.execute(own, this.#momentOf(entry), result);
       promised(
         "state-mismatch",
         isSameResult(expected, result),
         () =>
-          `a leader closes a session at ${entry.index}: ${show(result)}, right is ${show(expected)}`,
+          `a node's own ${own.kind} at ${entry.index}: ${show(result)}, right is ${show(expected)}`,
       );
     }
   }
@@ -553,6 +556,12 @@ function victimsIn(command: Uint8Array): readonly Victim<string>[] | undefined {
   const decoded = decodeCommand(command);
   if (decoded.kind !== "evict") return undefined;
   return decoded.victims.map(({ key, revision }) => ({ key: textOf(key), revision }));
+}
+
+/** Returns a change of the system space that no client has sent, such as the wall clock's offset. */
+function ownSystemWriteIn(command: Uint8Array): Intent | undefined {
+  const decoded = attemptIdOf(command) === 0 ? decodeCommand(command) : undefined;
+  return decoded?.kind === "system" ? { kind: "system", write: decoded.write } : undefined;
 }
 
 /** Returns the session that a command closes. Leaders propose that to make room for others. */

@@ -10,6 +10,7 @@ import type { SimulatedNode } from "../node/node.ts";
 import { ELECTION_TIMEOUT_MS, LEASE_DRIFT_BOUND, type Shape } from "../shape.ts";
 import type { Manners } from "../workload/bare-client.ts";
 import type { Client } from "../workload/clientele.ts";
+import { countedOutages } from "./counted-outages.ts";
 import { damageStrikes } from "./damage-faults.ts";
 import { DAMAGE_KINDS } from "./disk-damage.ts";
 import { interruptedWork } from "./interrupted-work.ts";
@@ -67,6 +68,8 @@ export const FAULT_KINDS = [
   "interrupted-work",
   // Follows the other faults, because it has a check of its own (../checks/slow-liveness.ts).
   "all-slow",
+  // The setting `clock=wall`, with wrong clocks on a minority.
+  "counted-outages",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -167,7 +170,9 @@ export function drawManners(seed: number, kinds: readonly FaultKind[]): Manners 
 }
 
 /** A lease assumes a maximum clock drift, and guarantees nothing beyond it. */
-function isAllowed(kind: FaultKind, { timing }: Shape): boolean {
+function isAllowed(kind: FaultKind, { timing, hasSetClocks }: Shape): boolean {
+  // These strike the clocks of a majority, which `clock=wall` trusts.
+  if (hasSetClocks === true && ["wall-clock", "drift", "frozen-clock"].includes(kind)) return false;
   return kind !== "frozen-clock" || timing.leaseDriftBound === undefined;
 }
 
@@ -240,6 +245,9 @@ export class Faults {
           this.#cluster.tally.count(kind);
           node.wallClockErrorMs = Math.floor(between(random, -TEN_YEARS_MS, TEN_YEARS_MS));
         });
+        return;
+      case "counted-outages":
+        this.#every(random, 400, countedOutages(this.#cluster, random));
         return;
       case "long-commands":
         this.#cluster.tally.count(kind);

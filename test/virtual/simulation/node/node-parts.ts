@@ -58,6 +58,7 @@ export interface NodeSettings {
   readonly storage: Pick<StorageOptions, "segmentBytes" | "batchBytesMax">;
   readonly diskMsMax: number;
   readonly hasAmpleDisk?: boolean;
+  readonly hasSetClocks?: boolean;
 }
 
 /** The objects that exist as long as a process. */

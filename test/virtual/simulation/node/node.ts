@@ -230,6 +230,15 @@ export class SimulatedNode {
     this.#clock?.setRate(rate);
   }
 
+  /** Among set clocks, that of a sole voter is right, since it is no minority. */
+  #wallMsOf(clock: SimulatedClock): number {
+    const errorMs = this.wallClockErrorMs;
+    if (this.settings.hasSetClocks !== true) return clock.now() + errorMs;
+    if (errorMs === 0) return clock.virtualMs;
+    const voters = this.#process?.replica.members.filter(({ role }) => role === "voter");
+    return clock.virtualMs + (voters?.length === 1 ? 0 : errorMs);
+  }
+
   observe(): void {
     this.#watch.observe();
   }
@@ -370,7 +379,7 @@ export class SimulatedNode {
       recalled: this.#recall,
       doubted: this.#doubted,
       place: `${this.id}`,
-      wallClock: () => Math.floor(WALL_CLOCK_MS + this.wallClockErrorMs + clock.now()),
+      wallClock: () => Math.floor(WALL_CLOCK_MS + this.#wallMsOf(clock)),
       processIncarnation: this.#mint(),
       timing,
       flow,

@@ -1,0 +1,54 @@
+/** The state machine's side of server/replica/wall-clock/wall-clock-rules.ts. */
+import type { ClusterTime } from "../../../raft/index.ts";
+import { withAuthor } from "../2-commands/command/author.ts";
+import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import { encodeSystemWrite, isSystemWrite } from "../2-commands/command/wide-command.ts";
+import { NODE_AUTHOR, WALL_OFFSET } from "../3-execution/system/system-space.ts";
+import type { KvState } from "./present-state.ts";
+
+export class WallClockState {
+  readonly #state: KvState;
+
+  constructor(state: KvState) {
+    this.#state = state;
+  }
+
+  get offsetMs(): number | undefined {
+    return this.#state.executor.system.setting(WALL_OFFSET);
+  }
+
+  /** Sessions and remembered answers count as removed as soon as they are due. */
+  get nextExpiry(): ClusterTime {
+    return this.#state.executor.nextExpiry;
+  }
+
+  get scriptTimeMs(): number {
+    return this.#state.scriptTimeUs / 1_000;
+  }
+
+  turnScriptTimeBack(wallMs: number): void {
+    this.#state.scriptTimeUs = wallMs * 1_000;
+  }
+
+  commandToStore(offsetMs: number): Uint8Array {
+    const revision = this.#state.executor.system.find(WALL_OFFSET)?.revision ?? 0;
+    const compares = [{ name: WALL_OFFSET, revision }];
+    const changes = [{ name: WALL_OFFSET, value: `${offsetMs}`, ttlMs: 0 }];
+    return withAuthor(encodeSystemWrite({ compares, changes }), NODE_AUTHOR);
+  }
+
+  /** Removes the setting from a restored state, which no log has yet. */
+  turnOff(revision: number): void {
+    const changes = [{ name: WALL_OFFSET, value: undefined, ttlMs: 0 }];
+    const moment = { time: this.#state.clusterTime, wallMs: 0, index: 0, author: NODE_AUTHOR };
+    this.#state.executor.system.write({ compares: [], changes }, revision, moment);
+  }
+
+  mayChangeOffset(command: Uint8Array): boolean {
+    if (!isSystemWrite(command)) return false;
+    const decoded = decodeCommand(command);
+    return (
+      decoded.kind === "system" && decoded.write.changes.some(({ name }) => name === WALL_OFFSET)
+    );
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * Makes outages count in the cluster time, for one term of a leader (docs/design/clock.md). After
+ * an outage, the leader holds all requests. It learns the wall-clock time from a majority, lets the
+ * cluster time jump, and logs the removal of everything that has expired. Then it serves.
+ *
+ * Invariant: when a write gets its stamp, the offset in the log is at least the true one, apart
+ * from `PRECISION_MS`. So no later jump includes time that had passed before the write.
+ */
+import {
+  type Clock,
+  type ClusterTime,
+  forEachCommand,
+  type LogIndex,
+  type MonotonicMs,
+  type RaftNode,
+  type Term,
+} from "../../../raft/index.ts";
+import type { CommitWatch } from "../health/commit-watch.ts";
+import type { LeaderDuties } from "../health/leader-duties.ts";
+import type { ReplicaLog } from "../options.ts";
+import { type Interval, SKEW_MS_MAX } from "./clock-poll.ts";
+import type { WallClockRules } from "./wall-clock-rules.ts";
+
+/** Smaller differences between two clocks are noise. */
+export const PRECISION_MS = 50;
+/**
+ * Machines may boot with clocks that are far behind. If the offset followed them at once, their
+ * correction would look like an outage. So it follows a large step back only after a while.
+ */
+const LARGE_STEP_MS = 10_000;
+const LARGE_STEP_WAIT_MS = 600_000;
+
+export interface OutageDeps {
+  readonly node: RaftNode;
+  readonly rules: WallClockRules;
+  readonly clock: Pick<Clock, "now">;
+  readonly wallClock: () => number;
+  readonly duties: Pick<LeaderDuties<unknown>, "hasRoom" | "carryTime" | "proposeAtOnce">;
+  readonly commits: Pick<CommitWatch, "isStandingStill">;
+  readonly log: ReplicaLog;
+}
+
+type Phase =
+  | { readonly kind: "serving" }
+  /** Time may have passed that the cluster time lacks. */
+  | { readonly kind: "measuring" }
+  | { readonly kind: "expiring"; readonly through: ClusterTime };
+
+const SERVING: Phase = { kind: "serving" };
+const MEASURING: Phase = { kind: "measuring" };
+
+export class OutageCount {
+  readonly term: Term;
+  readonly #deps: OutageDeps;
+  #phase = SERVING;
+  /** The offset and the deadlines are known once this entry is applied. */
+  #awaitedIndex: LogIndex = 0;
+  #seenOffsetMs: number | undefined;
+  /** How far this node's two clocks were ahead of the cluster time at the last look. */
+  #wallAheadMs = Number.POSITIVE_INFINITY;
+  #monotonicAheadMs = Number.POSITIVE_INFINITY;
+  #steppedBackAtMs: MonotonicMs | undefined;
+  #hasWarned = false;
+
+  constructor(deps: OutageDeps, appliedIndex: LogIndex) {
+    this.#deps = deps;
+    this.term = deps.node.term;
+    if (deps.rules.offsetMs !== undefined || mayTurnOn(deps, appliedIndex)) this.#measure();
+  }
+
+  /** A leader with a full disk can remove nothing. It refuses writes, and goes on with reads. */
+  get isHolding(): boolean {
+    return this.#phase.kind !== "serving" && this.#deps.duties.hasRoom;
+  }
+
+  /** Looks for a pause or a suspension. Returns whether the clocks must be polled anew. */
+  look(): boolean {
+    const { node, rules, clock, wallClock } = this.#deps;
+    const { offsetMs } = rules;
+    const isChanged = offsetMs !== this.#seenOffsetMs;
+    this.#seenOffsetMs = offsetMs;
+    if (isChanged) node.keepTimeRunning(offsetMs !== undefined);
+    if (offsetMs === undefined) return false;
+    const nowMs = clock.now();
+    const time = node.clusterTime(nowMs);
+    const wallAheadMs = wallClock() - time;
+    const lostMs = Math.max(wallAheadMs - this.#wallAheadMs, nowMs - time - this.#monotonicAheadMs);
+    this.#wallAheadMs = wallAheadMs;
+    this.#monotonicAheadMs = nowMs - time;
+    if (lostMs > PRECISION_MS) this.#measure();
+    return isChanged || lostMs > PRECISION_MS;
+  }
+
+  /** Whether `polled` can use the result of a poll now. */
+  wantsPoll(appliedIndex: LogIndex): boolean {
+    const { rules, duties } = this.#deps;
+    return rules.offsetMs !== undefined && appliedIndex >= this.#awaitedIndex && duties.hasRoom;
+  }
+
+  get isMeasuring(): boolean {
+    return this.#phase.kind === "measuring";
+  }
+
+  /** `wall` is the time of a majority at `nowMs`. */
+  polled(wall: Interval | "disagreement", nowMs: MonotonicMs): void {
+    const { node, rules } = this.#deps;
+    const { offsetMs = Number.POSITIVE_INFINITY } = rules;
+    if (wall === "disagreement") {
+      this.#warnOnce();
+      // A later jump would shorten the life of everything that is written from now on.
+      if (this.isMeasuring && this.#store(Number.POSITIVE_INFINITY, nowMs)) this.#expire(nowMs);
+      return;
+    }
+    this.#hasWarned = false;
+    const behindMs = Math.floor(wall.earliestMs - offsetMs - node.clusterTime(nowMs));
+    if (behindMs > PRECISION_MS) this.#phase = MEASURING;
+    if (this.isMeasuring && behindMs > 0) this.#jump(behindMs, nowMs);
+    const highestMs = Math.ceil(wall.latestMs - node.clusterTime(nowMs));
+    if (!this.isMeasuring) this.#lower(offsetMs, highestMs, nowMs);
+    else if (highestMs - offsetMs <= PRECISION_MS || this.#store(highestMs, nowMs)) {
+      this.#expire(nowMs);
+    }
+  }
+
+  advance(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
+    const { rules, duties, commits } = this.#deps;
+    if (this.isMeasuring && appliedIndex < this.#awaitedIndex) return;
+    if (rules.offsetMs === undefined) {
+      this.#phase = SERVING;
+      return;
+    }
+    if (this.isMeasuring && Number.isFinite(rules.offsetMs)) return;
+    // While the log takes no entries, the time runs, but nothing is removed.
+    if (this.isMeasuring || !duties.hasRoom || commits.isStandingStill) this.#expire(nowMs);
+    if (this.#phase.kind !== "expiring") return;
+    if (rules.nextExpiry > this.#phase.through) this.#phase = SERVING;
+    else if (duties.hasRoom) duties.carryTime(nowMs, appliedIndex);
+  }
+
+  #measure(): void {
+    this.#phase = MEASURING;
+    this.#awaitedIndex = this.#deps.node.lastIndex;
+  }
+
+  #expire(nowMs: MonotonicMs): void {
+    this.#phase = { kind: "expiring", through: this.#deps.node.clusterTime(nowMs) };
+  }
+
+  #jump(ms: number, nowMs: MonotonicMs): void {
+    const { node, log } = this.#deps;
+    node.jumpTime(ms, nowMs);
+    this.#wallAheadMs -= ms;
+    this.#monotonicAheadMs -= ms;
+    if (ms < SKEW_MS_MAX) return;
+    log.info({ event: "time-jumped", ms }, "the time of an outage counts towards every expiry");
+  }
+
+  /** An offset that is too high would hide a part of the next outage. */
+  #lower(storedMs: number, highestMs: number, nowMs: MonotonicMs): void {
+    const stepMs = storedMs - highestMs;
+    if (Number.isFinite(stepMs) && stepMs > LARGE_STEP_MS) {
+      if (this.#steppedBackAtMs === undefined) {
+        this.#deps.log.warn(
+          { event: "clocks-stepped-back", ms: stepMs },
+          "the clocks were set back, so an outage in the next ten minutes counts that much less; if they are right now, run raft-kv settings clock=wall",
+        );
+      }
+      this.#steppedBackAtMs ??= nowMs;
+      if (nowMs - this.#steppedBackAtMs < LARGE_STEP_WAIT_MS) return;
+    }
+    this.#steppedBackAtMs = undefined;
+    if (stepMs > PRECISION_MS) this.#store(highestMs, nowMs);
+  }
+
+  /** Returns whether the log has this offset before every write that follows. */
+  #store(offsetMs: number, nowMs: MonotonicMs): boolean {
+    const { rules, duties } = this.#deps;
+    if (offsetMs === rules.offsetMs) return true;
+    const proposed = duties.proposeAtOnce([rules.commandToStore(offsetMs)], nowMs);
+    if (proposed.kind === "appended") this.#awaitedIndex = proposed.id.index;
+    return proposed.kind === "appended";
+  }
+
+  #warnOnce(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#deps.log.warn(
+      { event: "clocks-disagree" },
+      "no majority of the voters agrees on the time, so outages do not count towards expiry; synchronize the clocks with NTP",
+    );
+  }
+}
+
+/** A new leader may not have applied the setting yet. Without it, no request waits for that. */
+function mayTurnOn({ node, rules }: OutageDeps, appliedIndex: LogIndex): boolean {
+  let isFound = false;
+  for (let index = appliedIndex + 1; index <= node.lastIndex && !isFound; index += 1) {
+    const entry = node.entry(index);
+    if (entry === undefined) return true;
+    if (entry.type !== "command") continue;
+    forEachCommand(entry.data, (command) => {
+      isFound ||= rules.mayChangeOffset(command);
+    });
+  }
+  return isFound;
+}

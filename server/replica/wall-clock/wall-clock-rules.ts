@@ -1,0 +1,18 @@
+import type { ClusterTime } from "../../../raft/index.ts";
+
+/** What a state machine knows about the wall clock (docs/design/clock.md). */
+export interface WallClockRules {
+  /**
+   * How far the wall clock is ahead of the cluster time. Infinity until a leader has stored that,
+   * and undefined if outages do not count.
+   */
+  readonly offsetMs: number | undefined;
+  /** The first deadline of anything that is served until an entry removes it, or Infinity. */
+  readonly nextExpiry: ClusterTime;
+  /** No script sees an earlier wall-clock time than this. */
+  readonly scriptTimeMs: number;
+  turnScriptTimeBack(wallMs: number): void;
+  /** Returns a command that stores the offset, unless the setting changes before. */
+  commandToStore(offsetMs: number): Uint8Array;
+  mayChangeOffset(command: Uint8Array): boolean;
+}

@@ -1,0 +1,126 @@
+/**
+ * Everything for which a replica trusts wall clocks, and so asks a majority (clock-poll.ts): a
+ * leader counts outages (outage-count.ts), and any node turns the time of scripts back after a
+ * clock that was ahead. A node that needs neither sends nothing.
+ */
+import type { Envelope, LogIndex, MonotonicMs, NodeId } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
+import type { ClockAnswer, ClockQuestion } from "../peer/index.ts";
+import { ClockPoll, type PollDeps, SKEW_MS_MAX } from "./clock-poll.ts";
+import { OutageCount, type OutageDeps } from "./outage-count.ts";
+
+const POLL_EVERY_MS = 1_000;
+
+interface Deps extends OutageDeps, Pick<PollDeps, "self" | "patienceMs"> {
+  readonly machine: { readonly featureLevel: number };
+  /** A random number, different for each start. */
+  readonly firstId: number;
+  readonly tell: (message: ClockQuestion | ClockAnswer) => void;
+  readonly askTurn: () => void;
+}
+
+export class WallTime {
+  readonly #deps: Deps;
+  #appliedIndex: LogIndex;
+  /** That of the last term in which this node led. */
+  #outages: OutageCount | undefined;
+  #poll: ClockPoll | undefined;
+  #pollAtMs: MonotonicMs = 0;
+  #nextId: number;
+  /** The newest request of a follower for a read index includes its earlier ones. */
+  readonly #heldReads = new Map<NodeId, Envelope>();
+  #wasHolding = false;
+
+  constructor(deps: Deps, appliedIndex: LogIndex) {
+    this.#deps = deps;
+    this.#appliedIndex = appliedIndex;
+    this.#nextId = deps.firstId;
+  }
+
+  /**
+   * Whether this leader must neither confirm a read nor accept a write now. Each request asks,
+   * because it may be the first event after a suspension.
+   */
+  holdsRequests(): boolean {
+    const isHolding = this.#look()?.isHolding === true;
+    if (isHolding !== this.#wasHolding) this.#deps.askTurn();
+    this.#wasHolding = isHolding;
+    return isHolding;
+  }
+
+  /** Returns true if the message is a follower's read, which Raft gets later. */
+  holds(envelope: Envelope): boolean {
+    if (envelope.message.kind !== "read-index" || !this.holdsRequests()) return false;
+    this.#heldReads.set(envelope.from, envelope);
+    return true;
+  }
+
+  get isAtRest(): boolean {
+    return !this.#wasHolding;
+  }
+
+  asked({ from, to, id, askedAtMs }: ClockQuestion): void {
+    const { wallClock, tell } = this.#deps;
+    const wallMs = Math.max(0, wallClock());
+    tell({ kind: "clock-answer", from: to, to: from, id, askedAtMs, wallMs });
+  }
+
+  answered(answer: ClockAnswer): void {
+    this.#poll?.answered(answer);
+  }
+
+  applied(index: LogIndex): void {
+    this.#appliedIndex = index;
+    if (this.#wasHolding) this.#deps.askTurn();
+  }
+
+  /** Called at each tick, and at the start of each turn. */
+  advance(): void {
+    const { node, clock, wallClock } = this.#deps;
+    const outages = this.#look();
+    const counting = outages?.wantsPoll(this.#appliedIndex) === true ? outages : undefined;
+    if (counting !== undefined || this.#isScriptTimeAfter(wallClock())) this.#advancePoll(counting);
+    else this.#poll = undefined;
+    outages?.advance(clock.now(), this.#appliedIndex);
+    if (this.holdsRequests() || this.#heldReads.size === 0) return;
+    for (const envelope of this.#heldReads.values()) node.step(envelope, clock.now());
+    this.#heldReads.clear();
+  }
+
+  #look(): OutageCount | undefined {
+    const { node } = this.#deps;
+    if (node.role !== "leader") return undefined;
+    if (this.#outages?.term !== node.term) {
+      this.#outages = new OutageCount(this.#deps, this.#appliedIndex);
+    }
+    if (this.#outages.look()) {
+      this.#poll = undefined;
+      this.#pollAtMs = 0;
+    }
+    return this.#outages;
+  }
+
+  #advancePoll(outages: OutageCount | undefined): void {
+    const { rules, clock, wallClock } = this.#deps;
+    const nowMs = clock.now();
+    if (nowMs < this.#pollAtMs && outages?.isMeasuring !== true) return;
+    this.#poll ??= new ClockPoll({ ...this.#deps, tell: this.#ask }, this.#nextId++);
+    const wall = this.#poll.advance(nowMs);
+    if (wall === undefined) return;
+    this.#poll = undefined;
+    this.#pollAtMs = nowMs + POLL_EVERY_MS;
+    outages?.polled(wall, nowMs);
+    if (wall === "disagreement") return;
+    const latestMs = Math.max(Math.ceil(wall.latestMs), wallClock());
+    if (this.#isScriptTimeAfter(latestMs)) rules.turnScriptTimeBack(latestMs);
+  }
+
+  #isScriptTimeAfter(wallMs: number): boolean {
+    return this.#deps.rules.scriptTimeMs > wallMs + SKEW_MS_MAX;
+  }
+
+  readonly #ask = (question: ClockQuestion): void => {
+    const { machine, tell } = this.#deps;
+    if (featuresAt(machine.featureLevel).hasWallClock) tell(question);
+  };
+}

@@ -1,0 +1,210 @@
+/** Tests `clock=wall`. In each test, the ledger also checks that no deadline can end early. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { nextLeader, runUntil } from "../failover/calm-cluster.ts";
+import type { SimulatedNode } from "../simulation/node/node.ts";
+import {
+  Holders,
+  hangDisks,
+  OUTAGE_MS,
+  OUTAGES,
+  put,
+  send,
+  suspend,
+  TTL_MS,
+  write,
+} from "./holders.ts";
+
+const HOUR_MS = 3_600_000;
+const SLACK_MS = 1_500;
+/** An idle leader ticks a few times within this. */
+const TICKS_MS = 200;
+const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+
+function counting(nodes = 3): Holders {
+  return new Holders(1, nodes, true);
+}
+
+/** Reads at every running node until it answers. Returns all that these first reads have seen. */
+function firstSeen(
+  holders: Holders,
+  look = (node: SimulatedNode) => holders.alive(node),
+): readonly string[] {
+  const { cluster } = holders;
+  const seen: (readonly string[])[] = [];
+  const read = (node: SimulatedNode): void =>
+    cluster.read(node, READ, ({ kind }) => {
+      if (kind === "granted") seen.push(look(node));
+      else cluster.scheduler.after(1, () => read(node));
+    });
+  for (const node of cluster.nodes) read(node);
+  runUntil(cluster, () => seen.length === cluster.nodes.length);
+  return seen.flat();
+}
+
+function restart(holders: Holders, durationMs = OUTAGE_MS): void {
+  holders.kill(holders.cluster.nodes, durationMs);
+}
+
+/** A machine that sleeps stops its monotonic clock, too. */
+function sleep(holders: Holders): void {
+  for (const node of holders.cluster.nodes) node.setClockRate(1e-9);
+  suspend(holders);
+  for (const node of holders.cluster.nodes) node.setClockRate(1);
+}
+
+function setErrors({ cluster }: Holders, ...errorsMs: readonly number[]): void {
+  for (const [at, node] of cluster.nodes.entries()) node.wallClockErrorMs = errorsMs[at] ?? 0;
+}
+
+const ALL_OUTAGES = { ...OUTAGES, "all nodes restart": restart, "all machines sleep": sleep };
+
+for (const [name, outage] of Object.entries(ALL_OUTAGES)) {
+  test(`No read sees an expired lease, lock or key after ${name}`, () => {
+    const holders = counting();
+    outage(holders);
+    assert.deepEqual(firstSeen(holders), []);
+  });
+}
+
+test("A single node counts each kind of outage by its own clock", () => {
+  const hang = (holders: Holders): void => hangDisks(holders, holders.cluster.nodes);
+  for (const outage of [restart, suspend, sleep, hang]) {
+    const holders = counting(1);
+    outage(holders);
+    assert.deepEqual(firstSeen(holders), [], outage.name);
+  }
+});
+
+test("What outlives an outage expires at its date", () => {
+  const holders = counting();
+  restart(holders, TTL_MS / 2);
+  holders.assertEnds(TTL_MS / 2 - SLACK_MS, TTL_MS / 2);
+});
+
+test("The first write after an outage gets its whole time to live", () => {
+  for (const outage of [restart, suspend, sleep]) {
+    const holders = counting();
+    outage(holders);
+    write(holders.cluster, put("free 1"));
+    holders.run(TTL_MS - SLACK_MS);
+    assert.deepEqual(holders.alive(), ["key"], outage.name);
+  }
+});
+
+test("A leader that has not applied the setting yet still counts the outage", () => {
+  const holders = counting();
+  const { cluster } = holders;
+  holders.setClock("off");
+  holders.run(SLACK_MS);
+  holders.setClock("wall");
+  runUntil(cluster, () =>
+    Number.isFinite(cluster.leader?.process?.machine.watched.wallClock.offsetMs),
+  );
+  restart(holders);
+  assert.deepEqual(firstSeen(holders), []);
+});
+
+test("No request is served before the last of many expired keys is removed", () => {
+  const holders = counting();
+  const { cluster } = holders;
+  const keys = Array.from({ length: 2_100 }, (_, at) => `many ${at}`);
+  const results: unknown[] = [];
+  for (const [at, key] of keys.entries()) {
+    send(cluster, put(key), (result) => results.push(result));
+    if (at % 100 === 99) runUntil(cluster, () => results.length > at);
+  }
+  const left = ({ process }: SimulatedNode) =>
+    keys.filter((key) => process?.machine.reader.get(key));
+  assert.equal(left(nextLeader(cluster)).length, keys.length);
+  suspend(holders);
+  const seenByWrite: number[] = [];
+  const leader = nextLeader(cluster);
+  send(cluster, put("free 2"), () => seenByWrite.push(left(leader).length));
+  assert.equal(firstSeen(holders, left).length, 0);
+  runUntil(cluster, () => seenByWrite.length > 0);
+  assert.deepEqual(seenByWrite, [0]);
+});
+
+for (const errorMs of [HOUR_MS, -HOUR_MS]) {
+  test(`A leader whose clock is wrong by ${errorMs} ms counts only the true outage`, () => {
+    const holders = counting();
+    holders.setClock("off");
+    const leader = nextLeader(holders.cluster);
+    leader.wallClockErrorMs = -errorMs;
+    holders.setClock("wall");
+    holders.run(1_000);
+    leader.wallClockErrorMs = errorMs;
+    for (const node of holders.cluster.nodes) node.stall(9_000);
+    holders.run(9_000);
+    holders.assertEnds(TTL_MS / 2 - TICKS_MS, TTL_MS / 2 + TICKS_MS);
+  });
+}
+
+test("Without clocks that agree, the cluster serves, and that outage never counts", () => {
+  const holders = counting();
+  setErrors(holders, HOUR_MS, -HOUR_MS);
+  restart(holders);
+  assert.equal(firstSeen(holders).length, 15);
+  write(holders.cluster, put("free 2"));
+  setErrors(holders);
+  holders.run(3_000);
+  assert.equal(holders.alive().length, 5);
+  restart(holders);
+  assert.deepEqual(firstSeen(holders), [], "the next outage counts again");
+});
+
+test("Two nodes serve although one has a wrong clock and the third is lost", () => {
+  const holders = counting();
+  const [wrong] = holders.followers;
+  assert.ok(wrong !== undefined);
+  wrong.wallClockErrorMs = HOUR_MS;
+  nextLeader(holders.cluster).crash("everything");
+  write(holders.cluster, put("free 2"));
+  assert.equal(holders.alive().length, 5);
+});
+
+test("Turning the setting on or off expires nothing, even after an outage", () => {
+  const holders = counting();
+  holders.setClock("off");
+  restart(holders);
+  firstSeen(holders);
+  for (const mode of ["wall", "wall", "off"] as const) {
+    holders.setClock(mode);
+    holders.run(2_000);
+  }
+  holders.assertEnds(TTL_MS - 6_000 - SLACK_MS, TTL_MS - 6_000 + SLACK_MS);
+});
+
+test("Clocks that are all behind for a while expire nothing when they are corrected", () => {
+  const holders = counting();
+  setErrors(holders, -HOUR_MS, -HOUR_MS, -HOUR_MS);
+  holders.run(TTL_MS / 2);
+  setErrors(holders);
+  holders.assertEnds(TTL_MS / 2 - SLACK_MS, TTL_MS / 2 + SLACK_MS);
+});
+
+test("Ten minutes after all clocks were set back for good, an outage counts again", () => {
+  const holders = counting();
+  setErrors(holders, -HOUR_MS, -HOUR_MS, -HOUR_MS);
+  holders.run(605_000);
+  write(holders.cluster, put("free 1"));
+  restart(holders);
+  assert.deepEqual(firstSeen(holders), []);
+});
+
+test("With full disks, reads go on, and the time counts once there is room", () => {
+  const holders = counting(1);
+  const leader = nextLeader(holders.cluster);
+  leader.drive.isFull = true;
+  const isReady = (): boolean => leader.process?.replica.isReady === true;
+  while (isReady()) {
+    send(holders.cluster, put("free 2"), () => {});
+    holders.run(2);
+  }
+  holders.run(OUTAGE_MS);
+  assert.equal(firstSeen(holders).length, 5);
+  leader.drive.isFull = false;
+  runUntil(holders.cluster, isReady);
+  assert.deepEqual(firstSeen(holders), []);
+});

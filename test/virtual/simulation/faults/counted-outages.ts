@@ -1,0 +1,47 @@
+/** Turns `clock=wall` on, and sometimes off, while the wall clocks of a minority jump around. */
+import type { SeededRandom } from "../../../../raft/index.ts";
+import {
+  encodeSystemWrite,
+  NODE_AUTHOR,
+  WALL_OFFSET,
+  withAuthor,
+} from "../../../../server/kv/index.ts";
+import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
+import { PRECISION_MS } from "../../../../server/replica/wall-clock/outage-count.ts";
+import type { Cluster } from "../cluster.ts";
+import { between, chance, pick } from "../environment/chance.ts";
+import type { SimulatedNode } from "../node/node.ts";
+
+/** The smallest errors let a wrong clock agree with a right one. */
+const ERRORS_MS = [900, 5_000, 3_600_000, 300_000_000_000] as const;
+
+export function countedOutages(
+  cluster: Cluster,
+  random: SeededRandom,
+): (node: SimulatedNode) => void {
+  return (node) => {
+    // A change of the membership could make two wrong clocks a majority, so they never agree.
+    const [first, second] = [1, 2].map((id) => cluster.nodes.find((each) => each.id === id));
+    const errorMs = pick(random, ERRORS_MS);
+    if (first !== undefined) first.wallClockErrorMs = between(random, -errorMs, errorMs);
+    if (second !== undefined && cluster.shape.nodes >= 5) second.wallClockErrorMs = 400_000_000_000;
+    const offsetMs = node.process?.machine.watched.wallClock.offsetMs;
+    if (Number.isFinite(offsetMs)) cluster.tally.count("counted-outages");
+    if (offsetMs === undefined) setClock(cluster, node, "wall", () => {});
+    else if (chance(random, 0.05)) setClock(cluster, node, "off", () => {});
+  };
+}
+
+export function setClock(
+  cluster: Cluster,
+  node: SimulatedNode,
+  mode: "wall" | "off",
+  done: (outcome: WriteOutcome) => void,
+): void {
+  cluster.earlyExpiry.allowedMs = PRECISION_MS;
+  const changes = [
+    { name: WALL_OFFSET, value: mode === "wall" ? "Infinity" : undefined, ttlMs: 0 },
+  ];
+  const command = withAuthor(encodeSystemWrite({ compares: [], changes }), NODE_AUTHOR);
+  cluster.submit(node, command, true, done);
+}
