@@ -6,6 +6,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { basename, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { withChecksumKernel } from "./checksum-kernel.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -67,7 +68,7 @@ export const BUNDLING = {
   platform: "node",
   target: "node20",
   logLevel: "warning",
-  plugins: [partsApart],
+  plugins: [partsApart, withChecksumKernel],
   // The older format has no `import()` that is cheap, and no `import.meta`.
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "moduleUrl" },

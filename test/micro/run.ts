@@ -14,6 +14,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import * as z from "zod";
+import { withChecksumKernel } from "../../scripts/checksum-kernel.mjs";
 import type { Piece } from "./work.ts";
 
 const BASELINE = fileURLToPath(new URL("baseline.json", import.meta.url));
@@ -36,6 +37,7 @@ async function bundled(directory: string): Promise<typeof import("./work.ts")> {
     platform: "node",
     target: "node20",
     logLevel: "warning",
+    plugins: [withChecksumKernel],
   });
   return await import(pathToFileURL(outfile).href);
 }

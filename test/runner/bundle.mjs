@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
+import { withChecksumKernel } from "../../scripts/checksum-kernel.mjs";
 import { nameOf, ROOT } from "./choice.mjs";
 
 /** The module that each process of tests loads first. */
@@ -63,7 +64,7 @@ function importsOf(files) {
 /** Bundles one program or test file, which may belong to a copy of the sources. */
 export async function bundleOne(file, outfile) {
   const stdin = { contents: importsOf([file]), resolveDir: ROOT };
-  await build({ ...OPTIONS, stdin, outfile, plugins: [sources(new Set())] });
+  await build({ ...OPTIONS, stdin, outfile, plugins: [sources(new Set()), withChecksumKernel] });
 }
 
 /** Creates a bundle in `directory` for each group of test files, and returns the paths. */
@@ -93,7 +94,7 @@ export async function bundle(groups, directory) {
     splitting: true,
     sourcemap: "linked",
     sourcesContent: false,
-    plugins: [entries, sources(sharing)],
+    plugins: [entries, sources(sharing), withChecksumKernel],
   });
   return names.map((name) => join(directory, `${name}.test.mjs`));
 }

@@ -34,7 +34,7 @@ function newestMs(directory) {
   const times = readdirSync(directory, { withFileTypes: true }).map((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return newestMs(path);
-    return /(?<!\.test)\.(?:ts|js|css|html)$/u.test(entry.name) ? statSync(path).mtimeMs : 0;
+    return /(?<!\.test)\.(?:ts|js|css|html|wat)$/u.test(entry.name) ? statSync(path).mtimeMs : 0;
   });
   return Math.max(0, ...times);
 }

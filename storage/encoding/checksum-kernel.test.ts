@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crc32 } from "node:zlib";
+import { SeededRandom } from "../../raft/index.ts";
+import {
+  BYTES_BEFORE_KERNEL,
+  type ChecksumKernel,
+  KERNEL_INPUT_BYTES,
+  kernelFor,
+} from "./checksum-kernel.ts";
+
+const SEED = Number(process.env["RAFT_SEED"] ?? 1);
+const ALIGNMENTS = 16;
+
+function loadedKernel(): ChecksumKernel {
+  const kernel = kernelFor(BYTES_BEFORE_KERNEL);
+  assert.ok(kernel, "the kernel needs test/run.mjs, SIMD and an unlimited address space");
+  return kernel;
+}
+
+function numbers(first: number, last: number): readonly number[] {
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+}
+
+/** The lengths come in random order, so that each input meets the leftovers of a different one. */
+function* inputs(lengths: readonly number[]): Generator<readonly [Buffer, string]> {
+  const random = new SeededRandom(SEED);
+  const pool = Buffer.alloc(4 * KERNEL_INPUT_BYTES);
+  for (let at = 0; at < pool.length; at += 1) pool[at] = random.below(256);
+  const original = Buffer.from(pool);
+  for (let alignment = 0; alignment < ALIGNMENTS; alignment += 1) {
+    for (const left = [...lengths]; left.length > 0; ) {
+      const [length = 0] = left.splice(random.below(left.length), 1);
+      const from = alignment + ALIGNMENTS * random.below(1024);
+      yield [pool.subarray(from, from + length), `RAFT_SEED=${SEED}: ${length} bytes at ${from}`];
+    }
+  }
+  assert.ok(pool.equals(original), "the inputs are unchanged");
+}
+
+test("the kernel's CRC equals zlib's at all lengths and alignments", () => {
+  const kernel = loadedKernel();
+  const acrossSlices = numbers(KERNEL_INPUT_BYTES - 20, KERNEL_INPUT_BYTES + 340);
+  let previous = 0;
+  for (const [bytes, label] of inputs([
+    ...numbers(0, 2100),
+    ...acrossSlices,
+    3 * KERNEL_INPUT_BYTES,
+  ])) {
+    const expected = crc32(bytes, previous);
+    assert.equal(kernel.crc32(bytes, previous), expected, label);
+    previous = expected;
+  }
+});
+
+test("the kernel's UTF-8 equals V8's at all lengths and alignments, also after its CRC", () => {
+  const kernel = loadedKernel();
+  const compare = (bytes: Buffer, label: string): void => {
+    const expected = Buffer.from(bytes.toString("latin1"));
+    const converted = kernel.toUtf8(bytes);
+    assert.equal(kernel.crc32(converted, 0), crc32(expected), label);
+    assert.ok(expected.equals(converted), label);
+  };
+  const longest = numbers(KERNEL_INPUT_BYTES - 8, KERNEL_INPUT_BYTES);
+  for (const [bytes, label] of inputs([...numbers(0, 600), ...longest])) compare(bytes, label);
+  for (const byte of [0, 0x7f, 0x80, 0xff]) {
+    compare(Buffer.alloc(KERNEL_INPUT_BYTES, byte), `only the byte ${byte}`);
+  }
+});
+
+test("the kernel seals blocks with zlib's CRC, and changes nothing around them", () => {
+  const kernel = loadedKernel();
+  const counts = [...numbers(0, 9), 127, 128, 129, 256, 257];
+  for (const [bytes, label] of inputs(counts.map((count) => 512 * count + ALIGNMENTS))) {
+    const from = bytes.byteOffset % ALIGNMENTS;
+    const to = from + bytes.length - ALIGNMENTS;
+    const expected = Buffer.from(bytes);
+    for (let at = from; at < to; at += 512) {
+      expected.writeUInt32LE(crc32(bytes.subarray(at + 4, at + 512)), at);
+    }
+    const sealed = Buffer.from(bytes);
+    kernel.sealBlocks(sealed.subarray(from, to), 512);
+    assert.ok(sealed.equals(expected), label);
+  }
+});
