@@ -85,12 +85,12 @@ for (const [what, texts, file] of BAD) {
   });
 }
 
-test("only regular files are read again, because a pipe or a device could block the node", (t) => {
+test("a file that never ends is refused, and does not block the node", (t) => {
   const { files, certificate, look } = serve(t);
   rmSync(files.key);
-  symlinkSync("/dev/null", files.key);
+  symlinkSync("/dev/zero", files.key);
   look();
-  assert.match(certificate.status.refusal ?? "", /node-key\.pem: not a regular file/u);
+  assert.match(certificate.status.refusal ?? "", /node-key\.pem: the pipe did not end/u);
 });
 
 test("a start with a broken chain names the file", (t) => {

@@ -3,8 +3,9 @@
  * way as for a port, so that no port fails on files that have passed here.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
+import { readPromptly } from "./read-promptly.ts";
 
 export interface CertificateFiles {
   /** The certificate and its intermediate ones, as PEM. */
@@ -52,11 +53,9 @@ export function loadCertificate(
   before?: LoadedCertificate,
 ): LoadedCertificate {
   const read = (file: string): string =>
-    attempt(`cannot read ${file}`, () => {
-      // A pipe without a writer would block the event loop for ever.
-      if (before !== undefined && !statSync(file).isFile()) throw new Error("not a regular file");
-      return readFileSync(file, "utf8");
-    });
+    attempt(`cannot read ${file}`, () =>
+      before === undefined ? readFileSync(file, "utf8") : readPromptly(file),
+    );
   const cert = read(path);
   const key = read(keyPath);
   const ca = caPath === undefined ? undefined : read(caPath);
