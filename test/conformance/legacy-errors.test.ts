@@ -32,6 +32,14 @@ for (const [legacyErrors, word] of [
   });
 }
 
+test("the settings of level 10 cannot be turned on while a node may not obey them", async () => {
+  store.gateway.raiseLevel(LEVEL_9);
+  for (const body of ['{"clock":"wall"}', '{"outages":"redis"}', '{"legacyXinfo":true}']) {
+    const answer = await request(store.port, "PATCH /v1/cluster/settings", [], body);
+    assert.match(answer.body, /"UPGRADING"/u, body);
+  }
+});
+
 test("the setting cannot be changed while older nodes may remain", async () => {
   const body = '{"legacyErrors":null}';
   const answer = await request(store.port, "PATCH /v1/cluster/settings", [], body);

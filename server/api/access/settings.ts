@@ -54,6 +54,11 @@ export function settingsIn(system: SystemReader): ClusterSettings {
   };
 }
 
+/** Whether the cluster has `clock=wall`, so that its time may jump. */
+export function countsOutages(system: SystemReader): boolean {
+  return system.setting(WALL_OFFSET) !== undefined;
+}
+
 /** Whether an upgrade has set `legacy-errors`, and no admin has confirmed or removed it since. */
 export function hasInheritedErrors(system: SystemReader): boolean {
   return system.setting(LEGACY_ERRORS.record) === LEGACY_ERRORS.byUpgrade;
@@ -85,6 +90,8 @@ export function changeSettings(wanted: SettingsChange): Decide<TokenRefusal> {
     });
     const switches = SWITCHES.flatMap(({ name, record, stored }) => {
       if (wanted[name] === undefined) return [];
+      // The leader keeps its offset in this record.
+      if (wanted[name] === "wall" && countsOutages(system)) return [];
       return [{ name: record, value: wanted[name] === null ? undefined : `${stored}`, ttlMs: 0 }];
     });
     return { compares: tokens.compares, changes: [...tokens.changes, ...numbers, ...switches] };

@@ -18,6 +18,7 @@ import {
 import type { Gateway } from "../gateway.ts";
 import { NamedRoles } from "./named-roles.ts";
 import { may, type Principal } from "./principal.ts";
+import { countsOutages } from "./settings.ts";
 import { asNode, type Changed, changeSystem } from "./system-change.ts";
 import { hashOf, principalIn, TOKENS } from "./token.ts";
 
@@ -82,7 +83,19 @@ export class Tickets {
     if (!may(holder, need)) return undefined;
     const { roleNames } = holder;
     const roles = [{ prefix, may: ["read"] }] as const;
-    return { number, name: "this ticket", isAdmin: false, roles, roleNames, expiresAt: 0 };
+    const gateway = this.#gateway;
+    return {
+      number,
+      name: "this ticket",
+      isAdmin: false,
+      roles,
+      roleNames,
+      // A stream may open just before the time jumps. Otherwise it keeps its ticket alive.
+      get expiresAt() {
+        const { system: present } = gateway.reader;
+        return countsOutages(present) ? (present.find(record.name) ?? record).expiresAt : 0;
+      },
+    };
   }
 
   /** Renews the ticket whenever half of its time has passed. Returns a function to stop that. */

@@ -3,6 +3,7 @@
  * A connection is a socket of the Redis or Sentinel port (resp-server.ts), or an HTTP request.
  */
 import type { Clock } from "../../../raft/index.ts";
+import { WALL_OFFSET } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
 import { threadCpuMs } from "../../platform/cpu-time.ts";
 import { MemoryAccount } from "../../platform/memory-account.ts";
@@ -130,7 +131,7 @@ export class RespService {
     const clients = (): readonly ClientInfo[] => this.clients;
     return {
       clocks: gateway.clocks,
-      clockOffset: new ClockOffset(),
+      clockOffset: new ClockOffset(() => gateway.reader.system.setting(WALL_OFFSET)),
       version: REDIS_VERSION,
       hasLegacyReplies: () => hasLegacyReplies(gateway.reader),
       get clients() {

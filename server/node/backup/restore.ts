@@ -237,7 +237,9 @@ async function isFrom(source: Source, storage: Place, found: Identity): Promise<
   try {
     const isEtcd = await isOfEtcd(file);
     const mark = isEtcd ? await markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
-    return found.clusterId === restoredId(storage, markWith(source, mark));
+    // A later start may leave the mode out.
+    const modes = [source, { file, restoreClock: "off" } as const];
+    return modes.some((mode) => found.clusterId === restoredId(storage, markWith(mode, mark)));
   } catch (error) {
     if (!isMissing(error)) throw error;
     return found.clusterId.startsWith(`${storage.clusterId}-`);

@@ -73,11 +73,12 @@ export function foundCluster(
 
 function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
   const { restore, restoreClock, attempt } = wish;
-  const source = restore === undefined ? "" : `-${digest(restore).slice(0, 8)}`;
+  const mode = restoreClock === "off" ? " with --restore-clock off" : "";
+  const source = restore === undefined ? "" : `-${digest(restore + mode).slice(0, 8)}`;
   const running = nodes.find(({ leader }) => leader !== undefined)?.clusterId;
   if (running !== undefined) {
     if (running.includes(source)) return { kind: "exists", clusterId: running };
-    const reason = `the cluster ${running} is running, and was not restored from ${restore}: a restore needs empty disks on all nodes`;
+    const reason = `the cluster ${running} is running, and was not restored from ${restore}${mode}: a restore needs empty disks on all nodes`;
     return { kind: "failed", reason };
   }
   const failed = nodes.find(({ failure }) => failure?.attempt === attempt);

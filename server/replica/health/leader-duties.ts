@@ -145,9 +145,9 @@ export class LeaderDuties<Result> {
   /**
    * Proposes one entry at a time, if a deadline is due or the log is far behind the time. An empty
    * list of commands also contains the wall-clock time; a time entry, which older members support,
-   * does not.
+   * does not. `leasesEndBy` overrides the grace for leases.
    */
-  carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
+  carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex, leasesEndBy?: ClusterTime): void {
     const { node, machine } = this.#deps;
     const time = node.clusterTime(nowMs);
     const passiveDeadline = this.#passiveDeadline(time, appliedIndex);
@@ -156,14 +156,18 @@ export class LeaderDuties<Result> {
     if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
     const proposed = featuresAt(machine.featureLevel).hasCommandLists
-      ? this.proposeAtOnce([], nowMs)
+      ? this.proposeAtOnce([], nowMs, leasesEndBy)
       : node.proposeTime(nowMs);
     if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
   }
 
   /** Proposes an entry ahead of all writes that wait. */
-  proposeAtOnce(commands: readonly Uint8Array[], nowMs: MonotonicMs): Proposed {
-    const { node, wallClock, grace } = this.#deps;
-    return node.propose(encodeCommands(commands, wallClock(), grace.leasesEndBy), nowMs);
+  proposeAtOnce(
+    commands: readonly Uint8Array[],
+    nowMs: MonotonicMs,
+    leasesEndBy = this.#deps.grace.leasesEndBy,
+  ): Proposed {
+    const { node, wallClock } = this.#deps;
+    return node.propose(encodeCommands(commands, wallClock(), leasesEndBy), nowMs);
   }
 }

@@ -38,6 +38,8 @@ export interface OutageDeps {
   readonly duties: Pick<LeaderDuties<unknown>, "hasRoom" | "carryTime" | "proposeAtOnce">;
   readonly commits: Pick<CommitWatch, "isStandingStill">;
   readonly log: ReplicaLog;
+  /** How long a leader with a full disk waits for a successor. */
+  readonly patienceMs: number;
 }
 
 type Phase =
@@ -60,17 +62,21 @@ export class OutageCount {
   #wallAheadMs = Number.POSITIVE_INFINITY;
   #monotonicAheadMs = Number.POSITIVE_INFINITY;
   #steppedBackAtMs: MonotonicMs | undefined;
+  #hadRoomAtMs: MonotonicMs;
   #hasWarned = false;
 
   constructor(deps: OutageDeps, appliedIndex: LogIndex) {
     this.#deps = deps;
     this.term = deps.node.term;
+    this.#hadRoomAtMs = deps.clock.now();
     if (deps.rules.offsetMs !== undefined || mayTurnOn(deps, appliedIndex)) this.#measure();
   }
 
-  /** A leader with a full disk can remove nothing. It refuses writes, and goes on with reads. */
+  /** A leader with a full disk can remove nothing. If no other node takes over, reads go on. */
   get isHolding(): boolean {
-    return this.#phase.kind !== "serving" && this.#deps.duties.hasRoom;
+    if (this.#phase.kind === "serving") return false;
+    const { duties, clock, patienceMs } = this.#deps;
+    return duties.hasRoom || clock.now() - this.#hadRoomAtMs < patienceMs;
   }
 
   /** Looks for a pause or a suspension. Returns whether the clocks must be polled anew. */
@@ -129,12 +135,13 @@ export class OutageCount {
       this.#phase = SERVING;
       return;
     }
+    if (duties.hasRoom) this.#hadRoomAtMs = nowMs;
     if (this.isMeasuring && Number.isFinite(rules.offsetMs)) return;
     // While the log takes no entries, the time runs, but nothing is removed.
     if (this.isMeasuring || !duties.hasRoom || commits.isStandingStill) this.#expire(nowMs);
     if (this.#phase.kind !== "expiring") return;
     if (rules.nextExpiry > this.#phase.through) this.#phase = SERVING;
-    else if (duties.hasRoom) duties.carryTime(nowMs, appliedIndex);
+    else if (duties.hasRoom) duties.carryTime(nowMs, appliedIndex, this.#phase.through);
   }
 
   #measure(): void {
@@ -162,7 +169,7 @@ export class OutageCount {
       if (this.#steppedBackAtMs === undefined) {
         this.#deps.log.warn(
           { event: "clocks-stepped-back", ms: stepMs },
-          "the clocks were set back, so an outage in the next ten minutes counts that much less; if they are right now, run raft-kv settings clock=wall",
+          "the clocks were set back, so an outage in the next ten minutes counts that much less; if they are right now, set clock=off and then clock=wall",
         );
       }
       this.#steppedBackAtMs ??= nowMs;

@@ -1,6 +1,6 @@
+/** What a state machine knows about the wall clock (docs/design/clock.md). */
 import type { ClusterTime } from "../../../raft/index.ts";
 
-/** What a state machine knows about the wall clock (docs/design/clock.md). */
 export interface WallClockRules {
   /**
    * How far the wall clock is ahead of the cluster time. Infinity until a leader has stored that,

@@ -11,7 +11,7 @@ import { OutageCount, type OutageDeps } from "./outage-count.ts";
 
 const POLL_EVERY_MS = 1_000;
 
-interface Deps extends OutageDeps, Pick<PollDeps, "self" | "patienceMs"> {
+interface Deps extends OutageDeps, Pick<PollDeps, "self"> {
   readonly machine: { readonly featureLevel: number };
   /** A random number, different for each start. */
   readonly firstId: number;

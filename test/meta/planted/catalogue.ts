@@ -4,6 +4,7 @@
  */
 import { ANSWER_BUGS } from "./answer-bugs.ts";
 import { CLIENT_BUGS } from "./client-bugs.ts";
+import { CLOCK_BUGS } from "./clock-bugs.ts";
 import { COLLECTION_BUGS } from "./collection-bugs.ts";
 import { DAMAGE_BUGS } from "./damage-bugs.ts";
 import { DOOR_BUGS } from "./door-bugs.ts";
@@ -50,6 +51,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STORE_BUGS,
   ...TRANSACTION_BUGS,
   ...REDIS_BUGS,
+  ...CLOCK_BUGS,
   ...TRACE_BUGS,
   ...RECOVERY_BUGS,
   ...DAMAGE_BUGS,

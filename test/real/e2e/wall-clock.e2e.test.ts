@@ -11,7 +11,7 @@ import { type } from "../support/typing.ts";
 const TTL_MS = 3_600_000;
 
 async function dateOfToken(cluster: Cluster): Promise<number> {
-  const response = await fetch(`${cluster.node(1).url}/v1/kv/token`);
+  const response = await fetch(`http://${cluster.node(1).client}/v1/kv/token`);
   return z.object({ expiresAt: z.number() }).parse(await response.json()).expiresAt;
 }
 

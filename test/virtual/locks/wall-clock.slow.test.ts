@@ -76,6 +76,15 @@ test("A single node counts each kind of outage by its own clock", () => {
   }
 });
 
+test("Expired leases do not wait for the grace of a new leader, since nobody can renew them", () => {
+  const holders = counting();
+  const { ledger } = holders.cluster;
+  const before = ledger.lastIndex;
+  restart(holders);
+  firstSeen(holders);
+  assert.ok(ledger.lastIndex - before < 10, `${ledger.lastIndex - before} entries`);
+});
+
 test("What outlives an outage expires at its date", () => {
   const holders = counting();
   restart(holders, TTL_MS / 2);

@@ -18,6 +18,7 @@ import {
 import { featuresAt } from "../../../platform/features.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Bytes } from "../action.ts";
+import { jumpCheck } from "./jump-check.ts";
 import type { TakeParts } from "./takes.ts";
 
 /** An answer that comes later proves nothing, since the log may have forgotten the name. */
@@ -66,6 +67,7 @@ function submitNamed(parts: TakeParts, transaction: Transaction<Bytes>, done: Do
   // Names of HTTP clients have no spaces, so none of them can ask for the elements.
   const name = `take ${waiting.newName()}`;
   const requestKey = { name, source: SOURCE, keepMs: KEPT_MS };
+  const hasJumped = jumpCheck(parts, CERTAIN_MS);
   let isCertain = true;
   const timer = clock.after(CERTAIN_MS, () => {
     isCertain = false;
@@ -76,7 +78,7 @@ function submitNamed(parts: TakeParts, transaction: Transaction<Bytes>, done: Do
   };
   store.submit(encodeTransaction(transaction, { requestKey }), true, (outcome) => {
     if (outcome.kind === "unknown") {
-      const ask = { requestKey, isCertain: () => isCertain };
+      const ask = { requestKey, isCertain: () => isCertain && !hasJumped() };
       settle(parts, ask, (fate) => finish(fate ?? outcome));
     } else if (outcome.kind === "not-applied") finish(outcome);
     else if (outcome.result.kind === "requests-full") {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
+import { encodeSystemWrite, QUOTAS, quotaToValue, WALL_OFFSET } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
@@ -326,6 +326,37 @@ test("a pop stays unknown if no leader comes while the log remembers it", async 
   const { taking, pass } = await leftInDoubt();
   await pass(13_000);
   assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
+});
+
+/** With `clock=wall`, the log forgets all names at once, and no timer of the node has fired. */
+async function jumpAnHour({ gateway }: Talker): Promise<void> {
+  gateway.clocks.clusterTime += 3_600_000;
+  const changes = [{ name: WALL_OFFSET, value: "0", ttlMs: 0 }];
+  const command = encodeSystemWrite({ compares: [], changes });
+  await new Promise((resolve) => gateway.submit(command, true, resolve));
+}
+
+test("a pop in doubt stays unknown after a jump of the time, and is not done twice", async () => {
+  const { taking, gateway, pass } = await leftInDoubt();
+  gateway.writeOutcome = undefined;
+  await jumpAnHour(taking);
+  await pass(500);
+  assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
+});
+
+test("an element is not given back twice after a jump of the time", async () => {
+  const { waiting, pushing, gateway } = await almostServed("BLPOP", "jobs", "0");
+  gateway.release();
+  await waiting.say("");
+  waiting.connection.closed();
+  loseLeader(waiting, "after");
+  gateway.isHolding = false;
+  gateway.release();
+  await pushing.say("");
+  await jumpAnHour(waiting);
+  waiting.clock.advance(200);
+  await pushing.say("");
+  assert.equal(await pushing.command("LLEN", "jobs"), ":3\r\n");
 });
 
 test("a pop that is too large to be remembered is unknown, and is not done twice", async () => {

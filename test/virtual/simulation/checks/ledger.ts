@@ -558,7 +558,7 @@ function victimsIn(command: Uint8Array): readonly Victim<string>[] | undefined {
   return decoded.victims.map(({ key, revision }) => ({ key: textOf(key), revision }));
 }
 
-/** Returns a change of the system space that no client has sent, such as the wall clock's offset. */
+/** Returns a change of the system space that no client has sent, such as the clock's offset. */
 function ownSystemWriteIn(command: Uint8Array): Intent | undefined {
   const decoded = attemptIdOf(command) === 0 ? decodeCommand(command) : undefined;
   return decoded?.kind === "system" ? { kind: "system", write: decoded.write } : undefined;
