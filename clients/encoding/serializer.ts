@@ -1,0 +1,43 @@
+/**
+ * Stores values that JSON cannot hold, with a library that the caller brings. Its output is stored
+ * with the type "text". So it comes back exactly, and a value of the type "json" is known to be
+ * from a writer without the serializer, and is not given to it.
+ */
+import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
+import { shown } from "./any-value.ts";
+import { wellFormed } from "./key.ts";
+
+/** Converts values to text and back. The modules superjson and devalue have this shape. */
+export interface Serializer {
+  stringify(value: unknown): string;
+  parse(text: string): unknown;
+}
+
+/** The rule for the option `serializer`, for the tables in arguments.ts. */
+export const A_SERIALIZER = {
+  what: "an object with stringify and parse",
+  accepts: (value: unknown): boolean =>
+    ["stringify", "parse"].every((name) => typeof Object(value)[name] === "function"),
+};
+
+/** Returns the text to store. Refuses a value whose text the serializer could not parse. */
+export function serialize(serializer: Serializer, value: unknown): string {
+  try {
+    const text = serializer.stringify(value);
+    if (typeof text !== "string") throw new TypeError(`stringify returned ${shown(text)}`);
+    serializer.parse(text);
+    return wellFormed(text);
+  } catch (cause) {
+    throw new InvalidArgumentError(`the serializer cannot store the value: ${cause}`, cause);
+  }
+}
+
+/** Parses a stored value of the type "text". `source` names its key or job in the error. */
+export function deserialize(serializer: Serializer, text: string, source: string): unknown {
+  try {
+    return serializer.parse(text);
+  } catch (cause) {
+    const message = `${source}: the serializer cannot parse it: ${cause}`;
+    throw new UnexpectedResponseError(message, { outcome: "not_applied", cause });
+  }
+}
