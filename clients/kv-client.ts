@@ -76,9 +76,11 @@ import {
   conditionHeaders,
   putParameters,
   readParameters,
+  withType,
   writeParameters,
 } from "./encoding/request-options.ts";
 import { CONTENT_TYPES, toBody, toJson } from "./encoding/value-body.ts";
+import { warnOfIgnored } from "./encoding/warnings.ts";
 import type { Entry } from "./entry.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import type { ImportProgress } from "./import/import-lines.ts";
@@ -126,9 +128,9 @@ export class KvClient {
   #databases: Databases<KvClient>;
 
   constructor(options: KvClientOptions) {
-    const wanted = Check.CLIENT.take(options);
+    const wanted = Check.CLIENT.take(options, "KvClient");
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
-    this.#caller = new ClusterCaller({ ...wanted, retry: Check.RETRY.take(retry) });
+    this.#caller = new ClusterCaller({ ...wanted, retry: Check.RETRY.take(retry, "retry") });
     // Who brings dice wants each run to be the same.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
@@ -160,7 +162,7 @@ export class KvClient {
   /** A second signature, so that mocks in tests need not be generic. */
   get<Json = unknown>(key: Key, options?: ReadOptions): Promise<Entry<Json> | undefined>;
   async get<Json>(key: Key, options: ReadOptions = {}): Promise<Entry<Json> | undefined> {
-    const wanted = Check.READ.take(options);
+    const wanted = Check.READ.take(options, "get");
     const path = withQuery(keyPath(key), readParameters(wanted));
     const answer = await this.#caller.read({ path }, wanted);
     if (answer === undefined) return undefined;
@@ -169,7 +171,7 @@ export class KvClient {
 
   /** Returns the bytes of the value exactly as they were stored, for any type. */
   async getBytes(key: Key, options: ReadOptions = {}): Promise<Uint8Array | undefined> {
-    const wanted = Check.READ.take(options);
+    const wanted = Check.READ.take(options, "getBytes");
     const parameters: QueryParameters = [["raw", "true"], ...readParameters(wanted)];
     const path = withQuery(keyPath(key), parameters);
     const answer = await this.#caller.read({ path, expects: "bytes" }, wanted);
@@ -189,7 +191,7 @@ export class KvClient {
     value: Value,
     options: PutOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    const wanted = Check.PUT.take(options);
+    const wanted = Check.PUT.take(options, "put");
     const body = toBody(value);
     const contentType =
       CONTENT_TYPES[wanted.type ?? (typeof value === "string" ? "text" : "binary")];
@@ -219,7 +221,11 @@ export class KvClient {
     value: unknown,
     options: JsonOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    return this.put(key, toJson(value), { ...options, type: "json" });
+    return this.put(
+      key,
+      toJson(value),
+      Check.PUT.take(withType("putJson", options, "json"), "putJson"),
+    );
   }
 
   /** Deletes a key. If it does not exist, `deleted` is false. */
@@ -230,7 +236,7 @@ export class KvClient {
     key: Key,
     options: WriteOptions & AnyCondition = {},
   ): Promise<Deleted | ConditionFailed> {
-    const wanted = Check.DELETE.take(options);
+    const wanted = Check.DELETE.take(options, "delete");
     const path = withQuery(keyPath(key), writeParameters(wanted));
     const headers = conditionHeaders(wanted);
     const result = await this.#caller.write({ method: "DELETE", path, headers }, wanted);
@@ -265,7 +271,9 @@ export class KvClient {
   }
 
   /** Returns a counter that many clients can increase. */
-  counter(key: Key): Counter {
+  counter(key: Key): Counter;
+  counter(key: Key, options?: unknown): Counter {
+    warnOfIgnored("counter", options, []);
     return new Counter(this, key);
   }
 
@@ -299,7 +307,9 @@ export class KvClient {
   }
 
   /** Begins a transaction with several conditions and operations: see transaction.ts. */
-  txn(): Transaction {
+  txn(): Transaction;
+  txn(misplaced?: unknown): Transaction {
+    warnOfIgnored("txn", misplaced, [], { lock: "commit({ lock })" });
     return new Transaction(async (json, options) => {
       const { body } = await this.#transact(json, options, "json");
       return body;
@@ -346,7 +356,7 @@ export class KvClient {
 
   /** Returns the number of keys in a range or with a prefix. */
   count(range: Key | ListOptions = {}, options?: ListOptions): Promise<number> {
-    return countKeys(this.#caller, rangeOf(range, options));
+    return countKeys(this.#caller, rangeOf("count", range, options));
   }
 
   /**
@@ -357,12 +367,12 @@ export class KvClient {
     range: Key | ScanOptions = {},
     options?: ScanOptions,
   ): AsyncGenerator<Entry, void, undefined> {
-    return scan((page) => this.list(page), rangeOf(range, options));
+    return scan((page) => this.list(page), rangeOf("entries", range, options), "entries");
   }
 
   /** Returns all keys of a range, in pages like those of `entries`. */
   keys(range: Key | ScanOptions = {}, options?: ScanOptions): AsyncGenerator<Key, void, undefined> {
-    return scan((page) => this.listKeys(page), rangeOf(range, options));
+    return scan((page) => this.listKeys(page), rangeOf("keys", range, options), "keys");
   }
 
   /**
@@ -370,7 +380,7 @@ export class KvClient {
    * `importLines`. Keys and values are exact, even if they are not text.
    */
   async *exportLines(options: ExportOptions = {}): AsyncGenerator<ExportedLines, void, undefined> {
-    Check.EXPORT.check(options);
+    Check.EXPORT.check(options, "exportLines");
     // Like an import: loaded when it is used.
     const { exportLines } = await import("./calls/export-lines.ts");
     yield* exportLines(this.#caller, options);
@@ -378,7 +388,7 @@ export class KvClient {
 
   /** Returns a backup of everything at one moment, for `raft-kv server --restore`. */
   async *backup(options: BackupOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    Check.BACKUP.check(options);
+    Check.BACKUP.check(options, "backup");
     yield* downloadBackup(this.#caller, options);
   }
 
@@ -387,7 +397,7 @@ export class KvClient {
    * newer ones. `raft-kv backup --journal` saves them, to restore any moment.
    */
   journal(after: number, options: CallOptions = {}): Promise<Uint8Array> {
-    Check.CALL.check(options);
+    Check.UNGUARDED.check(options, "journal");
     return downloadJournal(this.#caller, after, options);
   }
 
@@ -399,7 +409,7 @@ export class KvClient {
     source: AsyncIterable<Uint8Array | string>,
     options: ImportOptions = {},
   ): AsyncGenerator<ImportProgress, void, undefined> {
-    Check.IMPORT.check(options);
+    Check.IMPORT.check(options, "importLines");
     const kv = this;
     const caller = this.#caller;
     const { random } = this.#holding;
@@ -437,7 +447,7 @@ export class KvClient {
 
   /** Waits until this client has the lock, and keeps it until it is released. */
   async elect(name: string, options: LockOptions = {}): Promise<Lock> {
-    Check.LOCK.check(options);
+    Check.LOCK.check(options, "a lock");
     return acquireLock(this.#holding, name, options);
   }
 
@@ -446,7 +456,7 @@ export class KvClient {
    * gone.
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    Check.LEASE.check(options);
+    Check.LEASE.check(options, "lease");
     return openLease(this.#holding, options);
   }
 
@@ -458,7 +468,7 @@ export class KvClient {
     range: Key | WatchOptions = {},
     options?: WatchOptions,
   ): AsyncGenerator<WatchEvent, void, undefined> {
-    return watch(this.#caller, rangeOf(range, options));
+    return watch(this.#caller, rangeOf("watch", range, options));
   }
 
   /** Shows and changes the members of the cluster. */
@@ -469,14 +479,14 @@ export class KvClient {
   /** Returns the state of a node, and its view of the cluster. */
   async status(options: StatusOptions = {}): Promise<StatusResponse> {
     const path = `${API_PREFIX}/status`;
-    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options));
+    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options, "status"));
     return decode(statusResponseSchema, answer?.body);
   }
 
   /** Returns possible problems in the cluster as one node sees it; empty if there are none. */
   async findings(options: StatusOptions = {}): Promise<readonly Finding[]> {
     const path = `${API_PREFIX}/cluster`;
-    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options));
+    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options, "findings"));
     return decode(findingsSchema, answer?.body).findings;
   }
 
@@ -494,7 +504,7 @@ export class KvClient {
   }
 
   #transact(body: string, options: GuardedOptions, expects: "json" | "bytes") {
-    Check.CALL.check(options);
+    Check.CALL.check(options, "a transaction");
     return this.#caller.write({ ...transactionWrite(body), expects }, options);
   }
 }

@@ -101,7 +101,7 @@ export interface PutOptions extends WriteOptions {
   readonly ttlMs?: number | undefined;
   /** The same with a unit: "30s", "5m", "1h". */
   readonly ttl?: Duration | undefined;
-  /** Deletes the key with this lease, which is a result of `kv.lease` or its id. */
+  /** Deletes the key with this lease, which is a result of `kv.lease`, or `{ id }`. */
   readonly lease?: { readonly id: number } | undefined;
   /** Keeps the key's expiry or lease, which a write otherwise removes. */
   readonly keepExpiry?: boolean | undefined;

@@ -23,10 +23,11 @@ import { clientsResponseSchema, type NodeClients } from "../contract/client-cont
 import type { Duration } from "../contract/duration.ts";
 import { checkupSchema, type Finding } from "../contract/findings.ts";
 import { API_PREFIX } from "../contract.ts";
-import { CALL, STATUS } from "../encoding/arguments.ts";
+import { STATUS, UNGUARDED } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
+import { warnOfIgnored } from "../encoding/warnings.ts";
 import type { CallOptions, StatusOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { type CollectionCountOptions, countCollections } from "./strings-only.ts";
@@ -56,7 +57,8 @@ export class Admin {
     { ttlMs, ttl, ...grant }: WithRoles<TokenWanted, GrantedRole>,
     options: CallOptions = {},
   ): Promise<Listed<NewToken>> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.createToken");
+    warnOfIgnored("admin.createToken", { ttlMs, ttl }, ["ttlMs", "ttl"]);
     const body = JSON.stringify({ ...grant, ttlMs: inMs(ttlMs, ttl) });
     const call = { method: "POST", path: TOKENS, body, needsAnswer: true } as const;
     const answer = await this.#caller.call(call, options);
@@ -64,14 +66,14 @@ export class Admin {
   }
 
   async tokens(options: CallOptions = {}): Promise<readonly Listed<TokenInfo>[]> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.tokens");
     const answer = await this.#caller.read({ path: TOKENS }, options);
     return decode(tokenListSchema, answer?.body).tokens as readonly Listed<TokenInfo>[];
   }
 
   /** Replaces the limits of a token; `{}` removes them. */
   async limitToken(id: number, limits: TokenLimits, options: CallOptions = {}): Promise<void> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.limitToken");
     const body = JSON.stringify({ limits });
     await this.#caller.call({ method: "PATCH", path: `${TOKENS}/${id}`, body }, options);
   }
@@ -80,12 +82,12 @@ export class Admin {
    * Revokes a token. It cannot write from then on, and its open connections end within a second.
    */
   async revokeToken(id: number, options: CallOptions = {}): Promise<void> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.revokeToken");
     await this.#caller.call({ method: "DELETE", path: `${TOKENS}/${id}` }, options);
   }
 
   async roles(options: CallOptions = {}): Promise<readonly Listed<RoleInfo>[]> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.roles");
     const answer = await this.#caller.read({ path: ROLES }, options);
     return decode(roleListSchema, answer?.body).roles as readonly Listed<RoleInfo>[];
   }
@@ -96,21 +98,21 @@ export class Admin {
     roles: readonly GrantedRole[] | undefined,
     options: CallOptions = {},
   ): Promise<void> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.setRole");
     const path = withQuery(ROLES, [["name", name]]);
     const method = roles === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify({ roles }) }, options);
   }
 
   async quotas(options: CallOptions = {}): Promise<readonly QuotaInfo[]> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.quotas");
     const answer = await this.#caller.read({ path: QUOTAS }, options);
     return decode(quotaListSchema, answer?.body).quotas;
   }
 
   /** Returns how many more bytes fit into the fullest member, by its `--state-bytes-max`. */
   async freeBytes(options: CallOptions = {}): Promise<number> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.freeBytes");
     return (await import("./free-bytes.ts")).freeBytes(this.#caller, options);
   }
 
@@ -120,7 +122,7 @@ export class Admin {
     limits: QuotaLimits | undefined,
     { db, ...options }: CallOptions & { readonly db?: number | undefined } = {},
   ): Promise<void> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.setQuota");
     const path = withQuery(QUOTAS, [
       ["db", db?.toString()],
       ["prefix", prefix],
@@ -139,7 +141,7 @@ export class Admin {
 
   /** Returns the places of scheduled backups, and the result of the last one at each. */
   async backups(options: CallOptions = {}): Promise<readonly BackupInfo[]> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.backups");
     const answer = await this.#caller.read({ path: BACKUPS }, options);
     return decode(backupListSchema, answer?.body).backups;
   }
@@ -150,7 +152,7 @@ export class Admin {
     told: BackupTold | undefined,
     options: CallOptions = {},
   ): Promise<void> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.noteBackup");
     const path = withQuery(BACKUPS, [["place", place]]);
     const method = told === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify(told ?? {}) }, options);
@@ -158,7 +160,7 @@ export class Admin {
 
   /** Returns the connections, the slow log and the counts of commands of each node. */
   async clients(options: CallOptions = {}): Promise<readonly NodeClients[]> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.clients");
     const answer = await this.#caller.readNode({ path: `${API_PREFIX}/clients` }, options);
     return decode(clientsResponseSchema, answer?.body).nodes;
   }
@@ -168,13 +170,13 @@ export class Admin {
     options: StatusOptions = {},
   ): Promise<{ readonly findings: readonly Finding[]; readonly advice: readonly Finding[] }> {
     const path = `${API_PREFIX}/cluster`;
-    const answer = await this.#caller.readNode({ path }, STATUS.take(options));
+    const answer = await this.#caller.readNode({ path }, STATUS.take(options, "admin.checkup"));
     const { findings, advice = [] } = decode(checkupSchema, answer?.body);
     return { findings, advice };
   }
 
   async settings(options: CallOptions = {}): Promise<ClusterSettings> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.settings");
     const answer = await this.#caller.read({ path: SETTINGS }, options);
     return decode(clusterSettingsSchema, answer?.body);
   }
@@ -184,7 +186,7 @@ export class Admin {
     changes: SettingsChange,
     options: CallOptions = {},
   ): Promise<ClusterSettings> {
-    CALL.check(options);
+    UNGUARDED.check(options, "admin.changeSettings");
     const body = JSON.stringify(changes);
     const answer = await this.#caller.call({ method: "PATCH", path: SETTINGS, body }, options);
     return decode(clusterSettingsSchema, answer, "unknown");

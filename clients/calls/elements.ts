@@ -7,7 +7,7 @@ import {
   descriptionPageSchema,
   type JsonDescription,
 } from "../contract.ts";
-import { CHANGE, ELEMENTS, LIST } from "../encoding/arguments.ts";
+import { CHANGE, DESCRIBE, ELEMENTS } from "../encoding/arguments.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { fromJsonBytes, toJsonBytes } from "../encoding/json-bytes.ts";
 import { type Key, withQuery } from "../encoding/key.ts";
@@ -120,7 +120,7 @@ export async function describeKeys(
   caller: ClusterCaller,
   options: DescribeOptions,
 ): Promise<KeyDescriptions> {
-  const wanted = LIST.take(options);
+  const wanted = DESCRIBE.take(options, "describeKeys");
   const path = withQuery(`${API_PREFIX}/keys`, listParameters(wanted));
   const answer = await caller.read({ path, isList: true }, wanted);
   const { items, prefixes = [], cursor, ...page } = decode(descriptionPageSchema, answer?.body);
@@ -140,7 +140,7 @@ export async function readElements(
   key: Key,
   options: ElementsOptions,
 ): Promise<ElementPage | undefined> {
-  ELEMENTS.check(options);
+  ELEMENTS.check(options, "elements");
   const path = withQuery(pathOf(key), [["group", options.group], ...listParameters(options)]);
   const answer = await caller.read({ path, isList: true }, options);
   if (answer === undefined) return undefined;
@@ -154,7 +154,7 @@ export async function changeElements(
   change: ElementChange,
   options: ChangeOptions & AnyCondition,
 ): Promise<ElementsChanged | ConditionFailed> {
-  const wanted = CHANGE.take(options);
+  const wanted = CHANGE.take(options, "changeElements");
   const path = withQuery(pathOf(key), putParameters(wanted));
   const write = { path, body: toJsonBytes(change), headers: conditionHeaders(wanted) };
   const result = await caller.write({ method: "POST", ...write }, wanted);

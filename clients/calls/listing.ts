@@ -8,10 +8,11 @@ import {
   listResponseSchema,
 } from "../contract.ts";
 import { isBytes } from "../encoding/any-value.ts";
-import { CALL, DELETE_RANGE, HISTORY, LIST } from "../encoding/arguments.ts";
+import { CALL, COUNT, DELETE_RANGE, HISTORY, LIST, SCAN } from "../encoding/arguments.ts";
 import { decode, decodeEntry, decodeKey, decodeVersion } from "../encoding/decode.ts";
 import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal, listParameters, readParameters } from "../encoding/request-options.ts";
+import { warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { CompactedError } from "../errors.ts";
 import type {
@@ -30,18 +31,18 @@ export async function listEntries(
   caller: ClusterCaller,
   options: ListOptions,
 ): Promise<Page<Entry>> {
-  const page = decode(listResponseSchema, await readRange(caller, options));
+  const page = decode(listResponseSchema, await readRange(caller, LIST.take(options, "list")));
   return { ...placeOf(page), items: page.items.map(decodeEntry) };
 }
 
 export async function listKeys(caller: ClusterCaller, options: ListOptions): Promise<Page<Key>> {
-  const body = await readRange(caller, options, [["keys", "true"]]);
+  const body = await readRange(caller, LIST.take(options, "listKeys"), [["keys", "true"]]);
   const page = decode(listKeysResponseSchema, body);
   return { ...placeOf(page), items: page.items.map(decodeKey) };
 }
 
 export async function countKeys(caller: ClusterCaller, range: ListOptions): Promise<number> {
-  const body = await readRange(caller, range, [["count", "true"]]);
+  const body = await readRange(caller, COUNT.take(range, "count"), [["count", "true"]]);
   return decode(countResponseSchema, body).count;
 }
 
@@ -50,7 +51,7 @@ export async function listVersions(
   key: Key,
   options: HistoryOptions,
 ): Promise<History> {
-  HISTORY.check(options);
+  HISTORY.check(options, "history");
   const parameters: QueryParameters = [
     ["history", "true"],
     ["limit", decimal(options.limit)],
@@ -65,8 +66,9 @@ export async function listVersions(
 export async function* scan<Item>(
   fetchPage: (options: ListOptions) => Promise<Page<Item>>,
   range: ScanOptions,
+  method: string,
 ): AsyncGenerator<Item, void, undefined> {
-  const { pageLimit: limit, whenCompacted, ...options } = range;
+  const { pageLimit: limit, whenCompacted, ...options } = SCAN.take(range, method);
   const asked: ListOptions = { ...options, limit, whenCompacted: orderOf(whenCompacted, options) };
   let page = await fetchPage(asked);
   for (;;) {
@@ -85,13 +87,13 @@ function orderOf(
   return told ?? (revision ? "fail" : "continue");
 }
 
-/** Returns the answer to a request for a range. */
+/** Returns the answer to a request for a range, whose options have been checked. */
 export async function readRange(
   caller: ClusterCaller,
   options: ListOptions,
   shown: QueryParameters = [],
 ): Promise<unknown> {
-  const { whenCompacted, ...wanted } = LIST.take(options);
+  const { whenCompacted, ...wanted } = options;
   const ask = async (asked: ListOptions) => {
     const path = withQuery(KV_PATH, [...shown, ...listParameters(asked)]);
     return (await caller.read({ path, isList: true }, asked))?.body;
@@ -115,12 +117,18 @@ function placeOf({
 
 /** A prefix, and options beside it or none; or all of it in one object. */
 export function rangeOf<Options extends object>(
+  method: string,
   range: Key | Options,
   options?: Options,
 ): Options | (Options & { readonly prefix: Key }) | { readonly prefix: Key } {
   const isPrefix = typeof range === "string" || isBytes(range);
   if (options === undefined) return isPrefix ? { prefix: range } : range;
-  return isPrefix ? { ...options, prefix: range } : { ...options, ...range };
+  const all = isPrefix ? { ...options, prefix: range } : { ...options, ...range };
+  for (const [name, value] of Object.entries({ ...options })) {
+    if (value === undefined || value === Reflect.get(all, name)) continue;
+    warnOfOption(method, `${name} of its second argument`, "use only the first one for it");
+  }
+  return all;
 }
 
 export async function deleteRange(
@@ -128,8 +136,8 @@ export async function deleteRange(
   range: Key | RangeToDelete,
   options: GuardedOptions,
 ): Promise<RangeDeleted> {
-  CALL.check(options);
-  const { all, ...keys }: RangeToDelete = rangeOf(range);
+  CALL.check(options, "deleteRange");
+  const { all, ...keys }: RangeToDelete = rangeOf("deleteRange", range);
   DELETE_RANGE.check({ all, ...keys });
   const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
   for (let deleted = 0; ; ) {

@@ -16,7 +16,7 @@ import {
   membersResponseSchema,
 } from "../contract/member-contract.ts";
 import { API_PREFIX } from "../contract.ts";
-import { CALL } from "../encoding/arguments.ts";
+import { UNGUARDED } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import type { CallOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
@@ -46,7 +46,7 @@ export class Members {
 
   /** Returns the members as the leader sees them. */
   async list(options: CallOptions = {}): Promise<MembersResponse> {
-    CALL.check(options);
+    UNGUARDED.check(options, "members.list");
     const answer = await this.#caller.read({ path: MEMBERS_PATH }, options);
     return decode(membersResponseSchema, answer?.body);
   }
@@ -92,7 +92,7 @@ export class Members {
     fields: object | undefined,
     { dryRun, ...options }: MemberOptions,
   ): Promise<MembersChangedResponse> {
-    CALL.check(options);
+    UNGUARDED.check(options, "a change of members");
     const call = {
       method,
       path: dryRun ? `${path}?dryRun=true` : path,

@@ -4,6 +4,7 @@
  */
 
 import { countResponseSchema } from "../contract.ts";
+import { COUNT_COLLECTIONS } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { afterKey, type Key } from "../encoding/key.ts";
 import { InvalidArgumentError } from "../errors.ts";
@@ -20,7 +21,8 @@ export async function countCollections(
   caller: ClusterCaller,
   { changed, ...range }: CollectionCountOptions,
 ): Promise<number> {
-  const body = await readRange(caller, { ...range, limit: 1 }, [["count", "true"]]);
+  const wanted = COUNT_COLLECTIONS.take(range, "admin.countCollections");
+  const body = await readRange(caller, { ...wanted, limit: 1 }, [["count", "true"]]);
   const { collections = 0, changedCollections = 0 } = decode(countResponseSchema, body);
   return changed === true ? changedCollections : collections;
 }

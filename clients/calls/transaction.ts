@@ -37,8 +37,9 @@ import { DUE } from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
-import { inMs } from "../encoding/request-options.ts";
+import { inMs, leaseId } from "../encoding/request-options.ts";
 import { bytesIn, CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
+import { warnOfIgnored, warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { DueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
@@ -79,6 +80,26 @@ type Conditional<Then extends List, Else extends List, At extends Branch> = Tran
   [Else] extends [never] ? [] : Else,
   At
 >;
+
+type StepOptions = Pick<PutOptions, "type" | "ttlMs" | "ttl" | "lease">;
+
+const OF_RANGE = ["prefix", "start", "end"];
+
+/**
+ * What a transaction has in place of the options of single calls. Plain JavaScript can pass these
+ * even to an operation that declares no options.
+ */
+const INSTEAD = {
+  ifAbsent: "txn().ifAbsent(key)",
+  ifExists: "txn().ifExists(key)",
+  ifRevision: "txn().ifRevision(key, revision)",
+  keepExpiry: "kv.put, or give txn().put the ttl or the lease again",
+  previous: "txn().get(key) before the write",
+  lock: "commit({ lock })",
+  signal: "commit({ signal })",
+  timeout: "commit({ timeout })",
+  timeoutMs: "commit({ timeoutMs })",
+};
 
 interface Step {
   readonly json: string;
@@ -136,6 +157,7 @@ export class Transaction<
 
   /** Nothing in the range may have been written or deleted after this revision. */
   ifUnchanged(range: Range, revision: number): Conditional<Then, Else, At> {
+    warnOfIgnored("txn().ifUnchanged", range, OF_RANGE);
     return this.#require(`${rangeMembers(range)},"target":"changed","value":${Number(revision)}`);
   }
 
@@ -166,39 +188,44 @@ export class Transaction<
     return this;
   }
 
-  put(
-    key: Key,
-    value: Value,
-    { type, ttlMs, ttl }: Pick<PutOptions, "type" | "ttlMs" | "ttl"> = {},
-  ): Grown<Then, Else, At, Versions> {
-    const leftMs = inMs(ttlMs, ttl);
-    const ending = leftMs === undefined ? "" : `,"ttlMs":${Number(leftMs)}`;
-    return this.#add(
-      "put",
-      `${keyMember(key)},${valueMembers(value, type)}${ending}`,
-      readVersions,
-    );
+  /** Replaces the value and its expiry. Conditions belong to the transaction, as in `ifAbsent`. */
+  put(key: Key, value: Value, options: StepOptions = {}): Grown<Then, Else, At, Versions> {
+    warnOfIgnored("txn().put", options, ["type", "ttlMs", "ttl", "lease"], INSTEAD);
+    const { type } = options;
+    if (type && !Object.hasOwn(CONTENT_TYPES, type)) {
+      warnOfOption("txn().put", "type", 'use "text", "json" or "binary"');
+    }
+    const members = `${keyMember(key)},${valueMembers(value, type)}${expiryMember(options)}`;
+    return this.#add("put", members, readVersions);
   }
 
   /** Returns the record, or undefined if the key does not exist. */
-  get(key: Key): Grown<Then, Else, At, Entry | undefined> {
+  get(key: Key): Grown<Then, Else, At, Entry | undefined>;
+  get(key: Key, options?: unknown): unknown {
+    warnOfIgnored("txn().get", options, [], INSTEAD);
     return this.#add("get", keyMember(key), readRecord);
   }
 
   /** Returns how many keys were deleted, 0 or 1. */
-  delete(key: Key): Grown<Then, Else, At, number> {
+  delete(key: Key): Grown<Then, Else, At, number>;
+  delete(key: Key, options?: unknown): unknown {
+    warnOfIgnored("txn().delete", options, [], INSTEAD);
     return this.#add("delete", keyMember(key), readDeleted);
   }
 
   /**
    * Returns how many keys were deleted. All ranges of a transaction may have 2,000 keys together.
    */
-  deleteRange(range: Range): Grown<Then, Else, At, number> {
+  deleteRange(range: Range): Grown<Then, Else, At, number>;
+  deleteRange(range: Range, options?: unknown): unknown {
+    warnOfIgnored("txn().deleteRange", options, [], INSTEAD);
+    warnOfIgnored("txn().deleteRange", range, OF_RANGE);
     return this.#add("delete", rangeMembers(range), readDeleted);
   }
 
   /** Returns the records of a range, up to the limit if there is one. */
   range(range: Range, limit?: number): Grown<Then, Else, At, readonly Entry[]> {
+    warnOfIgnored("txn().range", range, OF_RANGE, { limit: "range(range, limit)" });
     const limited = limit === undefined ? "" : `,"limit":${Number(limit)}`;
     return this.#add("range", rangeMembers(range) + limited, readItems);
   }
@@ -206,12 +233,16 @@ export class Transaction<
   /**
    * Adds to a 64-bit integer in decimal digits, 0 if the key does not exist. Returns the record.
    */
-  add(key: Key, by: number | bigint): Grown<Then, Else, At, Entry> {
+  add(key: Key, by: number | bigint): Grown<Then, Else, At, Entry>;
+  add(key: Key, by: number | bigint, options?: unknown): unknown {
+    warnOfIgnored("txn().add", options, [], INSTEAD);
     return this.#add("add", `${keyMember(key)},"by":${BigInt(by)}`, readWritten);
   }
 
   /** Appends to a value. Returns the whole record. */
-  append(key: Key, value: Value): Grown<Then, Else, At, Entry> {
+  append(key: Key, value: Value): Grown<Then, Else, At, Entry>;
+  append(key: Key, value: Value, options?: unknown): unknown {
+    warnOfIgnored("txn().append", options, [], INSTEAD);
     return this.#add("append", `${keyMember(key)},${valueMembers(value)}`, readWritten);
   }
 
@@ -277,6 +308,15 @@ export class Transaction<
       },
     };
   }
+}
+
+/** A node would refuse a ttl beside a lease, but releases of the client have accepted both. */
+function expiryMember({ ttlMs, ttl, lease }: StepOptions): string {
+  const leftMs = inMs(ttlMs, ttl);
+  const id = leaseId("txn().put", lease);
+  if (leftMs === undefined) return id === undefined ? "" : `,"lease":${Number(id)}`;
+  if (id !== undefined) warnOfOption("txn().put", "lease beside a ttl", "use only one of them");
+  return `,"ttlMs":${Number(leftMs)}`;
 }
 
 function isOmitted(result: unknown): boolean {

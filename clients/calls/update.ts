@@ -1,6 +1,7 @@
 /** Changes a value by a function, again and again until no other write has come in between. */
 import { UPDATE } from "../encoding/arguments.ts";
 import { type Key, keyPath } from "../encoding/key.ts";
+import { inMs } from "../encoding/request-options.ts";
 import type { Entry } from "../entry.ts";
 import type {
   AnyCondition,
@@ -35,19 +36,21 @@ export async function update(
   caller: ClusterCaller,
   key: Key,
   change: Changer,
-  options: UpdateOptions,
+  options: UpdateOptions & WriteOptions,
 ): Promise<Written | Deleted | undefined> {
-  UPDATE.check(options);
+  UPDATE.check(options, "update");
+  const { lock, previous, type } = options;
   const { done } = await caller.repeat(keyPath(key), options, async (rest) => {
     const entry = await kv.get(key, rest);
     const value = await change(entry);
     if (value === undefined || (value === null && entry === undefined)) return { done: undefined };
     const condition =
       entry === undefined ? ({ ifAbsent: true } as const) : { ifRevision: entry.revision };
+    const write = { lock, previous, ...rest, ...condition };
     const result =
       value === null
-        ? await kv.delete(key, { ...rest, ...condition })
-        : await kv.put(key, value, { ...optionsFor(entry, options), ...rest, ...condition });
+        ? await kv.delete(key, write)
+        : await kv.put(key, value, { type, ...expiryFor(entry, options), ...write });
     if (result.ok) return { done: result };
     if (result.omitted !== undefined) await requireNoCollection(caller, key, rest);
     return undefined;
@@ -55,7 +58,7 @@ export async function update(
   return done;
 }
 
-function optionsFor(entry: Entry | undefined, options: UpdateOptions): UpdateOptions {
-  if (entry === undefined) return { ...options, keepExpiry: undefined };
-  return options.keepExpiry ? { ...options, ttl: undefined, ttlMs: undefined } : options;
+function expiryFor(entry: Entry | undefined, options: UpdateOptions): UpdateOptions {
+  const { keepExpiry, ttlMs, ttl } = options;
+  return keepExpiry && entry !== undefined ? { keepExpiry } : { ttlMs: inMs(ttlMs, ttl) };
 }

@@ -4,7 +4,6 @@
  */
 
 import type { Contents, KeyDescription } from "../calls/elements.ts";
-import { scan } from "../calls/listing.ts";
 import { afterKey, type Key } from "../encoding/key.ts";
 import { KvClientError, RefusedError } from "../errors.ts";
 import { contentsIn } from "../import/piece.ts";
@@ -78,12 +77,12 @@ export async function* collectionsIn(
   { client }: Context,
   range: DescribeOptions,
 ): AsyncGenerator<KeyDescription, void, undefined> {
-  for await (const item of scan((page) => client.describeKeys(page), {
-    ...range,
-    pageLimit: 1_000,
-  })) {
-    if (item.length !== undefined) yield item;
-  }
+  let cursor: string | undefined;
+  do {
+    const page = await client.describeKeys({ ...range, limit: 1_000, cursor });
+    yield* page.items.filter(({ length }) => length !== undefined);
+    ({ cursor } = page);
+  } while (cursor !== undefined);
 }
 
 export function descriptionLine({ isJson }: Context, { key, ...rest }: KeyDescription): string {

@@ -74,7 +74,7 @@ export async function list(context: Context, [typed = ""]: readonly string[], va
   const range = { ...readOptions(values), signal, prefix, reverse: values.reverse };
   const isAll = wantsCollections(values);
   if (values.count) {
-    let count = await client.count(range);
+    let count = await client.count({ ...range, reverse: undefined });
     if (isAll) for await (const _item of collectionsIn(context, range)) count += 1;
     await write(io.stdout, `${isJson ? jsonLine({ count }) : count}\n`);
     if (!isAll) await tellOfCollections(context, prefix, range.revision);

@@ -2,6 +2,7 @@
  * Checks the arguments of callers, which may have wrong types or names in plain JavaScript. It
  * refuses them by name before anything is sent: a condition with a typing error would otherwise be
  * missing, and the write would succeed. Values with only one possible meaning are converted.
+ * An option that a call accepts but does not use causes a warning.
  */
 
 import type { WorkOptions } from "../calls/queue-worker.ts";
@@ -31,6 +32,7 @@ import type {
   ReadOptions,
   ReceiveOptions,
   RenewOptions,
+  ScanOptions,
   StatusOptions,
   UpdateOptions,
   WatchOptions,
@@ -39,6 +41,7 @@ import type {
 import type { RetryOptions } from "../transport/retry.ts";
 import { isBytes, shown } from "./any-value.ts";
 import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
+import { warnOfIgnored } from "./warnings.ts";
 
 interface Rule {
   /** The expected value, to follow "must be". */
@@ -48,11 +51,14 @@ interface Rule {
   readonly convert?: (value: unknown) => unknown;
   /** Undefined is refused, because a write must not succeed after its condition was lost. */
   readonly isGuard?: true;
+  /** The call ignores this option. The text follows "use" in the warning. */
+  readonly instead?: string;
 }
 
 /** One entry for each option. The compiler names missing ones. */
 type Table<Options> = { readonly [Name in keyof Options]-?: Rule };
 
+const anything: Rule = { what: "anything", accepts: () => true };
 const delay: Rule = {
   what: "a number of milliseconds from 0, or Infinity",
   accepts: (value) => typeof value === "number" && value >= 0,
@@ -132,13 +138,19 @@ const SHARED: ReadonlySet<string> = new Set(["consistency", "minRevision", "prev
 
 class OptionCheck<Options extends object> {
   protected readonly rules: ReadonlyMap<string, Rule>;
+  readonly #used: string[] = [];
+  readonly #instead: Record<string, string> = {};
 
   constructor(table: Table<Options>) {
     this.rules = new Map(Object.entries<Rule>(table));
+    for (const [name, { instead }] of this.rules) {
+      if (instead === undefined) this.#used.push(name);
+      else this.#instead[name] = instead;
+    }
   }
 
   /** Throws an InvalidArgumentError for the first wrong option. Undefined counts as absent. */
-  check(options: Options): void {
+  check(options: Options, method = "a call"): void {
     checkObject(options);
     for (const [name, value] of Object.entries(options)) {
       if (value === undefined) continue;
@@ -146,6 +158,11 @@ class OptionCheck<Options extends object> {
       if (rule !== undefined) checkValue(name, rule, value);
       else if (!SHARED.has(name) || !this.rules.has("timeoutMs")) refuseName(name);
     }
+    this.warn(options, method);
+  }
+
+  protected warn(options: Options, method: string): void {
+    warnOfIgnored(method, options, this.#used, this.#instead);
   }
 }
 
@@ -159,10 +176,11 @@ class OpenCheck<Options extends object> extends OptionCheck<Options> {
   }
 
   /** Returns the options that the call uses. */
-  take(options: Options): Options {
+  take(options: Options, method: string): Options {
     checkObject(options);
+    const given = withoutAnswer(options);
     const taken: [string, unknown][] = [];
-    for (const [name, value] of Object.entries(withoutAnswer(options))) {
+    for (const [name, value] of Object.entries(given)) {
       const rule = this.rules.get(name);
       if (value === undefined || (value === null && !rule?.isGuard)) continue;
       if (rule === undefined) {
@@ -173,6 +191,7 @@ class OpenCheck<Options extends object> extends OptionCheck<Options> {
       checkValue(name, rule, meant);
       taken.push([name, meant]);
     }
+    this.warn(given, method);
     return Object.fromEntries(taken) as Options;
   }
 }
@@ -211,22 +230,37 @@ const OF_WRITES = ["ifRevision", "ifAbsent", "ifExists", "lock", "ttlMs", "ttl"]
 const OF_OTHERS = ["minRevision", "ttlMs", "ttl"];
 
 export const READ = open<ReadOptions>(read, OF_WRITES);
-export const LIST = open<ListOptions>(
-  {
-    ...read,
-    prefix: bytes,
-    start: bytes,
-    end: bytes,
-    reverse: flag,
-    delimiter: bytes,
-    limit: whole,
-    cursor: text,
-    whenCompacted: oneOf("fail", "continue"),
-  },
+const list: Table<ListOptions> = {
+  ...read,
+  prefix: bytes,
+  start: bytes,
+  end: bytes,
+  reverse: flag,
+  delimiter: bytes,
+  limit: whole,
+  cursor: text,
+  whenCompacted: oneOf("fail", "continue"),
+};
+const paged = (table: Table<ListOptions>) => open<ListOptions>(table, OF_WRITES, ["pageLimit"]);
+export const LIST = paged(list);
+export const SCAN = open<ScanOptions & ListOptions>(
+  { ...list, pageLimit: whole, limit: { ...anything, instead: "list, or leave the loop early" } },
   OF_WRITES,
-  // The scan has removed this option before.
-  ["pageLimit"],
 );
+const count: Table<ListOptions> = {
+  ...list,
+  reverse: { ...flag, instead: "listKeys" },
+  delimiter: { ...bytes, instead: "listKeys" },
+};
+export const COUNT = paged(count);
+export const COUNT_COLLECTIONS = paged({
+  ...count,
+  limit: { ...anything, instead: "describeKeys" },
+});
+export const DESCRIBE = paged({
+  ...list,
+  whenCompacted: { ...list.whenCompacted, instead: "listKeys" },
+});
 export const EXPORT = new OptionCheck<ExportOptions>({
   ...call,
   prefix: bytes,
@@ -267,7 +301,12 @@ export const PUT = open<PutOptions & AnyCondition>(
   // A program's own option `keep` is no misspelled `keepExpiry`.
   [...OF_OTHERS, "keep"],
 );
-export const UPDATE = new OptionCheck<UpdateOptions>({ ...guarded, ...stored });
+export const UPDATE = new OptionCheck<UpdateOptions & WriteOptions>({
+  ...guarded,
+  ...stored,
+  // The write itself checks it.
+  previous: anything,
+});
 export const ELEMENTS = new OptionCheck<ElementsOptions>({
   ...call,
   consistency: read.consistency,
@@ -317,6 +356,10 @@ export const WATCH = new OptionCheck<WatchOptions>({
   snapshot: flag,
   previous: flag,
   types: oneOf("put", "delete"),
+});
+export const UNGUARDED = new OptionCheck<GuardedOptions>({
+  ...call,
+  lock: { ...object, instead: "signal: lock.signal, since a lock guards only writes of data" },
 });
 export const DELETE_RANGE = new OptionCheck<RangeToDelete>({
   prefix: bytes,

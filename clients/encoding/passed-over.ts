@@ -1,7 +1,7 @@
 /**
- * Decides which unknown options are ignored. Programs often use one object for all calls, with
- * unrelated fields. But a name that resembles a condition is refused: a condition with a typing
- * error would be missing, and the write would succeed.
+ * Decides which unknown options only cause a warning. Programs often use one object for all calls,
+ * with unrelated fields. But a name that resembles a condition is refused: a condition with a
+ * typing error would be missing, and the write would succeed.
  */
 
 /**

@@ -31,7 +31,9 @@ export function valueMembers(value: Value, type?: PutOptions["type"]): string {
     if (type === undefined || type === "binary") {
       return `"value":"${toBase64(value)}","type":"binary"`;
     }
-    return valueMembers(new TextDecoder("utf-8", { fatal: true }).decode(value), type);
+    // A byte order mark is part of a text, but JSON may not have one.
+    const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: type !== "json" });
+    return valueMembers(decoder.decode(value), type);
   }
   if (type === "binary") return valueMembers(keyBytes(value));
   if (type !== "json") return `"value":${JSON.stringify(wellFormed(value))}`;

@@ -9,6 +9,7 @@ import type {
   WriteOptions,
 } from "../options.ts";
 import type { QueryParameters } from "./key.ts";
+import { warnOfOption } from "./warnings.ts";
 
 export function readParameters(options: ReadOptions): QueryParameters {
   const { consistency, minRevision, revision } = options;
@@ -43,9 +44,28 @@ export function putParameters(options: PutOptions): QueryParameters {
   return [
     ...writeParameters(options),
     ["ttlMs", decimal(inMs(ttlMs, ttl))],
-    ["lease", decimal(lease?.id)],
+    ["lease", decimal(leaseId("put", lease))],
     ["keepExpiry", keepExpiry ? "true" : undefined],
   ];
+}
+
+/** Warns of a lease without an id, such as a promise, since its key would never expire. */
+export function leaseId(method: string, lease: PutOptions["lease"]): number | undefined {
+  if (lease && lease.id === undefined) {
+    warnOfOption(method, "lease without an id", "use the result of await kv.lease(), or { id }");
+  }
+  return lease?.id;
+}
+
+/** For the methods that choose the type of the value themselves. */
+export function withType<Options extends object>(
+  method: string,
+  options: Options,
+  type: "json" | "text",
+): Options & Pick<PutOptions, "type"> {
+  const given: Pick<PutOptions, "type"> = { ...options };
+  if ((given.type ?? type) !== type) warnOfOption(method, "type", "use kv.put or kv.update");
+  return { ...options, type };
 }
 
 /** Accepts a time in milliseconds or with a unit. */

@@ -14,19 +14,30 @@ export function warnOnce(subject: string, advice: string): void {
   console.warn(`raft-kv: ${subject}; ${advice}`);
 }
 
+export function warnOfOption(method: string, name: string, advice: string): void {
+  warnOnce(`${method} ignores the option ${name}`, advice);
+}
+
 /**
- * Warns of each option that is set and is not one of `used`. `instead` says by name what to use
- * instead; otherwise the warning lists `used`.
+ * Warns of each option that is set and is not one of `used`, and of a time in both its spellings.
+ * `instead` says by name what to use instead; otherwise the warning lists `used`.
  */
 export function warnOfIgnored(
   method: string,
-  options: object,
+  options: unknown,
   used: readonly string[],
   instead: Readonly<Record<string, string>> = {},
 ): void {
-  for (const [name, value] of Object.entries(options ?? {})) {
-    if (value === undefined || value === null || used.includes(name)) continue;
-    const advice = Object.hasOwn(instead, name) ? `use ${instead[name]}` : undefined;
-    warnOnce(`${method} ignores the option ${name}`, advice ?? `it takes ${used.join(", ")}`);
+  if (typeof options !== "object" || options === null) return;
+  const names = Object.entries(options)
+    .filter(([, value]) => value !== undefined && value !== null)
+    .map(([name]) => name);
+  for (const name of names) {
+    if (!used.includes(name)) {
+      const advice = Object.hasOwn(instead, name) ? `use ${instead[name]}` : undefined;
+      warnOfOption(method, name, advice ?? `it takes ${used.join(", ") || "no options"}`);
+    } else if (used.includes(`${name}Ms`) && names.includes(`${name}Ms`)) {
+      warnOfOption(method, name, `use either ${name} or ${name}Ms`);
+    }
   }
 }
