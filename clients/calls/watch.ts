@@ -25,6 +25,7 @@ export async function* watch(
   const progress = new Progress(options);
   const path = (): string => pathOf(options, progress.revision);
   const ending = new AbortController();
+  if (options.signal?.aborted) ending.abort(options.signal.reason);
   const ignore = [options.signal, caller.closing].map((signal) =>
     onAbort(signal, () => ending.abort(signal?.reason)),
   );

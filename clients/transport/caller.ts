@@ -33,6 +33,7 @@ import {
 import { LeaderFinder } from "./leader-finder.ts";
 import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
+import { abortable } from "./read-within.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { withTunnel } from "./tunnel.ts";
@@ -201,7 +202,7 @@ export class ClusterCaller {
     if (result.kind === "refusal") throw refusalError(result, operation);
     if (!isReader(result.body))
       throw new InvalidArgumentError("this fetch does not support streams");
-    return result.body;
+    return abortable(result.body, operation);
   }
 
   /** Reads from a given node or from any node. */

@@ -1,9 +1,23 @@
 /** Reads a long answer, with a limit for the silence of a node. */
 import type { ClientClock } from "../clock.ts";
+import { AbortedError } from "../errors.ts";
+import { onAbort } from "./aborts.ts";
 import type { StreamReader } from "./http-try.ts";
+import type { Operation } from "./operation.ts";
 
 /** A healthy node sends more data as soon as it is requested. */
 const SILENCE_MS = 15_000;
+
+/** Lets the caller's signal end a response after it has begun, which the time limit must not. */
+export function abortable(reader: StreamReader, operation: Operation): StreamReader {
+  const read: StreamReader["read"] = () =>
+    new Promise((resolve, reject) => {
+      if (operation.signal?.aborted) throw operation.abortedError();
+      const ignore = onAbort(operation.signal, () => reject(operation.abortedError()));
+      reader.read().finally(ignore).then(resolve, reject);
+    });
+  return { read, cancel: () => reader.cancel() };
+}
 
 /** Returns undefined at the end. */
 export async function readWithin(
@@ -16,7 +30,8 @@ export async function readWithin(
     const { value } = await reader.read();
     const isSilent = value === undefined && clock.now() - startMs >= SILENCE_MS;
     return isSilent ? "broken" : value;
-  } catch {
+  } catch (error) {
+    if (error instanceof AbortedError) throw error;
     return "broken";
   } finally {
     cancel();
