@@ -1,19 +1,6 @@
 /**
  * A client for raft-kv over the global `fetch`: Node, browsers, edge runtimes.
  *
- *     const kv = new KvClient({ endpoints: ["127.0.0.1:8001", "127.0.0.1:8002"] });
- *     const { revision } = await kv.put("greeting", "hello");
- *     await kv.putJson("config", { retries: 3 });
- *     const entry = await kv.get("greeting"); // undefined when absent
- *     if (entry?.type === "text") console.log(entry.value, entry.revision);
- *     const swap = await kv.put("greeting", "hi", { ifRevision: revision });
- *     if (!swap.ok) console.log("someone was faster:", swap.current);
- *     for await (const { key } of kv.entries("user/")) console.log(key);
- *     await kv.lock("greeter", (lock) => kv.put("greeting", "good day", { lock }));
- *     for await (const event of kv.watch("user/")) if (event.kind === "change") break;
- *     await kv.delete("greeting", { signal: AbortSignal.timeout(500) });
- *     await kv.close();
- *
  * It finds the leader by itself and retries with backoff until `timeoutMs`. Every write carries a
  * session and a sequence, so that a retry is never applied twice: neither a lost connection nor a
  * dying leader is the caller's business. What remains is thrown as a `KvClientError`, whose
@@ -54,7 +41,7 @@ import { Queue } from "./calls/queue.ts";
 import type { ListedQueue } from "./calls/queue-admin.ts";
 import type { StandardSchema } from "./calls/standard-schema.ts";
 import { Transaction, transactionWrite } from "./calls/transaction.ts";
-import { type Changer, update } from "./calls/update.ts";
+import { type Changer, update, updateJson, type ValueChanger } from "./calls/update.ts";
 import { watch } from "./calls/watch.ts";
 import type { WatchEvent } from "./calls/watch-message.ts";
 import { whereabouts } from "./calls/whereabouts.ts";
@@ -89,6 +76,7 @@ import type {
   BackupOptions,
   CallOptions,
   ChangeOptions,
+  CollectionOptions,
   Condition,
   ConditionFailed,
   Deleted,
@@ -125,8 +113,16 @@ type JsonOptions = Omit<PutOptions, "type">;
 export class KvClient {
   readonly #caller: ClusterCaller;
   readonly #holding: Holding;
+  readonly #hasJsonText: boolean;
   #databases: Databases<KvClient>;
 
+  /**
+   * Creates a client. It connects at its first call.
+   *
+   * @example
+   * const client = new KvClient({ endpoints: ["127.0.0.1:8001", "127.0.0.1:8002"] });
+   * await client.close();
+   */
   constructor(options: KvClientOptions) {
     const wanted = Check.CLIENT.take(options, "KvClient");
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
@@ -134,6 +130,7 @@ export class KvClient {
     // Who brings dice wants each run to be the same.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
+    this.#hasJsonText = wanted.json === "text";
     this.#databases = new Databases<KvClient>(wanted, this);
   }
 
@@ -157,6 +154,10 @@ export class KvClient {
   /**
    * Returns the record, or undefined if the key does not exist. `get<User>(key)` declares JSON
    * values as `User` without a check; use `collection` to check them.
+   *
+   * @example
+   * const entry = await kv.get("greeting");
+   * if (entry?.type === "text") console.log(entry.value, entry.revision);
    */
   get<Json = unknown>(key: Key, options?: ReadOptions): Promise<Entry<Json> | undefined>;
   /** A second signature, so that mocks in tests need not be generic. */
@@ -178,8 +179,20 @@ export class KvClient {
     return answer?.body instanceof Uint8Array ? answer.body : undefined;
   }
 
-  /** Writes a value. If you use a condition, check `ok` of the result. */
+  /**
+   * Writes a value. If you use a condition, check `ok` of the result.
+   *
+   * @example
+   * const seat = await kv.put("seat/7", "ann", { ifAbsent: true });
+   * if (!seat.ok) console.log("taken by", seat.current?.value);
+   */
   put(key: Key, value: Value, options: PutOptions & Condition): Promise<Written | ConditionFailed>;
+  /**
+   * Writes a value, and replaces its expiry.
+   *
+   * @example
+   * await kv.put("greeting", "hello", { ttl: "1h" });
+   */
   put(key: Key, value: Value, options?: PutOptions & NoCondition): Promise<Written>;
   put(
     key: Key,
@@ -204,12 +217,18 @@ export class KvClient {
     return { ok: true, revision, createRevision, version, ...decodePrevious(written) };
   }
 
-  /** Writes a value as JSON. */
+  /** Writes a value as JSON. If you use a condition, check `ok` of the result. */
   putJson(
     key: Key,
     value: unknown,
     options: JsonOptions & Condition,
   ): Promise<Written | ConditionFailed>;
+  /**
+   * Writes a value as JSON.
+   *
+   * @example
+   * await kv.putJson("config", { retries: 3 });
+   */
   putJson(key: Key, value: unknown, options?: JsonOptions & NoCondition): Promise<Written>;
   putJson(
     key: Key,
@@ -228,8 +247,14 @@ export class KvClient {
     );
   }
 
-  /** Deletes a key. If it does not exist, `deleted` is false. */
+  /** Deletes a key. If you use a condition, check `ok` of the result. */
   delete(key: Key, options: WriteOptions & Condition): Promise<Deleted | ConditionFailed>;
+  /**
+   * Deletes a key. If it does not exist, `deleted` is false.
+   *
+   * @example
+   * const { deleted } = await kv.delete("greeting");
+   */
   delete(key: Key, options?: WriteOptions & NoCondition): Promise<Deleted>;
   delete(key: Key, options?: WriteOptions & AnyCondition): Promise<Deleted | ConditionFailed>;
   async delete(
@@ -249,6 +274,11 @@ export class KvClient {
   /**
    * Reads the key, calls `change` with the record and writes the result. Repeats this if the key
    * was written in between. Returns undefined if there was nothing to change.
+   *
+   * A string is stored as text, even if the key held JSON. For JSON, use `updateJson`.
+   *
+   * @example
+   * await kv.update("greeting", (entry) => `${entry?.value ?? "hello"}!`);
    */
   update(
     key: Key,
@@ -259,25 +289,62 @@ export class KvClient {
   }
 
   /**
+   * Like `update`, but `change` takes and returns the JSON value; null is a value, too. Returns the
+   * value that was written, or undefined if `change` returned that. `Json` is not checked.
+   *
+   * @example
+   * const cart = await kv.updateJson<string[]>("cart/ann", (items = []) => [...items, "lamp"]);
+   */
+  async updateJson<Json = unknown>(
+    key: Key,
+    change: ValueChanger<Json>,
+    options: Omit<UpdateOptions, "type"> = {},
+  ): Promise<Json | undefined> {
+    if (!this.#hasJsonText) return updateJson(this, key, change, options);
+    throw new InvalidArgumentError(
+      'updateJson would round large numbers; with json: "text", use update and { type: "json" }',
+    );
+  }
+
+  /**
    * Returns a collection of JSON values under `name/`, checked by a schema of zod, valibot, arktype
    * or another library that supports https://standardschema.dev. Without a schema, the values are
    * not checked.
+   *
+   * @example
+   * const user = z.object({ name: z.string(), joined: z.date() });
+   * const users = kv.collection("users", user, { storeParsed: true, serializer: superjson });
+   * await users.put("ann", { name: "Ann", joined: new Date() });
+   * console.log((await users.get("ann"))?.value.joined.getFullYear());
    */
   collection<Output, Input = Output>(
     name: string,
     schema?: StandardSchema<Input, Output>,
+    options: CollectionOptions = {},
   ): Collection<Output, Input> {
-    return new Collection(this, name, schema);
+    const wanted = Check.COLLECTION.take(options, "collection");
+    return new Collection(this, name, schema, { ...wanted, hasJsonText: this.#hasJsonText });
   }
 
-  /** Returns a counter that many clients can increase. */
+  /**
+   * Returns a counter that many clients can increase.
+   *
+   * @example
+   * const hits = await kv.counter("hits").add();
+   */
   counter(key: Key): Counter;
   counter(key: Key, options?: unknown): Counter {
     warnOfIgnored("counter", options, []);
     return new Counter(this, key);
   }
 
-  /** Returns a durable queue of JSON values, which many workers can share: see queue.ts. */
+  /**
+   * Returns a durable queue of JSON values, which many workers can share.
+   *
+   * @example
+   * const mails = kv.queue<{ to: string }>("mails");
+   * await mails.add({ to: "ann" }, { delay: "5m" });
+   */
   queue<Value = unknown>(name: string, options: QueueOptions = {}): Queue<Value> {
     return new Queue(this.#caller, name, options);
   }
@@ -306,7 +373,13 @@ export class KvClient {
     return changeElements(this.#caller, key, change, options);
   }
 
-  /** Begins a transaction with several conditions and operations: see transaction.ts. */
+  /**
+   * Begins a transaction with several conditions and operations.
+   *
+   * @example
+   * const sale = await kv.txn().ifAbsent("seat/7").put("seat/7", "ann").add("sold", 1).commit();
+   * if (sale.succeeded) console.log("sold so far:", sale.results[1].value);
+   */
   txn(): Transaction;
   txn(misplaced?: unknown): Transaction {
     warnOfIgnored("txn", misplaced, [], { lock: "commit({ lock })" });
@@ -325,7 +398,12 @@ export class KvClient {
     return new TextDecoder().decode(body instanceof Uint8Array ? body : undefined);
   }
 
-  /** Writes up to 1,000 keys atomically, as one revision. null deletes a key. */
+  /**
+   * Writes up to 1,000 keys atomically, as one revision. null deletes a key.
+   *
+   * @example
+   * await kv.batch([["posts/1", "hello"], ["drafts/1", null]]);
+   */
   async batch(
     entries: Iterable<readonly [Key, Value | null]>,
     options: GuardedOptions = {},
@@ -344,7 +422,12 @@ export class KvClient {
     return deleteRange(this.#caller, range, options);
   }
 
-  /** Returns one page of a range, in byte order of the keys. */
+  /**
+   * Returns one page of a range, in byte order of the keys.
+   *
+   * @example
+   * const { items, cursor } = await kv.list({ prefix: "users/", limit: 20 });
+   */
   list(options: ListOptions = {}): Promise<Page<Entry>> {
     return listEntries(this.#caller, options);
   }
@@ -362,6 +445,9 @@ export class KvClient {
   /**
    * Returns all records of a range as they were when the first one was read. Pages are fetched as
    * needed.
+   *
+   * @example
+   * for await (const { key, value } of kv.entries("users/")) console.log(key, value);
    */
   entries(
     range: Key | ScanOptions = {},
@@ -428,6 +514,9 @@ export class KvClient {
   /**
    * Waits for the lock, calls `run` and releases the lock. `lock.signal` fires if the lock is lost;
    * writes that name the lock (`{ lock }`) are refused from then on.
+   *
+   * @example
+   * await kv.lock("backup", (lock) => kv.put("backup/last", "monday", { lock }));
    */
   async lock<Result>(
     name: string,
@@ -445,7 +534,14 @@ export class KvClient {
     }
   }
 
-  /** Waits until this client has the lock, and keeps it until it is released. */
+  /**
+   * Waits until this client has the lock, and keeps it until it is released.
+   *
+   * @example
+   * const lock = await kv.elect("planner");
+   * await kv.put("plan", "mine", { lock });
+   * await lock.release();
+   */
   async elect(name: string, options: LockOptions = {}): Promise<Lock> {
     Check.LOCK.check(options, "a lock");
     return acquireLock(this.#holding, name, options);
@@ -454,6 +550,10 @@ export class KvClient {
   /**
    * Creates a lease. Keys that are written with it (`{ lease }`) are deleted when this client is
    * gone.
+   *
+   * @example
+   * const lease = await kv.lease({ ttl: "10s" });
+   * await kv.put("services/web-1", "10.0.0.7:80", { lease });
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
     Check.LEASE.check(options, "lease");
@@ -463,6 +563,12 @@ export class KvClient {
   /**
    * Reports the changes of keys in a range or with a prefix, each once and in order, across lost
    * connections and failed nodes, until the loop ends.
+   *
+   * @example
+   * for await (const event of kv.watch("config/", { snapshot: true })) {
+   *   if (event.kind === "snapshot") console.log(event.entries);
+   *   if (event.kind === "change") console.log(event.changes);
+   * }
    */
   watch(
     range: Key | WatchOptions = {},

@@ -2,6 +2,7 @@
 import type { ClientClock } from "./clock.ts";
 import type { Duration } from "./contract/duration.ts";
 import type { Key } from "./encoding/key.ts";
+import type { Serializer } from "./encoding/serializer.ts";
 import type { Entry, Version } from "./entry.ts";
 import type { Fetch } from "./transport/http-try.ts";
 import type { RetryOptions } from "./transport/retry.ts";
@@ -178,6 +179,20 @@ export type Change = Value | null | undefined;
 export interface UpdateOptions extends GuardedOptions, Pick<PutOptions, "type" | "ttlMs" | "ttl"> {
   /** Keeps the expiry or the lease of an existing key. A `ttl` then applies only to a new key. */
   readonly keepExpiry?: boolean | undefined;
+}
+
+/** With either option, a collection refuses a value that it could not read back. */
+export interface CollectionOptions {
+  /**
+   * Stores values with superjson, devalue or the like, so that a Date, a Map, a Set and a BigInt
+   * survive. Values that were stored as JSON stay readable.
+   */
+  readonly serializer?: Serializer | undefined;
+  /**
+   * Stores what the schema returns, with its defaults and without the fields that it strips.
+   * Otherwise the input is stored. A value that a second parse would change is refused.
+   */
+  readonly storeParsed?: boolean | undefined;
 }
 
 /** To delete every key, `all` is needed, because an empty prefix is probably a mistake. */

@@ -7,8 +7,10 @@
  *
  * Reads are checked, too, because other programs can write these keys without the schema.
  */
+import { withType } from "../encoding/request-options.ts";
+import { warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
-import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import type {
   AnyCondition,
   Condition,
@@ -22,8 +24,9 @@ import type {
   WriteOptions,
   Written,
 } from "../options.ts";
+import { CollectionValues, type ValueOptions } from "./collection-values.ts";
 import type { StandardSchema } from "./standard-schema.ts";
-import type { Changer, KeyCalls } from "./update.ts";
+import type { KeyCalls, Updating, ValueChanger } from "./update.ts";
 
 export interface Item<Value> {
   /** The key without the prefix of the collection. */
@@ -34,13 +37,7 @@ export interface Item<Value> {
 
 type ItemOptions = Omit<PutOptions, "type">;
 
-interface Client extends Pick<KeyCalls, "get" | "delete"> {
-  putJson(
-    key: string,
-    value: unknown,
-    options?: ItemOptions & AnyCondition,
-  ): Promise<Written | ConditionFailed>;
-  update(key: string, change: Changer, options: UpdateOptions): Promise<unknown>;
+interface Client extends KeyCalls, Updating {
   entries(range: ScanOptions): AsyncIterable<Entry>;
 }
 
@@ -48,13 +45,18 @@ interface Client extends Pick<KeyCalls, "get" | "delete"> {
 export class Collection<Output, Input = Output> {
   readonly #kv: Client;
   readonly #prefix: string;
-  readonly #schema: StandardSchema<Input, Output> | undefined;
+  readonly #values: CollectionValues<Input, Output>;
 
-  constructor(kv: Client, name: string, schema: StandardSchema<Input, Output> | undefined) {
+  constructor(
+    kv: Client,
+    name: string,
+    schema: StandardSchema<Input, Output> | undefined,
+    options: ValueOptions = {},
+  ) {
     if (name === "") throw new InvalidArgumentError("a collection needs a name");
     this.#kv = kv;
     this.#prefix = `${name}/`;
-    this.#schema = schema;
+    this.#values = new CollectionValues(name, schema, options);
   }
 
   /** Returns undefined if the value does not exist. */
@@ -73,10 +75,10 @@ export class Collection<Output, Input = Output> {
   async put(
     id: string,
     value: Input,
-    options?: ItemOptions & AnyCondition,
+    options: ItemOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    await this.#checkInput(value);
-    return this.#kv.putJson(this.#prefix + id, value, options);
+    const typed = withType("collection.put", options, this.#values.type);
+    return this.#kv.put(this.#prefix + id, await this.#values.encode(value, "put"), typed);
   }
 
   delete(id: string, options: WriteOptions & Condition): Promise<Deleted | ConditionFailed>;
@@ -91,51 +93,34 @@ export class Collection<Output, Input = Output> {
    */
   async update(
     id: string,
-    change: (value: Output | undefined) => Input | undefined | Promise<Input | undefined>,
+    change: ValueChanger<Output, Input>,
     options: Omit<UpdateOptions, "type"> = {},
   ): Promise<void> {
     const next = async (entry: Entry | undefined) => {
       const before = entry === undefined ? undefined : (await this.#toItem(entry)).value;
       const value = await change(before);
-      if (value === undefined) return undefined;
-      await this.#checkInput(value);
-      return JSON.stringify(value);
+      return value === undefined ? undefined : this.#values.encode(value, "update");
     };
-    await this.#kv.update(this.#prefix + id, next, { ...options, type: "json" });
+    const typed = withType("collection.update", options, this.#values.type);
+    if ("previous" in typed && typed.previous) {
+      warnOfOption("collection.update", "previous", "use the argument of change");
+    }
+    await this.#kv.update(this.#prefix + id, next, typed);
   }
 
   /** Returns all values as they were at one moment, in byte order of their ids. */
   async *items(
     options: Omit<ScanOptions, "prefix" | "start" | "end"> = {},
   ): AsyncGenerator<Item<Output>, void, undefined> {
-    for await (const entry of this.#kv.entries({ ...options, prefix: this.#prefix })) {
+    const range: ScanOptions = { ...options };
+    if (range.prefix !== undefined) warnOfOption("collection.items", "prefix", "use kv.entries");
+    for await (const entry of this.#kv.entries({ ...range, prefix: this.#prefix })) {
       yield await this.#toItem(entry);
     }
   }
 
-  async #toItem({ key, type, value, revision }: Entry): Promise<Item<Output>> {
-    const checked = type === "json" ? await this.#check(value) : "it is not JSON";
-    if (typeof checked === "string") {
-      throw new UnexpectedResponseError(`${key}: ${checked}`, { outcome: "not_applied" });
-    }
-    return { id: String(key).slice(this.#prefix.length), value: checked.value, revision };
-  }
-
-  /** Stores the value as given by the caller. The schema converts it when it is read. */
-  async #checkInput(value: Input): Promise<void> {
-    const checked = await this.#check(value);
-    if (typeof checked === "string") throw new InvalidArgumentError(checked);
-  }
-
-  /** Describes what is wrong, in words. */
-  async #check(value: unknown): Promise<{ readonly value: Output } | string> {
-    if (this.#schema === undefined) return { value: value as Output };
-    const result = await this.#schema["~standard"].validate(value);
-    if (result.issues === undefined) return { value: result.value };
-    const problems = result.issues.map(({ message, path = [] }) => {
-      const names = path.map((part) => String(typeof part === "object" ? part.key : part));
-      return names.length === 0 ? message : `${names.join(".")}: ${message}`;
-    });
-    return problems.join("; ");
+  async #toItem(entry: Entry): Promise<Item<Output>> {
+    const { value } = await this.#values.decode(entry);
+    return { id: String(entry.key).slice(this.#prefix.length), value, revision: entry.revision };
   }
 }

@@ -34,8 +34,9 @@ export class Counter {
 }
 
 /** A counter has 64 bits, and a JavaScript number 53. `kv.txn().add()` returns all digits. */
-function toNumber(digits: unknown, outcome: "applied" | "not_applied"): number {
-  const value = typeof digits === "string" && digits !== "" ? Number(digits) : Number.NaN;
-  if (Number.isSafeInteger(value)) return value;
+function toNumber(stored: unknown, outcome: "applied" | "not_applied"): number {
+  // A counter that began as a JSON number keeps that type.
+  const value = typeof stored === "string" && stored !== "" ? Number(stored) : stored;
+  if (typeof value === "number" && Number.isSafeInteger(value)) return value;
   throw new UnexpectedResponseError("it is not an integer below 2^53", { outcome });
 }

@@ -1,8 +1,10 @@
 /** Changes a value by a function, again and again until no other write has come in between. */
-import { UPDATE } from "../encoding/arguments.ts";
+import { UPDATE, UPDATE_JSON } from "../encoding/arguments.ts";
 import { type Key, keyPath } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
+import { toJson } from "../encoding/value-body.ts";
 import type { Entry } from "../entry.ts";
+import { UnexpectedResponseError } from "../errors.ts";
 import type {
   AnyCondition,
   Change,
@@ -56,6 +58,36 @@ export async function update(
     return undefined;
   });
   return done;
+}
+
+/** Returns the new value, or undefined to write nothing. */
+export type ValueChanger<Before, After = Before> = (
+  value: Before | undefined,
+) => After | undefined | Promise<After | undefined>;
+
+export interface Updating {
+  update(key: Key, change: Changer, options: UpdateOptions): Promise<unknown>;
+}
+
+export async function updateJson<Json>(
+  kv: Updating,
+  key: Key,
+  change: ValueChanger<Json>,
+  options: Omit<UpdateOptions, "type">,
+): Promise<Json | undefined> {
+  const wanted = UPDATE_JSON.take(options, "updateJson");
+  let json: string | undefined;
+  const next: Changer = async (entry) => {
+    if (entry !== undefined && entry.type !== "json") {
+      const message = `${key}: its type is ${entry.type}, not json; use update`;
+      throw new UnexpectedResponseError(message, { outcome: "not_applied" });
+    }
+    const value = await change(entry?.value as Json | undefined);
+    json = value === undefined ? undefined : toJson(value);
+    return json;
+  };
+  await kv.update(key, next, { ...wanted, type: "json" });
+  return json === undefined ? undefined : JSON.parse(json);
 }
 
 function expiryFor(entry: Entry | undefined, options: UpdateOptions): UpdateOptions {

@@ -15,6 +15,7 @@ import type {
   CallOptions,
   ChangeOptions,
   ClaimOptions,
+  CollectionOptions,
   DelayOptions,
   DueOptions,
   ElementsOptions,
@@ -41,6 +42,7 @@ import type {
 import type { RetryOptions } from "../transport/retry.ts";
 import { isBytes, shown } from "./any-value.ts";
 import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
+import { A_SERIALIZER } from "./serializer.ts";
 import { warnOfIgnored } from "./warnings.ts";
 
 interface Rule {
@@ -137,7 +139,7 @@ const write: Table<WriteOptions & AnyCondition> = {
 const SHARED: ReadonlySet<string> = new Set(["consistency", "minRevision", "previous"]);
 
 class OptionCheck<Options extends object> {
-  protected readonly rules: ReadonlyMap<string, Rule>;
+  readonly rules: ReadonlyMap<string, Rule>;
   readonly #used: string[] = [];
   readonly #instead: Record<string, string> = {};
 
@@ -307,6 +309,11 @@ export const UPDATE = new OptionCheck<UpdateOptions & WriteOptions>({
   // The write itself checks it.
   previous: anything,
 });
+const { type: _type, ...expiring } = stored;
+export const UPDATE_JSON = new OpenCheck<Omit<UpdateOptions, "type">>(
+  { ...guarded, ...expiring },
+  (name) => SHARED.has(name),
+);
 export const ELEMENTS = new OptionCheck<ElementsOptions>({
   ...call,
   consistency: read.consistency,
@@ -395,6 +402,11 @@ const client: Table<KvClientOptions> = {
 const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, delayMsMax: delay };
 export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, Object.keys(client)));
 export const RETRY = new OpenCheck(retry, (name) => !isMisspelled(name, Object.keys(retry)));
+const collection: Table<CollectionOptions> = { serializer: A_SERIALIZER, storeParsed: flag };
+export const COLLECTION = new OpenCheck(
+  collection,
+  (name) => !isMisspelled(name, Object.keys(collection)),
+);
 
 /** Checks the argument of `batch`, which in plain JavaScript is often an object. */
 export function pairsOf<Pair>(entries: Iterable<Pair>): readonly Pair[] {

@@ -14,6 +14,11 @@ export function warnOnce(subject: string, advice: string): void {
   console.warn(`raft-kv: ${subject}; ${advice}`);
 }
 
+/** For tests, which provoke more warnings than a program gets. */
+export function forgetWarnings(): void {
+  warned.clear();
+}
+
 export function warnOfOption(method: string, name: string, advice: string): void {
   warnOnce(`${method} ignores the option ${name}`, advice);
 }

@@ -7,6 +7,7 @@
  * long as the batch took.
  */
 
+import { inMs } from "../encoding/request-options.ts";
 import type { CallOptions, GuardedOptions, ImportOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import {
@@ -90,8 +91,9 @@ export async function* importLines(
     database,
     skipUnsupported,
     checked,
-    ...call
   } = options;
+  const { lock, signal, timeoutMs, timeout } = options;
+  const call = { lock, signal, timeoutMs: inMs(timeoutMs, timeout) };
   const selection = { stringsOnly, database, skipUnsupported, checked };
   const run = new Import(ports, existing, fast, call, {
     ...noProgress(fromLine),

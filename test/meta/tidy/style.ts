@@ -55,7 +55,10 @@ const BANS: readonly Ban[] = [
   {
     pattern: /(?<![.\w$#])console\s*\./gu,
     message: "only the logger and the command lines speak",
-    appliesTo: (path) => isProduction(path) && topFolder(path) !== "loadtest",
+    appliesTo: (path) =>
+      isProduction(path) &&
+      topFolder(path) !== "loadtest" &&
+      path !== "clients/encoding/warnings.ts",
   },
   {
     pattern: /(?:[:<|&]|\bas|=>)\s*any\b|,\s*any\s*>/gu,

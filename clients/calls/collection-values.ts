@@ -1,0 +1,123 @@
+/**
+ * Converts the values of a collection to the text that is stored, and back.
+ *
+ * Invariant: before a value is written, it is read back here. If that fails or gives another value,
+ * the write is refused; a collection without options only warns, because releases have accepted it.
+ */
+import { differenceOf } from "../encoding/difference.ts";
+import { deserialize, serialize } from "../encoding/serializer.ts";
+import { toJson } from "../encoding/value-body.ts";
+import { warnOnce } from "../encoding/warnings.ts";
+import type { Entry } from "../entry.ts";
+import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
+import type { CollectionOptions } from "../options.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+
+export interface ValueOptions extends CollectionOptions {
+  /** The client returns JSON values as their text. */
+  readonly hasJsonText?: boolean;
+}
+
+interface Parsed<Output> {
+  readonly value: Output;
+}
+
+const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
+
+export class CollectionValues<Input, Output> {
+  /** The type of the values that this collection writes. */
+  readonly type: "json" | "text";
+  readonly #name: string;
+  readonly #schema: StandardSchema<Input, Output> | undefined;
+  readonly #options: ValueOptions;
+
+  constructor(
+    name: string,
+    schema: StandardSchema<Input, Output> | undefined,
+    options: ValueOptions,
+  ) {
+    this.type = options.serializer === undefined ? "json" : "text";
+    this.#name = name;
+    this.#schema = schema;
+    this.#options = options;
+  }
+
+  async decode({ key, type, value }: Entry): Promise<Parsed<Output>> {
+    const { serializer } = this.#options;
+    let parsed: Parsed<Output> | string = "it is not JSON";
+    if (type === "json") parsed = await this.#parse(value);
+    else if (type === "text" && serializer !== undefined) {
+      parsed = await this.#parse(deserialize(serializer, value, String(key)));
+    }
+    if (typeof parsed !== "string") return parsed;
+    throw new UnexpectedResponseError(`${key}: ${parsed}`, { outcome: "not_applied" });
+  }
+
+  async encode(input: Input, method: "put" | "update"): Promise<string> {
+    const { serializer, storeParsed } = this.#options;
+    const parsed = await this.#parse(input);
+    if (typeof parsed === "string") throw new InvalidArgumentError(parsed);
+    const stored = storeParsed ? parsed.value : input;
+    const isStrict = storeParsed || serializer !== undefined;
+    // Unlike `put`, `update` has always accepted a Map or a Set as the whole value.
+    const text = isStrict || method === "put" ? this.#toText(stored) : JSON.stringify(stored);
+    const problem = await this.#readBack(text, stored, parsed.value);
+    if (problem === undefined) return text;
+    const subject = `the collection ${this.#name} cannot read a value back`;
+    if (isStrict) throw new InvalidArgumentError(`${subject}; ${problem}`);
+    warnOnce(subject, problem);
+    return text;
+  }
+
+  #toText(value: unknown): string {
+    const { serializer } = this.#options;
+    if (serializer !== undefined) return serialize(serializer, value);
+    try {
+      return toJson(value);
+    } catch (error) {
+      if (!(error instanceof InvalidArgumentError)) throw error;
+      throw new InvalidArgumentError(`${error.message}; ${USE_SERIALIZER}`, error.cause);
+    }
+  }
+
+  /** Returns why a read of `text` would not give `expected`, and the cure. */
+  async #readBack(text: string, stored: unknown, expected: Output): Promise<string | undefined> {
+    const { serializer, storeParsed, hasJsonText } = this.#options;
+    if (hasJsonText && serializer === undefined) {
+      return `with json: "text", it would get the text; use another client, or a serializer`;
+    }
+    let cure = serializer === undefined ? USE_SERIALIZER : "use a serializer that keeps this type";
+    try {
+      const read: unknown = (serializer ?? JSON).parse(text);
+      const isKept = differenceOf(stored, read) === undefined;
+      if (isKept && storeParsed)
+        cure = "storeParsed needs a schema that leaves its output unchanged";
+      const parsed = await this.#parse(read);
+      if (typeof parsed === "string") return `${parsed}; ${cure}`;
+      // A stored input gets new defaults at each read, as the manual says.
+      if (isKept && !storeParsed) return undefined;
+      if (!storeParsed) cure += ", or storeParsed for a default";
+      const path = differenceOf(expected, parsed.value);
+      return path && `${path.join(".") || "it"} would change; ${cure}`;
+    } catch (error) {
+      // A transform can throw at a type that it does not expect, and would do so at each read.
+      return `${error}; ${cure}`;
+    }
+  }
+
+  /** Returns the output of the schema, or what is wrong, in words. */
+  async #parse(value: unknown): Promise<Parsed<Output> | string> {
+    if (this.#schema === undefined) return { value: value as Output };
+    const standard = this.#schema["~standard"];
+    if (standard === undefined) {
+      throw new InvalidArgumentError("collection takes a name, a schema or undefined, and options");
+    }
+    const result = await standard.validate(value);
+    if (result.issues === undefined) return { value: result.value };
+    const problems = result.issues.map(({ message, path = [] }) => {
+      const names = path.map((part) => String(typeof part === "object" ? part.key : part));
+      return names.length === 0 ? message : `${names.join(".")}: ${message}`;
+    });
+    return problems.join("; ");
+  }
+}

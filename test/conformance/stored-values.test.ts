@@ -1,0 +1,166 @@
+/** What collections and `updateJson` store, refuse and warn of. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, mock, test } from "node:test";
+import { runInNewContext } from "node:vm";
+import * as devalue from "devalue";
+import superjson from "superjson";
+import * as z from "zod";
+import { forgetWarnings } from "../../clients/encoding/warnings.ts";
+import type { StandardSchema } from "../../clients/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+
+const kv = openKv(":memory:");
+const warnings: string[] = [];
+beforeEach(() => {
+  forgetWarnings();
+  mock.method(console, "warn", (text: string) => warnings.push(text));
+});
+afterEach(() => {
+  mock.reset();
+  assert.deepEqual(warnings.splice(0), []);
+});
+
+const refusal = (message: RegExp) => ({ code: "INVALID_ARGUMENT", message });
+
+const BEYOND_JSON: readonly (readonly [
+  string,
+  StandardSchema<unknown, unknown> | undefined,
+  unknown,
+])[] = [
+  ["a Date", z.object({ at: z.date() }), { at: new Date(0) }],
+  ["a Set", z.object({ roles: z.set(z.string()) }), { roles: new Set(["admin"]) }],
+  ["a Map without a schema", undefined, [new Map([[1, 2]])]],
+  ["a Set that a fallback hides", z.array(z.set(z.int()).catch(new Set())), [new Set([1])]],
+  ["a Date at whose text the schema throws", z.any().refine((at) => at.getTime()), new Date(1)],
+];
+
+for (const [name, schema, value] of BEYOND_JSON) {
+  test(`A collection warns once of ${name}, refuses it, or serializes it`, async () => {
+    const plain = kv.collection(name, schema);
+    await plain.put("a", value);
+    await plain.update("b", () => value);
+    assert.match(warnings.shift() ?? "", /cannot read a value back; .*option serializer/u);
+    for (const options of [{ storeParsed: true }, { serializer: JSON }]) {
+      const strict = kv.collection(name, schema, options);
+      await assert.rejects(strict.put("c", value), refusal(/serializer/u));
+      await assert.rejects(
+        strict.update("c", () => value),
+        refusal(/serializer/u),
+      );
+    }
+    assert.equal(await kv.count(`${name}/`), 2);
+    for (const serializer of [superjson, devalue]) {
+      const items = kv.collection(name, schema, { serializer });
+      await items.put("d", value);
+      assert.deepEqual((await items.get("d"))?.value, value);
+    }
+  });
+}
+
+test("Values that come back with the same data cause no warning and no refusal", async () => {
+  class Point {
+    readonly x = 1;
+  }
+  const foreign = runInNewContext("({ list: [1, { a: 2 }] })");
+  for (const storeParsed of [false, true]) {
+    await kv.collection("same", z.coerce.date(), { storeParsed }).put("a", new Date(0));
+    for (const value of [{ a: undefined }, -0, null, new Point(), foreign]) {
+      await kv.collection("same", undefined, { storeParsed }).put("a", value);
+    }
+  }
+});
+
+test("A value that keeps its data but loses the class that its schema needs is refused", async () => {
+  const buffers = kv.collection("buffers", z.instanceof(Buffer), { serializer: devalue });
+  await assert.rejects(buffers.put("a", Buffer.alloc(1)), refusal(/keeps this type/u));
+});
+
+test("A Set as the whole value is refused by put, and causes a warning in update", async () => {
+  const sets = kv.collection("sets");
+  await assert.rejects(sets.put("a", new Set([1])), refusal(/option serializer/u));
+  await sets.update("a", () => new Set([1]));
+  assert.match(warnings.shift() ?? "", /option serializer/u);
+});
+
+test("With storeParsed, a default is drawn once, and a stripped field is not stored", async () => {
+  let ids = 0;
+  const user = z.object({ id: z.int().default(() => ++ids), name: z.string().trim() });
+  const form = { name: " Ann ", password: "secret" };
+  const users = kv.collection("users", user, { storeParsed: true });
+  await users.put("a", form);
+  await users.update("b", () => form);
+  await kv.collection("users", user).put("c", form);
+  const stored = (await kv.list({ prefix: "users/" })).items.map(({ value }) => value);
+  assert.deepEqual(stored, [{ id: 1, name: "Ann" }, { id: 2, name: "Ann" }, form]);
+  assert.deepEqual((await users.get("a"))?.value, stored[0]);
+});
+
+test("With storeParsed, a value that a second parse would change is refused", async () => {
+  for (const serializer of [undefined, superjson]) {
+    for (const price of [z.int().transform((n) => n * 100), z.int().transform(String)]) {
+      const prices = kv.collection("prices", z.object({ price }), {
+        storeParsed: true,
+        serializer,
+      });
+      await assert.rejects(prices.put("a", { price: 1 }), refusal(/price.*storeParsed needs/u));
+    }
+    const later = z.coerce.date().transform((at) => new Date(at.getTime() + 1));
+    const dates = kv.collection("prices", later, { storeParsed: true, serializer });
+    await assert.rejects(dates.put("a", new Date(0)), refusal(/it would change/u));
+  }
+  assert.equal(await kv.count("prices/"), 0);
+});
+
+test("A serializer keeps cycles and earlier JSON, and refuses what it would lose", async () => {
+  const cycle: unknown[] = [];
+  cycle.push({ cycle });
+  await kv.putJson("mixed/old", { n: 1 });
+  await kv.put("mixed/text", "no JSON");
+  for (const serializer of [superjson, devalue]) {
+    const items = kv.collection("mixed", undefined, { serializer });
+    await items.put("new", cycle);
+    assert.deepEqual((await items.get("new"))?.value, cycle);
+    assert.deepEqual((await items.get("old"))?.value, { n: 1 });
+    await assert.rejects(items.put("a", { run: () => 1 }), refusal(/serializer/u));
+    await assert.rejects(items.get("text"), { code: "UNEXPECTED_RESPONSE" });
+    await assert.rejects(kv.collection("mixed").get("new"), { code: "UNEXPECTED_RESPONSE" });
+  }
+});
+
+test("Wrong, misspelled and misplaced options of a collection are refused", async () => {
+  const open = (...args: unknown[]) => Reflect.apply(kv.collection, kv, ["c", ...args]);
+  assert.throws(() => open(undefined, { serializer: {} }), refusal(/stringify and parse/u));
+  assert.throws(() => open(undefined, { serialiser: JSON }), refusal(/no option serialiser/u));
+  await assert.rejects(open({ serializer: JSON }).put("a", 1), refusal(/a schema or undefined/u));
+});
+
+test("A client that returns JSON as text says what collections and updates need", async () => {
+  const exact = openKv(":memory:", { client: { json: "text" } });
+  await assert.rejects(
+    exact.updateJson("a", () => 1),
+    refusal(/use update/u),
+  );
+  await exact.collection("exact").put("a", 1);
+  assert.match(warnings.shift() ?? "", /json: "text"/u);
+  const items = exact.collection("exact", z.bigint(), { serializer: superjson });
+  await items.put("a", 1n);
+  assert.equal((await items.get("a"))?.value, 1n);
+});
+
+test("Concurrent calls of updateJson each return the value that they wrote", async () => {
+  const add = () => kv.updateJson<{ n: number }>("n", (value) => ({ n: (value?.n ?? 0) + 1 }));
+  const values = await Promise.all([add(), add(), add()]);
+  assert.deepEqual(new Set(values.map((value) => value?.n)), new Set([1, 2, 3]));
+  assert.equal(await kv.updateJson("n", () => undefined), undefined);
+  const entry = await kv.get("n");
+  assert.deepEqual([entry?.type, entry?.value, entry?.version], ["json", { n: 3 }, 3]);
+});
+
+test("update stores a string as text, which updateJson refuses to change", async () => {
+  await kv.putJson("config", {});
+  await kv.update("config", () => "{}");
+  await assert.rejects(
+    kv.updateJson("config", () => 1),
+    { outcome: "not_applied", message: /its type is text/u },
+  );
+});
