@@ -164,6 +164,16 @@ test("client.md: each program has the effect that the page describes", { skip },
     console.log(version, value, (await kv.get("users/ana")).value);
     await Promise.all([kv.close(), exact.close()]);`);
   assert.match(printed, /^true 4\n(?:1\n)+2 \{"id":106242075399214372653\} 31\n$/u);
+  for (const name of ["superjson", "zod"]) {
+    symlinkSync(join(ROOT, "node_modules", name), join(machines.folder(1), "node_modules", name));
+  }
+  const values = await runProgram(`${connect}
+    ${block("updateJson")}
+    ${block("superjson")}
+    console.log(cart, ann.value.roles, ann.value.joined instanceof Date);
+    await kv.close();
+    ${block("catch")}`);
+  assert.equal(values, "[ 'lamp', 'desk' ] Set(1) { 'admin' } true\nnot counted: CLIENT_CLOSED\n");
   write("watch.mjs", connect + block("kv.watch"));
   start(1, `'${process.execPath}' watch.mjs > changes`);
   await machines.runUntil(`curl -s -X PUT -d blue ${url}/v1/kv/config/a; cat changes`, /'blue'/u);
