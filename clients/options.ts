@@ -341,6 +341,8 @@ export interface QueueOptions {
   readonly maxDeliveries?: number | undefined;
   /** The name of the dead-letter queue; by default that of the queue, followed by `:dead`. */
   readonly deadLetter?: string | undefined;
+  /** Replaces JSON for jobs that are not bytes, such as superjson. Workers need the same one. */
+  readonly serializer?: Serializer | undefined;
 }
 
 export interface DelayOptions extends GuardedOptions {
@@ -356,6 +358,25 @@ export interface DueOptions extends Pick<DelayOptions, "delayMs" | "delay"> {
 }
 
 export interface AddOptions extends DelayOptions, DueOptions {}
+
+export interface EnqueueOptions extends DueOptions, Pick<QueueOptions, "serializer"> {}
+
+export interface AddOnceOptions extends AddOptions {
+  /** How long the key keeps further jobs from being added. Either this or `ttl` is required. */
+  readonly ttlMs?: number | undefined;
+  readonly ttl?: Duration | undefined;
+}
+
+/** The dates of a recurring job: either an interval or `next`. */
+export interface ScheduleOptions {
+  /** The dates are the multiples of this interval since 1970, so "1d" means midnight in UTC. */
+  readonly everyMs?: number | undefined;
+  readonly every?: Duration | undefined;
+  /** Returns the first date that is later than `after`, or nothing to end the schedule. */
+  readonly next?: ((after: Date) => Date | number | null | undefined) | undefined;
+  /** Gets each error, after which the schedule tries again. By default the first one is printed. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
 
 export interface ReleaseOptions extends DelayOptions {
   /** Why the job failed. The job keeps the first 1,024 bytes of its text. */

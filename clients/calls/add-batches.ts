@@ -7,6 +7,7 @@ import { decode } from "../encoding/decode.ts";
 import { keyMember } from "../encoding/request-json.ts";
 import { KvClientError, TimeoutError } from "../errors.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
+import { type EncodedJob, jobMembers } from "./job-values.ts";
 import type { QueueTarget } from "./jobs.ts";
 import { transactionWrite } from "./transaction.ts";
 
@@ -37,8 +38,8 @@ export class AddBatches {
   }
 
   /** Returns the job's result, or undefined if the caller must send the job alone. */
-  async add(json: string, send: Send): Promise<unknown> {
-    const step = `{"op":"enqueue",${keyMember(this.#queue.name)},"value":${json},"type":"json"}`;
+  async add(job: EncodedJob, send: Send): Promise<unknown> {
+    const step = `{"op":"enqueue",${keyMember(this.#queue.name)},${jobMembers(job)}}`;
     if (this.#open === undefined || this.#open.length + step.length > BATCH_LENGTH_MAX) {
       const steps: string[] = [];
       this.#open = {

@@ -8,10 +8,10 @@ import { API_PREFIX, jobsSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { type QueryParameters, wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { fromBase64 } from "../entry.ts";
-import { OutcomeUnknownError, RefusedError } from "../errors.ts";
+import { InvalidArgumentError, OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ClaimOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
+import { type DecodedValue, decodeJob } from "./job-values.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 
 interface Claim extends Pick<ApiCall, "onDoubt"> {
@@ -19,7 +19,8 @@ interface Claim extends Pick<ApiCall, "onDoubt"> {
   readonly limit?: number | undefined;
 }
 
-type Claimed<Value> = readonly (Job<Value> & { readonly receipt?: string | undefined })[];
+type Claimed<Value> = readonly (Job<Value> &
+  DecodedValue<Value> & { readonly receipt?: string | undefined })[];
 
 /** Nodes up to release 0.4.0 have no wait without a claim, so the client claims this often. */
 const POLL_MS = 250;
@@ -39,6 +40,12 @@ export function deadLetterParameters({ maxDeliveries, deadLetter }: QueueTarget)
 
 export function queuePath(name: string): string {
   return `${API_PREFIX}/queues/${encodeURIComponent(wellFormed(name))}`;
+}
+
+/** The key begins with the queue's name, so a permission for the queue includes it. */
+export function keyOfQueue(queue: QueueTarget, kind: "once" | "schedule", name: string): string {
+  if (typeof name === "string" && name !== "") return `${queue.name}:${kind}/${name}`;
+  throw new InvalidArgumentError("the first argument must be a string that is not empty");
 }
 
 function otherQueues({ or = [] }: QueueTarget): QueryParameters {
@@ -64,16 +71,16 @@ export async function claimNow<Value>(
   const { caller } = queue;
   const isTried =
     caller.hasSession && caller.clock.now() >= (PLAIN_UNTIL_MS.get(caller) ?? -Infinity);
-  const jobs = isTried ? await claimInSession<Value>(caller, path, options) : undefined;
+  const jobs = isTried ? await claimInSession<Value>(queue, path, options) : undefined;
   if (jobs !== undefined) return jobs;
   const body = await caller.call({ method: "POST", path, needsAnswer: true, onDoubt }, options);
   if (isTried) PLAIN_UNTIL_MS.set(caller, caller.clock.now() + UNSUPPORTED_MS);
-  return jobsIn(body);
+  return jobsIn(queue, body);
 }
 
 /** Returns undefined if the cluster does not support it. Then no attempt has taken a job. */
 async function claimInSession<Value>(
-  caller: ClusterCaller,
+  queue: QueueTarget,
   path: string,
   options: CallOptions,
 ): Promise<Claimed<Value> | undefined> {
@@ -85,20 +92,20 @@ async function claimInSession<Value>(
   let jobs: Claimed<Value>;
   try {
     const write = { ...paths, method: "POST", headers: {}, hasFallback: true, onDoubt } as const;
-    jobs = jobsIn((await caller.write(write, options)).body);
+    jobs = jobsIn(queue, (await queue.caller.write(write, options)).body);
   } catch (error) {
     const refused = error instanceof OutcomeUnknownError ? error.cause : error;
     if (refused instanceof RefusedError && UNSUPPORTED.has(refused.code)) return undefined;
     throw error;
   }
   // A repeat takes no jobs of its own, so the queue may still have some.
-  return wasRepeated && jobs.length === 0 ? claimInSession(caller, path, options) : jobs;
+  return wasRepeated && jobs.length === 0 ? claimInSession(queue, path, options) : jobs;
 }
 
-function jobsIn<Value>(body: unknown): Claimed<Value> {
+function jobsIn<Value>({ serializer }: QueueTarget, body: unknown): Claimed<Value> {
   return decode(jobsSchema, body, "unknown").jobs.map(({ type, ...job }) => ({
     ...job,
-    value: (type === "binary" ? fromBase64(String(job.value)) : job.value) as Value,
+    ...decodeJob<Value>(job, type, serializer),
   }));
 }
 

@@ -36,6 +36,13 @@ export interface ClaimedJob<Value> extends Job<Value> {
   release(options?: ReleaseOptions): Promise<void>;
 }
 
+export interface AddedOnce {
+  /** False if an earlier call has used the key, and its lifetime has not ended. */
+  readonly added: boolean;
+  /** The id of the new job, unless the call was repeated too late for its response. */
+  readonly id: string | undefined;
+}
+
 export interface QueueTarget extends Omit<QueueOptions, "visibility"> {
   readonly caller: ClusterCaller;
   readonly name: string;

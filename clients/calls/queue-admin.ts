@@ -1,4 +1,4 @@
-/** The calls for operators: counts, lists of queues and jobs, and the redrive. Loaded on demand. */
+/** The calls for operators, which count, list, move and delete jobs. Loaded on demand. */
 import {
   type JobState,
   jobListSchema,
@@ -11,11 +11,13 @@ import { CALL } from "../encoding/arguments.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { type Key, type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal } from "../encoding/request-options.ts";
-import { fromBase64 } from "../entry.ts";
+import { warnOfIgnored } from "../encoding/warnings.ts";
 import { InvalidArgumentError } from "../errors.ts";
-import type { CallOptions, ListJobsOptions, RedriveOptions } from "../options.ts";
+import type { CallOptions, GuardedOptions, ListJobsOptions, RedriveOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { jobsPath } from "./claims.ts";
+import { changeElements } from "./elements.ts";
+import { decodeJob } from "./job-values.ts";
 import type { ListedJob, QueueTarget } from "./jobs.ts";
 
 export interface ListedQueue extends QueueCounts {
@@ -24,9 +26,21 @@ export interface ListedQueue extends QueueCounts {
 }
 
 const QUEUES_PER_PAGE = "1000";
+/** A node refuses to delete many more jobs in one call. */
+const DELETED_MAX = 1_000;
+
+/** The calls that use this check have no fencing, but releases have accepted a lock. */
+function checkUnguarded(method: string, options: GuardedOptions): void {
+  CALL.check(options);
+  warnOfIgnored(method, { lock: options.lock }, [], { lock: "signal: lock.signal" });
+}
 
 export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
-  CALL.check(options);
+  checkUnguarded("queue.counts", options);
+  return readCounts(queue, options);
+}
+
+async function readCounts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
   const path = withQuery(queue.path, [["deadLetter", queue.deadLetter]]);
   return decode(queueCountsSchema, (await queue.caller.read({ path }, options))?.body);
 }
@@ -36,7 +50,7 @@ export async function listQueues(
   prefix: string,
   options: CallOptions,
 ): Promise<readonly ListedQueue[]> {
-  CALL.check(options);
+  checkUnguarded("queues", options);
   const queues: ListedQueue[] = [];
   for (;;) {
     const path = withQuery(`${API_PREFIX}/queues`, [
@@ -56,7 +70,7 @@ export async function listJobs<Value>(
   state: JobState,
   { limit = LIMITS.jobsMax, ...options }: ListJobsOptions,
 ): Promise<readonly ListedJob<Value>[]> {
-  CALL.check(options);
+  checkUnguarded("queue.list", options);
   const jobs: ListedJob<Value>[] = [];
   let cursor: string | undefined;
   for (;;) {
@@ -69,11 +83,11 @@ export async function listJobs<Value>(
       ["limit", decimal(Math.min(limit - jobs.length, LIMITS.jobsMax))],
     ]);
     const page = decode(jobListSchema, (await queue.caller.read({ path }, options))?.body);
-    for (const { value, ...job } of page.jobs)
-      jobs.push({
-        ...job,
-        value: (job.type === "binary" ? fromBase64(String(value)) : value) as Value,
-      });
+    for (const { value, ...job } of page.jobs) {
+      const serializer = job.wholeBytes === undefined ? queue.serializer : undefined;
+      const decoded = decodeJob<Value>({ id: job.id, value }, job.type, serializer);
+      jobs.push({ ...job, value: decoded.value });
+    }
     ({ cursor } = page);
     const isOnlyPage = cursor === undefined && state !== "dead" && limit <= LIMITS.jobsMax;
     if (!page.more || isOnlyPage || jobs.length >= limit) return jobs;
@@ -84,7 +98,7 @@ export async function redrive(
   queue: QueueTarget,
   { ids, ...options }: RedriveOptions,
 ): Promise<number> {
-  CALL.check(options);
+  checkUnguarded("queue.redrive", options);
   if (ids === undefined) return redriveAll(queue, options);
   if (!Array.isArray(ids)) throw new InvalidArgumentError("ids must be a list of ids");
   let moved = 0;
@@ -102,7 +116,7 @@ export async function redrive(
 
 /** Stops at the number of dead letters that it found, since jobs may fail again meanwhile. */
 async function redriveAll(queue: QueueTarget, options: CallOptions): Promise<number> {
-  const { dead } = await counts(queue, options);
+  const { dead } = await readCounts(queue, options);
   let moved = 0;
   while (moved < dead) {
     const limit = decimal(Math.min(dead - moved, LIMITS.jobsMax));
@@ -121,4 +135,41 @@ async function moveBack(
   const path = jobsPath(queue, "redrive", [["deadLetter", queue.deadLetter], ...which]);
   const body = await queue.caller.call({ method: "POST", path, needsAnswer: true }, options);
   return decode(jobsCountedSchema, body, "unknown").count;
+}
+
+export async function promote(
+  queue: QueueTarget,
+  id: string,
+  options: CallOptions,
+): Promise<boolean> {
+  checkUnguarded("queue.promote", options);
+  const path = jobsPath(queue, "promote", [["id", id]]);
+  const body = await queue.caller.call({ method: "POST", path }, options);
+  return decode(jobsCountedSchema, body, "unknown").count > 0;
+}
+
+/**
+ * Trims the stream step by step, which keeps the queue listed. Stops at the number of jobs that it
+ * found, since producers may add more meanwhile.
+ */
+export async function empty(
+  { caller, name }: QueueTarget,
+  options: GuardedOptions,
+): Promise<number> {
+  CALL.check(options);
+  const ifExists = { ...options, ifExists: true } as const;
+  let found: number | undefined;
+  let maxLength: number | undefined;
+  for (let deleted = 0; ; ) {
+    // Without a `maxLength`, the call only learns the length.
+    const step = await changeElements(caller, name, { type: "stream", maxLength }, ifExists);
+    if (!step.ok) return deleted;
+    // A retry may come too late for the figures.
+    if (step.length === undefined) continue;
+    found ??= step.length;
+    deleted += step.changed ?? 0;
+    const left = Math.min(found - deleted, step.length);
+    if (left <= 0 || maxLength === 0) return deleted;
+    maxLength = step.length - Math.min(left, DELETED_MAX);
+  }
 }

@@ -7,6 +7,7 @@ import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ReceiveOptions } from "../options.ts";
 import { claimOrWait, deadLetterParameters, jobsPath, queuePath } from "./claims.ts";
+import { withCheckedValue } from "./job-values.ts";
 import type { ClaimedJob, QueueTarget } from "./jobs.ts";
 
 export type ReceiptUse =
@@ -33,7 +34,7 @@ export async function receive<Value>(
       if ((await useReceipts(queueNamed(queue, job.queue), how, [receipt], given)).length > 0)
         throw claimLost(job.id);
     };
-    return {
+    return withCheckedValue<ClaimedJob<Value>>({
       ...job,
       receipt,
       acknowledge: async (given = {}) => {
@@ -52,7 +53,7 @@ export async function receive<Value>(
         const text = error === undefined ? undefined : errorText(error);
         await use({ action: "release", delayMs, error: text }, given);
       },
-    };
+    });
   });
 }
 

@@ -166,14 +166,15 @@ class Worker<Value> {
     };
     const claim = { hasReceipts: true, limit: this.#room, onDoubt };
     const jobs = await claimNow<Value>(this.#queue, claim);
-    for (const { receipt = "", ...job } of jobs) void this.#process(job, receipt);
+    for (const { receipt = "", unreadable, ...job } of jobs)
+      void this.#process(job, receipt, unreadable);
     return jobs.length > 0;
   }
 
-  async #process(job: Job<Value>, receipt: string): Promise<void> {
+  async #process(job: Job<Value>, receipt: string, unreadable: unknown): Promise<void> {
     this.#unfinished += 1;
     try {
-      const use = await this.#handle(job, receipt);
+      const use = await this.#handle(job, receipt, unreadable);
       const isHeld =
         typeof use === "string" ? use === "acknowledged" : await this.#use(job, use, receipt);
       if (!isHeld) throw claimLost(job.id);
@@ -198,11 +199,16 @@ class Worker<Value> {
   }
 
   /** Returns what to do with the receipt, unless the handler's transaction has used it. */
-  async #handle(job: Job<Value>, receipt: string): Promise<ReceiptUse | "acknowledged" | "lost"> {
+  async #handle(
+    job: Job<Value>,
+    receipt: string,
+    unreadable: unknown,
+  ): Promise<ReceiptUse | "acknowledged" | "lost"> {
     const lost = new AbortController();
     const endRenewals = this.#keepClaimed(job, receipt, lost);
     this.#running.add(lost);
     try {
+      if (unreadable !== undefined) throw unreadable;
       const result = new JobTransaction(this.#queue.caller);
       await this.#runInTime(job, lost, result.txn);
       const outcome = await result.commit(job.queue ?? this.#queue.name, receipt);

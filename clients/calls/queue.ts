@@ -7,31 +7,38 @@
  */
 import { listOf, object, optional, text } from "../contract/schema.ts";
 import { type JobState, jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
-import { ADD, CLAIM, QUEUE } from "../encoding/arguments.ts";
+import { ADD, ADD_ONCE, CLAIM, QUEUE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { bytesIn, CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
+import { CONTENT_TYPES } from "../encoding/value-body.ts";
+import { warnOfIgnored } from "../encoding/warnings.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
+  AddOnceOptions,
   AddOptions,
   CallOptions,
   ClaimOptions,
+  GuardedOptions,
   ListJobsOptions,
   QueueOptions,
   ReceiveOptions,
   RedriveOptions,
+  ScheduleOptions,
 } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { AddBatches } from "./add-batches.ts";
-import { claimOrWait, queuePath } from "./claims.ts";
-import type { ClaimedJob, Job, ListedJob, QueueTarget } from "./jobs.ts";
+import { claimOrWait, keyOfQueue, queuePath } from "./claims.ts";
+import type { JobOfDate, Schedule } from "./job-schedule.ts";
+import { encodeJob, withCheckedValue } from "./job-values.ts";
+import type { AddedOnce, ClaimedJob, Job, ListedJob, QueueTarget } from "./jobs.ts";
 import type { QueueWorker, TransactionHandler, WorkOptions } from "./queue-worker.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
-const jobsAddedSchema = object({ results: optional(listOf(object({ id: text }))) });
+const OF_CALLS = ["signal", "timeoutMs", "timeout"];
+const jobsAddedSchema = object({ results: optional(listOf(object({ id: optional(text) }))) });
 
-/** `Value` is the type of the jobs, which are stored as bytes or as JSON. It is not checked. */
+/** `Value` is the type of the jobs. It is not checked. */
 export class Queue<Value = unknown> {
   readonly #queue: QueueTarget;
   readonly #batches: AddBatches;
@@ -43,20 +50,24 @@ export class Queue<Value = unknown> {
     this.#batches = new AddBatches(this.#queue);
   }
 
-  /** Returns the id of the job; undefined if the call was repeated too late for its answer. */
+  /**
+   * Returns the id of the job; undefined if the call was repeated too late for its answer.
+   *
+   * @example
+   * await mails.add({ to: "ann" }, { delay: "5m" });
+   */
   async add(value: Value, options: AddOptions = {}): Promise<string | undefined> {
     ADD.check(options);
-    const bytes = bytesIn(value);
-    const headers = { "content-type": CONTENT_TYPES[bytes === undefined ? "json" : "binary"] };
-    const body = bytes ?? toJson(value);
+    const job = encodeJob(value, this.#queue.serializer);
+    const headers = { "content-type": CONTENT_TYPES[job.type] };
     const path = withQuery(this.#queue.path, [
       ["delayMs", decimal(inMs(options.delayMs, options.delay))],
       ["atMs", decimal(options.at?.valueOf())],
     ]);
-    const write = { method: "POST", path, body, headers } as const;
-    const canJoin = typeof body === "string" && Object.keys(options).length === 0;
+    const write = { method: "POST", path, body: job.body, headers } as const;
+    const canJoin = job.type !== "binary" && Object.keys(options).length === 0;
     const result = await this.#queue.caller.keepOpen(async (send) => {
-      const joined = canJoin ? await this.#batches.add(body, send) : undefined;
+      const joined = canJoin ? await this.#batches.add(job, send) : undefined;
       return joined ?? (await send(write, options)).body;
     });
     return decode(jobAddedSchema, result, "unknown").id;
@@ -65,6 +76,9 @@ export class Queue<Value = unknown> {
   /**
    * Adds all of up to 1,000 jobs, or none. Returns their ids; undefined if the call was repeated
    * too late for its answer.
+   *
+   * @example
+   * await mails.addMany([{ to: "ann" }, { to: "bob" }]);
    */
   async addMany(
     values: readonly Value[],
@@ -72,19 +86,56 @@ export class Queue<Value = unknown> {
   ): Promise<readonly string[] | undefined> {
     ADD.check(options);
     if (!Array.isArray(values)) throw new InvalidArgumentError("addMany takes a list of jobs");
-    const { caller, name } = this.#queue;
-    const { delayMs, delay, at } = options;
-    let body: unknown;
-    const txn = new Transaction(async (json) => {
-      body = (await caller.write(transactionWrite(json), options)).body;
-      return body;
-    });
-    for (const value of values) txn.enqueue(name, value, { delayMs, delay, at });
-    await txn.commit();
-    return decode(jobsAddedSchema, body, "unknown").results?.map(({ id }) => id);
+    return (await this.#addInTransaction(values, options)).ids;
   }
 
-  /** Starts a worker, which renews its claims, acknowledges jobs, and retries those that fail. */
+  /**
+   * Adds a job, unless a call with the same key has added one within its `ttl`. It does not matter
+   * whether that job is done. Writes the key `{queue}:once/{key}`.
+   *
+   * @example
+   * const { added } = await mails.addOnce("welcome/ann", { to: "ann" }, { ttl: "1d" });
+   */
+  async addOnce(key: string, value: Value, options: AddOnceOptions): Promise<AddedOnce> {
+    ADD_ONCE.check(options);
+    const marker = keyOfQueue(this.#queue, "once", key);
+    const ttlMs = inMs(options.ttlMs, options.ttl);
+    if (!ttlMs) throw new InvalidArgumentError('addOnce needs a ttl for its key, such as "1d"');
+    const { succeeded, ids } = await this.#addInTransaction([value], options, (txn) =>
+      txn.ifAbsent(marker).put(marker, "", { ttlMs }),
+    );
+    return { added: succeeded, id: ids?.[0] };
+  }
+
+  /**
+   * Adds a job at each date, while this process runs. Any number of processes may run a schedule
+   * with the same name: each date gives one job. Writes the key `{queue}:schedule/{name}`.
+   *
+   * @example
+   * await reports.schedule("hourly", (date) => ({ until: date.getTime() }), { every: "1h" });
+   * @example
+   * const cron = new Cron("0 9 * * 1"); // from croner
+   * await mails.schedule("weekly", { to: "team" }, { next: (after) => cron.nextRun(after) });
+   */
+  schedule(name: string, job: JobOfDate<Value>, options: ScheduleOptions): Promise<Schedule>;
+  /** Adds the same job at each date. */
+  schedule(name: string, job: Value, options: ScheduleOptions): Promise<Schedule>;
+  async schedule(name: string, job: unknown, options: ScheduleOptions): Promise<Schedule> {
+    return (await import("./job-schedule.ts")).schedule(this.#queue, name, job, options);
+  }
+
+  /** Ends a schedule in all processes, and keeps its jobs. Returns false if there was none. */
+  async unschedule(name: string, options: GuardedOptions = {}): Promise<boolean> {
+    return (await import("./job-schedule.ts")).unschedule(this.#queue, name, options);
+  }
+
+  /**
+   * Starts a worker, which renews its claims, acknowledges jobs, and retries those that fail.
+   *
+   * @example
+   * const worker = await mails.work((job) => send(job.value), { onError: console.warn });
+   * process.once("SIGTERM", () => worker.stop());
+   */
   async work(
     handler: TransactionHandler<Value>,
     options: WorkOptions<Value> = {},
@@ -92,7 +143,15 @@ export class Queue<Value = unknown> {
     return (await import("./queue-worker.ts")).work(this.#queue, handler, options);
   }
 
-  /** Claims jobs with receipts; none if none comes within the waiting time. */
+  /**
+   * Claims jobs with receipts; none if none comes within the waiting time.
+   *
+   * @example
+   * for (const job of await mails.receive({ limit: 10, wait: "20s" })) {
+   *   await send(job.value);
+   *   await job.acknowledge();
+   * }
+   */
   async receive(options: ReceiveOptions = {}): Promise<readonly ClaimedJob<Value>[]> {
     return (await import("./queue-calls.ts")).receive(this.#queue, options);
   }
@@ -101,7 +160,12 @@ export class Queue<Value = unknown> {
     return (await import("./queue-admin.ts")).counts(this.#queue, options);
   }
 
-  /** Returns the first jobs of a state, without claiming them. */
+  /**
+   * Returns the first jobs of a state, without claiming them.
+   *
+   * @example
+   * for (const job of await mails.list("dead")) console.log(job.value, job.failure?.error);
+   */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<readonly ListedJob<Value>[]> {
     return (await import("./queue-admin.ts")).listJobs(this.#queue, state, options);
   }
@@ -111,20 +175,65 @@ export class Queue<Value = unknown> {
     return (await import("./queue-admin.ts")).redrive(this.#queue, options);
   }
 
+  /**
+   * Makes a delayed job due now. Returns false if the job is not delayed, which is also the case
+   * if the call was repeated after a lost response.
+   *
+   * @example
+   * for (const { id } of await mails.list("delayed")) await mails.promote(id);
+   */
+  async promote(id: string, options: CallOptions = {}): Promise<boolean> {
+    return (await import("./queue-admin.ts")).promote(this.#queue, id, options);
+  }
+
+  /**
+   * Deletes the waiting, delayed and claimed jobs in steps, and returns their number.
+   *
+   * @example
+   * await mails.empty();
+   * await kv.queue("mails:dead").empty(); // the dead letters
+   */
+  async empty(options: GuardedOptions = {}): Promise<number> {
+    return (await import("./queue-admin.ts")).empty(this.#queue, options);
+  }
+
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */
   async claim(options: ClaimOptions = {}): Promise<Job<Value> | undefined> {
     CLAIM.check(options);
-    return (await claimOrWait<Value>(this.#queue, { hasReceipts: false }, options))[0];
+    const [job] = await claimOrWait<Value>(this.#queue, { hasReceipts: false }, options);
+    return job && withCheckedValue(job);
   }
 
   /** Deletes a job, whoever has it. It can be repeated. */
   async acknowledge(id: string, options: CallOptions = {}): Promise<void> {
+    warnOfIgnored("queue.acknowledge", options, OF_CALLS, { lock: "receive and job.acknowledge" });
     await this.#change("ack", id, options);
   }
 
   /** Starts the visibility timeout of a job from `claim` again. Returns false if it is gone. */
   async renew(id: string, options: CallOptions = {}): Promise<boolean> {
+    const instead = "receive and job.renew";
+    warnOfIgnored("queue.renew", options, OF_CALLS, { visibility: instead, visibilityMs: instead });
     return (await this.#change("renew", id, options)) > 0;
+  }
+
+  async #addInTransaction(
+    values: readonly Value[],
+    options: AddOptions,
+    extend?: (txn: Transaction) => unknown,
+  ): Promise<{ readonly succeeded: boolean; readonly ids: readonly string[] | undefined }> {
+    const { caller, name, serializer } = this.#queue;
+    const { delayMs, delay, at } = options;
+    let body: unknown;
+    const txn = new Transaction(async (json) => {
+      body = (await caller.write(transactionWrite(json), options)).body;
+      return body;
+    });
+    for (const value of values) txn.enqueue(name, value, { delayMs, delay, at, serializer });
+    extend?.(txn);
+    const { succeeded } = await txn.commit();
+    const { results } = decode(jobsAddedSchema, body, "unknown");
+    return { succeeded, ids: results?.flatMap(({ id }) => id ?? []) };
   }
 
   async #change(action: string, id: string, options: CallOptions): Promise<number> {

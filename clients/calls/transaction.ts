@@ -33,17 +33,18 @@ import {
   type Versions,
   versionsSchema,
 } from "../contract.ts";
-import { DUE } from "../encoding/arguments.ts";
+import { ENQUEUE } from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
 import { inMs, leaseId } from "../encoding/request-options.ts";
-import { bytesIn, CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
+import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import { warnOfIgnored, warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { UnexpectedResponseError } from "../errors.ts";
-import type { DueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
+import type { EnqueueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
 import type { Write } from "../transport/caller.ts";
+import { encodeJob, jobMembers } from "./job-values.ts";
 
 export type Operator = "=" | "!=" | "<" | ">" | "<=" | ">=";
 
@@ -247,10 +248,9 @@ export class Transaction<
   }
 
   /** Adds a job to the queue with this name, like `queue.add`. Returns the job's id. */
-  enqueue<Job>(queue: string, job: Job, due: DueOptions = {}): Grown<Then, Else, At, string> {
-    DUE.check(due);
-    const bytes = bytesIn(job);
-    const value = bytes ? valueMembers(bytes) : `"value":${toJson(job)},"type":"json"`;
+  enqueue<Job>(queue: string, job: Job, due: EnqueueOptions = {}): Grown<Then, Else, At, string> {
+    ENQUEUE.check(due);
+    const value = jobMembers(encodeJob(job, due.serializer));
     const delayMs = inMs(due.delayMs, due.delay);
     const delay = delayMs === undefined ? "" : `,"delayMs":${delayMs}`;
     const date = due.at === undefined ? "" : `,"atMs":${Number(due.at)}`;

@@ -309,14 +309,16 @@ export const COMMANDS = {
   },
   queue: {
     usage: "[KEY]",
-    summary: "list queues, show their jobs, or move dead letters back",
+    summary: "list queues, and show, retry or delete their jobs",
     about:
       "Prints the numbers of waiting, delayed, claimed and dead jobs, and how long the oldest has been waiting: of one queue, or of all that the token may read.",
     options: {
       jobs: "show the jobs that are waiting, delayed, claimed or dead",
       limit: "show at most N jobs (default: 100)",
       redrive: "move the dead letters back to the queue, and print their number",
-      id: "move only this dead letter back; can be repeated",
+      promote: "run the delayed jobs named by --id now, and print their number",
+      id: "a job for --redrive or --promote; can be repeated",
+      empty: "delete all waiting, delayed and claimed jobs; for dead letters, name KEY:dead",
       "dead-letter": "the dead-letter queue (default: KEY:dead)",
       ...DATABASE,
     },

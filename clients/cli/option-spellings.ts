@@ -62,6 +62,8 @@ export const OPTIONS = {
   "max-watches": { type: "string", value: "N" },
   off: { type: "boolean" },
   redrive: { type: "boolean" },
+  promote: { type: "boolean" },
+  empty: { type: "boolean" },
   id: { type: "string", multiple: true, value: "ID" },
   jobs: { type: "string", value: "STATE", choices: ["waiting", "delayed", "claimed", "dead"] },
   "dead-letter": { type: "string", value: "NAME" },

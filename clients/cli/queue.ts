@@ -1,5 +1,6 @@
-/** The command that lists queues, counts and shows their jobs, and moves dead letters back. */
+/** The command that lists queues, and counts, shows, moves and deletes their jobs. */
 import type { ListedJob } from "../calls/jobs.ts";
+import type { Queue } from "../calls/queue.ts";
 import { JOB_STATES, type JobState } from "../contract.ts";
 import { toBase64 } from "../encoding/request-json.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
@@ -8,7 +9,8 @@ import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
 import { shownJson } from "./text.ts";
 
-const OF_ONE_QUEUE = ["redrive", "id", "jobs", "limit", "dead-letter"] as const;
+const ACTIONS = ["jobs", "redrive", "promote", "empty"] as const;
+const OF_ONE_QUEUE = [...ACTIONS, "id", "limit", "dead-letter"] as const;
 const TIME_HEADS: Readonly<Record<JobState, readonly string[]>> = {
   waiting: [],
   delayed: ["DUE IN"],
@@ -24,9 +26,14 @@ export async function queue(
   const misplaced = OF_ONE_QUEUE.find((option) => values[option] !== undefined);
   if (name === undefined && misplaced !== undefined)
     throw new UsageError(`--${misplaced} needs the name of a queue`);
-  if (values.id !== undefined && !values.redrive) throw new UsageError("--id needs --redrive");
+  if (values.id !== undefined && !values.redrive && !values.promote)
+    throw new UsageError("--id needs --redrive or --promote");
+  if (values.promote && values.id === undefined) throw new UsageError("--promote needs --id");
+  if (values.empty && values["dead-letter"] !== undefined)
+    throw new UsageError("to delete dead letters, give their queue as KEY, without --dead-letter");
   if (values.limit !== undefined && !values.jobs) throw new UsageError("--limit needs --jobs");
-  if (values.jobs && values.redrive) throw new UsageError("give either --jobs or --redrive");
+  const [action, other] = ACTIONS.filter((option) => values[option]);
+  if (other !== undefined) throw new UsageError(`give either --${action} or --${other}`);
   const text = await (name === undefined ? allQueues(context) : oneQueue(context, name, values));
   await write(context.io.stdout, text);
   return EXIT.ok;
@@ -54,11 +61,22 @@ async function oneQueue(
     const listed = await jobs.list(state, { limit: wholeNumber("limit", values.limit), signal });
     return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state);
   }
-  const figures = values.redrive
-    ? { moved: await jobs.redrive({ ids: values.id, signal }) }
-    : await jobs.counts({ signal });
+  const figures = await changeOrCount(jobs, values, signal);
   const pairs = Object.entries(figures).map((pair) => pair.join("\t"));
   return linesOf(isJson ? [jsonLine(figures)] : pairs);
+}
+
+async function changeOrCount(
+  jobs: Queue,
+  values: Values,
+  signal: Context["signal"],
+): Promise<object> {
+  if (values.redrive) return { moved: await jobs.redrive({ ids: values.id, signal }) };
+  if (values.empty) return { deleted: await jobs.empty({ signal }) };
+  if (!values.promote) return jobs.counts({ signal });
+  let promoted = 0;
+  for (const id of values.id ?? []) if (await jobs.promote(id, { signal })) promoted += 1;
+  return { promoted };
 }
 
 /** `keepingJsonText` has replaced a JSON value with its text. */

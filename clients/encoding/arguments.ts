@@ -9,6 +9,7 @@ import type { WorkOptions } from "../calls/queue-worker.ts";
 import { A_DURATION, durationMs } from "../contract/duration.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
+  AddOnceOptions,
   AddOptions,
   AnyCondition,
   BackupOptions,
@@ -19,6 +20,7 @@ import type {
   DelayOptions,
   DueOptions,
   ElementsOptions,
+  EnqueueOptions,
   ExportOptions,
   GuardedOptions,
   HistoryOptions,
@@ -34,6 +36,7 @@ import type {
   ReceiveOptions,
   RenewOptions,
   ScanOptions,
+  ScheduleOptions,
   StatusOptions,
   UpdateOptions,
   WatchOptions,
@@ -334,11 +337,24 @@ export const QUEUE = new OptionCheck<QueueOptions>({
   ...visible,
   maxDeliveries: whole,
   deadLetter: text,
+  serializer: A_SERIALIZER,
 });
 const delayed = { delayMs: whole, delay: duration };
 const due: Table<DueOptions> = { ...delayed, at: date };
-export const DUE = new OptionCheck<DueOptions>(due);
+export const ENQUEUE = new OptionCheck<EnqueueOptions>({ ...due, serializer: A_SERIALIZER });
 export const ADD = new OptionCheck<AddOptions>({ ...guarded, ...due });
+export const ADD_ONCE = new OptionCheck<AddOnceOptions>({
+  ...guarded,
+  ...due,
+  ttlMs: whole,
+  ttl: duration,
+});
+export const SCHEDULE = new OptionCheck<ScheduleOptions>({
+  everyMs: whole,
+  every: duration,
+  next: callable,
+  onError: callable,
+});
 export const RELEASE = new OptionCheck<DelayOptions>({ ...guarded, ...delayed });
 export const CLAIM = new OptionCheck<ClaimOptions>(claim);
 export const RECEIVE = new OptionCheck<ReceiveOptions>({ ...claim, limit: whole, or: names });

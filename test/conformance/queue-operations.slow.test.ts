@@ -321,3 +321,47 @@ test("the command line lists queues and dead letters as text, and moves one back
   assert.match(await type(`queue q --id ${dead.id}`), /^2 .*--id needs --redrive/u);
   assert.equal(await type(`queue q --redrive --id ${dead.id}`), "0 moved\t1\n");
 });
+
+test("empty deletes the jobs of all states, and keeps the queue and its dead letters", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  assert.equal(await queue.empty(), 0);
+  assert.deepEqual(await names(), []);
+  for (const delayMs of [0, 0, 9]) await queue.addMany(Array(900).fill(1), { delayMs });
+  await (await next(queue)).release();
+  const held = await next(queue);
+  assert.equal(await queue.empty(), 2_699);
+  const counts = { waiting: 0, delayed: 0, claimed: 0, dead: 1, oldestMs: 0 };
+  assert.deepEqual(await kv.queues(), [{ key: "q", ...counts }]);
+  await assert.rejects(held.acknowledge(), { code: "CLAIM_LOST" });
+  assert.equal(await kv.queue("q:dead").empty(), 1);
+  await kv.put("value", "kept");
+  await assert.rejects(kv.queue("value").empty(), { code: "WRONG_TYPE" });
+});
+
+test("empty ends although a producer is faster", async () => {
+  const queue = kv.queue("q");
+  for (const _ of [1, 2]) await queue.addMany(Array(1_000).fill("old"));
+  const client = new KvClient({
+    endpoints: kv.endpoints,
+    fetch: async (url, init) => {
+      if (url.includes("collections")) await queue.addMany(Array(1_000).fill("new"));
+      return kv.fetch(url, init);
+    },
+  });
+  await client.queue("q").empty();
+  assert.equal((await next(queue)).value, "new");
+  await client.close();
+});
+
+test("The command line runs a delayed job now, and empties a queue", async () => {
+  const queue = kv.queue("q");
+  const [id] = (await queue.addMany(["now", "later"], { delay: "1h" })) ?? [];
+  assert.equal(await type(`queue q --promote --id ${id} --id 1-0`), "0 promoted\t1\n");
+  assert.equal((await next(queue)).value, "now");
+  assert.equal(await type(`queue q --promote --id ${id}`), "0 promoted\t0\n");
+  for (const wrong of ["--id 1-0", "--jobs dead", "--redrive", "--dead-letter d"])
+    assert.match(await type(`queue q --empty ${wrong}`), /^2 /u);
+  assert.match(await type("queue --empty"), /^2 .*needs the name/u);
+  assert.match(await type("queue q --promote"), /^2 .*needs --id/u);
+  assert.equal(await type("queue q --empty -o json"), '0 {"deleted":2}\n');
+});

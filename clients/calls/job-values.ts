@@ -1,0 +1,57 @@
+/**
+ * Converts the values of jobs: bytes stay bytes, and others become JSON or a serializer's text. A
+ * job that cannot be parsed must not fail the other jobs of its claim, so decoding never throws.
+ */
+import { valueMembers } from "../encoding/request-json.ts";
+import { deserialize, type Serializer, serialize } from "../encoding/serializer.ts";
+import { bytesIn, toJson } from "../encoding/value-body.ts";
+import { type Entry, fromBase64 } from "../entry.ts";
+import type { Body } from "../transport/http-try.ts";
+
+export interface EncodedJob {
+  readonly type: Entry["type"];
+  readonly body: Body;
+}
+
+export interface DecodedValue<Value> {
+  readonly value: Value;
+  /** The serializer's error. Then `value` is the stored text. */
+  readonly unreadable?: unknown;
+}
+
+export function encodeJob(value: unknown, serializer: Serializer | undefined): EncodedJob {
+  const bytes = bytesIn(value);
+  if (bytes !== undefined) return { type: "binary", body: bytes };
+  if (serializer === undefined) return { type: "json", body: toJson(value) };
+  return { type: "text", body: serialize(serializer, value) };
+}
+
+/** Returns the job as members of an operation in a transaction. */
+export function jobMembers({ type, body }: EncodedJob): string {
+  return type === "json" ? `"value":${body},"type":"json"` : valueMembers(body);
+}
+
+export function decodeJob<Value>(
+  { id, value }: { readonly id: string; readonly value?: unknown },
+  type: Entry["type"],
+  serializer: Serializer | undefined,
+): DecodedValue<Value> {
+  if (type === "binary") return { value: fromBase64(String(value)) as Value };
+  if (type === "json" || serializer === undefined) return { value: value as Value };
+  try {
+    return { value: deserialize(serializer, String(value), `job ${id}`) as Value };
+  } catch (unreadable) {
+    return { value: value as Value, unreadable };
+  }
+}
+
+/** The `value` of an unreadable job throws, and the caller can still release or delete the job. */
+export function withCheckedValue<Job>(job: Job & DecodedValue<unknown>): Job {
+  if (job.unreadable === undefined) return job;
+  return {
+    ...job,
+    get value(): never {
+      throw job.unreadable;
+    },
+  };
+}
