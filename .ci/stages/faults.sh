@@ -42,6 +42,8 @@ stage_abuse() {
 
 stage_jobs() { long jobs --jobs 5000 --kills 4 --seed 1; }
 
+stage_schedules() { long schedules --seed 1; }
+
 stage_work() { long work --jobs 5000 --kills 4 --seed 1; }
 
 stage_queues() {

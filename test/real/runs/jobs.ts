@@ -90,7 +90,7 @@ async function pass(
   return state.again;
 }
 
-async function leaderOf(kv: KvClient): Promise<number | undefined> {
+export async function leaderOf(kv: KvClient): Promise<number | undefined> {
   try {
     return (await kv.status()).leaderId ?? undefined;
   } catch (error) {
