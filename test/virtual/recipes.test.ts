@@ -39,16 +39,15 @@ const LATE = new TimeoutError("no answer", { outcome: "not_applied" });
 test("a leader among workers: one that fails stands by again, and a dead one is followed", async () => {
   const kv = openKv(":memory:");
   const told: string[] = [];
-  const work = async (hostname: string) => {
+  const work = async (name: string) => {
     const worker = kv.another();
     const warn = () => {
-      told.push(hostname);
-      if (told.filter((each) => each === hostname).length === 2) throw new Error("it has died");
+      told.push(name);
+      if (told.filter((each) => each === name).length === 2) throw new Error("it has died");
     };
     const scheduleOnce = () => Promise.reject(LATE);
     const given = {
       kv: worker,
-      hostname: () => hostname,
       scheduleOnce,
       sleep: async () => {},
       console: { warn },
@@ -113,14 +112,10 @@ test("a job and its data: an order that is placed twice is billed once", async (
 test("an hourly job: many workers add one job for each hour, which is due then", async () => {
   const kv = openKv(":memory:");
   const hourMs = 3_600_000;
-  let nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
+  const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   const firstMs = nowMs - (nowMs % hourMs) + hourMs;
-  const schedule = () => run("scheduled/report/", { kv, Date: { now: () => nowMs } });
-  for (let round = 0; round < 4; round += 1) {
-    await Promise.all([schedule(), schedule(), schedule()]);
-    await kv.advance(hourMs / 2);
-    nowMs += hourMs / 2;
-  }
+  await Promise.all([1, 2, 3].map(() => run(".schedule(", { kv: kv.another() })));
+  await kv.advance(2 * hourMs);
   const jobs = await kv.queue("reports").receive({ limit: 9 });
   assert.deepEqual(
     jobs.map(({ value }) => value),

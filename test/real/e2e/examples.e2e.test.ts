@@ -1,7 +1,7 @@
 /** Tries the manual's TypeScript examples in a project that has installed the packed package. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../support/cluster-process.ts";
@@ -18,7 +18,6 @@ const GIVEN = `
   declare const endpoints: string[];
   declare const cert: string, key: string, ca: string;
   declare const id: number, cents: number, address: string, token: string, user: string;
-  declare function hostname(): string;
   declare function sleep(ms: number): Promise<void>;
   declare function resize(file: string): Promise<void>;
   declare function scheduleOnce(term: { signal: AbortSignal }): Promise<void>;`;
@@ -70,7 +69,7 @@ const skip = skipWithout("hono");
 test("Every TypeScript example of the manual compiles with --strict", () => {
   const withHono = skip === false ? LIBRARIES : ROOT;
   symlinkSync(join(withHono, "node_modules/hono"), join(home, "node_modules/hono"));
-  const folder = folderWith("manual", {});
+  const folder = folderWith("manual", { croner: ROOT, superjson: ROOT });
   writeFileSync(join(folder, "given.d.ts"), GIVEN);
   const pages = readdirSync(join(ROOT, "docs")).filter((name) => name.endsWith(".md"));
   let count = 0;
@@ -106,4 +105,18 @@ test("A node can be mounted in Hono 5 below any path, also behind middleware", {
     await node.close();`;
   writeFileSync(join(folder, "program.js"), program);
   assert.equal(node(join(folder, "program.js")), "hello\n".repeat(6));
+});
+
+test("The example service passes its unit tests", () => {
+  const cwd = folderWith("service", { hono: ROOT });
+  cpSync(join(ROOT, "examples/hono-service"), cwd, { recursive: true });
+  // With this runner's environment, the inner runner would skip its files.
+  const options = { cwd, encoding: "utf8", env: {} } as const;
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    ["--test", "--test-reporter=tap"],
+    options,
+  );
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /^# pass 4$/mu);
 });

@@ -125,7 +125,7 @@ describe("the package", () => {
     const snippets = snippetsOf("docs/embedding.md").filter(({ language }) => language === "ts");
     assert(snippets.length > 0);
     for (const { text, answer } of snippets) assert.equal(run(withoutTypes(text)), answer, text);
-    const examples = readdirSync(join(ROOT, "examples"));
+    const examples = readdirSync(join(ROOT, "examples")).filter((name) => name.endsWith(".js"));
     assert(examples.length > 0);
     for (const name of examples) {
       const text = readFileSync(join(ROOT, "examples", name), "utf8");

@@ -1,0 +1,176 @@
+/** Runs each program of docs/recipes.md unchanged, as two processes on one machine. */
+import assert from "node:assert/strict";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, test } from "node:test";
+import { promisify } from "node:util";
+import {
+  clientOf,
+  everybodyReady,
+  PATIENCE_MS,
+  ROOT,
+  serverScript,
+  startCluster,
+  until,
+} from "../support/cluster-process.ts";
+import { pageOf, withoutTypes } from "../support/snippets.ts";
+
+const { block, untyped } = pageOf("docs/recipes.md");
+const cluster = await startCluster({ nodes: 1 });
+await everybodyReady(cluster);
+const kv = clientOf(cluster);
+
+/** What the recipes leave to the reader. `hold` lasts until the test sends a message. */
+const GIVEN = `
+  import { once } from "node:events";
+  import { setTimeout as sleep } from "node:timers/promises";
+  import { KvClient } from "raft-kv/client";
+  process.on("disconnect", () => process.exit());
+  const tell = (kind, value) => process.send({ kind, value });
+  const kv = new KvClient({
+    endpoints: "${cluster.endpoints}",
+    fetch: (url, init) => {
+      if (url.includes("/v1/locks/")) tell("asks");
+      return globalThis.fetch(url, init);
+    },
+  });
+  const hold = (value) => (tell("holds", value), once(process, "message"));
+  const fetch = async () => hold((await kv.get("backup/last")) !== undefined);
+  const scheduleOnce = async (term) => {
+    await hold(term.token);
+    throw new Error("the leader has failed");
+  };
+  const resize = (file) => tell("resized", file);
+  const console = { log: (value) => tell("log", value), warn: (error) => tell("warn", String(error)) };
+  const id = process.argv[1], token = id, user = "ann", address = "mail.example", cents = 25;`;
+
+interface Message {
+  readonly child: ChildProcess;
+  readonly kind: string;
+  readonly value: unknown;
+}
+
+const children: ChildProcess[] = [];
+afterEach(() => {
+  for (const child of children.splice(0)) child.kill("SIGKILL");
+});
+after(async () => {
+  await kv.close();
+  await cluster.endAll("SIGKILL");
+  cluster.dispose();
+});
+
+function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<unknown> {
+  return until({ what, limitMs: PATIENCE_MS }, async () => (await holds()) || undefined);
+}
+
+/** Starts two processes, each of which runs the programs with these words in turn. */
+function runTwice(words: readonly string[], ids = ["1", "2"]) {
+  const text = [GIVEN, ...words.map((each) => withoutTypes(block(each))), 'tell("done");'];
+  const messages: Message[] = [];
+  const pair = ids.map((id) => {
+    const args = ["--input-type=module", "-e", text.join("\n"), id];
+    const child = spawn(process.execPath, args, {
+      cwd: ROOT,
+      stdio: ["ignore", "ignore", "inherit", "ipc"],
+    });
+    return child.on("message", (message) => messages.push({ ...Object(message), child }));
+  });
+  children.push(...pair);
+  const told = (kind: string) => messages.filter((message) => message.kind === kind);
+  const both = (kind: string) =>
+    eventually(
+      `both say "${kind}"`,
+      () => new Set(told(kind).map(({ child }) => child)).size === 2,
+    );
+  return { told, both };
+}
+
+/** Lets the first holder go once both have asked. Returns what the two saw as holders. */
+async function takeTurns(words: string): Promise<readonly unknown[]> {
+  const { told, both } = runTwice([words]);
+  await both("asks");
+  await eventually("one holds the lock", () => told("holds").length > 0);
+  told("holds")[0]?.child.send("go");
+  await both("holds");
+  return told("holds").map(({ value }) => value);
+}
+
+async function isEmpty(queue: string): Promise<boolean> {
+  return (await kv.elements(queue))?.length === 0;
+}
+
+test("Two commands under a lock run one after the other", async (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), "raft-kv-recipes-"));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  const script = "#!/bin/sh\necho in >>log; sleep 0.3; echo out >>log\n";
+  writeFileSync(join(cwd, "backup.sh"), script, { mode: 0o755 });
+  const [, ...words] = block("raft-kv lock").trim().split(" ");
+  const args = [serverScript(), ...words.toSpliced(1, 0, "-e", cluster.endpoints.join())];
+  await Promise.all([1, 2].map(() => promisify(execFile)(process.execPath, args, { cwd })));
+  assert.equal(readFileSync(join(cwd, "log"), "utf8"), "in\nout\nin\nout\n");
+});
+
+test("The second holder of a lock sees the write of the first", async () => {
+  assert.deepEqual(await takeTurns('kv.lock("backup"'), [false, true]);
+});
+
+test("Two workers lead in different terms", async () => {
+  const [first, second] = await takeTurns("kv.elect(");
+  assert.ok(Number(first) < Number(second), `the tokens are ${first} and ${second}`);
+});
+
+test("Two workers do each job once", async () => {
+  const { told, both } = runTwice(['kv.queue("images").add', "images.work("]);
+  await both("done");
+  await eventually("the jobs are done", () => told("resized").length >= 2 && isEmpty("images"));
+  assert.equal(told("resized").length, 2);
+});
+
+test("An order that both processes place is billed once", async () => {
+  await runTwice(['.enqueue("billing"', '("billing").work('], ["17", "17"]).both("done");
+  await eventually("the job is done", () => isEmpty("billing"));
+  assert.equal((await kv.get("revenue"))?.value, "25");
+});
+
+test("Two processes add one job for a missed hour", async () => {
+  const hourMs = 3_600_000;
+  const next = (Math.floor(Date.now() / hourMs) - 1) * hourMs;
+  await kv.put("reports:schedule/hourly", JSON.stringify({ after: next - hourMs, next }));
+  await runTwice([".schedule("]).both("done");
+  const hours = async () =>
+    (await kv.queue("reports").list("waiting")).map(({ value }) => Object(value).hour);
+  await eventually("a job is added", async () => (await hours()).length > 0);
+  assert.deepEqual(
+    (await hours()).filter((hour) => hour <= next),
+    [next],
+  );
+});
+
+test("Two watchers each see both services", async () => {
+  runTwice(["kv.lease("]);
+  const { told } = runTwice(["kv.watch("]);
+  const watchersOf = (key: string) =>
+    new Set(
+      told("log").flatMap(({ child, value }) =>
+        JSON.stringify(value).includes(key) ? [child] : [],
+      ),
+    );
+  for (const key of ["services/mail/1", "services/mail/2"])
+    await eventually(`both see ${key}`, () => watchersOf(key).size === 2);
+});
+
+test("The sessions of two processes both have an expiry", async () => {
+  await runTwice(["session/"]).both("done");
+  const { items } = await kv.list({ prefix: "session/" });
+  assert.deepEqual(
+    items.map(({ ttlMs = 0 }) => ttlMs > 0),
+    [true, true],
+  );
+});
+
+test("Every program of the page has been run", () => {
+  assert.deepEqual(untyped(), []);
+});
