@@ -70,7 +70,7 @@ export async function schedule(
   job: unknown,
   options: ScheduleOptions,
 ): Promise<Schedule> {
-  SCHEDULE.check(options);
+  SCHEDULE.check(options, "queue.schedule");
   const key = keyOfQueue(queue, "schedule", name);
   if (typeof job !== "function") encodeJob(job, queue.serializer);
   const scheduler = new Scheduler(queue, key, job, options);
@@ -98,7 +98,7 @@ export async function unschedule(
   name: string,
   options: GuardedOptions,
 ): Promise<boolean> {
-  CALL.check(options);
+  CALL.check(options, "queue.unschedule");
   const key = keyOfQueue(queue, "schedule", name);
   const own = RUNNING.get(queue.caller)?.get(key);
   const write = { method: "DELETE", path: keyPath(key), headers: {} } as const;

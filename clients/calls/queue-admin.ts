@@ -7,11 +7,10 @@ import {
   queueListSchema,
 } from "../contract/queue-contract.ts";
 import { API_PREFIX, jobsCountedSchema, LIMITS } from "../contract.ts";
-import { CALL } from "../encoding/arguments.ts";
+import { CALL, UNGUARDED } from "../encoding/arguments.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { type Key, type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal } from "../encoding/request-options.ts";
-import { warnOfIgnored } from "../encoding/warnings.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { CallOptions, GuardedOptions, ListJobsOptions, RedriveOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
@@ -29,14 +28,8 @@ const QUEUES_PER_PAGE = "1000";
 /** A node refuses to delete many more jobs in one call. */
 const DELETED_MAX = 1_000;
 
-/** The calls that use this check have no fencing, but releases have accepted a lock. */
-function checkUnguarded(method: string, options: GuardedOptions): void {
-  CALL.check(options);
-  warnOfIgnored(method, { lock: options.lock }, [], { lock: "signal: lock.signal" });
-}
-
 export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
-  checkUnguarded("queue.counts", options);
+  UNGUARDED.check(options, "queue.counts");
   return readCounts(queue, options);
 }
 
@@ -50,7 +43,7 @@ export async function listQueues(
   prefix: string,
   options: CallOptions,
 ): Promise<readonly ListedQueue[]> {
-  checkUnguarded("queues", options);
+  UNGUARDED.check(options, "queues");
   const queues: ListedQueue[] = [];
   for (;;) {
     const path = withQuery(`${API_PREFIX}/queues`, [
@@ -70,7 +63,7 @@ export async function listJobs<Value>(
   state: JobState,
   { limit = LIMITS.jobsMax, ...options }: ListJobsOptions,
 ): Promise<readonly ListedJob<Value>[]> {
-  checkUnguarded("queue.list", options);
+  UNGUARDED.check(options, "queue.list");
   const jobs: ListedJob<Value>[] = [];
   let cursor: string | undefined;
   for (;;) {
@@ -98,7 +91,7 @@ export async function redrive(
   queue: QueueTarget,
   { ids, ...options }: RedriveOptions,
 ): Promise<number> {
-  checkUnguarded("queue.redrive", options);
+  UNGUARDED.check(options, "queue.redrive");
   if (ids === undefined) return redriveAll(queue, options);
   if (!Array.isArray(ids)) throw new InvalidArgumentError("ids must be a list of ids");
   let moved = 0;
@@ -142,7 +135,7 @@ export async function promote(
   id: string,
   options: CallOptions,
 ): Promise<boolean> {
-  checkUnguarded("queue.promote", options);
+  UNGUARDED.check(options, "queue.promote");
   const path = jobsPath(queue, "promote", [["id", id]]);
   const body = await queue.caller.call({ method: "POST", path }, options);
   return decode(jobsCountedSchema, body, "unknown").count > 0;
@@ -156,7 +149,7 @@ export async function empty(
   { caller, name }: QueueTarget,
   options: GuardedOptions,
 ): Promise<number> {
-  CALL.check(options);
+  CALL.check(options, "queue.empty");
   const ifExists = { ...options, ifExists: true } as const;
   let found: number | undefined;
   let maxLength: number | undefined;

@@ -23,7 +23,7 @@ export async function receive<Value>(
   queue: QueueTarget,
   options: ReceiveOptions,
 ): Promise<readonly ClaimedJob<Value>[]> {
-  RECEIVE.check(options);
+  RECEIVE.check(options, "queue.receive");
   const jobs = await claimOrWait<Value>(
     { ...queue, or: options.or },
     { hasReceipts: true, limit: options.limit },
@@ -38,17 +38,17 @@ export async function receive<Value>(
       ...job,
       receipt,
       acknowledge: async (given = {}) => {
-        CALL.check(given);
+        CALL.check(given, "job.acknowledge");
         await use({ action: "ack" }, given);
       },
       renew: async (given = {}) => {
-        RENEW.check(given);
+        RENEW.check(given, "job.renew");
         const visibilityMs = inMs(given.visibilityMs, given.visibility) ?? queue.visibilityMs;
         await use({ action: "renew", visibilityMs }, given);
       },
       release: async (options = {}) => {
         const { error, ...given } = options;
-        RELEASE.check(given);
+        RELEASE.check(given, "job.release");
         const delayMs = inMs(given.delayMs, given.delay);
         const text = error === undefined ? undefined : errorText(error);
         await use({ action: "release", delayMs, error: text }, given);

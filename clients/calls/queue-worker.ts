@@ -79,7 +79,7 @@ export async function work<Value>(
   handler: TransactionHandler<Value>,
   options: WorkOptions<Value>,
 ): Promise<QueueWorker> {
-  WORK.check(options);
+  WORK.check(options, "queue.work");
   if (typeof handler !== "function") throw new InvalidArgumentError("work needs a function");
   if (options.concurrency === 0) throw new InvalidArgumentError("concurrency must be at least 1");
   if (inMs(options.timeLimitMs, options.timeLimit) === 0)

@@ -44,7 +44,7 @@ export class Queue<Value = unknown> {
   readonly #batches: AddBatches;
 
   constructor(caller: ClusterCaller, name: string, options: QueueOptions) {
-    QUEUE.check(options);
+    QUEUE.check(options, "queue");
     const visibilityMs = inMs(options.visibilityMs, options.visibility);
     this.#queue = { ...options, caller, name, path: queuePath(name), visibilityMs };
     this.#batches = new AddBatches(this.#queue);
@@ -57,7 +57,7 @@ export class Queue<Value = unknown> {
    * await mails.add({ to: "ann" }, { delay: "5m" });
    */
   async add(value: Value, options: AddOptions = {}): Promise<string | undefined> {
-    ADD.check(options);
+    ADD.check(options, "queue.add");
     const job = encodeJob(value, this.#queue.serializer);
     const headers = { "content-type": CONTENT_TYPES[job.type] };
     const path = withQuery(this.#queue.path, [
@@ -84,7 +84,7 @@ export class Queue<Value = unknown> {
     values: readonly Value[],
     options: AddOptions = {},
   ): Promise<readonly string[] | undefined> {
-    ADD.check(options);
+    ADD.check(options, "queue.addMany");
     if (!Array.isArray(values)) throw new InvalidArgumentError("addMany takes a list of jobs");
     return (await this.#addInTransaction(values, options)).ids;
   }
@@ -97,7 +97,7 @@ export class Queue<Value = unknown> {
    * const { added } = await mails.addOnce("welcome/ann", { to: "ann" }, { ttl: "1d" });
    */
   async addOnce(key: string, value: Value, options: AddOnceOptions): Promise<AddedOnce> {
-    ADD_ONCE.check(options);
+    ADD_ONCE.check(options, "queue.addOnce");
     const marker = keyOfQueue(this.#queue, "once", key);
     const ttlMs = inMs(options.ttlMs, options.ttl);
     if (!ttlMs) throw new InvalidArgumentError('addOnce needs a ttl for its key, such as "1d"');
@@ -199,7 +199,7 @@ export class Queue<Value = unknown> {
 
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */
   async claim(options: ClaimOptions = {}): Promise<Job<Value> | undefined> {
-    CLAIM.check(options);
+    CLAIM.check(options, "queue.claim");
     const [job] = await claimOrWait<Value>(this.#queue, { hasReceipts: false }, options);
     return job && withCheckedValue(job);
   }
@@ -223,13 +223,13 @@ export class Queue<Value = unknown> {
     extend?: (txn: Transaction) => unknown,
   ): Promise<{ readonly succeeded: boolean; readonly ids: readonly string[] | undefined }> {
     const { caller, name, serializer } = this.#queue;
-    const { delayMs, delay, at } = options;
+    const due = { delayMs: inMs(options.delayMs, options.delay), at: options.at };
     let body: unknown;
     const txn = new Transaction(async (json) => {
       body = (await caller.write(transactionWrite(json), options)).body;
       return body;
     });
-    for (const value of values) txn.enqueue(name, value, { delayMs, delay, at, serializer });
+    for (const value of values) txn.enqueue(name, value, { ...due, serializer });
     extend?.(txn);
     const { succeeded } = await txn.commit();
     const { results } = decode(jobsAddedSchema, body, "unknown");

@@ -249,7 +249,7 @@ export class Transaction<
 
   /** Adds a job to the queue with this name, like `queue.add`. Returns the job's id. */
   enqueue<Job>(queue: string, job: Job, due: EnqueueOptions = {}): Grown<Then, Else, At, string> {
-    ENQUEUE.check(due);
+    ENQUEUE.check(due, "txn.enqueue");
     const value = jobMembers(encodeJob(job, due.serializer));
     const delayMs = inMs(due.delayMs, due.delay);
     const delay = delayMs === undefined ? "" : `,"delayMs":${delayMs}`;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as devalue from "devalue";
 import superjson from "superjson";
+import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import { type Fetch, KvClient } from "../../clients/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 
@@ -113,12 +114,18 @@ test("addOnce and schedule need read and write for their keys, and add for the q
 });
 
 test("A queue method that accepts an option without using it warns once", async (t) => {
+  forgetWarnings();
   const warn = t.mock.method(console, "warn", () => {});
   const queue = kv.queue("q");
   const id = (await queue.add(1)) ?? assert.fail();
   const locked = { timeoutMs: 5_000, lock: { name: "l", token: 1 } };
   const longer = { timeoutMs: 5_000, visibility: "5m" };
+  const stale = { timeoutMs: 5_000, consistency: "stale" };
   const calls = [
+    () => queue.add(1, stale),
+    () => queue.addMany([1], { delay: "1s", delayMs: 5 }),
+    () => queue.claim(stale),
+    () => queue.receive(stale),
     () => queue.renew(id, longer),
     () => queue.acknowledge(id, locked),
     () => queue.redrive(locked),
@@ -131,6 +138,9 @@ test("A queue method that accepts an option without using it warns once", async 
     await call();
     await call();
     assert.equal(warn.mock.callCount(), at + 1, String(call));
-    assert.match(String(warn.mock.calls[at]?.arguments), /ignores the option \w+; use /u);
+    assert.match(
+      String(warn.mock.calls[at]?.arguments),
+      /ignores the option \w+; (?:use|it takes) /u,
+    );
   }
 });
