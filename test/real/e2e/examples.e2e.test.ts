@@ -69,7 +69,7 @@ const skip = skipWithout("hono");
 test("Every TypeScript example of the manual compiles with --strict", () => {
   const withHono = skip === false ? LIBRARIES : ROOT;
   symlinkSync(join(withHono, "node_modules/hono"), join(home, "node_modules/hono"));
-  const folder = folderWith("manual", { croner: ROOT, superjson: ROOT });
+  const folder = folderWith("manual", { croner: ROOT, superjson: ROOT, zod: ROOT });
   writeFileSync(join(folder, "given.d.ts"), GIVEN);
   const pages = readdirSync(join(ROOT, "docs")).filter((name) => name.endsWith(".md"));
   let count = 0;
