@@ -64,7 +64,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
     COORDINATION_LIMITS.waitersPerLockMax,
   ],
   sessions: [SESSION_LIMITS.sessionsMax],
-  "answer to an Idempotency-Key": [LIMITS.answersKeptMsDefault],
+  "response to an Idempotency-Key": [LIMITS.answersKeptMsDefault],
   age: [SMALL.ageMsMax],
   size: [SMALL.revisionsMax, SMALL.bytesMax, LARGE.bytesMax],
   "size with history=kept": [

@@ -6,7 +6,7 @@ import { ACCOUNT_LIMITS } from "../../server/platform/memory-account.ts";
 
 process.stdout.write(
   JSON.stringify({
-    "the account": ACCOUNT_LIMITS.bytes,
+    "client memory": ACCOUNT_LIMITS.bytes,
     "its reserve": ACCOUNT_LIMITS.reserveBytes,
     "reply of a write, script or etcd transaction": RESULT_BYTES_MAX,
     // JSON has null for an infinite limit.
