@@ -472,8 +472,8 @@ test("a time has a unit, and a lone number of milliseconds is called that", asyn
     ["30s", "30000", ""],
     ["1h", "3600000", ""],
     ["60000", "60000", ""],
-    ["30", "30", "expires in 30 ms; 30s are seconds\n"],
-    ["3600", "3600", "expires in 3600 ms; 3600s are seconds\n"],
+    ["30", "30", "expires in 30 ms; for seconds, write --ttl 30s\n"],
+    ["3600", "3600", "expires in 3600 ms; for seconds, write --ttl 3600s\n"],
   ]) {
     const [code, output, said] = await run(`put a 1 --ttl ${typed}`);
     assert.deepEqual([code, asked(), said], [EXIT.ok, ms, told], output);

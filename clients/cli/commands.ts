@@ -28,12 +28,12 @@ export const COMMON_OPTIONS = {
   endpoint:
     "a node, host:port or URL; repeat for several (RAFT_KV_ENDPOINTS, separated by commas; default: the cluster that `raft-kv dev` runs in this directory, or 127.0.0.1:8001, :8002 and :8003)",
   output: "text (default) or json (RAFT_KV_OUTPUT)",
-  timeout: "how long each request may take (RAFT_KV_TIMEOUT_MS; default 5s)",
+  timeout: "the timeout of each request (RAFT_KV_TIMEOUT_MS; default 5s)",
   "token-file":
     "a file with the token, if the cluster needs one (RAFT_KV_TOKEN contains the token itself)",
   "tls-cert": "a client certificate (PEM), if the nodes need one (RAFT_KV_CLIENT_CERT)",
   "tls-key": "the key of that certificate (RAFT_KV_CLIENT_KEY)",
-  "tls-ca": "the authority of the nodes' certificates (RAFT_KV_CLIENT_CA)",
+  "tls-ca": "the CA of the nodes' certificates (RAFT_KV_CLIENT_CA)",
   help: "print this text",
 } as const satisfies OptionTexts;
 
@@ -55,7 +55,7 @@ const CONDITIONS = {
 } as const satisfies OptionTexts;
 
 const ALLOW =
-  "rights for all keys and locks with a prefix: read, write, lock and add, separated by commas, as in read,write:shop/, or read,write@1: for database 1; repeat for several prefixes";
+  "permissions for all keys and locks with a prefix: read, write, lock and add, separated by commas, as in read,write:shop/, or read,write@1: for database 1; repeat for several prefixes";
 const DRY_RUN = "only show the result; change nothing";
 
 export const COMMANDS = {
@@ -80,7 +80,7 @@ export const COMMANDS = {
       "Writes the value and prints its revision. If the value is -, it is read from standard input. Put -- before a value that begins with a dash.",
     options: {
       json: "the value is JSON",
-      ttl: "delete the key after this long: 30s, 5m, 1h; a lone number is milliseconds",
+      ttl: "delete the key after this long: 30s, 5m, 1h; a number without a unit means milliseconds",
       ...GUARD,
       ...CONDITIONS,
       "if-absent": "only if the key does not exist",
@@ -126,7 +126,7 @@ export const COMMANDS = {
     usage: "[JSON]",
     summary: "execute several operations atomically",
     about:
-      'Takes the JSON of POST /v1/txn as an argument or from standard input, and prints the answer. Exit code 1 if a condition did not hold and "else" was executed.',
+      'Takes the JSON of POST /v1/txn as an argument or from standard input, and prints the response. Exit code 1 if a condition did not hold and "else" was executed.',
     options: { ...GUARD, ...DATABASE },
     examples: [
       'txn \'{"then":[{"op":"put","key":"a","value":"1"},{"op":"add","key":"n","by":1}]}\'',
@@ -160,9 +160,9 @@ export const COMMANDS = {
     usage: "[PREFIX]",
     summary: "write keys and values as lines of JSON",
     about:
-      "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Without a prefix and these options, it prints all databases. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
+      "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Without a prefix, --db, --after, --revision and --strings-only, it prints all databases. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
     options: {
-      revision: "export the state at revision N, which has only values",
+      revision: "export the state at revision N; collections are left out",
       after: "begin after this key",
       "strings-only": "leave out hashes, lists, sets and streams",
       ...DATABASE,
@@ -254,7 +254,7 @@ export const COMMANDS = {
     usage: "",
     summary: "find problems in the cluster, and how to solve them",
     about:
-      "Checks for nodes that do not answer, links that work in one direction only, disks that are too slow for elections, clock differences, expiring certificates, different versions, and limits that are nearly reached. Each finding names a solution. Also lists the version of each node. Exit code 3 if there are findings.",
+      "Checks for nodes that do not answer, links that work in one direction only, disks that are too slow for elections, clock differences, expiring certificates, different versions, and limits that are nearly reached. Each finding names a solution. Also lists the version of each node. Exit code 3 if there is a finding other than legacy-errors, memory or late-report; advice never changes the exit code.",
     options: {},
     examples: ["doctor", "doctor -o json"],
   },
@@ -278,15 +278,15 @@ export const COMMANDS = {
     usage: "ACTION [SUBJECT]",
     summary: "create, list, limit and revoke tokens",
     about:
-      "`token create NAME` prints a new token, which is never shown again; NAME says who uses it. `token list` shows the id, name and rights of each token. `token limit ID` replaces its limits, which apply at each node. `token revoke ID` revokes it: it cannot write from then on, and its open connections end within a second. `settings tokens=on` makes the cluster require tokens.",
+      "`token create NAME` prints a new token, which is never shown again; NAME says who uses it. `token list` shows the id, name and permissions of each token. `token limit ID` replaces its limits, which apply at each node. `token revoke ID` revokes it: it cannot write from then on, and its open connections end within a second. `settings tokens=on` makes the cluster require tokens.",
     options: {
       allow: ALLOW,
-      role: "all rights of this role, including later changes (`raft-kv role`)",
-      backup: "the right to make backups, which contain all data",
-      admin: "all rights, including tokens and settings",
+      role: "all permissions of this role, including later changes (`raft-kv role`)",
+      backup: "permission to make backups, which contain all data",
+      admin: "all permissions, including tokens and settings",
       ttl: "how long the token is valid, such as 12h or 30d (default: forever)",
       "max-requests": "requests per second",
-      "max-bytes": "bytes per second, requests and answers together",
+      "max-bytes": "bytes per second, requests and responses together",
       "max-watches": "open watches",
       off: "with limit: remove all limits",
     },
@@ -298,12 +298,12 @@ export const COMMANDS = {
   },
   role: {
     usage: "[NAME]",
-    summary: "show and change rights that many tokens share",
+    summary: "show and change permissions that many tokens share",
     about:
-      "Prints all roles with their rights, or replaces the rights of one role. The change applies to all tokens that were created with `--role NAME`.",
+      "Prints all roles with their permissions, or replaces the permissions of one role. The change applies to all tokens that were created with `--role NAME`.",
     options: {
       allow: ALLOW,
-      off: "remove the role, and its rights from all tokens",
+      off: "remove the role, and its permissions from all tokens",
     },
     examples: ["role staff --allow read:shop/", "role"],
   },

@@ -80,7 +80,7 @@ const CASES: readonly {
     at: SECURE,
     places: { [SECURE]: "SELF_SIGNED_CERT_IN_CHAIN" },
     sentence:
-      "this program does not trust the authority of the certificate of https://h:1: " +
+      "this program does not trust the CA of the certificate of https://h:1: " +
       "set NODE_EXTRA_CA_CERTS to its file",
   },
   {

@@ -105,7 +105,7 @@ function explainCertificate(
   }
   if (!UNKNOWN_AUTHORITY.test(code)) return undefined;
   const file = "set NODE_EXTRA_CA_CERTS to its file";
-  return `this program does not trust the authority of the certificate of ${endpoint}: ${file}`;
+  return `this program does not trust the CA of the certificate of ${endpoint}: ${file}`;
 }
 
 /** Returns the names in the certificate: `DNS:a.example, IP Address:10.0.0.1`. */

@@ -75,7 +75,7 @@ test("a node that needs a token is not called broken", async () => {
   assert.equal(code, EXIT.notApplied);
   assert.match(
     output,
-    /:8001 runs, but says nothing: it needs a valid token\.\n {4}Set RAFT_KV_TOKEN/u,
+    /:8001 runs, but refuses the request: it needs a valid token\.\n {4}Set RAFT_KV_TOKEN/u,
   );
 });
 

@@ -139,7 +139,7 @@ function refused(endpoint: string, { code, message }: KvClientError): Told {
   const needed = message.includes("need a certificate") ? "certificate" : "token";
   const why = isUnknown ? `it needs a valid ${needed}` : message.replace(/\.+$/u, "");
   const advice = isUnknown ? HOW_TO_SHOW[needed] : "Use the token of an admin.";
-  return { code: "refused", text: `${endpoint} runs, but says nothing: ${why}.`, advice };
+  return { code: "refused", text: `${endpoint} runs, but refuses the request: ${why}.`, advice };
 }
 
 function unreachable(endpoint: string, why: string): Told {

@@ -42,5 +42,5 @@ export async function tellOfMilliseconds(
   ttl: string | undefined,
 ): Promise<void> {
   if (ttl === undefined || isJson || !LONE_NUMBER.test(ttl) || Number(ttl) % 1_000 === 0) return;
-  await say(io, `expires in ${ttl} ms; ${ttl}s are seconds`);
+  await say(io, `expires in ${ttl} ms; for seconds, write --ttl ${ttl}s`);
 }

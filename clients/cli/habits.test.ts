@@ -16,7 +16,7 @@ test("what people know from other stores is refused with the right way", async (
     ["pt a 1", "use raft-kv put"],
     ["kv get a", "without kv before it"],
     ["put a hello world", "usage: raft-kv put KEY 'VALUE WITH SPACES'"],
-    ["txn -i", "use shell, and there `begin`"],
+    ["txn -i", "use shell, and then type `begin`"],
     ["del a --rev 3", "use --if-revision N"],
     ["nonsense", "see raft-kv --help"],
     ["get a --prefix", "use list PREFIX"],
@@ -29,7 +29,7 @@ test("what people know from other stores is refused with the right way", async (
     ["list -n 1", "list has no option -n: use list PREFIX --limit N"],
     [
       "txn {}x",
-      "this is not JSON; to type a transaction line by line, use shell, and there `begin`",
+      "this is not JSON; to type a transaction line by line, use shell, and then type `begin`",
     ],
     ["get a --nonsense", "see raft-kv get --help"],
     ["put a 1 -ttl 5s", "put has no option -ttl: use --ttl"],

@@ -122,7 +122,9 @@ export async function undo(
   };
   if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
   if (changes.some((change) => change.type === "delete" && change.cause === "evicted")) {
-    return await refuse(`revision ${revision} evicted its keys, which stay away; nothing changed`);
+    return await refuse(
+      `revision ${revision} evicted its keys, and evictions cannot be undone; nothing changed`,
+    );
   }
   const batches = await batchesBefore(context, keys, revision).catch(explain);
   for (const { key, entry } of revision - 1 === BEGINNING ? [] : batches.flat()) {

@@ -107,7 +107,7 @@ test("a token that no header could carry is refused by name", async () => {
   const [code, , why] = await run("get a");
   assert.deepEqual(
     [code, why],
-    [EXIT.usage, "raft-kv: the token in RAFT_KV_TOKEN stands in quotes\n"],
+    [EXIT.usage, "raft-kv: the token in RAFT_KV_TOKEN must not be in quotes\n"],
   );
   const [, , misread] = await run(`get a --token-file ${file}`);
   assert.match(misread, /is not a valid token; if it is a file, save it as UTF-8\n$/u);

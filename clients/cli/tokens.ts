@@ -27,7 +27,8 @@ export function tokenOf(
 /** What no header could carry is named here, and quotes that a file of variables has left. */
 function checkToken(origin: string, token: string | undefined): string | undefined {
   if (token === undefined || token === "") return undefined;
-  if (/^(["']).*\1$/u.test(token)) throw new UsageError(`the token in ${origin} stands in quotes`);
+  if (/^(["']).*\1$/u.test(token))
+    throw new UsageError(`the token in ${origin} must not be in quotes`);
   if (/^[\x21-\x7e]+$/u.test(token)) return token;
   throw new UsageError(`${origin} is not a valid token; if it is a file, save it as UTF-8`);
 }
@@ -63,7 +64,7 @@ async function create(context: Context, name: string, values: Values): Promise<n
   const { role: roleNames = [] } = values;
   if ((admin === true) === (allow.length + roleNames.length > 0 || backup === true)) {
     throw new UsageError(
-      "give the rights of the token with --allow RIGHTS:PREFIX, --role, --backup or --admin",
+      "give the token permissions with --allow RIGHTS:PREFIX, --role, --backup or --admin",
     );
   }
   const ttlMs = timeMs("ttl", ttl);
@@ -86,7 +87,10 @@ async function tellOfMissingRoles({ client, io }: Context, names: readonly strin
     for (const name of names) {
       if (known.includes(name)) continue;
       const create = `raft-kv role ${name} --allow RIGHTS:PREFIX`;
-      await say(io, `there is no role ${name} yet, so it gives no rights; to create it: ${create}`);
+      await say(
+        io,
+        `there is no role ${name} yet, so it gives no permissions; to create it: ${create}`,
+      );
     }
   } catch (error) {
     // The token exists, and its line is printed: a failure here must not look like one of that.
@@ -103,7 +107,7 @@ function roleOf(text: string): TokenRole {
   const may = RIGHTS.filter((right) => words.includes(right));
   if (may.length !== new Set(words).size) {
     throw new UsageError(
-      `rights must be ${RIGHTS.join(", ")}, as in read,write:users/; not ${text}`,
+      `permissions must be ${RIGHTS.join(", ")}, as in read,write:users/; not ${text}`,
     );
   }
   const role = { prefix: colon === -1 ? "" : text.slice(colon + 1), may };

@@ -88,7 +88,7 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   return EXIT.ok;
 }
 
-const BY_LINES = "; to type a transaction line by line, use shell, and there `begin`";
+const BY_LINES = "; to type a transaction line by line, use shell, and then type `begin`";
 
 /** Prints the JSON of the answer unchanged. */
 export async function txn(context: Context, [typed = "-"]: readonly string[], values: Values) {

@@ -171,4 +171,4 @@ groups:
         expr: raft_kv_authority_left_seconds < 21 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "An authority in --{{ $labels.option }} of {{ $labels.instance }} expires within three weeks."
+          summary: "A CA in --{{ $labels.option }} of {{ $labels.instance }} expires within three weeks."

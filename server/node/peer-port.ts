@@ -119,7 +119,7 @@ function logNotice(log: Logger, notice: TransportNotice): void {
   } else if (kind === "cannot-vouch") {
     log.warn(
       { event: "vouching-failed", reason },
-      "cannot vouch for long work, which may now cause elections; check the limit on threads, and restart",
+      "the keep-alive thread failed, so large commands may now cause elections; check the limit on threads, and restart",
     );
   } else {
     log.warn(

@@ -8,7 +8,7 @@ export function endAsRemoved({ log, removed, discovery }: NodeContext): void {
     { event: "removed" },
     "this node was removed from its cluster and ends. You can delete its --data. To bring it back, " +
       "add it again (raft-kv member add) and start it with an empty --data. Do not use the old command of a " +
-      "first member: it would found another cluster.",
+      "first member: it would bootstrap another cluster.",
   );
   removed();
 }

@@ -28,7 +28,7 @@ export function adviceFor(error: Error): string | undefined {
   }
   if (error instanceof OverriddenDataError) {
     return (
-      "To keep the data, name its directory in the setting that counts, or move the data there. " +
+      "To keep the data, name its directory in the setting that takes precedence, or move the data there. " +
       "To restore a backup, give --restore as a flag. " +
       "To start with an empty directory, remove the overridden setting."
     );

@@ -12,7 +12,7 @@ test("words are kept together by quotes, and JSON by its brackets", () => {
     ['txn {"then": [', ["txn", '{"then": [']],
   ];
   for (const [line, words] of lines) assert.deepEqual(typedWords(line), words, line);
-  assert.throws(() => typedWords("put 'a b"), /a quote is missing its end/u);
+  assert.throws(() => typedWords("put 'a b"), /a closing quote is missing/u);
 });
 
 test("a word that is quoted is read back as it was", () => {

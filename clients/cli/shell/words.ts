@@ -28,11 +28,11 @@ export function wordsOf(line: string): readonly Word[] {
   return words;
 }
 
-/** Returns the contents of the words. Throws if a quote is missing its end. */
+/** Returns the contents of the words. Throws if a closing quote is missing. */
 export function typedWords(line: string): readonly string[] {
   const words = wordsOf(line);
   if (words.some(({ kind, isOpen }) => isOpen && kind !== "json")) {
-    throw new UsageError("a quote is missing its end");
+    throw new UsageError("a closing quote is missing");
   }
   return words.map(({ text }) => text);
 }

@@ -67,7 +67,7 @@ function covers(prefix: ByteString, need: Exclude<Need, string>): boolean {
 export function missingText({ name }: Principal, need: Need): string {
   if (need === "admin") return `${name} is not an admin.`;
   if (need === "backup") return `${name} is not an admin. Use a token created with --backup.`;
-  if (need === "some-writes") return `${name} has no right to write.`;
+  if (need === "some-writes") return `${name} has no permission to write.`;
   const { right } = need;
   const database = databaseOf("key" in need ? need.key : need.start);
   const where = database === 0 ? "" : ` in database ${database}`;

@@ -113,7 +113,7 @@ api.notFound((c) => {
     return respondError("METHOD_NOT_ALLOWED", `This path accepts ${allow}.`, { allow });
   }
   const meant = pathMeant(c.req.path);
-  const here = meant === undefined ? "" : ` Here it is ${meant}.`;
+  const here = meant === undefined ? "" : ` Use ${meant}.`;
   const list = "GET / lists the most important ones.";
   return respondError("NO_SUCH_ROUTE", `There is no such path.${here} ${list}`);
 });

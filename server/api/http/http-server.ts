@@ -389,7 +389,7 @@ export class HttpServer {
     const reason = hasOne
       ? `, and this one was rejected (${String(socket.authorizationError)})`
       : "";
-    const message = `Clients need a certificate of the authority that this node trusts${reason}.`;
+    const message = `Clients need a certificate from a CA that this node trusts${reason}.`;
     return new RequestRefusal("UNAUTHENTICATED", message);
   }
 

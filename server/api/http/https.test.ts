@@ -80,7 +80,7 @@ test("who has no certificate is told what is missing, and whether the node is we
     assert.equal((await ask(port, "/livez")).status, 200);
     const stranger = await ask(port, "/v1/status");
     assert.equal(stranger.status, 401);
-    assert.match(stranger.body, /UNAUTHENTICATED.*need a certificate of the authority.*trusts\./u);
+    assert.match(stranger.body, /UNAUTHENTICATED.*need a certificate from a CA.*trusts\./u);
     const client = { cert: pem("client.pem"), key: pem("client-key.pem") };
     assert.equal((await ask(port, "/v1/status", client)).status, 200);
   });

@@ -14,8 +14,8 @@ export function adviceOnCertificate(
     if (days >= CERTIFICATE_DAYS) continue;
     all.push({
       code: "authority",
-      text: `The authority ${subject} in --${option} of node ${nodeId} ${days < 0 ? "has expired" : `expires in ${days} days`}.`,
-      advice: "Renew the authority in that file, or remove an unused one; no restart is needed.",
+      text: `The CA ${subject} in --${option} of node ${nodeId} ${days < 0 ? "has expired" : `expires in ${days} days`}.`,
+      advice: "Renew the CA in that file, or remove an unused one; no restart is needed.",
     });
   }
   if (refusal !== undefined) {
@@ -29,8 +29,7 @@ export function adviceOnCertificate(
     all.push({
       code: "client-authority",
       text: `The --tls-client-ca of node ${nodeId} is incomplete: ${clientAuthorityProblem}.`,
-      advice:
-        "Put each authority of the clients into that file, with its root; no restart is needed.",
+      advice: "Put each client CA into that file, with its root; no restart is needed.",
     });
   }
   return all;

@@ -30,7 +30,7 @@ const REQUESTS: readonly Figure[] = [
   {
     name: "raft_kv_command_duration_seconds",
     type: "histogram",
-    help: "Time until the answer, by protocol and command; without requests that wait, such as watches and BLPOP.",
+    help: "Time until the response, by protocol and command; without requests that wait, such as watches and BLPOP.",
     read: ({ meters }) =>
       used(meters.of()).map(({ protocol, command, seconds }) => [{ protocol, command }, seconds]),
   },
@@ -51,7 +51,7 @@ const REQUESTS: readonly Figure[] = [
   {
     name: "raft_kv_requests_total",
     type: "counter",
-    help: "HTTP answers by route, method and status class.",
+    help: "HTTP responses by route, method and status class.",
     read: ({ meters }) =>
       meters.of("http").flatMap((meter) =>
         CLASSES.flatMap((status, at): [Labels, number][] => {
@@ -63,7 +63,7 @@ const REQUESTS: readonly Figure[] = [
   {
     name: "raft_kv_request_duration_seconds",
     type: "histogram",
-    help: "Duration of HTTP requests, from the headers to the answer.",
+    help: "Duration of HTTP requests, from the headers to the response.",
     read: ({ meters }) =>
       meters
         .of("http")
@@ -261,7 +261,7 @@ const STORAGE: readonly Figure[] = [
   {
     name: "raft_kv_authority_left_seconds",
     type: "gauge",
-    help: "Time until the first authority expires in the file of each option: tls-cert and tls-client-ca.",
+    help: "Time until the first CA expires in the file of each option: tls-cert and tls-client-ca.",
     read: ({ certificateStatus }) =>
       certificateStatus()?.authorities.map(
         ({ option, endsAt }) => [{ option }, Math.floor((endsAt - wallTimeMs()) / 1_000)] as const,

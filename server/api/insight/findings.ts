@@ -168,7 +168,7 @@ const RULES: readonly Rule[] = [
     admitsAdminsByName === true && {
       level: "warning",
       code: "admin-certificate",
-      text: `At the etcd port of node ${id}, any client certificate with the name of an admin's token has the rights of an admin.`,
+      text: `At the etcd port of node ${id}, any client certificate with the name of an admin's token has admin permissions.`,
       advice: "raft-kv server … --etcd-certificate-tokens no-admins",
     },
 ];

@@ -292,7 +292,7 @@ test("advice about a certificate's files fits into a header, whatever their name
   assert.deepEqual(
     readReport(insight.reportText())?.advice?.map(({ text }) => text),
     [
-      "The authority CN=認証局🔑 in --tls-cert of node 1 has expired.",
+      "The CA CN=認証局🔑 in --tls-cert of node 1 has expired.",
       "Node 1 keeps its old certificate: cannot read ключ.pem.",
       "The --tls-client-ca of node 1 is incomplete: no root.",
     ],

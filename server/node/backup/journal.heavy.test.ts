@@ -260,7 +260,7 @@ test("a cluster that is founded anew under its old id mixes with no journal of t
   const anew = new History(60);
   anew.write(put(1, "anew"));
   const backup = anew.backUp();
-  const founded = /of a cluster that the same settings founded before/u;
+  const founded = /an earlier cluster that was bootstrapped with the same settings/u;
   await assert.rejects(backupFiles.directory(directory).journal(backup), founded);
   const from = join(directory, backup.name);
   await assert.rejects(rewound({ revision: anew.machine.revision + 1 }, from), founded);

@@ -61,7 +61,7 @@ export async function checkFounding(place: Place, backup: Founding): Promise<voi
   for (const [other, name] of names) {
     if (!until.some((later) => isNewFounding(other, later))) continue;
     throw new Error(
-      `${place.addressOf(name)} is of a cluster that the same settings founded before: its journal cannot be told from that of the new one, which needs a place of its own`,
+      `${place.addressOf(name)} belongs to an earlier cluster that was bootstrapped with the same settings. Their journals would mix, so give the new cluster another directory or prefix`,
     );
   }
 }

@@ -24,7 +24,7 @@ const PROCESS_COMMANDS = [
   { usage: "init DIR", summary: "create the secret files for the nodes of a new cluster" },
   {
     usage: "found --nodes N",
-    summary: "found or restore a cluster of nodes with --discover, once",
+    summary: "bootstrap or restore a cluster of nodes with --discover, once",
   },
   {
     usage: "join LINE",
@@ -92,10 +92,10 @@ export function foundHelp(): string {
   return [
     "Usage: raft-kv found --nodes N [--restore FILE] [options]",
     "",
-    "Founds a cluster of nodes that run with --discover, which never do that by themselves. It waits",
+    "Bootstraps a cluster of nodes that run with --discover, which never do so themselves. It waits",
     "until all of them answer and are empty, and ends when they have a leader. If it is interrupted,",
     "repeat it. While the cluster or any of its disks is there, it changes nothing. After the loss of",
-    "all disks it would found a new cluster, so nothing should run it regularly.",
+    "all disks it would bootstrap an empty cluster, so keep it out of start scripts.",
     "",
     ...optionLines(foundSchema),
     ...sourcesText(),

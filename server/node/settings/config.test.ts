@@ -85,10 +85,10 @@ test("what a file of variables leaves in a value is named, and makes no other di
     RAFT_KV_ENGINE: "'memory'",
   };
   assert.deepEqual(problemsOf({ environment }), [
-    'RAFT_KV_ID (given "\\"1\\"") stands in quotes, which `docker --env-file` and others do not take away',
-    'RAFT_KV_DATA (given "data/a\\r") ends with a line end; the file that it comes from has those of Windows',
-    'RAFT_KV_LOG_LEVEL (given "info\\r") ends with a line end; the file that it comes from has those of Windows',
-    "RAFT_KV_ENGINE (given \"'memory'\") stands in quotes, which `docker --env-file` and others do not take away",
+    'RAFT_KV_ID (given "\\"1\\"") must not be in quotes, which `docker --env-file` and others do not take away',
+    'RAFT_KV_DATA (given "data/a\\r") ends with a line break; its file may have Windows line endings',
+    'RAFT_KV_LOG_LEVEL (given "info\\r") ends with a line break; its file may have Windows line endings',
+    "RAFT_KV_ENGINE (given \"'memory'\") must not be in quotes, which `docker --env-file` and others do not take away",
   ]);
   const isOverruled = load({
     args: ["--id", "1", "--data", "d"],
@@ -107,11 +107,11 @@ test("a path of Windows in a config file needs two backslashes, and says so", ()
   const problemWith = (path: string) => problemsOf({ args: ["--config", path], files }).join();
   assert.match(
     problemWith("refused.json"),
-    /^cannot read refused.json: .*; a backslash is typed twice$/u,
+    /^cannot read refused.json: .*; write each backslash twice$/u,
   );
   assert.match(
     problemWith("misread.json"),
-    /^"data" in misread.json .* in JSON a backslash is typed twice$/u,
+    /^"data" in misread.json .* in JSON, write each backslash twice$/u,
   );
   assert.equal(load({ args: ["--config", "right.json"], files }).data, "C:\\new\\temp");
 });

@@ -88,7 +88,7 @@ export const serverSchema = z.strictObject({
   cluster: cluster().optional().meta({
     title: "MEMBERS",
     description:
-      'The first members: ID=PEER/CLIENT,… with host:port addresses; "members" in a file. Default: this node alone.',
+      'The initial members, which bootstrap the cluster: ID=PEER/CLIENT,… with host:port addresses; "members" in a file. Default: this node alone.',
   }),
   join: invitation().optional().meta({
     title: "LINE",
@@ -98,7 +98,7 @@ export const serverSchema = z.strictObject({
   discover: hostPorts().optional().meta({
     title: "ADDRESSES",
     description:
-      "Instead of --cluster: peer addresses of the nodes, separated by commas; a name stands for all its addresses. With an empty disk, the node joins the cluster there or replaces its former self. Only `raft-kv found` founds one.",
+      "Instead of --cluster: peer addresses of the nodes, separated by commas; a name stands for all its addresses. With an empty disk, the node joins the cluster there or replaces the member with its id. Only `raft-kv found` bootstraps a cluster.",
   }),
   advertise: ownAddresses().optional().meta({
     title: "PEER/CLIENT",
@@ -112,7 +112,8 @@ export const serverSchema = z.strictObject({
   }),
   token: text().default("raft-kv").meta({
     title: "TEXT",
-    description: "Identifies the cluster; nodes with another token are refused.",
+    description:
+      "The name of the cluster, not an access token; nodes with another name are refused.",
   }),
   peerSecretFile: text().optional().meta({
     title: "FILE",
@@ -137,7 +138,7 @@ export const serverSchema = z.strictObject({
   redisAdvertise: hostPort().optional().meta({
     title: "HOST:PORT",
     description:
-      "The address of the Redis port in answers to Sentinel clients; its host is also that of the Sentinel port. Default: the one at which the client has reached the node, or at which the port listens; if that is 0.0.0.0, or the certificate does not cover it, the host of the address for clients.",
+      "The address of the Redis port in replies to Sentinel clients; its host is also that of the Sentinel port. Default: the one at which the client has reached the node, or at which the port listens; if that is 0.0.0.0, or the certificate does not cover it, the host of the address for clients.",
   }),
   sentinelListen: hostPort().optional().meta({
     title: "HOST:PORT",
@@ -162,7 +163,7 @@ export const serverSchema = z.strictObject({
   httpFastPath: choice(["on", "off"]).default("on").meta({
     title: "MODE",
     description:
-      "Whether frequent HTTP calls (keys, transactions, new jobs, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
+      "Whether frequent HTTP calls (keys, transactions, new jobs, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The responses are the same.",
   }),
   peerEncryption: choice(["on", "accepted", "off"]).optional().meta({
     title: "MODE",
@@ -179,12 +180,13 @@ export const serverSchema = z.strictObject({
     .meta({ title: "FILE", description: "The key of the certificate (PEM)." }),
   tlsClientCa: text().optional().meta({
     title: "FILE",
-    description: "An authority (PEM); only clients with one of its certificates are served.",
+    description:
+      "The CA certificates (PEM) for mutual TLS; only clients with a certificate from one of these CAs are served.",
   }),
   etcdCertificateTokens: choice(["all", "no-admins", "none"]).default("all").meta({
     title: "WHICH",
     description:
-      "At the etcd port, a client without a token has the rights of the token that the common name of its certificate names. Which tokens this applies to: all, no-admins or none.",
+      "At the etcd port, a client without a token has the permissions of the token whose name is the common name (CN) of its certificate. Which tokens this applies to: all, no-admins or none.",
   }),
   restore: text().optional().meta({
     title: "FILE",
@@ -241,7 +243,7 @@ export const serverSchema = z.strictObject({
   }),
   requestTimeoutMs: milliseconds(1, 600_000)
     .default(5000)
-    .meta({ title: "TIME", description: "How long a request can wait for the cluster." }),
+    .meta({ title: "TIME", description: "The timeout of a request that waits for the cluster." }),
   snapshotEveryEntries: integer(1).default(5000).meta({
     title: "COUNT",
     description:
@@ -252,7 +254,7 @@ export const serverSchema = z.strictObject({
     .meta({
       title: "BYTES",
       description:
-        "Also take a snapshot after this much log, if that is half the last snapshot or more. Large writes and ample disk quadruple the default.",
+        "Also take a snapshot after this much log, if that is half the last snapshot or more. The default rises to as much as 256MiB under large writes, if the disk has room.",
     }),
   logTailEntries: integer(0).default(5000).meta({
     title: "COUNT",

@@ -97,9 +97,12 @@ const CLIENT_VARIABLES = [
  * empty in another one.
  */
 const LEFTOVERS: readonly (readonly [RegExp, string])[] = [
-  [/[\r\n]$/u, "ends with a line end; the file that it comes from has those of Windows"],
-  [/^(["']).*\1$/su, "stands in quotes, which `docker --env-file` and others do not take away"],
-  [/\p{Cc}/u, "has a character that nobody sees; in JSON a backslash is typed twice"],
+  [/[\r\n]$/u, "ends with a line break; its file may have Windows line endings"],
+  [
+    /^(["']).*\1$/su,
+    "must not be in quotes, which `docker --env-file` and others do not take away",
+  ],
+  [/\p{Cc}/u, "has an invisible character; in JSON, write each backslash twice"],
 ];
 
 /**
@@ -316,7 +319,7 @@ class Gathering {
       this.problems.push(`${path}: must contain one JSON object`);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      const advice = reason.includes("escape") ? "; a backslash is typed twice" : "";
+      const advice = reason.includes("escape") ? "; write each backslash twice" : "";
       this.problems.push(`cannot read ${path}: ${reason}${advice}`);
     }
     this.#isFileUnread = true;

@@ -151,8 +151,8 @@ test("the authority that expires first in each file is announced once a day", (t
   look();
   look();
   assert.equal(warned.length, 3);
-  assert.match(warned[0] ?? "", /^an authority expires soon: .*CN=intermediate.*node\.pem/u);
-  assert.match(warned[2] ?? "", /^an authority has expired: .*CN=root.*clients\.pem/u);
+  assert.match(warned[0] ?? "", /^a CA expires soon: .*CN=intermediate.*node\.pem/u);
+  assert.match(warned[2] ?? "", /^a CA has expired: .*CN=root.*clients\.pem/u);
 });
 
 test("an expired authority does not count beside its renewed certificate", (t) => {

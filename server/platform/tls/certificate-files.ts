@@ -104,7 +104,7 @@ function checkClients(path: string, text: string, before?: ClientAuthorities): C
   const hasRoot =
     text.includes("BEGIN TRUSTED") || certificates.some((one) => one.subject === one.issuer);
   const missing = inOneLine((certificates.at(-1) ?? first).issuer);
-  const problem = `${path} has no root authority, so it admits nobody: add the issuer ${missing}`;
+  const problem = `${path} has no root CA, so all clients are rejected: add the issuer ${missing}`;
   return { certificates, problem: hasRoot ? undefined : problem };
 }
 

@@ -146,8 +146,8 @@ export class Certificate implements PortCertificate {
     this.#warnedForDay.set(kind, day);
     const until = new Date(endsAt).toISOString();
     const file = this.#files[kind === "tls-client-ca" ? "clientAuthorities" : "certificate"];
-    const soon = kind === "own" ? "the certificate expires soon" : "an authority expires soon";
-    const over = kind === "own" ? "the certificate has expired" : "an authority has expired";
+    const soon = kind === "own" ? "the certificate expires soon" : "a CA expires soon";
+    const over = kind === "own" ? "the certificate has expired" : "a CA has expired";
     const event = kind === "own" ? "certificate-ends" : "authority-ends";
     this.#log.warn({ event, subject, until, file }, leftMs > 0 ? soon : over);
   }

@@ -44,7 +44,7 @@ const amount = z.int({ error: AMOUNT }).min(1, { error: AMOUNT });
 const limits = z
   .strictObject({
     requestsPerSecond: amount.optional(),
-    bytesPerSecond: amount.optional().describe("Requests and answers together."),
+    bytesPerSecond: amount.optional().describe("Requests and responses together."),
     watches: amount.optional().describe("At a time."),
   })
   .describe("How much a token may request from each node. Omitted limits do not apply.");
@@ -55,7 +55,7 @@ export const roleWanted = z
   .strictObject({
     roles: someOf(role, "roles"),
   })
-  .describe("The rights of all tokens with this role.");
+  .describe("The permissions of all tokens with this role.");
 
 export const tokenWanted = z
   .strictObject({
@@ -78,7 +78,7 @@ export const tokenWanted = z
       .describe("How long the token is valid; omit it for a token that never expires."),
   })
   .describe(
-    "The user and the rights of a new token: either admin, or roles, roleNames and backup.",
+    "The user and the permissions of a new token: either admin, or roles, roleNames and backup.",
   );
 
 export const ticketWanted = z
@@ -164,7 +164,7 @@ export const settingsWanted = z
       .optional()
       .describe("Keeps history until a client compacts it; historyMs ends that."),
     answersKeptMs: setting(1_000, LIMITS.answersKeptMsMax).describe(
-      "How long the answer to an Idempotency-Key is remembered.",
+      "How long the response to an Idempotency-Key is remembered.",
     ),
     valueBytesMax: setting(1, BUDGET_CEILING.bytesMax).describe(
       "Lowers the maximum size of a value, which is commandBytesMax by default.",

@@ -49,7 +49,7 @@ insightRoutes.add(
     id: "getClients",
     summary: "List the clients, the slow requests and the commands of all nodes",
     right: "admin",
-    answers: [json(clients, "What each member tells within two seconds. Only for admins.")],
+    answers: [json(clients, "What each member reports within two seconds. Only for admins.")],
     errors: ["FORBIDDEN", "STARTING"],
   },
   async (c) => {

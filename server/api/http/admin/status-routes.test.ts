@@ -74,9 +74,9 @@ test("what does not exist is a 404, and a wrong method a 405 that says which are
     assert.match(JSON.parse(response.body).error.message, /GET \/ lists/);
   }
   for (const [line, here] of [
-    ["GET /health", /Here it is GET \/readyz/],
-    ["PUT /v1/session/create", /Here it is POST \/v1\/locks/],
-    ["GET /v1/snapshot", /Here it is GET \/v1\/backup/],
+    ["GET /health", /Use GET \/readyz/],
+    ["PUT /v1/session/create", /Use POST \/v1\/locks/],
+    ["GET /v1/snapshot", /Use GET \/v1\/backup/],
   ] as const) {
     const response = await request(port, line);
     assert.deepEqual([response.status, errorCode(response)], [404, "NO_SUCH_ROUTE"], line);

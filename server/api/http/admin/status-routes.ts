@@ -120,8 +120,7 @@ function notReady(gateway: Gateway): PlainResponse {
   }
   if (!caughtUp) return readRefusedResponse({ kind: "refused", reason: "starting", leader });
   if (status.isLagUnknown === true) {
-    const why =
-      "This node may lag behind the others: its leader's answers are late. Use another node.";
+    const why = "This node may lag behind the others: its leader responds late. Use another node.";
     return errorResponse("OVERLOADED", why);
   }
   return errorResponse("OVERLOADED", "This node cannot commit a write now.");

@@ -30,7 +30,8 @@ const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
 ]);
 
 const FORGOTTEN = "The call was executed, but which receipts were valid is no longer remembered.";
-const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
+const PARTLY_CHANGED =
+  "The stream reached a limit during the change, so the change is only partly applied.";
 
 /** The leader refuses a change that would meet a limit of its stream half-way. */
 export function dryRunAnswer(

@@ -65,7 +65,7 @@ function faultOf(change: JsonChange): string | undefined {
     return `The body has an unknown field. It may have ${FIELDS.join(", ")}.`;
   }
   if (moveFrom !== undefined && names.length > 2)
-    return "A body with moveFrom has only a type besides.";
+    return "With moveFrom, the only other field allowed is type.";
   const ofStream = OF_STREAMS.find((name) => change[name] !== undefined);
   if (type !== "stream" && ofStream !== undefined) return `Only a stream has ${ofStream}.`;
   if (change.stream !== undefined && add.length > 0)

@@ -46,7 +46,7 @@ leaseRoutes.addAccelerated(
     right: "command",
     query: forwardQuery,
     body: jsonFields(leaseWanted),
-    answers: [json(schemas.lease, "The lease lives until it was not renewed for ttlMs.", 201)],
+    answers: [json(schemas.lease, "The lease expires ttlMs after its last renewal.", 201)],
     errors: ["BAD_JSON", "NO_ROOM", ...WRITING],
   },
   async (call) => {

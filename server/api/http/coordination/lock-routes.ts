@@ -39,7 +39,7 @@ import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 const SAME_TTL = 0;
 const KEPT_PLACE_MS = 2_000;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
-const NOT_FREED = "The lock did not become free within the waiting time.";
+const NOT_FREED = "The lock did not become free before the timeout.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
 
@@ -143,7 +143,7 @@ lockRoutes.add(
     method: "POST",
     path: "/v1/locks/:name/renew",
     id: "renewLock",
-    summary: "Keep a lock",
+    summary: "Renew a lock",
     right: "command",
     param: lockName,
     queryFirst: forwardQuery,

@@ -35,7 +35,7 @@ const guardHeaders = z
       "`name;token`: write only while the lock is held under this token.",
     ),
     "Idempotency-Key": headerOf(REQUEST_NAME, parseIdempotencyKey).describe(
-      "A repeated request with the same key is not executed again and gets the first answer.",
+      "A repeated request with the same key is not executed again and gets the first response.",
     ),
     Session: headerOf(/^[\w.-]{1,128};[1-9]\d{0,14};1$/, parseSession).describe(
       "`id;sequence;lowest-unanswered`, for clients that number their writes.",
@@ -54,7 +54,7 @@ export const conditionalHeaders = guardHeaders
       .literal("*", "must be * in a write")
       .optional()
       .describe("Write only if the key does not exist."),
-    "If-Unmodified-Since": unsupported("a second has many writes, so send If-Match"),
+    "If-Unmodified-Since": unsupported("a key can change many times in a second, so send If-Match"),
   })
   .check(atMostOne("If-Match", "If-None-Match"));
 export type ConditionalHeaders = z.output<typeof conditionalHeaders>;
@@ -73,7 +73,7 @@ export const cacheHeaders = z.object({
   "If-None-Match": z
     .string()
     .optional()
-    .describe("The ETag of an answer that the client still has."),
+    .describe("The ETag of a response that the client still has."),
 });
 
 export function conditionOf(header: ConditionalHeaders): PlainCondition {

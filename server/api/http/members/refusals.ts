@@ -61,7 +61,7 @@ function explain(
     case "member-away":
       return [
         "UNSAFE_CHANGE",
-        "The leader gets no answer from that member, so it cannot take over.",
+        "The leader gets no response from that member, so it cannot take over.",
       ];
     case "majority-away":
       return ["UNSAFE_CHANGE", majorityText(wish)];

@@ -71,7 +71,7 @@ const ORIGIN = {
   principal: "The name of the token that wrote it, if the cluster needs tokens.",
 };
 const type =
-  "How the value is stored. In an answer, JSON is itself, text a string, and binary base64.";
+  "How the value is stored. A response has JSON unchanged, text as a string, and binary as base64.";
 
 export const record = described(recordSchema, "A key with its value.", {
   ...KEY,
@@ -217,9 +217,9 @@ export const lockReleased = z.strictObject({ released: z.literal(true) });
 export const requestFate = z
   .strictObject({
     outcome: z.enum(["applied", "not_applied", "unknown"]),
-    keptMs: MILLISECONDS.optional().describe("How much longer the answer is remembered."),
-    status: whole.optional().describe("The HTTP status of the answer."),
-    answer: z.unknown().optional().describe("The answer to the write."),
+    keptMs: MILLISECONDS.optional().describe("How much longer the response is remembered."),
+    status: whole.optional().describe("The HTTP status of the response."),
+    answer: z.unknown().optional().describe("The response to the write."),
   })
   .describe("The outcome of a write with an Idempotency-Key.");
 
@@ -278,7 +278,7 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
   commandElementsMax: "200,000 if omitted.",
   commandBytesMax: "32 MiB if omitted.",
   legacyErrors:
-    "For Redis clients, an unknown outcome and passing refusals begin with ERR, and XINFO lacks the fields of Redis 7.2.",
+    "For Redis clients, an unknown outcome and transient refusals begin with ERR, and XINFO lacks the fields of Redis 7.2.",
   legacyXinfo: "XINFO lacks the fields of Redis 7.2.",
   clock: "The time of an outage counts towards every expiry.",
   outages: "Redis clients get the signals on which they recover from an outage of Redis.",

@@ -34,8 +34,8 @@ described(streamStateSchema, "The counters of a stream.", {
 described(groupSchema, "A consumer group of a stream.", {
   lastId: "The last entry that was delivered.",
   read: "How many entries the stream ever had up to it, if that is known.",
-  lag: "In answers: the number of entries that were not delivered yet.",
-  pending: "In answers: the number of entries that were delivered and not acknowledged.",
+  lag: "In responses: the number of entries that were not delivered yet.",
+  pending: "In responses: the number of entries that were delivered and not acknowledged.",
 });
 described(consumerSchema, "A consumer of a group.");
 described(pendingSchema, "An entry that was delivered and not acknowledged.");
@@ -57,7 +57,7 @@ export const changed = described(collectionChangedSchema, "The result of a chang
   length: "The number of elements now.",
   changed: "How many elements, groups or consumers were added, changed or removed.",
   ids: "The ids of the entries that were added or given to consumers.",
-  omitted: "A repeated call came too late for all but the revision.",
+  omitted: "Set if a retry came so late that only the revision is remembered.",
 });
 export const counted = described(receiptsUsedSchema, "How many of the jobs were found.", {
   lost: "The receipts that were no longer valid.",

@@ -226,14 +226,14 @@ export function apiDocument(version: string): Json {
         token: {
           type: "http",
           scheme: "bearer",
-          description: "Of `raft-kv token create`, or the admin's.",
+          description: "A token from `raft-kv token create`, or the admin token.",
         },
       },
       headers: {
         [CLUSTER_HEADER]: { description: "The cluster that answers.", schema: TEXT },
         [NODE_HEADER]: { description: "The node that answers.", schema: { type: "integer" } },
         [REVISION_HEADER]: {
-          description: "The revision of the store that the answer refers to.",
+          description: "The revision of the store that the response refers to.",
           schema: { type: "integer" },
         },
       },

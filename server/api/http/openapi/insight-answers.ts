@@ -27,7 +27,7 @@ const event = described(nodeEventSchema, undefined, {
 export const events = z.strictObject({ events: z.array(event) }).describe("The events of a node.");
 
 described(memberViewSchema, "A member as this node sees it.", {
-  silentMs: "The time since the last answer; null if there was none.",
+  silentMs: "The time since the last response; null if there was none.",
   reason: "Why the member does not answer.",
   clockAheadMs: "The difference between its clock and that of this node.",
   behind: "The number of log entries that it lacks.",

@@ -92,7 +92,9 @@ const operation = z.union([
   z
     .strictObject({ op: z.literal("add"), ...oneKey, by: z.int() })
     .describe("Adds to a 64-bit integer; an absent key counts as 0."),
-  z.strictObject({ op: z.literal("append"), ...oneKey, value: z.string() }).describe("To a text."),
+  z
+    .strictObject({ op: z.literal("append"), ...oneKey, value: z.string() })
+    .describe("Appends to a text or binary value."),
   z
     .strictObject({
       op: z.literal("enqueue"),

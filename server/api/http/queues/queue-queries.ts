@@ -117,7 +117,7 @@ export const claimQuery = waitQuery
     maxDeliveries,
     deadLetter,
     repeat: flag.describe(
-      "After a lost answer: take no jobs, but return those of the claim with the same `Session`.",
+      "After a lost response: take no jobs, but return those of the claim with the same `Session`.",
     ),
   })
   .check(needs("deadLetter", "maxDeliveries"));
@@ -126,10 +126,13 @@ export function refusalOfSession(
   { repeat, or, receipts }: z.output<typeof claimQuery>,
   hasSession: boolean,
 ): RequestRefusal | undefined {
-  if (!hasSession) return repeat ? badRequest("Give repeat only with a Session.") : undefined;
+  if (!hasSession)
+    return repeat ? badRequest("The parameter repeat needs a Session header.") : undefined;
   // Only a receipt tells to which of the queues a remembered id belongs.
   const isAmbiguous = or !== undefined && !receipts;
-  return isAmbiguous ? badRequest("With a Session, give or only with receipts.") : undefined;
+  return isAmbiguous
+    ? badRequest("With a Session header, the parameter ?or= needs receipts=true.")
+    : undefined;
 }
 
 export const ackQuery = queueQuery
@@ -184,7 +187,7 @@ export const jobListQuery = countsQuery
   .check(atMostOne("after", "cursor"))
   .refine(
     ({ state, after }) => after === undefined || state === "dead",
-    "Give after only with state=dead.",
+    "The parameter after needs state=dead.",
   );
 
 export const queueListQuery = readQuery.extend({

@@ -137,7 +137,7 @@ queueRoutes.add(
     header: sessionHeaders,
     body: NO_FIELDS_IN_WRITE,
     answers: [
-      json(described(jobsSchema, "The claimed jobs."), "The jobs; none if the time has ended."),
+      json(described(jobsSchema, "The claimed jobs."), "The jobs; none after the timeout."),
     ],
     errors: [
       "BAD_KEY",
@@ -200,7 +200,7 @@ queueRoutes.add(
     answers: [
       json(
         described(jobReadySchema, "Whether a claim may get a job."),
-        "A job is there, or the time has ended.",
+        "A job is available, or the wait has timed out.",
       ),
     ],
     errors: ["BAD_KEY", "WRONG_TYPE", ...READING],

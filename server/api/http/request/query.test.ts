@@ -40,12 +40,12 @@ test("a target without parameters has an empty query", () => {
 
 test("unknown, repeated and broken parameters are refused by name", () => {
   assert.match(refused("/x?c=1"), /Unknown parameter c\. Known here: a, b, key\./);
-  assert.match(refused("/x?recurse"), /Known here: a, b, key\. Here it is GET .*\?prefix=/);
+  assert.match(refused("/x?recurse"), /Known here: a, b, key\. Use GET .*\?prefix=/);
   assert.match(refused("/x?a=1&a=2"), /a is given twice/);
   assert.match(refused("/x?a=%zz"), /a has an invalid % escape/);
   assert.match(refused("/x?a=%4"), /a has an invalid % escape/);
   assert.match(refused("/x?a=%"), /a has an invalid % escape/);
-  assert.match(refused("/x?keys&separator=/"), /Here it is GET \/v1\/kv\?prefix=PREFIX&keys=true/);
+  assert.match(refused("/x?keys&separator=/"), /Use GET \/v1\/kv\?prefix=PREFIX&keys=true/);
   assert.match(refused("/x?__proto__=5"), /Unknown parameter __proto__/);
   assert.match(refused('/x?<b>"=5'), /Unknown parameter %3Cb%3E%22/);
 });

@@ -11,17 +11,17 @@ import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 type Allowed = ReadonlyMap<string, "one" | "list">;
 type Query = Record<string, ByteString | ByteString[]>;
 
-/** What Consul calls so, whose paths are the same. */
+/** Consul's parameters, with advice on our equivalents. Consul has the same paths for keys. */
 const ELSEWHERE: ReadonlyMap<string, string> = new Map([
-  ["recurse", "GET or DELETE /v1/kv?prefix="],
-  ["keys", "GET /v1/kv?prefix=PREFIX&keys=true&delimiter=/"],
-  ["separator", "delimiter"],
-  ["cas", 'the header If-Match: "REVISION", or If-None-Match: * for a new key'],
-  ["index", "GET /v1/watch?key=KEY&from=REVISION&wait=30s"],
-  ["acquire", "POST /v1/locks/NAME, and the header If-Lock for writes under it"],
-  ["release", "DELETE /v1/locks/NAME?token=TOKEN"],
-  ["consistent", "how every read is, unless it says consistency=stale"],
-  ["stale", "consistency=stale"],
+  ["recurse", "Use GET or DELETE /v1/kv?prefix=PREFIX."],
+  ["keys", "Use GET /v1/kv?prefix=PREFIX&keys=true&delimiter=/."],
+  ["separator", "Use delimiter."],
+  ["cas", 'Use the header If-Match: "REVISION", or If-None-Match: * for a new key.'],
+  ["index", "Use GET /v1/watch?key=KEY&from=REVISION&wait=30s."],
+  ["acquire", "Use POST /v1/locks/NAME, and the header If-Lock for writes under it."],
+  ["release", "Use DELETE /v1/locks/NAME?token=TOKEN."],
+  ["consistent", "Reads are linearizable by default."],
+  ["stale", "Use consistency=stale."],
 ]);
 const SAFE_NAME = /^[\w.-]{1,32}$/;
 
@@ -47,7 +47,7 @@ function unknownParameter(name: string, allowed: Allowed): RequestRefusal {
   const shown = SAFE_NAME.test(name) ? name : encodeURIComponent(name).slice(0, 64);
   const known = allowed.size === 0 ? "none" : [...allowed.keys()].join(", ");
   const meant = ELSEWHERE.get(name);
-  const advice = meant === undefined ? "" : ` Here it is ${meant}.`;
+  const advice = meant === undefined ? "" : ` ${meant}`;
   return badRequest(`Unknown parameter ${shown}. Known here: ${known}.${advice}`);
 }
 

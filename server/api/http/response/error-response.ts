@@ -159,7 +159,7 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     case "behind":
       return [
         "UNKNOWN_REVISION",
-        "That revision was not reached within the waiting time. Repeat the request to wait longer.",
+        "That revision was not reached before the timeout. Repeat the request to wait longer.",
       ];
     default:
       return unreachable(reason);
@@ -286,11 +286,11 @@ const UNEXECUTED = {
   ],
   "session-conflict": [
     "SESSION_CONFLICT",
-    "This sequence number was used for another write, or its answer is no longer kept. Nothing changed.",
+    "This sequence number was used for another write, or its response is no longer kept. Nothing changed.",
   ],
   "sessions-full": [
     "SESSIONS_FULL",
-    "There is no room for another session from this address, or for another answer of this session. " +
+    "There is no room for another session from this address, or for another response in this session. " +
       "Close each client when it is done, or raise the limit: raft-kv settings sessions=N.",
   ],
   "request-conflict": [

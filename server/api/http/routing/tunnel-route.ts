@@ -25,7 +25,7 @@ export function tunnelRoutes(api: Hono<Env>): Resource {
       answers: [
         {
           status: 200,
-          says: "The answer to the request within, whatever its status.",
+          says: "The response to the request within, whatever its status.",
           content: { "application/json": z.looseObject({}), "*/*": "bytes" },
         },
       ],
