@@ -165,8 +165,11 @@ const WRITTEN_SINCE = "keys of that revision were written again since; nothing c
 
 /** The client's own advice, to list the keys again, is meant for watches. */
 function explainLoss(error: unknown, revision: number): never {
-  if (!(error instanceof CompactedError) || (error.oldestRevision ?? 0) < revision) throw error;
-  const message = `the values before revision ${revision} are no longer kept; use a backup`;
+  if (!(error instanceof CompactedError)) throw error;
+  const message =
+    (error.oldestRevision ?? 0) < revision
+      ? `revision ${revision} does not exist`
+      : `the values before revision ${revision} are no longer kept; use a backup`;
   throw new CompactedError(message, { outcome: "not_applied", cause: error }, error);
 }
 

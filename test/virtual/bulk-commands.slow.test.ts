@@ -197,7 +197,7 @@ test("what changed since a revision is shown, and one revision can be taken back
     [code, why],
     [1, "keys of that revision were written again since; nothing changed\n"],
   );
-  assert.equal((await run(["undo", "99"]))[0], 3);
+  assert.deepEqual(await run(["undo", "99"]), [3, "", "raft-kv: revision 99 does not exist\n"]);
 });
 
 test("The first revision can be shown and taken back", async () => {
