@@ -10,6 +10,8 @@ const OWN_NUMBERS =
 const OWN_TEXTS = /"(message|token|ticket|clusterId|join|\w+Address|leader)":"(?:[^"\\]|\\.)*"/gu;
 /** The routes for Redis commands have the message in one text with the code. */
 const OWN_MESSAGE = /^(\{"error":"FORBIDDEN) .*/u;
+/** The advice for a parameter of Consul is worded otherwise than in the last release. */
+const OWN_ADVICE = /(Known here: none\.) (?:Here it is|Use) .*(?="\})/u;
 const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
 const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
@@ -60,6 +62,9 @@ export class ComparedNode {
     if (call === "POST /v1/queues/:name") await this.ask(byAdmin("DELETE", "/v1/kv/absent"));
     const lines = headerLines(answer, method);
     const all = `${answer.statusCode} ${comparable(call, received)}\n${lines}`;
+    if (OWN_ADVICE.test(all)) {
+      return all.replace(OWN_ADVICE, "$1 advice").replace(/(?<=content-length): \d+/u, "");
+    }
     // A long poll returns as much history as it can read in one slice of time.
     return call === "GET /v1/watch" ? all.replace(/Revision: \d+/u, "Revision") : all;
   }
