@@ -85,7 +85,7 @@ const RULES: readonly Rule[] = [
     Math.abs(clockAheadMs ?? 0) > CLOCK_MS && {
       level: "warning",
       code: "clock",
-      text: `The clock of node ${id} differs by ${Math.abs(clockAheadMs ?? 0)} ms. This affects only displayed times.`,
+      text: `The clock of node ${id} differs by ${Math.abs(clockAheadMs ?? 0)} ms. This shifts dates, and clock=wall needs a majority of clocks that agree.`,
       advice: "timedatectl set-ntp true",
     },
   ({ id }, { certificateEndsAt, time }) => {

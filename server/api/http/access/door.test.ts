@@ -286,13 +286,13 @@ test("a ticket opens one watch, lives as long as its stream, and ends with its t
 
 test("a watch ends if its ticket expires by a jump of the time", { timeout: 60_000 }, async () => {
   await ask("PATCH /v1/cluster/settings", "root", '{"clock":"wall"}');
-  const answer = await ask("POST /v1/tickets", "shop", '{"prefix":"shop/"}');
+  const answer = await ask("POST /v1/tickets", "shop", '{"prefix":"shop/","ttlMs":5000}');
   const { ticket } = JSON.parse(answer.body);
   const socket = await openSocket(fixture.port);
   const ended = new Promise((resolve) => socket.on("close", resolve));
   socket.write(`GET /v1/watch?prefix=shop/&ticket=${ticket} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
   assert.match(`${await new Promise((resolve) => socket.on("data", resolve))}`, /^HTTP\S+ 200/u);
-  fixture.gateway.clocks.clusterTime += 120_000;
+  fixture.gateway.clocks.clusterTime += 5_000;
   await ask("PUT /v1/kv/other", "root", "1");
   await ended;
   await ask("PATCH /v1/cluster/settings", "root", '{"clock":null}');
