@@ -193,7 +193,7 @@ export class Loop<Result> {
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
-    this.#parts.wallTime?.advance();
+    this.#parts.wallTime?.startTurn(this.#ticker.isResting);
     requests.startTurn(this.transport);
     if (node.hasReady()) this.#handle(node.ready());
     else this.#applySome();

@@ -3,7 +3,7 @@
  * leader counts outages (outage-count.ts), and any node turns the time of scripts back after a
  * clock that was ahead. A node that needs neither sends nothing.
  */
-import type { Envelope, LogIndex, MonotonicMs, NodeId } from "../../../raft/index.ts";
+import type { Envelope, LogIndex, MonotonicMs, NodeId, Term } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { ClockAnswer, ClockQuestion } from "../peer/index.ts";
 import { ClockPoll, type PollDeps, SKEW_MS_MAX } from "./clock-poll.ts";
@@ -30,10 +30,15 @@ export class WallTime {
   /** The newest request of a follower for a read index includes its earlier ones. */
   readonly #heldReads = new Map<NodeId, Envelope>();
   #wasHolding = false;
+  /** Whether the applied state has `clock=wall`. */
+  #isOn: boolean;
+  /** The term in which this node leads without the setting. Spares each request the checks. */
+  #plainTerm: Term | undefined;
 
   constructor(deps: Deps, appliedIndex: LogIndex) {
     this.#deps = deps;
     this.#appliedIndex = appliedIndex;
+    this.#isOn = deps.rules.offsetMs !== undefined;
     this.#nextId = deps.firstId;
   }
 
@@ -42,6 +47,7 @@ export class WallTime {
    * because it may be the first event after a suspension.
    */
   holdsRequests(): boolean {
+    if (this.#plainTerm === this.#deps.node.term) return false;
     const isHolding = this.#look()?.isHolding === true;
     if (isHolding !== this.#wasHolding) this.#deps.askTurn();
     this.#wasHolding = isHolding;
@@ -71,10 +77,17 @@ export class WallTime {
 
   applied(index: LogIndex): void {
     this.#appliedIndex = index;
+    this.#isOn = this.#deps.rules.offsetMs !== undefined;
+    if (this.#isOn) this.#plainTerm = undefined;
     if (this.#wasHolding) this.#deps.askTurn();
   }
 
-  /** Called at each tick, and at the start of each turn. */
+  /** A turn after a rest stands in for a tick. Without the setting, most turns do nothing. */
+  startTurn(isResting: boolean): void {
+    if (isResting || this.#wasHolding || this.#poll !== undefined || this.#isOn) this.advance();
+  }
+
+  /** Called at each tick. */
   advance(): void {
     const { node, clock, wallClock } = this.#deps;
     const outages = this.#look();
@@ -82,7 +95,8 @@ export class WallTime {
     if (counting !== undefined || this.#isScriptTimeAfter(wallClock())) this.#advancePoll(counting);
     else this.#poll = undefined;
     outages?.advance(clock.now(), this.#appliedIndex);
-    if (this.holdsRequests() || this.#heldReads.size === 0) return;
+    if (this.holdsRequests()) return;
+    if (outages?.isMeasuring === false && !this.#isOn) this.#plainTerm = node.term;
     for (const envelope of this.#heldReads.values()) node.step(envelope, clock.now());
     this.#heldReads.clear();
   }

@@ -284,20 +284,6 @@ test("a ticket opens one watch, lives as long as its stream, and ends with its t
   assert.equal((await poll("prefix=shop/a")).status, 401);
 });
 
-test("a watch ends if its ticket expires by a jump of the time", { timeout: 60_000 }, async () => {
-  await ask("PATCH /v1/cluster/settings", "root", '{"clock":"wall"}');
-  const answer = await ask("POST /v1/tickets", "shop", '{"prefix":"shop/","ttlMs":5000}');
-  const { ticket } = JSON.parse(answer.body);
-  const socket = await openSocket(fixture.port);
-  const ended = new Promise((resolve) => socket.on("close", resolve));
-  socket.write(`GET /v1/watch?prefix=shop/&ticket=${ticket} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-  assert.match(`${await new Promise((resolve) => socket.on("data", resolve))}`, /^HTTP\S+ 200/u);
-  fixture.gateway.clocks.clusterTime += 5_000;
-  await ask("PUT /v1/kv/other", "root", "1");
-  await ended;
-  await ask("PATCH /v1/cluster/settings", "root", '{"clock":null}');
-});
-
 test("a ticket watches a long key through the tunnel, and does nothing else there", async () => {
   const key = `shop/${"k".repeat(16_000)}`;
   const answer = await ask("POST /v1/tickets", "shop", JSON.stringify({ prefix: key }));
@@ -416,6 +402,20 @@ test("settings count for all nodes, and null takes one away", async () => {
   assert.deepEqual(JSON.parse(away.body), { tokensRequired: true });
   assert.equal((await patch('{"historyMs":5}')).status, 400);
   assert.equal((await patch("{}")).status, 400);
+});
+
+test("a watch ends if its ticket expires by a jump of the time", { timeout: 60_000 }, async () => {
+  await ask("PATCH /v1/cluster/settings", "root", '{"clock":"wall"}');
+  const answer = await ask("POST /v1/tickets", "shop", '{"prefix":"shop/","ttlMs":5000}');
+  const { ticket } = JSON.parse(answer.body);
+  const socket = await openSocket(fixture.port);
+  const ended = new Promise((resolve) => socket.on("close", resolve));
+  socket.write(`GET /v1/watch?prefix=shop/&ticket=${ticket} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+  assert.match(`${await new Promise((resolve) => socket.on("data", resolve))}`, /^HTTP\S+ 200/u);
+  fixture.gateway.clocks.clusterTime += 5_000;
+  await ask("PUT /v1/kv/other", "root", "1");
+  await ended;
+  await ask("PATCH /v1/cluster/settings", "root", '{"clock":null}');
 });
 
 test("at level 5, large values and the rights and quotas of another database are refused", async (context) => {
