@@ -183,6 +183,8 @@ const CASES: Readonly<Record<string, Case>> = {
         groups: Array.from({ length: 1_001 }, (_, at) => ({ ...GROUP, name: `${at}` })),
       }),
     ),
+    // The client repeats a write that gets NO_ROOM until its timeout.
+    flags: "--fast --timeout 10s",
     fault: /at most 1000 groups/u,
   },
   "a group with a long name": {
