@@ -130,3 +130,30 @@ export class InvalidArgumentError extends KvClientError {
     super(message, { outcome: "not_applied", cause });
   }
 }
+
+/**
+ * A program that uses both `import` and `require` has each class twice. So `instanceof` looks for a
+ * symbol that the copies share. The names are spelled out, because minifiers rename classes.
+ */
+for (const [name, type] of Object.entries({
+  AbortedError,
+  ClientClosedError,
+  CompactedError,
+  ConnectionError,
+  InvalidArgumentError,
+  KvClientError,
+  OutcomeUnknownError,
+  RefusedError,
+  TimeoutError,
+  UnexpectedResponseError,
+})) {
+  const brand = Symbol.for(`raft-kv.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      // Other subclasses inherit this method, and must not match all errors of their parent.
+      if (this !== type) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return brand in Object(value);
+    },
+  });
+}

@@ -147,6 +147,57 @@ describe("the package", () => {
     assert.equal(node("pages.js"), `${version} 200\n`);
   });
 
+  test("`require` loads four entries, and errors match their classes in both formats", () => {
+    const program = `
+      const assert = require("node:assert/strict");
+      const { isModuleNamespaceObject } = require("node:util/types");
+      (async () => {
+        for (const entry of ["", "/client", "/tls", "/memory", "/node"]) {
+          const required = require("raft-kv" + entry);
+          assert.ok(!isModuleNamespaceObject(required), entry);
+          const imported = await import("raft-kv" + entry);
+          assert.deepEqual(new Set(Object.keys(required)), new Set(Object.keys(imported)));
+        }
+        const formats = [require("raft-kv"), await import("raft-kv")];
+        assert.ok(require("raft-kv/memory").openKv(":memory:") instanceof formats[0].KvClient);
+        const names = Object.keys(formats[0]).filter((name) => name.endsWith("Error"));
+        for (const [own, other] of [formats, formats.toReversed()]) {
+          for (const thrown of names) {
+            const error = new own[thrown]("", {}, {});
+            for (const caught of names) {
+              const matches = own[caught].prototype.isPrototypeOf(error);
+              assert.equal(error instanceof other[caught], matches, thrown + " as " + caught);
+            }
+            class Derived extends own[thrown] {}
+            assert.ok(new Derived("", {}, {}) instanceof Derived);
+            assert.ok(!(error instanceof Derived) && !(null instanceof own[thrown]));
+          }
+        }
+        console.log(names.includes("RefusedError"));
+      })();`;
+    writeFileSync(join(home, "formats.cjs"), program);
+    assert.equal(node("formats.cjs"), "true\n");
+  });
+
+  test("a client has the same type in CommonJS and in ES modules", () => {
+    const required = `
+      import { openKv } from "raft-kv/memory";
+      export { createNode } from "raft-kv/node";
+      export { tlsFetch } from "raft-kv/tls";
+      export const kv = openKv(":memory:");
+      // @ts-expect-error
+      kv.missing();`;
+    const imported = `
+      import type { KvClient } from "raft-kv";
+      import { kv } from "./required.cjs";
+      export const client: KvClient = kv;`;
+    writeFileSync(join(home, "required.cts"), required);
+    writeFileSync(join(home, "imported.mts"), imported);
+    const options = "--noEmit --strict --module node16 --target es2022 --types";
+    const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
+    node(compiler, ...options.split(" "), "", "imported.mts");
+  });
+
   test("keeps what publint asks of packages", async () => {
     const { messages, pkg } = await publint({ pkgDir: installed, strict: true, pack: false });
     assert.deepEqual(
