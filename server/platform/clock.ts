@@ -53,6 +53,11 @@ export function whileAlive(delayMs: number, run: () => void): void {
   setTimeout(run, delayMs).unref();
 }
 
+/** For code that a store in memory runs: Jest's fake timers would hold back `queueMicrotask`. */
+export function inMicrotask(run: () => void): void {
+  void Promise.resolve().then(run);
+}
+
 /** Returns milliseconds since 1970 on the system clock. It may jump, so nothing is timed by it. */
 export function wallTimeMs(): number {
   return Date.now();

@@ -2,8 +2,10 @@
  * The Redis connection of one HTTP request. Like a socket, it has back pressure in both directions,
  * so unread replies wait in the connection, within the account of memory.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
+import { inMicrotask } from "../../../platform/clock.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { EVERYBODY } from "../../access/keyring.ts";
 import { Client } from "../../insight/index.ts";
@@ -95,7 +97,7 @@ export class RequestConnection {
     this.#unread = "";
     this.#wakeReader();
     // As with a socket, a connection does not learn of its end in the middle of a command.
-    queueMicrotask(() => this.#service.closed(this.#connection));
+    inMicrotask(() => this.#service.closed(this.#connection));
   }
 
   /** Returns true if nothing more can be sent now. */

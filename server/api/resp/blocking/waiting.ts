@@ -11,6 +11,7 @@
 import { randomUUID } from "node:crypto";
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, type CollectionKind, databaseOf } from "../../../kv/index.ts";
+import { inMicrotask } from "../../../platform/clock.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import { LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
@@ -181,7 +182,7 @@ export class Waiting {
     this.#ended.push(place.id);
     this.#tellSoon();
     // Later waiters get the elements that this waiter did not take.
-    queueMicrotask(() => this.#serveAll(keys));
+    inMicrotask(() => this.#serveAll(keys));
   }
 
   #hook(): void {
@@ -193,7 +194,7 @@ export class Waiting {
 
   #tellSoon(): void {
     if (this.#begun.length + this.#ended.length > 1) return;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       const begun = this.#begun;
       const ended = this.#ended;
       this.#begun = [];

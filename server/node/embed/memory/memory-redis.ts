@@ -5,7 +5,7 @@ import type { NodeGateway } from "../../../api/gateway.ts";
 import { Channels, RespService } from "../../../api/resp/index.ts";
 import { ScriptHost } from "../../../api/resp/scripts/script-host.ts";
 import type { KvResult } from "../../../kv/index.ts";
-import { SystemClock } from "../../../platform/clock.ts";
+import { inMicrotask, SystemClock } from "../../../platform/clock.ts";
 import { threadCpuMs } from "../../../platform/cpu-time.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 
@@ -57,7 +57,7 @@ function runScripts(
   if (typeof run === "string") throw new Error("the call is alone, and may be long");
   const answer = (effects: KvResult | undefined): void => {
     const [result] = run.answers(effects) ?? [];
-    if (result === undefined) queueMicrotask(() => runScripts(scripts, store, command, done));
+    if (result === undefined) inMicrotask(() => runScripts(scripts, store, command, done));
     else done({ kind: "applied", result });
   };
   if (run.command === undefined) answer(undefined);

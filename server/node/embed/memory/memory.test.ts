@@ -13,6 +13,16 @@ test("time passes to the millisecond, and only when it is moved", async () => {
   assert.equal(await kv.get("a"), undefined);
 });
 
+test("time passes and waiting calls end under fake timers", { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable();
+  const kv = openKv(":memory:");
+  const queue = kv.queue("jobs");
+  await queue.add("later", { delay: "1s" });
+  const waiting = queue.receive({ wait: "5s" });
+  await kv.advance(1_000);
+  assert.equal((await waiting)[0]?.value, "later");
+});
+
 test("a quota evicts at once, and spares the key that is read", async () => {
   const kv = openKv(":memory:");
   await kv.admin.setQuota("c/", { keysMax: 5, evict: "allkeys" });

@@ -2,8 +2,8 @@
  * A clock that only advances when it is told to, shared by the store and its clients. Timers
  * without a delay run in the next pass of the event loop.
  */
+import { scheduler } from "node:timers/promises";
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import { SystemClock } from "../../../platform/clock.ts";
 
 interface Alarm {
   readonly atMs: number;
@@ -13,8 +13,12 @@ interface Alarm {
 /** After this many passes of the event loop without new work, everything has settled. */
 const QUIET_PASSES = 3;
 
+/** Fake timers replace `setImmediate`, even before this module loads, but not this equivalent. */
+function nextPass(): Promise<void> {
+  return scheduler.yield();
+}
+
 export class MovedClock implements Clock {
-  readonly #loop = new SystemClock();
   readonly #alarms = new Set<Alarm>();
   #nowMs = 0;
   /** Counts all calls to this clock. */
@@ -26,14 +30,14 @@ export class MovedClock implements Clock {
 
   soon(run: () => void): void {
     this.#asked += 1;
-    this.#loop.soon(run);
+    void nextPass().then(run);
   }
 
   after(delayMs: number, run: () => void): Timer {
     this.#asked += 1;
     const alarm = { atMs: this.#nowMs + delayMs, run: () => this.#ring(alarm) && run() };
     this.#alarms.add(alarm);
-    if (delayMs <= 0) this.#loop.soon(alarm.run);
+    if (delayMs <= 0) void nextPass().then(alarm.run);
     return { cancel: () => this.#alarms.delete(alarm) };
   }
 
@@ -70,7 +74,7 @@ export class MovedClock implements Clock {
   async settled(): Promise<void> {
     for (let quiet = 0; quiet < QUIET_PASSES; quiet += 1) {
       const asked = this.#asked;
-      await new Promise<void>((next) => this.#loop.soon(next));
+      await nextPass();
       if (asked !== this.#asked) quiet = -1;
     }
   }
