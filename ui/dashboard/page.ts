@@ -2,6 +2,7 @@
  * The dashboard: shows the cluster as seen by the node that served it. Keys: `g` and the
  * letter of a view, `/` to search for a key, `D` for light or dark.
  */
+
 import { type ComponentChild, h, render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { changeTheme, restoreTheme } from "../theme.ts";
@@ -9,6 +10,7 @@ import { hasToken, setToken, signals, UNAUTHENTICATED } from "./api.ts";
 import { backupView } from "./backup.ts";
 import { clientsView } from "./clients.ts";
 import { nowMs } from "./clock.ts";
+import { ignoreRepeatedPresses } from "./controls.ts";
 import { timeline } from "./events.ts";
 import { keysView } from "./keys/view.ts";
 import { Live, NOTHING } from "./live.ts";
@@ -213,4 +215,5 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
 }
 
 restoreTheme();
+ignoreRepeatedPresses();
 render(h(page, {}), document.body);

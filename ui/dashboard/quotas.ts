@@ -58,7 +58,7 @@ export function quotasView({ world }: { readonly world: World }): ComponentChild
     problem && h("p", { class: "banner", role: "alert" }, problem),
     world.cluster && cacheCard(world.cluster),
     quotas !== undefined && !("kind" in quotas) && quotaCard(quotas, change, setEdited),
-    h(quotaForm, { edited, change, key: edited && pathOf(placeOf(edited)) }),
+    h(quotaForm, { edited, change, refuse: setRefused, key: edited && pathOf(placeOf(edited)) }),
   );
 }
 
@@ -140,10 +140,23 @@ function usageText(
 interface FormProps {
   readonly edited: QuotaInfo | undefined;
   readonly change: Change;
+  readonly refuse: (refusal: Refused) => void;
 }
 
-function quotaForm({ edited, change }: FormProps): ComponentChild {
+function quotaForm({ edited, change, refuse }: FormProps): ComponentChild {
   const [evict, setEvict] = useState<string>(edited?.evict ?? "");
+  const [taken, setTaken] = useState<string>();
+  // A PUT also drops the limits that the form leaves empty, so the user must know of the old quota.
+  const set = async (place: Place, body: string): Promise<void> => {
+    const path = pathOf(place);
+    const isHere = (quota: QuotaInfo): boolean => pathOf(placeOf(quota)) === path;
+    const isKnown = taken === path || (edited !== undefined && isHere(edited));
+    const others = isKnown ? [] : await read();
+    setTaken(undefined);
+    if ("kind" in others) refuse(others);
+    else if (others.some(isHere)) setTaken(path);
+    else await change(place, { method: "PUT", body });
+  };
   const onSubmit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
@@ -151,7 +164,7 @@ function quotaForm({ edited, change }: FormProps): ComponentChild {
     const numbers = Object.fromEntries(limits.map(([name]) => [name, Number(form.get(name))]));
     const body = JSON.stringify(evict === "" ? numbers : { ...numbers, evict });
     const place = { db: Number(form.get("db")), prefix: typed(String(form.get("prefix"))) };
-    void change(place, { method: "PUT", body });
+    void set(place, body);
   };
   const number = (name: string, title: string, value: number | undefined, min: number) =>
     h(
@@ -162,12 +175,13 @@ function quotaForm({ edited, change }: FormProps): ComponentChild {
     );
   const onChange = (event: { readonly currentTarget: HTMLSelectElement }): void =>
     setEvict(event.currentTarget.value);
+  const action = taken === undefined ? "Set the quota" : "Replace the quota";
   const options = WHEN_FULL.map(([value, text]) => h("option", { value }, text));
   return card(
     "Set a quota",
     h(
       "form",
-      { class: "quota-form", onSubmit },
+      { class: "quota-form", onSubmit, onChange: () => setTaken(undefined) },
       h(
         "label",
         {},
@@ -183,7 +197,13 @@ function quotaForm({ edited, change }: FormProps): ComponentChild {
           { class: "note" },
           "Keys beyond the limits are deleted at once. An empty prefix stands for the whole database.",
         ),
-      h("button", { type: "submit" }, evict === "" ? "Set the quota" : "Set the quota and evict"),
+      taken &&
+        h(
+          "p",
+          { class: "note", role: "alert" },
+          "This prefix has a quota already. Nothing was written.",
+        ),
+      h("button", { type: "submit" }, evict === "" ? action : `${action} and evict`),
     ),
   );
 }

@@ -177,6 +177,62 @@ async function showsExactly(page: Page): Promise<void> {
   }
 }
 
+async function pressesOnce(page: Page): Promise<void> {
+  const writes: string[] = [];
+  page.on("request", (request) => request.method() !== "GET" && writes.push(request.url()));
+  const queue = kv.queue("twice");
+  const first = await queue.add("a", { delay: "5h" });
+  const second = await queue.add("b", { delay: "5h" });
+  await open(page, "keys//twice");
+  await button(page, "Delete…").dblclick();
+  await button(page, "Keep it").click();
+  await button(page, "Delete…").focus();
+  await page.keyboard.down("Enter");
+  await page.keyboard.down("Enter");
+  await page.keyboard.up("Enter");
+  await button(page, "Keep it").click();
+
+  await open(page, "queues/twice");
+  await button(page, "Delayed").click();
+  await button(page, `Run now: ${first}`).click();
+  await button(page, `Run now: ${first}`).waitFor({ state: "detached" });
+  await button(page, `Run now: ${second}`).hover();
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await button(page, `Delete: ${second}`).dblclick();
+  await button(page, `Yes, do it: ${second}`).waitFor();
+  assert.equal(writes.length, 1, writes.join("\n"));
+}
+
+async function asksBeforeReplacing(page: Page): Promise<void> {
+  const add = Array.from({ length: 1_000 }, (_, at) => ({ name: `a${at}`, value: "" }));
+  await kv.changeElements("wide", { type: "hash", add });
+  await kv.changeElements("wide", { type: "hash", add: [{ name: "z", value: "old" }] });
+  const last = async () => (await kv.elements("wide", { reverse: true, limit: 1 }))?.elements;
+  await open(page, "keys//wide");
+  await button(page, "Add a field").click();
+  await page.getByLabel("Field", { exact: true }).fill("z");
+  await page.getByLabel("Value of the field").fill("new");
+  await button(page, "Write the field").click();
+  await page.getByText("This field exists already.").waitFor();
+  assert.deepEqual(await last(), [{ name: "z", value: "old" }]);
+  await button(page, "Replace the field").click();
+  await button(page, "Replace the field").waitFor({ state: "detached" });
+  assert.deepEqual(await last(), [{ name: "z", value: "new" }]);
+
+  await open(page, "quotas");
+  await page.getByLabel("Prefix", { exact: true }).fill("q:");
+  await page.getByLabel("Max keys").fill("5");
+  await button(page, "Set the quota").click();
+  await page.getByRole("row", { name: /^q: .* 0 of 5/u }).waitFor();
+  await page.getByLabel("Max keys").fill("7");
+  await button(page, "Set the quota").click();
+  await page.getByText("This prefix has a quota already.").waitFor();
+  await assertFits(page, "quota-exists");
+  await button(page, "Replace the quota").click();
+  await page.getByRole("row", { name: /^q: .* 0 of 7/u }).waitFor();
+}
+
 describe("the dashboard", { skip }, () => {
   before(async () => {
     cluster = await startCluster({ nodes: 1 });
@@ -191,5 +247,7 @@ describe("the dashboard", { skip }, () => {
   test("keeps, shows and sets the expiry of a value", () => browse(keepsExpiries));
   test("finds a hash by a pattern, and adds and edits its fields", () => browse(editsHashes));
   test("pages through jobs, runs a delayed one, and empties a queue", () => browse(mendsQueues));
+  test("takes a double click or a held key for one press", () => browse(pressesOnce));
+  test("asks before a new field or quota replaces one", () => browse(asksBeforeReplacing));
   test("shows stored text exactly, and all its tabs on a phone", () => browse(showsExactly));
 });

@@ -14,6 +14,7 @@ import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { inDatabase } from "../route.ts";
 
 const TRIMMED_MAX = 1_000;
+const PAGE_MAX = 1_000;
 
 /** Returns undefined if the key does not exist, or cannot be read. */
 export async function describe(key: ByteString): Promise<JsonDescription | undefined> {
@@ -38,6 +39,20 @@ export async function readPage(
   const place = cursor === undefined ? "" : `&cursor=${cursor}`;
   const answer = await look(`${pathOf(key)}${ofGroup}${place}&reverse=${isReverse}`);
   return answer.kind === "refused" ? answer : answer.response.json();
+}
+
+/** Reads the whole hash if necessary, because the API cannot look up a single field. */
+export async function hasField(key: ByteString, field: ByteString): Promise<boolean | Refused> {
+  const path = `${pathOf(key)}&limit=${PAGE_MAX}`;
+  let place = "";
+  for (;;) {
+    const answer = await call(path + place);
+    if (answer.kind === "refused") return answer;
+    const { elements = [], cursor }: CollectionPage = await answer.response.json();
+    if (elements.some(({ name = "" }) => bytesOf(name) === field)) return true;
+    if (cursor === undefined) return false;
+    place = `&cursor=${cursor}`;
+  }
 }
 
 export async function readCounts(

@@ -1,6 +1,6 @@
 /**
- * Adds or changes a field of a hash. If the hash has changed since it was shown, the field is only
- * written once the user insists.
+ * Adds or changes a field of a hash. If the hash has changed since it was shown, or if a new field
+ * exists already, the field is only written once the user insists.
  */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -8,7 +8,7 @@ import type { JsonElement } from "../../../clients/contract.ts";
 import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
 import { onText } from "../controls.ts";
-import { bytesOf, setField } from "./elements.ts";
+import { bytesOf, hasField, setField } from "./elements.ts";
 
 interface FieldProps {
   readonly target: ByteString;
@@ -25,6 +25,8 @@ export function fieldForm({ target, field, revision, close, again }: FieldProps)
   const [name, setName] = useState(shown(bytesOf(field.name ?? "")));
   const [value, setValue] = useState(shown(bytesOf(field.value ?? "")));
   const [refused, setRefused] = useState<Refused>();
+  const [taken, setTaken] = useState<string>();
+  const isTaken = taken === name;
   const form = useRef<HTMLFormElement>(null);
   const isNew = field.name === undefined;
   useEffect(
@@ -32,7 +34,12 @@ export function fieldForm({ target, field, revision, close, again }: FieldProps)
     [],
   );
   const write = async (ifRevision: number | undefined): Promise<void> => {
-    const refusal = await setField(target, typed(name), typed(value), ifRevision);
+    const found = isNew && !isTaken && (await hasField(target, typed(name)));
+    if (found === true) {
+      setTaken(name);
+      return;
+    }
+    const refusal = found || (await setField(target, typed(name), typed(value), ifRevision));
     setRefused(refusal);
     if (refusal === undefined) close();
     again();
@@ -53,6 +60,8 @@ export function fieldForm({ target, field, revision, close, again }: FieldProps)
     { class: "editor field", onSubmit, ref: form },
     h("label", { class: "name" }, "Field", h("input", nameField)),
     h("textarea", { ...valueField, onInput: onText(setValue) }),
+    isTaken &&
+      h("p", { class: "banner", role: "alert" }, "This field exists already. Nothing was written."),
     refused &&
       h(
         "p",
@@ -64,7 +73,9 @@ export function fieldForm({ target, field, revision, close, again }: FieldProps)
       {},
       h("span", { class: "note" }, "Bytes that are not text are typed as \\xHH."),
       h("button", { type: "button", onClick: close }, "Cancel"),
-      h("button", { class: "main" }, "Write the field"),
+      isTaken
+        ? h("button", { class: "danger" }, "Replace the field")
+        : h("button", { class: "main" }, "Write the field"),
     ),
   );
 }
