@@ -96,13 +96,15 @@ test("An empty directory is refused if any overridden setting names the node's d
     { flag: missing, variable: used },
     { flag: missing, variable: mounted, file: used },
   ]) {
-    const message = new RegExp(`${used} has this node's data`, "u");
+    const message = new RegExp(`${used.replaceAll("\\", "\\\\")} has this node's data`, "u");
     await assert.rejects(start(named), { code: "overridden-data", message });
   }
   assert.equal(existsSync(missing), false);
 });
 
-test("An empty directory is refused if the overridden directory cannot be checked", async (context) => {
+test("An empty directory is refused if the overridden directory cannot be checked", {
+  skip: process.platform === "win32" && "needs symbolic links",
+}, async (context) => {
   const { home, used, missing } = await directories(context);
   writeFileSync(join(used, "identity"), "damaged");
   const unreadable = join(home, "loop");

@@ -6,7 +6,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { cpuClock } from "./cpu-time.ts";
 
-test("the CPU time is that of the thread, or else that of the process", (context) => {
+test("the CPU time is that of the thread, or else that of the process", {
+  skip: process.platform === "win32" && "needs to delete an open file",
+}, (context) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-cpu-"));
   context.after(() => rmSync(directory, { recursive: true }));
   context.mock.method(process, "cpuUsage", () => ({ user: 5_000, system: 2_000 }));

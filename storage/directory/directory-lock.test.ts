@@ -70,7 +70,9 @@ function startOwner(directory: string) {
   return { child, locked, gone };
 }
 
-test("a lock can be had once, and again after it was released", async () => {
+const LINUX = { skip: process.platform !== "linux" && "needs the guard and /proc of Linux" };
+
+test("a lock can be had once, and again after it was released", LINUX, async () => {
   const directory = temporaryDirectory();
   const lock = await lockDirectory(options(directory));
   await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
@@ -80,7 +82,7 @@ test("a lock can be had once, and again after it was released", async () => {
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test("another living process keeps the lock; killed, it gives it up at once", async () => {
+test("another living process keeps the lock; killed, it gives it up at once", LINUX, async () => {
   const directory = temporaryDirectory();
   const owner = startOwner(directory);
   try {
@@ -110,9 +112,7 @@ test("the lock of a deleted directory does not block a new directory", async (co
   await deleted.release();
 });
 
-test("neither a refused nor a released lock keeps a file open", {
-  skip: process.platform === "linux" ? false : "only Linux has the guard",
-}, async () => {
+test("neither a refused nor a released lock keeps a file open", LINUX, async () => {
   const directory = temporaryDirectory();
   const { dev, ino } = fs.statSync(directory);
   const countOpen = (): number =>
@@ -164,41 +164,49 @@ test("a lock of another machine that moves while it is watched is left alone", a
   await assert.rejects(lockDirectory(given), /in use by process 1 on elsewhere/u);
 });
 
-test("a container that starts anew on this machine knows the killed one by the guard", async () => {
-  const directory = temporaryDirectory();
-  const first = options(directory);
-  const lock = await lockDirectory(first);
-  const owner = JSON.parse(fs.readFileSync(join(directory, "lock-owner"), "utf8"));
-  await lock.release();
-  // The owner has another pid namespace, so its pid is meaningless here.
-  leaveLock(directory, { ...owner, pidNamespace: "pid:[1]", pid: 1 }, FUTURE);
-  const second = options(directory);
-  await (await lockDirectory(second)).release();
-  assert.equal(second.manual.now(), 0, "nothing was waited for");
-  // If it also has another network namespace, it may still be running.
-  leaveLock(directory, { ...owner, pidNamespace: "pid:[1]", guard: "net:[1]" }, FUTURE);
-  const third = options(directory);
-  await (await lockDirectory(third)).release();
-  assert.equal(third.manual.now(), STALE_MS);
-});
+test(
+  "a container that starts anew on this machine knows the killed one by the guard",
+  LINUX,
+  async () => {
+    const directory = temporaryDirectory();
+    const first = options(directory);
+    const lock = await lockDirectory(first);
+    const owner = JSON.parse(fs.readFileSync(join(directory, "lock-owner"), "utf8"));
+    await lock.release();
+    // The owner has another pid namespace, so its pid is meaningless here.
+    leaveLock(directory, { ...owner, pidNamespace: "pid:[1]", pid: 1 }, FUTURE);
+    const second = options(directory);
+    await (await lockDirectory(second)).release();
+    assert.equal(second.manual.now(), 0, "nothing was waited for");
+    // If it also has another network namespace, it may still be running.
+    leaveLock(directory, { ...owner, pidNamespace: "pid:[1]", guard: "net:[1]" }, FUTURE);
+    const third = options(directory);
+    await (await lockDirectory(third)).release();
+    assert.equal(third.manual.now(), STALE_MS);
+  },
+);
 
-test("a lock that another process takes first is not judged by the owner before", async (context) => {
-  const directory = temporaryDirectory();
-  const dead = { ...thisProcess(HOST, ""), startTime: "1" };
-  const path = leaveLock(directory, dead, PAST);
-  const remove = nodeFs.rmdirSync;
-  context.mock.method(nodeFs, "rmdirSync", (removed: string) => {
-    remove(removed);
-    context.mock.restoreAll();
+test(
+  "a lock that another process takes first is not judged by the owner before",
+  LINUX,
+  async (context) => {
+    const directory = temporaryDirectory();
+    const dead = { ...thisProcess(HOST, ""), startTime: "1" };
+    const path = leaveLock(directory, dead, PAST);
+    const remove = nodeFs.rmdirSync;
+    context.mock.method(nodeFs, "rmdirSync", (removed: string) => {
+      remove(removed);
+      context.mock.restoreAll();
+      syncBuiltinESMExports();
+      // The lock is from another network namespace, and its owner has not been written yet.
+      fs.mkdirSync(path);
+    });
     syncBuiltinESMExports();
-    // The lock is from another network namespace, and its owner has not been written yet.
-    fs.mkdirSync(path);
-  });
-  syncBuiltinESMExports();
-  const given = options(directory, () => fs.utimesSync(path, FUTURE, FUTURE));
-  await assert.rejects(lockDirectory(given), /in use by an unknown owner/u);
-  assert.ok(fs.existsSync(path));
-});
+    const given = options(directory, () => fs.utimesSync(path, FUTURE, FUTURE));
+    await assert.rejects(lockDirectory(given), /in use by an unknown owner/u);
+    assert.ok(fs.existsSync(path));
+  },
+);
 
 test("whoever loses the lock to another process hears of it, and leaves the lock alone", async (context) => {
   const directory = temporaryDirectory();
@@ -224,7 +232,9 @@ test("whoever loses the lock to another process hears of it, and leaves the lock
   await (await lockDirectory(options(directory))).release();
 });
 
-test("a directory that cannot hold data is refused in words", async () => {
+test("a directory that cannot hold data is refused in words", {
+  skip: process.platform === "win32" && "needs ENOTDIR",
+}, async () => {
   const directory = temporaryDirectory();
   fs.writeFileSync(join(directory, "file"), "");
   const refused: readonly (readonly [string, RegExp])[] = [

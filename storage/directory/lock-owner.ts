@@ -105,6 +105,8 @@ export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" |
 }
 
 function bootId(): string {
+  // Wine shows the /proc of its host, where the same pids belong to other processes.
+  if (process.platform === "win32") return "";
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
   } catch {
@@ -133,6 +135,6 @@ function processExists(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return error instanceof Error && "code" in error && error.code === "EPERM";
+    return Object(error).code === "EPERM";
   }
 }

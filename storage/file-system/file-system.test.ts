@@ -39,14 +39,17 @@ function realSubject(fileSystem: NodeFileSystem): () => Subject {
 
 fileSystemSuite("node", realSubject(new NodeFileSystem()));
 fileSystemSuite("node with short reads and writes", realSubject(new NodeFileSystem(HESITANT)));
-fileSystemSuite("node without O_DSYNC", realSubject(new NodeFileSystem(fs, "darwin")));
+const withoutDsync = process.platform === "linux" ? "darwin" : process.platform;
+fileSystemSuite("node without O_DSYNC", realSubject(new NodeFileSystem(fs, withoutDsync)));
 fileSystemSuite("simulated", () => {
   const fileSystem = new SimulatedFileSystem();
   fileSystem.makeDirectorySync("/d");
   return { fileSystem, directory: "/d", settle: () => fileSystem.run() };
 });
 
-test("a symbolic link in place of a file is refused", () => {
+const POSIX = { skip: process.platform === "win32" && "needs the links and modes of POSIX" };
+
+test("a symbolic link in place of a file is refused", POSIX, () => {
   const directory = temporaryDirectory();
   fs.writeFileSync(join(directory, "target"), "secret");
   fs.symlinkSync(join(directory, "target"), join(directory, "link"));
@@ -58,7 +61,9 @@ test("a symbolic link in place of a file is refused", () => {
 test("where directories cannot be synced, as on Windows, a node does without", async () => {
   const fileSystem = new NodeFileSystem(fs, "win32");
   const missing = join(temporaryDirectory(), "missing");
-  assert.throws(() => new NodeFileSystem().syncDirectorySync(missing), { errno: "ENOENT" });
+  assert.throws(() => new NodeFileSystem(fs, "linux").syncDirectorySync(missing), {
+    errno: "ENOENT",
+  });
   fileSystem.syncDirectorySync(missing);
   const error = await new Promise((resolve) => fileSystem.syncDirectory(missing, resolve));
   assert.equal(error, undefined);
@@ -83,13 +88,13 @@ test("nodes that start together may both find that their common folder is missin
   assert.deepEqual(fs.readdirSync(common), ["node1"]);
 });
 
-test("a link that leads nowhere is no directory", () => {
+test("a link that leads nowhere is no directory", POSIX, () => {
   const link = join(temporaryDirectory(), "link");
   fs.symlinkSync("nowhere", link);
   assert.throws(() => new NodeFileSystem().makeDirectorySync(link), { errno: "EEXIST" });
 });
 
-test("files and directories are for their owner only", () => {
+test("files and directories are for their owner only", POSIX, () => {
   const directory = join(temporaryDirectory(), "data");
   const fileSystem = new NodeFileSystem();
   fileSystem.makeDirectorySync(directory);

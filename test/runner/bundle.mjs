@@ -3,7 +3,7 @@
  * tests.
  */
 import { readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { withChecksumKernel } from "../../scripts/checksum-kernel.mjs";
@@ -26,6 +26,11 @@ const OPTIONS = {
 const HEAD = /^(?:\s+|\/\*[\s\S]*?\*\/|\/\/.*|import [^;]*;)*/u;
 const SUITE_IMPORT = 'import { describe as fileSuite } from "node:test";';
 
+/** Tests are named with forward slashes on Windows, too. */
+function inProject(path) {
+  return relative(ROOT, path).replaceAll(sep, "/");
+}
+
 /** Preserves the source URL of a module, because tests look for files beside themselves. */
 function withOwnUrl(text, path) {
   const url = JSON.stringify(pathToFileURL(path).href);
@@ -38,7 +43,7 @@ function withOwnUrl(text, path) {
  */
 function asSuite(text, path) {
   const [head] = HEAD.exec(text);
-  const name = JSON.stringify(relative(ROOT, path));
+  const name = JSON.stringify(inProject(path));
   const opening = `${SUITE_IMPORT} fileSuite(${name}, async () => {`;
   return `${head}${opening} ${text.slice(head.length)}\n});`;
 }
@@ -50,7 +55,7 @@ function sources(sharing) {
     setup({ onLoad }) {
       onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
         const text = readFileSync(path, "utf8");
-        const code = sharing.has(relative(ROOT, path)) ? asSuite(text, path) : text;
+        const code = sharing.has(inProject(path)) ? asSuite(text, path) : text;
         return { contents: withOwnUrl(code, path), loader: "ts" };
       });
     },

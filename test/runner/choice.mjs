@@ -12,7 +12,7 @@
  *   x.short.e2e.test.ts  starts real processes in `npm test`
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -57,7 +57,7 @@ function isSlow(path) {
 
 function testFiles(folder = "") {
   return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = join(folder, entry.name);
+    const path = posix.join(folder, entry.name);
     if (entry.isDirectory()) {
       return SKIPPED.has(entry.name) || entry.name.startsWith(".") ? [] : testFiles(path);
     }

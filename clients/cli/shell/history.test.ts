@@ -11,7 +11,9 @@ function historyFile(context: { after(run: () => void): void }): string {
   return join(directory, "history");
 }
 
-test("lines are kept for the next time, in a file that nobody else may read", (context) => {
+test("lines are kept for the next time, in a file that nobody else may read", {
+  skip: process.platform === "win32" && "needs file modes",
+}, (context) => {
   const path = historyFile(context);
   const env = { RAFT_KV_HISTORY: path };
   const history = new LineHistory(env);

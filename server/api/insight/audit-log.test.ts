@@ -23,7 +23,9 @@ function open(context: TestContext) {
   return { clock, folder, path, warnings, entries, audit: new AuditLog(path, clock, log) };
 }
 
-test("no key can forge a line, and only the owner can read the file", async (context) => {
+test("no key can forge a line, and only the owner can read the file", {
+  skip: process.platform === "win32" && "needs file modes",
+}, async (context) => {
   const { audit, path, entries } = open(context);
   const keys = ['"}\n{"token":"admin"}', "\r\u0085\u2028\u001b[2K\u007f😀"];
   audit.add({ keys });

@@ -22,6 +22,7 @@ import { cacheHome, privateDirectory } from "./cache-directory.ts";
 import { ENTRIES_MAX, keyOf, readEntry, writeEntry } from "./cache-entries.ts";
 import { loadBundle } from "./load-bundle.ts";
 
+const POSIX = { skip: process.platform === "win32" && "Windows has no code cache" };
 const USER = process.geteuid?.() ?? 0;
 const root = realpathSync(mkdtempSync(join(tmpdir(), "raft-kv-code-cache-")));
 after(() => rmSync(root, { recursive: true }));
@@ -52,7 +53,7 @@ function place() {
   return { folder, bundle, home, directory, entry, write, loaded, load };
 }
 
-test("the first start writes a private entry, and the next start uses it", () => {
+test("the first start writes a private entry, and the next start uses it", POSIX, () => {
   const { load, entry, directory } = place();
   assert.deepEqual([load(), load()], ["one written", "one used"]);
   assert.equal(statSync(entry).mode & 0o777, 0o600);
@@ -60,14 +61,14 @@ test("the first start writes a private entry, and the next start uses it", () =>
   assert.equal(readdirSync(directory).length, 1);
 });
 
-test("stack traces name the file and the line, with and without the cache", () => {
+test("stack traces name the file and the line, with and without the cache", POSIX, () => {
   const { loaded, bundle } = place();
   for (const { exports } of [loaded(), loaded()]) {
     assert.ok(exports.stack().includes(`${bundle}:2:23`), exports.stack());
   }
 });
 
-test("another bundle of the same length never gets the code of the first", () => {
+test("another bundle of the same length never gets the code of the first", POSIX, () => {
   const { load, write, entry } = place();
   load();
   const other = write("two");
@@ -95,7 +96,7 @@ const SPOILED: Readonly<Record<string, (entry: string) => void>> = {
 };
 
 for (const [what, spoil] of Object.entries(SPOILED)) {
-  test(`an entry that ${what} is replaced`, () => {
+  test(`an entry that ${what} is replaced`, POSIX, () => {
     const { load, entry } = place();
     load();
     spoil(entry);
@@ -103,7 +104,7 @@ for (const [what, spoil] of Object.entries(SPOILED)) {
   });
 }
 
-test("an entry and a directory of another user are not used", () => {
+test("an entry and a directory of another user are not used", POSIX, () => {
   const { load, bundle, home, directory } = place();
   load();
   const key = keyOf(readFileSync(bundle));
@@ -112,7 +113,7 @@ test("an entry and a directory of another user are not used", () => {
   assert.throws(() => privateDirectory(home, USER + 1), /another user can write/u);
 });
 
-test("the cache is not used while others can write to its directory or an ancestor", () => {
+test("the cache is not used while others can write to its directory or an ancestor", POSIX, () => {
   const { load, folder, home, directory } = place();
   load();
   for (const path of [directory, home, folder]) {
@@ -126,7 +127,7 @@ test("the cache is not used while others can write to its directory or an ancest
   }
 });
 
-test("nothing is created in a place that is not safe, or in a home that is missing", () => {
+test("nothing is created in a place that is not safe, or in a home that is missing", POSIX, () => {
   const { load, folder, home, bundle } = place();
   const { outcome } = loadBundle(bundle, { XDG_CACHE_HOME: join(home, "deeper") });
   assert.equal(outcome.cache, "unavailable");
@@ -135,21 +136,25 @@ test("nothing is created in a place that is not safe, or in a home that is missi
   assert.ok(!existsSync(home));
 });
 
-test("the home may be a symbolic link, and its target decides; the directory may not", () => {
-  const { load, folder, home, directory } = place();
-  const target = join(folder, "shared", "target");
-  mkdirSync(target, { recursive: true, mode: 0o700 });
-  symlinkSync(target, home);
-  assert.equal(load(), "one written");
-  chmodSync(join(folder, "shared"), 0o777);
-  assert.equal(load(), "one unavailable");
-  chmodSync(join(folder, "shared"), 0o700);
-  renameSync(directory, join(folder, "moved"));
-  symlinkSync(join(folder, "moved"), directory);
-  assert.equal(load(), "one unavailable");
-});
+test(
+  "the home may be a symbolic link, and its target decides; the directory may not",
+  POSIX,
+  () => {
+    const { load, folder, home, directory } = place();
+    const target = join(folder, "shared", "target");
+    mkdirSync(target, { recursive: true, mode: 0o700 });
+    symlinkSync(target, home);
+    assert.equal(load(), "one written");
+    chmodSync(join(folder, "shared"), 0o777);
+    assert.equal(load(), "one unavailable");
+    chmodSync(join(folder, "shared"), 0o700);
+    renameSync(directory, join(folder, "moved"));
+    symlinkSync(join(folder, "moved"), directory);
+    assert.equal(load(), "one unavailable");
+  },
+);
 
-test("a bundle loads if its entry cannot be written, and no temporary file stays", () => {
+test("a bundle loads if its entry cannot be written, and no temporary file stays", POSIX, () => {
   const { load, entry, directory, bundle } = place();
   mkdirSync(entry, { recursive: true, mode: 0o700 });
   assert.equal(load(), "one unavailable");
@@ -159,7 +164,7 @@ test("a bundle loads if its entry cannot be written, and no temporary file stays
   }
 });
 
-test("an entry that V8 rejects is replaced", () => {
+test("an entry that V8 rejects is replaced", POSIX, () => {
   const { load, directory, bundle } = place();
   load();
   writeEntry(directory, keyOf(readFileSync(bundle)), Buffer.alloc(64));
@@ -170,7 +175,7 @@ test("an entry that V8 rejects is replaced", () => {
   assert.equal(outcome.cache, "written");
 });
 
-test("only the newest entries are kept, and other files are left alone", () => {
+test("only the newest entries are kept, and other files are left alone", POSIX, () => {
   const { load, write, directory } = place();
   load();
   writeFileSync(join(directory, "notes"), "");
@@ -185,6 +190,6 @@ test("only the newest entries are kept, and other files are left alone", () => {
   assert.equal(readdirSync(directory).length, ENTRIES_MAX + 1);
 });
 
-test("a relative XDG_CACHE_HOME is ignored", () => {
+test("a relative XDG_CACHE_HOME is ignored", POSIX, () => {
   assert.equal(cacheHome({ XDG_CACHE_HOME: "here" }), join(homedir(), ".cache"));
 });

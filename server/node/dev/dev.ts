@@ -124,7 +124,9 @@ async function runCluster(sources: OptionSources, script: string): Promise<numbe
 function spellCommand(script: string): string {
   if (script.includes(`${sep}node_modules${sep}`)) return "npx raft-kv";
   const launcher = join(dirname(script), "..", "..", "raft-kv");
-  if (!existsSync(launcher)) return `node ${relative(process.cwd(), script)}`;
+  // The launcher is a shell script, which Windows cannot run.
+  const hasLauncher = process.platform !== "win32" && existsSync(launcher);
+  if (!hasLauncher) return `node ${relative(process.cwd(), script)}`;
   const path = relative(process.cwd(), launcher);
   return path.startsWith(".") ? path : `./${path}`;
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { normalize } from "node:path";
 import { test } from "node:test";
 import { ConfigError } from "../settings/options.ts";
 import { dialAddress, planDevCluster } from "./plan.ts";
@@ -35,7 +36,7 @@ test("three nodes on the default ports, each with a directory of its own", () =>
     "--cluster",
     "1=127.0.0.1:9001/127.0.0.1:8001,2=127.0.0.1:9002/127.0.0.1:8002,3=127.0.0.1:9003/127.0.0.1:8003",
     "--data",
-    "data/node2",
+    normalize("data/node2"),
     "--listen",
     "127.0.0.1:8002",
     "--peer-listen",
@@ -47,7 +48,7 @@ test("three nodes on the default ports, each with a directory of its own", () =>
     "--sentinel-listen",
     "127.0.0.1:26392",
     "--peer-secret-file",
-    "data/peer-secret",
+    normalize("data/peer-secret"),
     "--auto-upgrade",
     "--log-format",
     "text",

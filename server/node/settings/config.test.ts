@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { normalize } from "node:path";
 import { test } from "node:test";
 import { loadServerConfig, serverSchema } from "./config.ts";
 import { ConfigError, optionsOf } from "./options.ts";
@@ -170,7 +171,7 @@ test("members on one machine have their secret beside their data, made by the fi
     [["--data", "/srv/a"], "/srv/peer-secret"],
   ] as const) {
     const config = load({ args: ["--id", "1", "--cluster", THREE, ...data], environment });
-    assert.equal(config.peerSecretFile, expected);
+    assert.equal(config.peerSecretFile, normalize(expected));
     assert.deepEqual([config.makesPeerSecret, config.isSecretExpectedHere], [true, true]);
   }
   const named = load({ args: ["--id", "1", "--cluster", THREE] });
@@ -180,7 +181,7 @@ test("members on one machine have their secret beside their data, made by the fi
 test("a node alone keeps a secret of its own with its data", () => {
   const environment = { RAFT_KV_PEER_SECRET_FILE: "" };
   const config = load({ args: ["--id", "1", "--data", "d"], environment });
-  assert.equal(config.peerSecretFile, "d/peer-secret");
+  assert.equal(config.peerSecretFile, normalize("d/peer-secret"));
   assert.equal(config.makesPeerSecret, true);
 });
 

@@ -16,6 +16,7 @@ const RIGHT = "127.0.0.1";
 const RIGHT_IPV6 = "::ffff:7f00:1";
 const WRONG = "127.0.0.2";
 const LIMIT = { timeout: 20_000 };
+const LINUX = { ...LIMIT, skip: process.platform !== "linux" && `needs ${WRONG}, as on Linux` };
 
 async function listening(t: TestContext, id: number, address: string, encryption?: PeerEncryption) {
   const node = new LoopbackNode(id, 100 + id, address, [SECRET], encryption);
@@ -44,26 +45,30 @@ for (const [where, names] of [
   ["the IPv6 address from the hosts file", { system: [WRONG, RIGHT_IPV6] }],
 ] as const) {
   for (const encryption of ["off", "on"] as const) {
-    test(`a member is reached at ${where}, with encryption ${encryption}`, LIMIT, async (t) => {
+    test(`a member is reached at ${where}, with encryption ${encryption}`, LINUX, async (t) => {
       const { caller, dial } = await pair(t, names, encryption);
       dial();
       await caller.untilUp(2);
     });
   }
 
-  test(`a survey finds a node at ${where}, and counts the node once`, async (t) => {
+  test(`a survey finds a node at ${where}, and counts the node once`, LINUX, async (t) => {
     const { silent, withoutDiscover } = await (await pair(t, names)).survey();
     assert.equal(withoutDiscover.length, 1);
     assert.deepEqual(silent, [`${withoutDiscover[0]}: it runs without --discover`]);
   });
 }
 
-test("a survey keeps a silent address beside one that answers: it may have data", async (t) => {
-  const { survey } = await pair(t, { ipv4: [RIGHT, WRONG], ipv6: [RIGHT_IPV6] });
-  assert.match((await survey()).silent.join(), /ECONNREFUSED 127\.0\.0\.2/u);
-});
+test(
+  "a survey keeps a silent address beside one that answers: it may have data",
+  LINUX,
+  async (t) => {
+    const { survey } = await pair(t, { ipv4: [RIGHT, WRONG], ipv6: [RIGHT_IPV6] });
+    assert.match((await survey()).silent.join(), /ECONNREFUSED 127\.0\.0\.2/u);
+  },
+);
 
-test("a member is reached although another node accepts at the first address", LIMIT, async (t) => {
+test("a member is reached although another node accepts at the first address", LINUX, async (t) => {
   const { caller, callee, dial } = await pair(t, { ipv4: [WRONG], system: [RIGHT] });
   await listening(t, 3, `${WRONG}:${callee.port}`);
   dial();
@@ -72,7 +77,7 @@ test("a member is reached although another node accepts at the first address", L
 
 test(
   "the error of a dial is reported once, and kept until the member answers",
-  LIMIT,
+  LINUX,
   async (t) => {
     const { caller, callee, dial } = await pair(t, { ipv4: [WRONG] });
     const reason = `connect ECONNREFUSED ${WRONG}:${callee.port}`;
@@ -87,30 +92,34 @@ test(
   },
 );
 
-test("an address that accepts keeps its place until it has been silent for a second", async (t) => {
-  const { caller, callee } = await pair(t, { ipv4: [WRONG], system: [RIGHT] });
-  const silent = createServer().listen(callee.port, WRONG);
-  t.after(() => silent.close());
-  await once(silent, "listening");
-  const clock = new ManualClock();
-  const network = new HttpNetwork(clock, { encryption: "off", secrets: [] });
-  t.after(() => network.close(() => {}));
-  const outcomes: string[] = [];
-  for (const waitMs of [999, 1_000, 0]) {
-    const claim = { clusterId: "", from: caller.id, to: callee.id };
-    const connection = network.connect(`kv.test.:${callee.port}`, claim);
-    const outcome = new Promise<string>((resolve) => {
-      silent.once("connection", (socket) => socket.on("data", () => resolve("silent")));
-      const events = { answered: () => resolve("answered"), upgraded() {}, failed: resolve };
-      connection?.request({ method: "GET", path: "/", headers: {} }, events).end();
-    });
-    outcomes.push(await outcome);
-    clock.advance(waitMs);
-    connection?.close();
-    connection?.missed?.();
-  }
-  assert.deepEqual(outcomes, ["silent", "silent", "answered"]);
-});
+test(
+  "an address that accepts keeps its place until it has been silent for a second",
+  LINUX,
+  async (t) => {
+    const { caller, callee } = await pair(t, { ipv4: [WRONG], system: [RIGHT] });
+    const silent = createServer().listen(callee.port, WRONG);
+    t.after(() => silent.close());
+    await once(silent, "listening");
+    const clock = new ManualClock();
+    const network = new HttpNetwork(clock, { encryption: "off", secrets: [] });
+    t.after(() => network.close(() => {}));
+    const outcomes: string[] = [];
+    for (const waitMs of [999, 1_000, 0]) {
+      const claim = { clusterId: "", from: caller.id, to: callee.id };
+      const connection = network.connect(`kv.test.:${callee.port}`, claim);
+      const outcome = new Promise<string>((resolve) => {
+        silent.once("connection", (socket) => socket.on("data", () => resolve("silent")));
+        const events = { answered: () => resolve("answered"), upgraded() {}, failed: resolve };
+        connection?.request({ method: "GET", path: "/", headers: {} }, events).end();
+      });
+      outcomes.push(await outcome);
+      clock.advance(waitMs);
+      connection?.close();
+      connection?.missed?.();
+    }
+    assert.deepEqual(outcomes, ["silent", "silent", "answered"]);
+  },
+);
 
 test("the time for finding an address does not age the challenge", LIMIT, async (t) => {
   const { caller, survey } = await pair(t, { ipv4: [RIGHT] });

@@ -150,7 +150,9 @@ test("nothing acknowledged is lost when the leader is killed, and the client goe
   await everybodyReady(cluster);
 });
 
-test("all nodes are stopped, started again, and have their data", async () => {
+test("all nodes are stopped, started again, and have their data", {
+  skip: process.platform === "win32" && "needs SIGTERM",
+}, async () => {
   const exits = await cluster.endAll("SIGTERM");
   assert.deepEqual(new Set(exits.map(({ code }) => code)), new Set([0]));
   cluster.startAll();
