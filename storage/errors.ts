@@ -179,8 +179,8 @@ function whyUnusable(errno: string): string {
 /** Returns the operating system's name of an error, such as ENOENT; undefined for other errors. */
 export function errnoOf(error: unknown): string | undefined {
   if (error instanceof FileSystemError) return error.errno;
-  if (!(error instanceof Error && "code" in error && "errno" in error)) return undefined;
-  return typeof error.code === "string" ? error.code : undefined;
+  const { code, errno }: { readonly code?: unknown; readonly errno?: unknown } = Object(error);
+  return errno !== undefined && typeof code === "string" ? code : undefined;
 }
 
 export function isOutOfSpace(error: unknown): boolean {

@@ -260,9 +260,9 @@ const NOT_SENT_CODES: ReadonlySet<unknown> = new Set([
  * browser does not, and then the request may have been sent.
  */
 function isNotSent(error: unknown, depth = 0): boolean {
-  if (!(error instanceof Error) || depth > 4) return false;
+  if (!isAnyError(error) || depth > 4) return false;
   // There is one error for each address of a name. All of them must have failed to connect.
-  if (error instanceof AggregateError && error.errors.length > 0) {
+  if (isAggregate(error) && error.errors.length > 0) {
     return error.errors.every((each) => isNotSent(each, depth + 1));
   }
   if ("code" in error && NOT_SENT_CODES.has(error.code)) return true;
@@ -271,10 +271,19 @@ function isNotSent(error: unknown, depth = 0): boolean {
 }
 
 function innermostMessage(error: unknown, depth = 0): string {
-  if (!(error instanceof Error)) return String(error);
-  const inner: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
-  if (inner instanceof Error && depth < 4) return innermostMessage(inner, depth + 1);
+  if (!isAnyError(error)) return String(error);
+  const inner: unknown = isAggregate(error) ? error.errors[0] : error.cause;
+  if (isAnyError(inner) && depth < 4) return innermostMessage(inner, depth + 1);
   return error.message;
+}
+
+/** In Jest, the errors of `fetch` come from another realm, and so are no instances of `Error`. */
+function isAnyError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+}
+
+function isAggregate(error: Error): error is AggregateError {
+  return error.name === "AggregateError" && "errors" in error;
 }
 
 export function isReader(body: unknown): body is StreamReader {

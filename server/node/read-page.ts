@@ -9,7 +9,7 @@ export function readPage(name: string): Uint8Array | undefined {
     try {
       return readFileSync(new URL(`${folder}${name}`, import.meta.url));
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+      if (Object(error).code !== "ENOENT") throw error;
     }
   }
   return undefined;

@@ -13,7 +13,7 @@ export function readVersion(): string {
       const text = readFileSync(new URL(path, import.meta.url), "utf8");
       return schema.parse(JSON.parse(text)).version;
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+      if (Object(error).code !== "ENOENT") throw error;
     }
   }
   return "unknown";

@@ -11,7 +11,7 @@ export function residentBytes(): number {
   try {
     lastResidentBytes = process.memoryUsage.rss();
   } catch (error) {
-    if (!(error instanceof Error && "syscall" in error)) throw error;
+    if (!("syscall" in Object(error))) throw error;
   }
   return lastResidentBytes;
 }

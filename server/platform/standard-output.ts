@@ -199,5 +199,5 @@ function isGone(error: unknown): boolean {
 }
 
 function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
+  return String(Object(error).code ?? "");
 }

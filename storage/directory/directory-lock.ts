@@ -172,7 +172,7 @@ async function makeLock(
   try {
     return await lockfile.lock(directory, { ...settings, onCompromised });
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ELOCKED") return undefined;
+    if (Object(error).code === "ELOCKED") return undefined;
     // A directory takes a block, which a start on a full disk needs first.
     if (isOutOfSpace(error) && dropStartReserve(new NodeFileSystem(), directory)) {
       return await makeLock(path, directory, options);

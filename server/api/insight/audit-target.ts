@@ -45,7 +45,7 @@ async function openWithReader(path: string): Promise<FileHandle> {
     try {
       return await open(path, FLAGS, OWNER_ONLY);
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "ENXIO")) throw error;
+      if (Object(error).code !== "ENXIO") throw error;
       await new Promise<void>((resolve) => whileAlive(READER_POLL_MS, resolve));
     }
   }

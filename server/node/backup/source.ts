@@ -14,7 +14,7 @@ export async function* readBackup(address: string): AsyncGenerator<Uint8Array, v
 
 /** Whether a read failed because the backup does not exist. */
 export function isMissing(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "ENOENT";
+  return Object(error).code === "ENOENT";
 }
 
 function readObject(address: string): AsyncIterable<Uint8Array> {

@@ -53,6 +53,11 @@ const BANS: readonly Ban[] = [
     appliesTo: (path) => isProduction(path) && !mayTellTime(path),
   },
   {
+    pattern: /instanceof Error &&[^;]*?\.code\b/gu,
+    message: "in Jest, the errors of Node.js come from another realm: use Object(error).code",
+    appliesTo: (path) => isProduction(path) && ["server", "storage"].includes(topFolder(path)),
+  },
+  {
     pattern: /(?<![.\w$#])console\s*\./gu,
     message: "only the logger and the command lines speak",
     appliesTo: (path) =>

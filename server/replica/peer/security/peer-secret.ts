@@ -91,5 +91,5 @@ function readOrUndefined(path: string): string | undefined {
 }
 
 function isCode(error: unknown, code: string): boolean {
-  return error instanceof Error && "code" in error && error.code === code;
+  return Object(error).code === code;
 }

@@ -105,7 +105,7 @@ function luaBytes(): Buffer {
     try {
       return readFileSync(new URL(place, import.meta.url));
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+      if (Object(error).code !== "ENOENT") throw error;
     }
   }
   const { resolve } = createRequire(import.meta.url);
