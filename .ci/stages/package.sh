@@ -45,12 +45,65 @@ stage_too_old() {
   done
 }
 
-# Each entry of the package has its types. The package has only modules, which older programs load
-# with import().
+# Each entry of the package has its types. Those for `require` have them with every resolution.
 stage_types() {
   local home="$WORK/types"
   npm install --silent --ignore-scripts --prefix "$home" @arethetypeswrong/cli@0.18.5
   "$home/node_modules/.bin/attw" "$(packed)" --profile esm-only --format table-flipped
+  "$home/node_modules/.bin/attw" "$(packed)" --profile strict --format table-flipped \
+    --entrypoints . client tls memory node
+}
+
+# new_project NAME TYPE HEAD PACKAGE...: enters a new project with the packed package and the tests
+# of .ci/project-tests.mts. HEAD gives these the functions of their runner.
+new_project() {
+  local home="$WORK/project-$1"
+  mkdir "$home"
+  printf '{ "private": true, "type": "%s" }\n' "$2" >"$home/package.json"
+  printf '%s\n' "$3" | cat - .ci/project-tests.mts >"$home/store.test.ts"
+  npm install --silent --ignore-scripts --prefix "$home" "$(packed)" "${@:4}"
+  cd "$home"
+  PATH="$home/node_modules/.bin:$PATH"
+}
+
+# compile_project MODULE RESOLUTION
+compile_project() {
+  cat >tsconfig.json <<EOP
+{ "compilerOptions": { "module": "$1", "moduleResolution": "$2", "target": "es2022", "strict": true,
+  "types": ["node"], "esModuleInterop": true, "skipLibCheck": true } }
+EOP
+  tsc --noEmit
+  printf 'ok: the tests compile with %s and %s\n' "$1" "$2"
+}
+
+# ts-jest needs a TypeScript before 7, which also still has the resolution of older NestJS projects.
+stage_jest() {
+  new_project jest commonjs 'import { afterEach, beforeEach, describe, expect, jest as timers, test } from "@jest/globals";' \
+    jest@30.5.2 ts-jest@29.4.16 typescript@5.9.3 @types/node@20.19.43
+  compile_project node16 node16
+  compile_project commonjs node10
+  jest --preset ts-jest --testTimeout 60000
+  compile_project esnext bundler
+  # These fake timers are in place before the package loads.
+  NODE_OPTIONS=--experimental-vm-modules jest --testTimeout 60000 --config \
+    '{ "preset": "ts-jest/presets/default-esm", "fakeTimers": { "enableGlobally": true } }'
+}
+
+stage_vitest() {
+  local node
+  node=$(fetch_node 24)
+  PATH="$(dirname "$node"):$PATH"
+  new_project vitest module 'import { afterEach, beforeEach, describe, expect, test, vi as timers } from "vitest";' \
+    vitest@5.1.2 typescript@7.0.2 @types/node@24
+  compile_project esnext bundler
+  vitest run --testTimeout 60000
+}
+
+stage_bun() {
+  new_project bun module 'import "bun"; import { afterEach, beforeEach, describe, expect, jest as timers, test } from "bun:test";' \
+    bun@1.5.0 typescript@7.0.2 @types/bun@1.4.5
+  compile_project preserve bundler
+  "$(find node_modules -path "*linux*" -name bun -type f -print -quit)" test --timeout 60000
 }
 
 # The packed client in other runtimes. Their packages for a platform hold the program itself.
