@@ -26,7 +26,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
         replace: "highestMs !== offsetMs || this.#store(highestMs, nowMs)",
       },
     ],
-    finders: [simulation("counted-outages", "kill-all")],
+    finders: [TESTS],
   },
   {
     number: 215,

@@ -104,14 +104,38 @@ test("The first write after an outage gets its whole time to live", () => {
 test("A leader that has not applied the setting yet still counts the outage", () => {
   const holders = counting();
   const { cluster } = holders;
+  const former = nextLeader(cluster);
+  const [next, other] = holders.followers;
+  assert.ok(next !== undefined && other !== undefined);
   holders.setClock("off");
-  holders.run(SLACK_MS);
+  write(cluster, put("free 2"));
+  holders.run(TICKS_MS);
+  next.crash("everything");
   holders.setClock("wall");
-  runUntil(cluster, () =>
-    Number.isFinite(cluster.leader?.process?.machine.watched.wallClock.offsetMs),
-  );
+  holders.run(TICKS_MS);
+  // The next leader gets the longest log in one batch, so its disk knows of no commit in it.
+  other.crash("everything");
+  send(cluster, put("free 3"), () => {});
+  next.start();
+  const lastIndexOf = ({ process }: SimulatedNode) => process?.replica.raft.lastIndex;
+  runUntil(cluster, () => lastIndexOf(next) === lastIndexOf(former));
+  former.crash("everything");
+  holders.run(10);
+  holders.kill([next, other], OUTAGE_MS);
+  assert.equal(nextLeader(cluster), next);
+  assert.equal(next.process?.machine.watched.wallClock.offsetMs, undefined);
+  write(cluster, put("free 2"));
+  assert.deepEqual(holders.alive(), []);
+});
+
+test("Time that a clock which is a little behind has left out is not made up later", () => {
+  const holders = counting();
+  setErrors(holders, -900, HOUR_MS);
   restart(holders);
-  assert.deepEqual(firstSeen(holders), []);
+  write(holders.cluster, put("free 1"));
+  setErrors(holders);
+  holders.run(TTL_MS - TICKS_MS);
+  assert.deepEqual(holders.alive(), ["key"]);
 });
 
 test("No request is served before the last of many expired keys is removed", () => {
