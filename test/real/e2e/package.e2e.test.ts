@@ -176,7 +176,13 @@ describe("the package", () => {
         console.log(names.includes("RefusedError"));
       })();`;
     writeFileSync(join(home, "formats.cjs"), program);
-    assert.equal(node("formats.cjs"), "true\n");
+    const requiresModules = Reflect.get(process.features, "require_module") === true;
+    const flags = requiresModules ? ["--no-experimental-require-module"] : [];
+    assert.equal(node(...flags, "formats.cjs"), "true\n");
+    const same =
+      'import("raft-kv").then((m) => console.log(m.KvClient === require("raft-kv").KvClient))';
+    writeFileSync(join(home, "same.cjs"), same);
+    assert.equal(node("same.cjs"), `${requiresModules}\n`, "one class, where Node.js allows it");
   });
 
   test("a client has the same type in CommonJS and in ES modules", () => {

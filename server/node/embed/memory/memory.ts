@@ -14,6 +14,7 @@
  * - Two stores share nothing.
  */
 import { randomUUID } from "node:crypto";
+import { warnOfIgnored } from "../../../../clients/encoding/warnings.ts";
 import {
   type ClientClock,
   type Fetch,
@@ -167,6 +168,7 @@ export function openKv(where: ":memory:", options?: MemoryOptions): MemoryKv;
 /** Creates a client for a cluster with one or more addresses, separated by commas. */
 export function openKv(where: string, options?: MemoryOptions): KvClient;
 export function openKv(where: string, options: MemoryOptions = {}): KvClient {
+  warnOfIgnored("openKv", options, ["client", "valueBytesMax", "stateBytesMax"]);
   if (where !== ":memory:") return new KvClient({ ...options.client, endpoints: where });
   return new MemoryKv(new MemoryStore(options), options);
 }
