@@ -5,6 +5,7 @@
  */
 import type { BackupTold } from "../contract/access-contract.ts";
 import { ConnectionError, KvClientError } from "../errors.ts";
+import { onAbort } from "../transport/aborts.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import type { BackupFiles, BackupPlace, BackupSummary, BackupWriter } from "./backup-port.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
@@ -122,11 +123,11 @@ interface Order {
 
 /** Makes one backup and returns the exit code. */
 async function backUp(context: Context, order: Order): Promise<number> {
-  const { files, place, keep, isStale, isReadBack, made } = order;
+  const { files, place, keep, isReadBack, made } = order;
   for (let tries = 1; ; tries += 1) {
     const writer = place.begin();
     try {
-      await download(context, writer, isStale);
+      await download(context, writer, order);
       const { name, previous, ...summary } = await writer.finish();
       await tellOfPrevious(context, name, previous);
       if (isReadBack) await files.verify(name);
@@ -175,15 +176,24 @@ async function note(context: Context, order: Order, told: BackupTold): Promise<v
   }
 }
 
-async function download(context: Context, writer: BackupWriter, isStale: boolean): Promise<void> {
+async function download(context: Context, writer: BackupWriter, order: Order): Promise<void> {
   const { client, signal } = context;
   const progress = new Progress(context);
-  const consistency = isStale ? ("stale" as const) : undefined;
+  const consistency = order.isStale ? ("stale" as const) : undefined;
   let length = 0;
-  for await (const bytes of client.backup({ consistency, signal })) {
-    await writer.write(bytes);
-    length += bytes.length;
-    await progress.tell(`${Math.floor(length / MIB)} MiB`);
+  const ending = new AbortController();
+  if (signal?.aborted) ending.abort();
+  const ignore = onAbort(signal, () => ending.abort());
+  try {
+    for await (const bytes of client.backup({ consistency, signal: ending.signal })) {
+      // A schedule that is stopped completes this backup, which its journal may need to continue.
+      if (order.everyMs !== undefined) ignore();
+      await writer.write(bytes);
+      length += bytes.length;
+      await progress.tell(`${Math.floor(length / MIB)} MiB`);
+    }
+  } finally {
+    ignore();
   }
 }
 

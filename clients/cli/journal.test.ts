@@ -163,3 +163,13 @@ test("rewind takes one moment, and says what is missing", async () => {
     assert.equal((await run(line))[0], EXIT.usage, line);
   }
 });
+
+test("A backup that has begun is completed when the command is stopped", async (t) => {
+  const controller = new AbortController();
+  const writer = { ...place.begin(), write: async () => controller.abort() };
+  t.mock.method(place, "begin", () => writer);
+  const { run, cluster } = commandLine({ backupFiles, interrupted: () => controller.signal });
+  cluster.fault = () => ({ status: 200, body: "backup" });
+  const [code, , complaints] = await run(LINE);
+  assert.deepEqual([code, complaints, backups], [EXIT.ok, "", 1]);
+});
