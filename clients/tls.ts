@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { buffer, text } from "node:stream/consumers";
 import { createSecureContext } from "node:tls";
+import { warnOfIgnored } from "./encoding/warnings.ts";
 import type { Fetch, FetchResponse } from "./transport/http-try.ts";
 
 /** The contents of PEM files. */
@@ -19,8 +20,14 @@ export interface TlsOptions {
 /** A node closes idle connections after 65 seconds, and a request must not meet that moment. */
 const IDLE_MS = 30_000;
 
+/** All options of `createSecureContext` take effect, although `TlsOptions` names only three. */
+const OF_CONTEXT = `cert key ca passphrase pfx crl minVersion maxVersion ciphers sigalgs ecdhCurve
+  allowPartialTrustChain secureOptions secureProtocol clientCertEngine privateKeyEngine
+  privateKeyIdentifier dhparam honorCipherOrder sessionIdContext sessionTimeout ticketKeys`;
+
 /** For the option `fetch` of a client. Throws if the files are damaged, or do not match. */
 export function tlsFetch(options: TlsOptions): Fetch {
+  warnOfIgnored("tlsFetch", options, OF_CONTEXT.split(/\s+/u));
   const agent = new Agent({
     secureContext: createSecureContext(options),
     keepAlive: true,

@@ -5,6 +5,7 @@ import { Transaction } from "../../clients/calls/transaction.ts";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import { KvClient, KvClientError } from "../../clients/index.ts";
 import { methodsOf } from "../../clients/testing/methods.ts";
+import { tlsFetch } from "../../clients/tls.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 async function warningsOf(call: () => unknown): Promise<readonly string[]> {
@@ -217,4 +218,11 @@ test("A signal ends a backup and an export that have begun", async () => {
   await assert.rejects(waiting, { code: "ABORTED" });
   await assert.rejects(exported.next(), { code: "ABORTED" });
   assert.equal(cancel.mock.callCount(), 2);
+});
+
+test("tlsFetch warns of an option that a secure context does not have", async () => {
+  const options = { ca: undefined, minVersion: "TLSv1.3", passphrase: "x", servername: "kv" };
+  const [first = "", ...more] = await warningsOf(() => tlsFetch(options));
+  assert.match(first, /tlsFetch ignores the option servername; it takes cert, key, ca/u);
+  assert.deepEqual(more, []);
 });
