@@ -374,7 +374,7 @@ export interface ScheduleOptions {
   readonly every?: Duration | undefined;
   /** Returns the first date that is later than `after`, or nothing to end the schedule. */
   readonly next?: ((after: Date) => Date | number | null | undefined) | undefined;
-  /** Gets each error, after which the schedule tries again. By default the first one is printed. */
+  /** Gets each error, after which the schedule tries again. By default each code warns once. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 

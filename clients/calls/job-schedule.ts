@@ -14,7 +14,12 @@ import { keyPath } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
 import { warnOnce } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
-import { ClientClosedError, InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
+import {
+  ClientClosedError,
+  InvalidArgumentError,
+  KvClientError,
+  UnexpectedResponseError,
+} from "../errors.ts";
 import type { GuardedOptions, ScheduleOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
@@ -132,7 +137,7 @@ class Scheduler {
   readonly #key: string;
   readonly #job: unknown;
   readonly #next: NextDate;
-  readonly #onError: (error: unknown) => void;
+  readonly #onError: (error: unknown) => unknown;
 
   constructor(queue: QueueTarget, key: string, job: unknown, options: ScheduleOptions) {
     this.#queue = queue;
@@ -145,7 +150,10 @@ class Scheduler {
   /** Creates the cursor, or adapts it to a changed rule. Returns the key's `createRevision`. */
   async join(): Promise<number> {
     for (;;) {
-      const stored = this.#stored((await this.#txn().append(this.#key, "").commit()).results);
+      const touch = this.#txn().append(this.#key, "");
+      // This branch never runs, but its permission is checked. The first date may be weeks away.
+      touch.else().enqueue(this.#queue.name, null);
+      const stored = this.#stored((await touch.commit()).results);
       const { text, createRevision, nowMs } = stored;
       const old = text === "" ? undefined : this.#parse(text);
       if (old !== undefined && old.next === this.#next(old.after)) return createRevision;
@@ -164,7 +172,7 @@ class Scheduler {
         waitMs = await this.#addDue(createRevision, signal);
       } catch (error) {
         if (signal.aborted || error instanceof ClientClosedError) return;
-        this.#report(error);
+        void this.#report(error);
       }
       if (waitMs === undefined) return;
       // The pause rejects only when the schedule stops.
@@ -189,13 +197,23 @@ class Scheduler {
         const passedMs = Math.max(0, caller.clock.now() - beganMs - ROUND_MS);
         return Math.min(Math.max(0, dateMs - nowMs - passedMs), WAIT_MS_MAX);
       }
-      const job = typeof this.#job === "function" ? await this.#job(new Date(dateMs)) : this.#job;
+      const job = await this.#jobAt(dateMs, signal);
       const text = this.#cursorAt(Math.max(dateMs, nowMs - LATE_MS - 1));
       const txn = this.#move(stored, text).enqueue(name, job, { serializer });
       if (!(await txn.commit()).succeeded) return 0;
       stored = { ...stored, text };
     }
     return undefined;
+  }
+
+  /** Rejects when the schedule stops, since the function may hang, or itself wait for `stop`. */
+  #jobAt(dateMs: number, signal: AbortSignal): Promise<unknown> {
+    const job = this.#job;
+    const make = async () => (typeof job === "function" ? job(new Date(dateMs)) : job);
+    return new Promise((resolve, reject) => {
+      const ignore = onAbort(signal, () => reject(signal.reason));
+      make().finally(ignore).then(resolve, reject);
+    });
   }
 
   #stored([{ value, createRevision, time }]: readonly [Entry]): Stored {
@@ -237,15 +255,17 @@ class Scheduler {
     });
   }
 
-  #report(error: unknown): void {
+  async #report(error: unknown): Promise<void> {
     try {
-      this.#onError(error);
+      await this.#onError(error);
     } catch (thrown) {
       this.#warn(thrown);
     }
   }
 
   #warn(error: unknown): void {
-    warnOnce(`${this.#key} has failed, and tries again`, errorText(error));
+    // A transient error must not hide a later one that lasts.
+    const code = error instanceof KvClientError ? ` with ${error.code}` : "";
+    warnOnce(`${this.#key} has failed${code}, and tries again`, errorText(error));
   }
 }

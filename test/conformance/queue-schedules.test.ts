@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import { Cron } from "croner";
+import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import { type Fetch, KvClient, type ScheduleOptions, systemClock } from "../../clients/index.ts";
 import { SeededRandom } from "../../raft/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
@@ -197,4 +198,50 @@ test("A wrong rule, name, job or key is refused at the start", async () => {
   await assert.rejects(kv.queue("q").schedule("s", 1n, { every: "1s" }), invalid);
   await kv.put(KEY, "mine");
   await assert.rejects(start({ every: "1s" }), /something other than a schedule/u);
+});
+
+test("The function that makes a job can wait for the end of its own schedule", async () => {
+  let hasStopped = false;
+  const job = async (): Promise<number> => {
+    await schedule.stop();
+    hasStopped = true;
+    return 1;
+  };
+  const schedule = await kv.queue("q").schedule("s", job, { every: "10s" });
+  assert.deepEqual(await jobsAfter(10), []);
+  assert.equal(hasStopped, true);
+  await start({ every: "10s" });
+  assert.deepEqual(await jobsAfter(0), [10]);
+});
+
+test("An onError that rejects causes a warning, and the schedule continues", async (t) => {
+  forgetWarnings();
+  const warn = t.mock.method(console, "warn", () => {});
+  await start({ every: "10s", onError: () => Promise.reject(new Error("no logger")) });
+  await kv.put("q", "no queue");
+  await kv.advance(10_000);
+  await kv.delete("q");
+  assert.deepEqual(await jobsAfter(1), [10]);
+  assert.match(String(warn.mock.calls[0]?.arguments), /no logger/u);
+});
+
+test("Without onError, an earlier error does not hide one with another code", async (t) => {
+  forgetWarnings();
+  const warn = t.mock.method(console, "warn", () => {});
+  await start({ every: "1s", onError: undefined });
+  for (const key of ["q", KEY]) {
+    await kv.put(key, "something else");
+    await kv.advance(3_000);
+  }
+  assert.equal(warn.mock.callCount(), 2);
+});
+
+test("A token that cannot add jobs is refused at the start, not at the first date", async () => {
+  await kv.admin.createToken({ name: "admin", admin: true });
+  const roles = [{ prefix: KEY, may: ["read", "write"] }] as const;
+  const { token } = await kv.admin.createToken({ name: "keys", roles });
+  await kv.admin.changeSettings({ tokensRequired: true });
+  const client = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch, token });
+  const started = start({ every: "1d" }, client).finally(() => client.close());
+  await assert.rejects(started, { code: "FORBIDDEN" });
 });
