@@ -240,11 +240,7 @@ export class KvClient {
     value: unknown,
     options: JsonOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    return this.put(
-      key,
-      toJson(value),
-      Check.PUT.take(withType("putJson", options, "json"), "putJson"),
-    );
+    return this.put(key, toJson(value), withType("putJson", options, "json"));
   }
 
   /** Deletes a key. If you use a condition, check `ok` of the result. */

@@ -4,7 +4,7 @@
  * Invariant: before a value is written, it is read back here. If that fails or gives another value,
  * the write is refused; a collection without options only warns, because releases have accepted it.
  */
-import { differenceOf } from "../encoding/difference.ts";
+import { differenceOf, isPlainJson } from "../encoding/difference.ts";
 import { deserialize, serialize } from "../encoding/serializer.ts";
 import { toJson } from "../encoding/value-body.ts";
 import { warnOnce } from "../encoding/warnings.ts";
@@ -27,6 +27,8 @@ const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
 export class CollectionValues<Input, Output> {
   /** The type of the values that this collection writes. */
   readonly type: "json" | "text";
+  /** The collection has one of its options, and refuses what it could not read back. */
+  readonly isStrict: boolean;
   readonly #name: string;
   readonly #schema: StandardSchema<Input, Output> | undefined;
   readonly #options: ValueOptions;
@@ -37,6 +39,7 @@ export class CollectionValues<Input, Output> {
     options: ValueOptions,
   ) {
     this.type = options.serializer === undefined ? "json" : "text";
+    this.isStrict = options.storeParsed === true || options.serializer !== undefined;
     this.#name = name;
     this.#schema = schema;
     this.#options = options;
@@ -54,11 +57,10 @@ export class CollectionValues<Input, Output> {
   }
 
   async encode(input: Input, method: "put" | "update"): Promise<string> {
-    const { serializer, storeParsed } = this.#options;
+    const { isStrict } = this;
     const parsed = await this.#parse(input);
     if (typeof parsed === "string") throw new InvalidArgumentError(parsed);
-    const stored = storeParsed ? parsed.value : input;
-    const isStrict = storeParsed || serializer !== undefined;
+    const stored = this.#options.storeParsed ? parsed.value : input;
     // Unlike `put`, `update` has always accepted a Map or a Set as the whole value.
     const text = isStrict || method === "put" ? this.#toText(stored) : JSON.stringify(stored);
     const problem = await this.#readBack(text, stored, parsed.value);
@@ -90,6 +92,8 @@ export class CollectionValues<Input, Output> {
     try {
       const read: unknown = (serializer ?? JSON).parse(text);
       const isKept = differenceOf(stored, read) === undefined;
+      // The schema has just accepted the same data, and may have effects, such as a query.
+      if (isKept && !this.isStrict && isPlainJson(stored)) return undefined;
       if (isKept && storeParsed)
         cure = "storeParsed needs a schema that leaves its output unchanged";
       const parsed = await this.#parse(read);

@@ -38,6 +38,11 @@ export interface Item<Value> {
 type ItemOptions = Omit<PutOptions, "type">;
 
 interface Client extends KeyCalls, Updating {
+  putJson(
+    key: string,
+    value: unknown,
+    options?: ItemOptions & AnyCondition,
+  ): Promise<Written | ConditionFailed>;
   entries(range: ScanOptions): AsyncIterable<Entry>;
 }
 
@@ -75,10 +80,13 @@ export class Collection<Output, Input = Output> {
   async put(
     id: string,
     value: Input,
-    options: ItemOptions & AnyCondition = {},
+    options?: ItemOptions & AnyCondition,
   ): Promise<Written | ConditionFailed> {
-    const typed = withType("collection.put", options, this.#values.type);
-    return this.#kv.put(this.#prefix + id, await this.#values.encode(value, "put"), typed);
+    const key = this.#prefix + id;
+    const text = await this.#values.encode(value, "put");
+    // Subclasses and mocks of the client expect this call, which releases have made.
+    if (!this.#values.isStrict) return this.#kv.putJson(key, value, options);
+    return this.#kv.put(key, text, withType("collection.put", options ?? {}, this.#values.type));
   }
 
   delete(id: string, options: WriteOptions & Condition): Promise<Deleted | ConditionFailed>;

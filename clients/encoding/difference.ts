@@ -29,6 +29,17 @@ export function differenceOf(
   return undefined;
 }
 
+/**
+ * For a value whose data JSON keeps: whether it also has no class and no undefined field, whose
+ * loss a schema could notice.
+ */
+export function isPlainJson(value: unknown): boolean {
+  if (!isObject(value)) return value !== undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const isPlain = !prototype || Array.isArray(prototype) || !Object.getPrototypeOf(prototype);
+  return isPlain && !("toJSON" in value) && Object.values(value).every(isPlainJson);
+}
+
 /** Returns the contents of an object as a list, a record or a primitive value. */
 function dataOf(value: object): unknown {
   if (Array.isArray(value)) return value;

@@ -164,3 +164,23 @@ test("update stores a string as text, which updateJson refuses to change", async
     { outcome: "not_applied", message: /its type is text/u },
   );
 });
+
+test("A collection without options runs its schema once for a write of plain JSON", async () => {
+  const isFree = mock.fn(() => true);
+  const names = kv.collection("names", z.unknown().refine(isFree));
+  await names.put("a", { name: "Ann", tags: [1, null, { admin: true }] });
+  await names.update("b", () => runInNewContext("({ tags: [] })"));
+  assert.equal(isFree.mock.callCount(), 2);
+  class Point {}
+  await kv.collection("points", z.array(z.instanceof(Point))).put("a", [new Point()]);
+  assert.match(warnings.shift() ?? "", /cannot read a value back/u);
+});
+
+test("A replaced putJson and put get a collection's write with all its options", async () => {
+  const putJson = mock.method(kv, "putJson");
+  const put = mock.method(kv, "put", async () => ({ ok: true }));
+  const options = { ttlMs: 5, tenant: "acme" };
+  await kv.collection("spied").put("a", [1], options);
+  assert.deepEqual(putJson.mock.calls[0]?.arguments, ["spied/a", [1], options]);
+  assert.deepEqual(put.mock.calls[0]?.arguments, ["spied/a", "[1]", { ...options, type: "json" }]);
+});
