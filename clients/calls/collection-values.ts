@@ -73,7 +73,7 @@ export class CollectionValues<Input, Output> {
 
   #toText(value: unknown): string {
     const { serializer } = this.#options;
-    if (serializer !== undefined) return serialize(serializer, value);
+    if (serializer !== undefined) return serialize(serializer, value, { mayChange: true });
     try {
       return toJson(value);
     } catch (error) {

@@ -59,6 +59,8 @@ export class Queue<Value = unknown> {
   async add(value: Value, options: AddOptions = {}): Promise<string | undefined> {
     ADD.check(options, "queue.add");
     const job = encodeJob(value, this.#queue.serializer);
+    // Both routes refuse an empty job, but that for one job would blame a misspelled path.
+    if (job.body.length === 0) return (await this.#addInTransaction([value], options)).ids?.[0];
     const headers = { "content-type": CONTENT_TYPES[job.type] };
     const path = withQuery(this.#queue.path, [
       ["delayMs", decimal(inMs(options.delayMs, options.delay))],

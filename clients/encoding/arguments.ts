@@ -45,7 +45,6 @@ import type {
 import type { RetryOptions } from "../transport/retry.ts";
 import { isBytes, shown } from "./any-value.ts";
 import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
-import { A_SERIALIZER } from "./serializer.ts";
 import { warnOfIgnored } from "./warnings.ts";
 
 interface Rule {
@@ -105,6 +104,10 @@ const signal: Rule = {
 const date: Rule = {
   what: "a Date or milliseconds since 1970",
   accepts: (value) => whole.accepts(value instanceof Date ? Number(value) : value),
+};
+const serializer: Rule = {
+  what: "an object with stringify and parse",
+  accepts: (value) => ["stringify", "parse"].every((name) => callable.accepts(Object(value)[name])),
 };
 const names: Rule = {
   what: "a list of strings",
@@ -337,11 +340,11 @@ export const QUEUE = new OptionCheck<QueueOptions>({
   ...visible,
   maxDeliveries: whole,
   deadLetter: text,
-  serializer: A_SERIALIZER,
+  serializer,
 });
 const delayed = { delayMs: whole, delay: duration };
 const due: Table<DueOptions> = { ...delayed, at: date };
-export const ENQUEUE = new OptionCheck<EnqueueOptions>({ ...due, serializer: A_SERIALIZER });
+export const ENQUEUE = new OptionCheck<EnqueueOptions>({ ...due, serializer });
 export const ADD = new OptionCheck<AddOptions>({ ...guarded, ...due });
 export const ADD_ONCE = new OptionCheck<AddOnceOptions>({
   ...guarded,
@@ -418,7 +421,7 @@ const client: Table<KvClientOptions> = {
 const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, delayMsMax: delay };
 export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, Object.keys(client)));
 export const RETRY = new OpenCheck(retry, (name) => !isMisspelled(name, Object.keys(retry)));
-const collection: Table<CollectionOptions> = { serializer: A_SERIALIZER, storeParsed: flag };
+const collection: Table<CollectionOptions> = { serializer, storeParsed: flag };
 export const COLLECTION = new OpenCheck(
   collection,
   (name) => !isMisspelled(name, Object.keys(collection)),

@@ -5,6 +5,7 @@
  */
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import { shown } from "./any-value.ts";
+import { differenceOf } from "./difference.ts";
 import { wellFormed } from "./key.ts";
 
 /** Converts values to text and back. The modules superjson and devalue have this shape. */
@@ -13,19 +14,21 @@ export interface Serializer {
   parse(text: string): unknown;
 }
 
-/** The rule for the option `serializer`, for the tables in arguments.ts. */
-export const A_SERIALIZER = {
-  what: "an object with stringify and parse",
-  accepts: (value: unknown): boolean =>
-    ["stringify", "parse"].every((name) => typeof Object(value)[name] === "function"),
-};
-
-/** Returns the text to store. Refuses a value whose text the serializer could not parse. */
-export function serialize(serializer: Serializer, value: unknown): string {
+/**
+ * Returns the text to store. Refuses a value whose text the serializer could not parse, or would
+ * parse to other data. `mayChange` is for a caller whose schema may undo such a change.
+ */
+export function serialize(
+  serializer: Serializer,
+  value: unknown,
+  { mayChange = false } = {},
+): string {
   try {
     const text = serializer.stringify(value);
     if (typeof text !== "string") throw new TypeError(`stringify returned ${shown(text)}`);
-    serializer.parse(text);
+    const read = serializer.parse(text);
+    const path = mayChange ? undefined : differenceOf(value, read);
+    if (path !== undefined) throw new TypeError(`${path.join(".") || "it"} would change`);
     return wellFormed(text);
   } catch (cause) {
     throw new InvalidArgumentError(`the serializer cannot store the value: ${cause}`, cause);
@@ -35,7 +38,11 @@ export function serialize(serializer: Serializer, value: unknown): string {
 /** Parses a stored value of the type "text". `source` names its key or job in the error. */
 export function deserialize(serializer: Serializer, text: string, source: string): unknown {
   try {
-    return serializer.parse(text);
+    const value = serializer.parse(text);
+    // superjson returns undefined for any JSON that it has not written.
+    if (value === undefined && text !== serializer.stringify(undefined))
+      throw new TypeError("parse returned undefined");
+    return value;
   } catch (cause) {
     const message = `${source}: the serializer cannot parse it: ${cause}`;
     throw new UnexpectedResponseError(message, { outcome: "not_applied", cause });

@@ -144,3 +144,26 @@ test("A queue method that accepts an option without using it warns once", async 
     );
   }
 });
+
+test("The refusal of a job without bytes says that it is empty", async () => {
+  const refusal = { code: "BAD_REQUEST", message: /A job cannot be empty\.$/u };
+  await assert.rejects(kv.queue("q").add(new Uint8Array()), refusal);
+});
+
+test("A job that its serializer would change is refused", async () => {
+  const queue = kv.queue("q", { serializer: superjson });
+  for (const job of [Promise.resolve(1), { user: Promise.resolve(1) }, { run: () => 1 }])
+    await assert.rejects(queue.add(job), { code: "INVALID_ARGUMENT", message: /would change/u });
+});
+
+test("Text that superjson did not write is an error, and not undefined", async () => {
+  const options = { serializer: superjson };
+  const body = '{"to":"ann"}';
+  await kv.fetch("http://localhost/v1/queues/q", { method: "POST", body });
+  await kv.queue("q", options).add(undefined);
+  const [foreign, ...own] = await kv.queue("q", options).receive({ limit: 2 });
+  assert.throws(() => foreign?.value, /cannot parse/u);
+  assert.deepEqual(valuesOf(own), [undefined]);
+  await kv.put("c/1", body);
+  await assert.rejects(kv.collection("c", undefined, options).get("1"), /cannot parse/u);
+});
