@@ -65,7 +65,6 @@ export type {
   StatusResponse,
 } from "./contract.ts";
 export type { Key } from "./encoding/key.ts";
-export type { Serializer } from "./encoding/serializer.ts";
 export type { DeletedVersion, Entry, Version } from "./entry.ts";
 export {
   AbortedError,

@@ -2,7 +2,6 @@
 import type { ClientClock } from "./clock.ts";
 import type { Duration } from "./contract/duration.ts";
 import type { Key } from "./encoding/key.ts";
-import type { Serializer } from "./encoding/serializer.ts";
 import type { Entry, Version } from "./entry.ts";
 import type { Fetch } from "./transport/http-try.ts";
 import type { RetryOptions } from "./transport/retry.ts";
@@ -179,6 +178,12 @@ export type Change = Value | null | undefined;
 export interface UpdateOptions extends GuardedOptions, Pick<PutOptions, "type" | "ttlMs" | "ttl"> {
   /** Keeps the expiry or the lease of an existing key. A `ttl` then applies only to a new key. */
   readonly keepExpiry?: boolean | undefined;
+}
+
+/** Converts values to text and back. The modules superjson and devalue have this shape. */
+export interface Serializer {
+  stringify(value: unknown): string;
+  parse(text: string): unknown;
 }
 
 /** With either option, a collection refuses a value that it could not read back. */

@@ -3,9 +3,10 @@
  * job that cannot be parsed must not fail the other jobs of its claim, so decoding never throws.
  */
 import { valueMembers } from "../encoding/request-json.ts";
-import { deserialize, type Serializer, serialize } from "../encoding/serializer.ts";
+import { deserialize, serialize } from "../encoding/serializer.ts";
 import { bytesIn, toJson } from "../encoding/value-body.ts";
 import { type Entry, fromBase64 } from "../entry.ts";
+import type { Serializer } from "../options.ts";
 import type { Body } from "../transport/http-try.ts";
 
 export interface EncodedJob {

@@ -4,15 +4,10 @@
  * from a writer without the serializer, and is not given to it.
  */
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
+import type { Serializer } from "../options.ts";
 import { shown } from "./any-value.ts";
 import { differenceOf } from "./difference.ts";
 import { wellFormed } from "./key.ts";
-
-/** Converts values to text and back. The modules superjson and devalue have this shape. */
-export interface Serializer {
-  stringify(value: unknown): string;
-  parse(text: string): unknown;
-}
 
 /**
  * Returns the text to store. Refuses a value whose text the serializer could not parse, or would
