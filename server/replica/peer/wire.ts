@@ -76,6 +76,8 @@ export interface ByteStream {
   /** Called once. Bytes that arrived earlier are delivered first. */
   listen(events: StreamEvents): void;
   write(bytes: Uint8Array): void;
+  /** Writes the parts with one system call, without joining them. */
+  writeAll(parts: readonly Uint8Array[]): void;
   /** Closes the stream at once. Nothing more is reported. */
   close(): void;
 }

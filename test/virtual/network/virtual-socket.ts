@@ -114,6 +114,10 @@ export class VirtualStream implements ByteStream {
     this.#socket.send({ kind: "bytes", bytes: Buffer.from(bytes) });
   }
 
+  writeAll(parts: readonly Uint8Array[]): void {
+    for (const part of parts) this.write(part);
+  }
+
   close(): void {
     this.#socket.close();
   }

@@ -3,8 +3,8 @@
  * frames: the same class finds sealed records in a stream, and messages in the records.
  *
  * Invariants: `push` is called only after `next` returned undefined. A frame that is complete
- * within one chunk is not copied, and any other frame once, when its end has arrived. So the length
- * field reserves no memory. The caller must not change a chunk.
+ * within one chunk is not copied, and any other frame at most once, when its end has arrived. So
+ * the length field reserves no memory. The caller must not change a chunk.
  */
 import { assert } from "../../../../raft/index.ts";
 import { PeerProtocolError } from "../errors.ts";
@@ -17,6 +17,11 @@ export interface Framing {
   readonly bodyBytesMax: number;
   /** Returns the body of a whole frame. Throws a `PeerProtocolError` if the frame is damaged. */
   open(frame: Buffer): Buffer;
+  /**
+   * The same for a frame in parts, of which the first has the whole prefix. It is for bodies that
+   * continue each other as one stream, and so need not be joined.
+   */
+  openParts?(parts: readonly Buffer[]): Buffer[];
 }
 
 const EMPTY = Buffer.alloc(0);
@@ -30,6 +35,8 @@ export class FrameReader {
   /** The parts of a frame that has not arrived completely. */
   #partial: Buffer[] = [];
   #partialBytes = 0;
+  /** The parts of a checked body that `next` has not returned yet. */
+  #opened: Buffer[] = [];
 
   constructor(framing: Framing) {
     this.#framing = framing;
@@ -37,6 +44,7 @@ export class FrameReader {
 
   /** Whether the stream is between two frames, where it may end. */
   get isAtBoundary(): boolean {
+    if (this.#opened.length > 0) return false;
     return this.#partialBytes === 0 && this.#offset === this.#chunk.length;
   }
 
@@ -46,8 +54,12 @@ export class FrameReader {
     this.#offset = 0;
   }
 
-  /** Returns the body of the next frame, or undefined if it has not arrived completely. */
+  /**
+   * Returns the body of the next frame, or undefined if it has not arrived completely. With
+   * `openParts`, one body may take several calls.
+   */
   next(): Buffer | undefined {
+    if (this.#opened.length > 0) return this.#opened.shift();
     if (this.#partialBytes > 0) return this.#resume();
     const available = this.#chunk.length - this.#offset;
     if (available === 0) return this.#exhausted();
@@ -77,12 +89,17 @@ export class FrameReader {
     const frameBytes = this.#frameBytesAt(this.#partial[0] ?? EMPTY, 0);
     this.#take(frameBytes);
     if (this.#partialBytes < frameBytes) return this.#exhausted();
+    const parts = this.#partial;
+    this.#partial = [];
+    this.#partialBytes = 0;
+    if (this.#framing.openParts !== undefined) {
+      this.#opened = this.#framing.openParts(parts);
+      return this.#opened.shift();
+    }
     // A frame of its own memory keeps no other data alive.
     const frame = Buffer.allocUnsafeSlow(frameBytes);
     let at = 0;
-    for (const part of this.#partial) at += part.copy(frame, at);
-    this.#partial = [];
-    this.#partialBytes = 0;
+    for (const part of parts) at += part.copy(frame, at);
     return this.#framing.open(frame);
   }
 

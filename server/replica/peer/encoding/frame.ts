@@ -84,12 +84,17 @@ export function endFrame(writer: ByteWriter, start: number, bytesMax = FRAME_BYT
   return true;
 }
 
+/** Whether a view may be kept, because it keeps at most as many other bytes alive as it has. */
+export function fillsItsMemory(view: Uint8Array): boolean {
+  return view.buffer.byteLength <= 2 * view.length + 64;
+}
+
 /**
  * Returns the body in memory that may be kept. It is a copy when the buffer around it holds mostly
  * other traffic, which one kept entry would hold in memory, too.
  */
 export function ownedBody(body: Buffer): Buffer {
-  if (body.buffer.byteLength <= 2 * body.length + 64) return body;
+  if (fillsItsMemory(body)) return body;
   const copy = Buffer.allocUnsafeSlow(body.length);
   body.copy(copy);
   return copy;

@@ -4,7 +4,7 @@
  * whether it is plausible (terms, indexes beyond the end, unknown sequence numbers).
  *
  * Entries are sent in the encoding that they have on the disk. They are encoded only once, and
- * copied from there. The commands of a received frame share its memory.
+ * only short ones are copied. The commands of a received frame share its memory.
  */
 
 import { assert, type Envelope } from "../../../../raft/index.ts";
@@ -12,11 +12,19 @@ import { ByteReader, ByteWriter } from "../../../../storage/index.ts";
 import {
   FRAME_BYTES_MAX,
   GATHERED_BYTES_MAX,
+  KIB,
   LONG_FRAME_BYTES_MAX,
 } from "../../../platform/limits.ts";
 import { PeerProtocolError, RECEIVED } from "../errors.ts";
 import type { Forward, ForwardResults, PeerMessage, ReplicaMessage } from "../peer-message.ts";
-import { beginFrame, endFrame, FRAME_FORMAT_VERSION, FRAME_KINDS, ownedBody } from "./frame.ts";
+import {
+  beginFrame,
+  endFrame,
+  FRAME_FORMAT_VERSION,
+  FRAME_KINDS,
+  fillsItsMemory,
+  ownedBody,
+} from "./frame.ts";
 import { ANSWER, ENVELOPE, OTHER_MESSAGES, RAFT_MESSAGES } from "./message-formats.ts";
 
 /** Returns false and writes nothing if the message is too large for a frame. */
@@ -36,29 +44,61 @@ export function encodeMessage(writer: ByteWriter, message: Forward | ReplicaMess
   return endFrame(writer, start, "requests" in message ? LONG_FRAME_BYTES_MAX : undefined);
 }
 
-/** Leaves out the bytes of one field, and notes where they belong. */
+/** Writes one frame, but leaves out some fields of bytes, and notes where they belong. */
 class GapWriter extends ByteWriter {
-  gap: { readonly at: number; readonly bytes: Uint8Array } | undefined;
+  readonly #isLeftOut: (bytes: Uint8Array) => boolean;
+  readonly #gaps: { readonly at: number; readonly bytes: Uint8Array }[] = [];
+  #gapBytes = 0;
+
+  constructor(isLeftOut: (bytes: Uint8Array) => boolean) {
+    super();
+    this.#isLeftOut = isLeftOut;
+  }
 
   override raw(bytes: Uint8Array): void {
-    assert(this.gap === undefined, "the message has one field of bytes");
-    this.gap = { at: this.length, bytes };
+    if (this.#isLeftOut(bytes)) {
+      this.#gaps.push({ at: this.length, bytes });
+      this.#gapBytes += bytes.length;
+    } else super.raw(bytes);
+  }
+
+  /** Returns the whole frame, or undefined if it is too large. */
+  takeParts(bytesMax: number): readonly Uint8Array[] | undefined {
+    const around = this.take();
+    if (around.length + this.#gapBytes > bytesMax) return undefined;
+    this.patchU32(0, around.readUInt32LE(0) + this.#gapBytes);
+    const parts: Uint8Array[] = [];
+    let from = 0;
+    for (const { at, bytes } of this.#gaps) {
+      parts.push(around.subarray(from, at), bytes);
+      from = at;
+    }
+    if (from < around.length) parts.push(around.subarray(from));
+    return parts;
   }
 }
 
 /**
- * Returns the frame of a forward with one command in three parts, of which the second is that
- * command itself. Returns undefined if the message is too large for a frame.
+ * Returns the frame of a forward in parts, of which one is its command itself. Returns undefined if
+ * the message is too large for a frame.
  */
 export function encodeAroundCommand(message: Forward): readonly Uint8Array[] | undefined {
-  const writer = new GapWriter();
-  encodeMessage(writer, message);
-  assert(writer.gap !== undefined, "the message has a command");
-  const { at, bytes } = writer.gap;
-  const around = writer.take();
-  if (around.length + bytes.length > LONG_FRAME_BYTES_MAX) return undefined;
-  writer.patchU32(0, around.readUInt32LE(0) + bytes.length);
-  return [around.subarray(0, at), bytes, around.subarray(at)];
+  const writer = new GapWriter(() => true);
+  return encodeMessage(writer, message) ? writer.takeParts(LONG_FRAME_BYTES_MAX) : undefined;
+}
+
+/** Copying a shorter entry costs less than sending it as a separate part. */
+export const SHARED_ENTRY_BYTES_MIN = 32 * KIB;
+
+/**
+ * The same for the long entries of a message. An entry in a much larger buffer is copied, because a
+ * slow connection would keep that buffer alive, and counts only the entry.
+ */
+export function encodeAroundEntries(envelope: Envelope): readonly Uint8Array[] | undefined {
+  const writer = new GapWriter(
+    (bytes) => bytes.length >= SHARED_ENTRY_BYTES_MIN && fillsItsMemory(bytes),
+  );
+  return encodeEnvelope(writer, envelope) ? writer.takeParts(FRAME_BYTES_MAX) : undefined;
 }
 
 /**

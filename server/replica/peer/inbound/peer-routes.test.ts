@@ -99,7 +99,7 @@ function sealed(contents: Buffer, { keys }: Call): Buffer {
 
 function records({ keys }: Call, ...contents: readonly Buffer[]): Buffer {
   const sealer = new RecordSealer(keys.fromCaller);
-  return Buffer.concat(contents.flatMap((each) => sealer.sealAll(each)));
+  return Buffer.concat(contents.flatMap((each) => sealer.sealAll([each])));
 }
 
 async function post(contents: Buffer, ...headers: readonly string[]): Promise<string> {

@@ -29,6 +29,7 @@ function connection() {
       answers.seal(answer);
       events?.data(answer);
     },
+    writeAll: () => assert.fail("no frame of these tests is long"),
     close: () => {},
   };
   const carrier = new StreamCarrier(stream, KEYS, {
@@ -82,6 +83,9 @@ test("A connection stays while a large frame arrives in front of its keep-alives
     close: () => {},
     listen: (events) => void listeners.push(events),
     write: (record) => void write(Buffer.from(record)),
+    writeAll: (parts) => {
+      for (const part of parts) write(Buffer.from(part));
+    },
   });
   const events = { alive: () => {}, lost: assert.fail };
   const carrier = new StreamCarrier(

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createCipheriv } from "node:crypto";
+import { createCipheriv, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { FrameReader } from "../encoding/frame-reader.ts";
@@ -7,6 +7,7 @@ import { PeerProtocolError } from "../errors.ts";
 import {
   BODY_TAG_BYTES,
   openedBody,
+  RECORD_BYTES_MAX,
   RECORD_PREFIX_BYTES,
   RecordOpener,
   RecordSealer,
@@ -45,6 +46,63 @@ test("sealed records come out as they went in, however the stream is cut", () =>
   const texts = ["one", "", "three".repeat(100)];
   const stream = Buffer.concat(sealedRecords(texts));
   for (let cut = 0; cut <= stream.length; cut += 1) assert.deepEqual(taken(stream, cut), texts);
+});
+
+function partsOf(bytes: Buffer, nextLength: () => number): Buffer[] {
+  const parts: Buffer[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const part = bytes.subarray(at, at + nextLength());
+    parts.push(part);
+    at += part.length;
+  }
+  return parts;
+}
+
+function openedParts(chunks: readonly Buffer[]): Buffer[] {
+  const reader = new FrameReader(new RecordOpener(KEY));
+  const parts: Buffer[] = [];
+  for (const chunk of chunks) {
+    reader.push(chunk);
+    for (let part = reader.next(); part !== undefined; part = reader.next()) parts.push(part);
+  }
+  assert.ok(reader.isAtBoundary);
+  return parts;
+}
+
+test("Long records are the same however the sender and the network split them", () => {
+  const seed = 96;
+  const random = new SeededRandom(seed);
+  const anyLength = (): number => random.below(2 ** random.below(20));
+  for (let run = 0; run < 30; run += 1) {
+    const text = randomBytes(RECORD_BYTES_MAX - 1 + (run % 3)).toString("hex");
+    const contents = Buffer.from(text);
+    const stream = Buffer.concat(new RecordSealer(KEY).sealAll(partsOf(contents, anyLength)));
+    const records = sealedRecords(partsOf(contents, () => RECORD_BYTES_MAX).map(String));
+    assert.ok(stream.equals(Buffer.concat(records)), `seed ${seed}, run ${run}`);
+    const opened = Buffer.concat(openedParts(partsOf(stream, anyLength)));
+    assert.ok(opened.equals(contents), `seed ${seed}, run ${run}`);
+  }
+});
+
+test("A long record in many chunks is not copied", () => {
+  const stream = Buffer.concat(sealedRecords(["x".repeat(200_000)]));
+  const parts = openedParts(partsOf(stream, () => 65_536));
+  assert.deepEqual(
+    parts.map(({ buffer }) => buffer === stream.buffer),
+    [true, true, true, true],
+  );
+});
+
+test("No part of a long record is returned if any part is damaged", () => {
+  const text = "x".repeat(5_000);
+  for (const cut of [1, 19, 20, 21, 2_500, 5_019]) {
+    assert.equal(taken(Buffer.concat(sealedRecords([text])), cut).join(""), text);
+    for (const at of [4, 19, 20, 2_500, 5_019]) {
+      const stream = Buffer.concat(sealedRecords([text]));
+      stream.writeUInt8(stream.readUInt8(at) ^ 1, at);
+      assert.deepEqual(taken(stream, cut), [], `cut at ${cut}, damaged at ${at}`);
+    }
+  }
 });
 
 test("the nonce of a record is its number, whenever ciphers are prepared", () => {

@@ -205,6 +205,6 @@ class Resealing {
     const contents = Buffer.alloc(FRAMES.prefixBytes + frame.length);
     contents.writeUInt32LE(frame.length);
     frame.copy(contents, FRAMES.prefixBytes);
-    return Buffer.concat(this.#sealer.sealAll(contents));
+    return Buffer.concat(this.#sealer.sealAll([contents]));
   }
 }
