@@ -59,8 +59,13 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     undefined,
   ],
   [
-    "500 single writes, a page each",
-    { commands: 512, entryBytes: 50_000, logBytes: 2 * MIB, snapshotBytes: MIB / 2 },
+    "2,047 single writes, a page each",
+    { commands: 2_047, entryBytes: 200_000, logBytes: 8 * MIB - 4_096, snapshotBytes: MIB / 2 },
+    undefined,
+  ],
+  [
+    "2,048 of them",
+    { commands: 2_048, entryBytes: 200_000, logBytes: 8 * MIB, snapshotBytes: MIB / 2 },
     "a long log",
   ],
   [

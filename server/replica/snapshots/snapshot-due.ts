@@ -49,8 +49,11 @@ interface Rule {
   readonly isWorthIt: (growth: Growth) => boolean;
 }
 
-/** A start reads a page as fast as it applies an entry, so a log with many pages takes long. */
-const LONG_LOG_BYTES = 2 * 1024 * 1024;
+/**
+ * A start reads a page as fast as it applies an entry, so a log with many pages takes long. But an
+ * earlier snapshot would rarely shorten the log, since this is the default size of a segment.
+ */
+const LONG_LOG_BYTES = 8 * 1024 * 1024;
 const LONG_LOG_BYTES_PER_ENTRY = 400;
 
 /** The time that a slow core needs to apply a command among a million keys, and to read a byte. */

@@ -277,7 +277,7 @@ test("small batches count by what they take on the disk", () => {
 /** Adds entries, each in a separate flush, until a snapshot is due. */
 function growUntilDue({ fileSystem, storage, snapshotter }: SetUp): void {
   for (let index = 2; !isDue(snapshotter, true); index += 1) {
-    assert.ok(index < 2_000, "a snapshot is due in time");
+    assert.ok(index < 3_000, "a snapshot is due in time");
     const entry: Entry = { type: "noop", group: 0, term: 1, index, time: 0 };
     const batch = { hardState: undefined, mustSyncHardState: false, entries: [entry] };
     storage.persist(batch, () => snapshotter.applied([entry]));
@@ -293,19 +293,19 @@ test("a log of many pages is due before its entries are many", () => {
   const before = storage.statistics.bytesWritten;
   growUntilDue(parts);
   const written = storage.statistics.bytesWritten - before;
-  assert.ok(written >= 2 * MIB && written < 2 * MIB + 10_000, `${written} bytes`);
+  assert.ok(written >= 8 * MIB && written < 8 * MIB + 10_000, `${written} bytes`);
 });
 
 test("who wants no snapshots for so many entries wants none for their pages", () => {
-  const { node, snapshotter } = setUp(1_000_000, writtenLog(5));
+  const { node, snapshotter } = setUp(1_000_000, writtenLog(9));
   snapshotter.applied(node.ready().committedEntries);
   assert.equal(isDue(snapshotter, true), false);
 });
 
 test("what a start finds in the log counts as written since the last snapshot", () => {
-  const { node, snapshotter } = setUp(5_000, writtenLog(5));
+  const { node, snapshotter } = setUp(5_000, writtenLog(9));
   snapshotter.applied(node.ready().committedEntries);
-  assert.equal(isDue(snapshotter, true), true, "five segments of a mebibyte");
+  assert.equal(isDue(snapshotter, true), true, "nine segments of a mebibyte");
 });
 
 test("what a kept state has applied since the last snapshot counts after a start", () => {
