@@ -28,6 +28,12 @@ stage_http_answers() {
   long http-answers --seed 1 --requests 5000 --beside "$(script_of $LAST_RELEASE)"
 }
 
+stage_whole_values() {
+  need_release $LAST_RELEASE
+  long whole-values --beside "$(script_of $LAST_RELEASE)"
+  long whole-values --encrypted --beside "$(script_of $LAST_RELEASE)"
+}
+
 stage_loadtest() {
   npm run loadtest -- --quick
   npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
