@@ -4,8 +4,16 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { textOf, wholeOf } from "../bytes/byte-range.ts";
 import { checksumOf } from "../records/record-codec.ts";
-import { bytesNotIn, changedLeaves, PIECE_BYTES, spanOf } from "./piece-tree.ts";
-import { editedValue, inPieces, sliceOf } from "./pieced-value.ts";
+import {
+  blocksOf,
+  bytesNotIn,
+  changedLeaves,
+  nodesNotIn,
+  PIECE_BYTES,
+  type PieceNode,
+  spanOf,
+} from "./piece-tree.ts";
+import { editedValue, inPieces, keptValueOf, sliceOf } from "./pieced-value.ts";
 import { isText, joinTransitions, transitionsOf } from "./utf8-transitions.ts";
 
 /** The bytes at which the rules of UTF-8 change. */
@@ -63,4 +71,37 @@ test("a search for changed leaves pauses after few comparisons, and seldom witho
   const equalTree = () => inPieces(wholeOf(Buffer.alloc(256 * PIECE_BYTES, "v"))).root;
   assert.equal([...changedLeaves(equalTree(), equalTree())].length, 64);
   assert.equal([...changedLeaves(equalTree(), undefined)].length, 4);
+});
+
+/** Returns the size of all buffers that the trees keep alive. */
+function memoryOf(...roots: readonly PieceNode[]): number {
+  const pairs = roots.flatMap((root) => [...nodesNotIn(root, undefined)]);
+  const buffers = new Set(pairs.map(({ node }) => node.piece.buffer));
+  return [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
+}
+
+test("a value and its old version keep no more memory alive than is counted", () => {
+  const random = new SeededRandom(3);
+  let plain = Buffer.alloc(3 * spanOf(1) + 100, "0123456");
+  let value = inPieces(wholeOf(plain));
+  for (let round = 0; round < 60; round += 1) {
+    const before = { root: value.root, blocks: [...blocksOf(value.root)], plain };
+    const offset = random.below(3 * spanOf(1));
+    const bytes = Buffer.alloc(1 + random.below(round % 2 === 0 ? 9 : 3 * spanOf(1)), `${round}ab`);
+    plain = Buffer.concat([plain], Math.max(plain.length, offset + bytes.length));
+    bytes.copy(plain, offset);
+    const edit = { offset, bytes: wholeOf(bytes) };
+    value = editedValue(round % 3 === 0 ? keptValueOf(value) : value, edit);
+    bytes.fill(0);
+    assert.ok(value.bytes.equals(plain));
+    assert.equal(memoryOf(value.root), plain.length);
+    const counted = plain.length + bytesNotIn(before.root, value.root);
+    assert.ok(memoryOf(value.root, before.root) <= counted);
+    assert.ok(Buffer.concat(before.blocks).equals(before.plain), "a reader's blocks stay");
+  }
+});
+
+test("a value that was not edited is read without a copy", () => {
+  const { root } = inPieces(wholeOf(Buffer.alloc(2 * spanOf(1) + 1)));
+  assert.equal(new Set([...blocksOf(root), ...blocksOf(root)]).size, 3);
 });
