@@ -18,6 +18,7 @@ export { EngineStore } from "./1-store/engine-store/engine-store.ts";
 export { checkFeatureLevel } from "./1-store/feature-level.ts";
 export type { StateHash } from "./1-store/hashes/state-hash.ts";
 export { openMemoryStore } from "./1-store/memory/memory-store.ts";
+export { SharedValue } from "./1-store/pieces/shared-value.ts";
 export {
   ALL_DATABASES,
   DATABASE_COUNT,

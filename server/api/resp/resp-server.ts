@@ -190,12 +190,14 @@ function readInput(socket: Socket, connection: Connection, { traffic }: RespServ
 function portOf(socket: Socket, client: ClientInfo, options: RespServerOptions): Port {
   const { clock, logger } = options;
   const { traffic } = options.service;
+  const write = (data: string | Buffer): boolean => {
+    traffic.writes += 1;
+    traffic.outputBytes += data.length;
+    return socket.write(data, "latin1");
+  };
   return {
-    write: (text) => {
-      traffic.writes += 1;
-      traffic.outputBytes += text.length;
-      return socket.write(text, "latin1");
-    },
+    write,
+    writeBytes: write,
     end: () => endSoon(socket, clock),
     cutOff: (unreadBytes) => {
       const advice = "read the replies while sending, or send shorter pipelines";

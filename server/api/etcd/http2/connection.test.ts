@@ -340,3 +340,15 @@ test("a hundred thousand messages that waited for a window are sent at once", {
   const heard = peer.heard();
   assert.deepEqual([heard.length, heard.at(-1)], [count + 1, "1/1"]);
 });
+
+test("the short rest of a response does not keep its large buffer alive", async (context) => {
+  const peer = await connected();
+  await peer.say(frame(TYPES.headers, END, 1, HEADERS));
+  peer.streams[0]?.write(Buffer.alloc(70_000));
+  const { mock } = context.mock.method(peer.connection, "send");
+  await peer.say(numbersFrame(TYPES.window, 1, 10_000));
+  await peer.say(numbersFrame(TYPES.window, 0, 10_000));
+  const rest = mock.calls.at(-1)?.arguments[1];
+  assert.equal(rest?.length, 70_000 - 65_535);
+  assert.ok(rest.buffer.byteLength <= Buffer.poolSize);
+});

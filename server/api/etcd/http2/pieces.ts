@@ -19,6 +19,13 @@ export class Pieces {
     this.#pieces.push(piece);
   }
 
+  /** Only the rest of a piece is counted, so a short rest must not keep a large buffer alive. */
+  freeTaken(): void {
+    const { first = NOTHING } = this;
+    if (first.buffer.byteLength <= Math.max(2 * first.length, Buffer.poolSize)) return;
+    this.#pieces[this.#at] = Buffer.from(first);
+  }
+
   /** Removes this many bytes from the first piece; returns true if that was all of it. */
   take(bytes: number): boolean {
     const { first = NOTHING } = this;

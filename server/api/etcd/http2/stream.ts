@@ -16,7 +16,7 @@ export interface Receiver {
 
 /** What receives the body of a request. */
 export interface Input {
-  /** The bytes must be used or copied at once. */
+  /** The bytes never change, but they keep their whole chunk in memory. */
   data(bytes: Buffer): void;
   /** The client has sent everything. */
   finished(): void;
@@ -196,7 +196,6 @@ export class Stream {
   #sendData(data: Buffer): void {
     this.#moreWindow -= data.length;
     this.#carrier.sendWindow -= data.length;
-    // The connection joins its output anyway, so the frame needs no buffer of its own.
     const head = Buffer.allocUnsafe(HEAD_BYTES);
     writeHead(head, 0, { type: TYPES.data, flags: FLAGS.none, stream: this.id }, data.length);
     this.#carrier.send(head, data);
@@ -236,6 +235,7 @@ export class Stream {
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
       const room = Math.min(this.#sendWindow, carrier.sendWindow, carrier.payloadBytesMax);
       if (room <= 0 || carrier.isFull) {
+        this.#waiting.freeTaken();
         if (this.#sendWindow > 0) carrier.blocked(this);
         return;
       }

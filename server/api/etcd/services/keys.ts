@@ -53,7 +53,8 @@ export function needOf(right: Right, keys: Keys): Need {
   return { right, ...keys };
 }
 
-export function keyValueOf(key: ByteString, record: KvRecord, value = record.value): KeyValue {
+export function keyValueOf(key: ByteString, record: KvRecord): KeyValue {
+  const value = record.shared ?? record.value;
   const { createRevision, revision, version, lease } = record;
   return { key, create_revision: createRevision, mod_revision: revision, version, value, lease };
 }

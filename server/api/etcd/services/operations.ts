@@ -5,6 +5,7 @@ import {
   type NestedTransaction,
   rangeOf,
   typeOfBytes,
+  wholeOf,
 } from "../../../kv/index.ts";
 import {
   EMPTY_KEY,
@@ -117,10 +118,11 @@ function operationOf(request: RequestOperation): readonly NestedOperation[] {
 
 export function putOf(request: PutRequest): NestedOperation {
   const { key, value, lease, prev_kv: wantPrevious, ignore_value, ignore_lease } = request;
+  const bytes = typeof value === "string" ? rangeOf(value) : wholeOf(value);
   return {
     kind: "put",
     key: rangeOf(key),
-    value: ignore_value ? undefined : rangeOf(value),
+    value: ignore_value ? undefined : bytes,
     type: typeOfBytes(value),
     lease: ignore_lease ? "keep" : lease,
     wantPrevious,

@@ -2,9 +2,9 @@
 import { type ByteString, hasDroppedValue, type RevisionReader } from "../../../kv/index.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { COMPACTED, type Status, TOO_MUCH_TO_ANSWER } from "../status.ts";
-import type { KeyValue, RangeRequest, RangeResponse } from "../wire/kv-messages.ts";
+import type { KeyValue, RangeRequest } from "../wire/kv-messages.ts";
 import { keysOf, keyValueOf } from "./keys.ts";
-import { arranged, isInKeyOrder, neededRecords, ORDER, VALUE } from "./sorting.ts";
+import { type Arranged, arranged, isInKeyOrder, neededRecords, ORDER, VALUE } from "./sorting.ts";
 
 /** One step takes a few hundred microseconds. */
 const RECORDS_PER_STEP = 250;
@@ -47,7 +47,7 @@ export class RangeReading {
   }
 
   /** What was not taken. Complete once everything was read. */
-  get rest(): Omit<RangeResponse, "header"> {
+  get rest(): Arranged {
     return arranged(this.#kvs, this.#count, this.#request, this.#taken);
   }
 
@@ -79,7 +79,7 @@ export class RangeReading {
     if (countOnly) return true;
     if (record.isDropped === true && !this.#request.keys_only) this.#refusal = COMPACTED;
     else this.#kvs.push(keyValueOf(key, record));
-    this.#bytes = record.value.length;
+    this.#bytes = (record.shared ?? record.value).length;
     return true;
   }
 
@@ -93,7 +93,7 @@ export class RangeReading {
     });
     for (const { key, record } of items) {
       this.#kvs.push(keyValueOf(key, record));
-      this.#bytes += key.length + record.value.length;
+      this.#bytes += key.length + (record.shared ?? record.value).length;
     }
     this.#count += items.length;
     if (this.#bytes > ETCD_LIMITS.answerBytesMax) this.#refusal = TOO_MUCH_TO_ANSWER;

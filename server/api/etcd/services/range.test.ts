@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../../kv/index.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
-import { RANGE_REQUEST, RANGE_RESPONSE, type RangeRequest } from "../wire/kv-messages.ts";
+import {
+  PUT_REQUEST,
+  PUT_RESPONSE,
+  RANGE_REQUEST,
+  RANGE_RESPONSE,
+  type RangeRequest,
+} from "../wire/kv-messages.ts";
+import { GRANT_REQUEST, GRANT_RESPONSE } from "../wire/lease-messages.ts";
 import type { Given } from "../wire/message.ts";
 
 const RANGE = [RANGE_REQUEST, RANGE_RESPONSE] as const;
@@ -91,3 +98,34 @@ test("a range of many keys is the same whether it is read in steps or not", asyn
     );
   });
 });
+
+test("large values reach a slow client as they were when it asked", () =>
+  withPort(async (port) => {
+    const { client, gateway } = port;
+    const put = (key: string, value: string, lease = 0) =>
+      client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key, value, lease });
+    const binary = "\xff123456".repeat(70_000);
+    const text = "\xc3\xa9abcde".repeat(10_000);
+    await client.call("Lease/LeaseGrant", [GRANT_REQUEST, GRANT_RESPONSE], { ID: 7, TTL: 600 });
+    await Promise.all([put("a", binary, 7), put("b", text), put("c", "short")]);
+    assert.deepEqual(
+      [..."ab"].map((key) => gateway.reader.get(key)?.type),
+      ["binary", "text"],
+    );
+    assert.ok((await ask(port, ALL)) === `a${binary} b${text} cshort of 3`);
+    assert.ok((await ask(port, { ...ALL, sort_target: 4 })) === `cshort b${text} a${binary} of 3`);
+
+    const slow = client.open("KV/Range");
+    slow.pause();
+    slow.send(RANGE_REQUEST, { key: "a" });
+    slow.finish();
+    await put("a", "x".repeat(binary.length));
+    assert.ok((await ask(port, { key: "b" })) === `b${text} of 1`);
+    assert.equal(slow.messages.length, 0);
+    slow.resume();
+    const [response] = await slow.take(RANGE_RESPONSE, 1);
+    assert.deepEqual(
+      response?.kvs.map((kv) => [kv.value === binary, kv.lease]),
+      [[true, 7]],
+    );
+  }));

@@ -17,7 +17,7 @@ const BY_TARGET: readonly ((a: KeyValue, b: KeyValue) => number)[] = [
   (a, b) => a.version - b.version,
   (a, b) => a.create_revision - b.create_revision,
   (a, b) => a.mod_revision - b.mod_revision,
-  (a, b) => compareByteStrings(a.value, b.value),
+  (a, b) => compareByteStrings(a.value.toString(), b.value.toString()),
 ];
 
 export function isKnownSorting({ sort_order, sort_target }: RangeRequest): boolean {
@@ -49,6 +49,10 @@ function hasBounds(request: RangeRequest): boolean {
   );
 }
 
+export interface Arranged extends Pick<RangeResponse, "count" | "more"> {
+  readonly kvs: readonly KeyValue[];
+}
+
 /**
  * Returns what was asked for among the records that were read, which are in the order of their
  * keys. As in etcd, neither the limit nor the bounds change `count`. `answered` records are already
@@ -59,7 +63,7 @@ export function arranged(
   count: number,
   request: RangeRequest,
   answered = 0,
-): Omit<RangeResponse, "header"> {
+): Arranged {
   const { limit, keys_only: keysOnly, count_only: countOnly } = request;
   if (countOnly) return { kvs: [], more: false, count };
   const bounded = hasBounds(request) ? read.filter((kv) => isWithinBounds(kv, request)) : read;

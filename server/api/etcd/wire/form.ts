@@ -40,9 +40,10 @@ export const PROTOBUF: Form = {
     return {
       // In protobuf, parts that follow each other are one message.
       add: (part) => {
-        const bytes = writer.encode(type, part);
-        parts.push(bytes);
-        length += bytes.length;
+        for (const bytes of writer.encodeInPieces(type, part)) {
+          parts.push(bytes);
+          length += bytes.length;
+        }
       },
       end: () => {
         writeMessageHead(head, length);

@@ -165,6 +165,7 @@ export class LongJson<Message> {
     for (const [at, element] of elements.entries()) {
       if (at > 0) this.#text += ",";
       if (field.part !== undefined) this.#message(field.part(), element);
+      else if (element instanceof Buffer) this.#bytes(element.toString("latin1"));
       else if (field.kind === "bytes") this.#bytes(String(element));
       else this.#text += writeValue(field, element);
     }

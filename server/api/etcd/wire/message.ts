@@ -6,7 +6,7 @@
  * - Keys and values are byte strings, as everywhere in the store.
  * - A missing field has its initial value: 0, "", false, an empty list, or undefined for a part.
  */
-import type { ByteString, Int64 } from "../../../kv/index.ts";
+import type { ByteString, Int64, SharedValue } from "../../../kv/index.ts";
 
 /**
  * `int` is any integer whose exact value above 2^53 does not matter, such as a limit. It is read as
@@ -20,6 +20,8 @@ export interface Field<Value> {
   readonly kind: Kind;
   readonly initial: Value;
   readonly isList: boolean;
+  /** Whether protobuf's reader returns long bytes as a view of the message. */
+  readonly isView: boolean;
   /** The names of an enum's values, from 0 on. */
   readonly names: readonly string[];
   /** The type of a part. A function, because a transaction can contain transactions. */
@@ -67,11 +69,23 @@ export class MessageType<Message> {
 }
 
 /** A message to be written: every field may be missing. */
-export type Given<Value> = Value extends string | number | bigint | boolean | undefined
+export type Given<Value> = Value extends
+  | Buffer
+  | SharedValue
+  | string
+  | number
+  | bigint
+  | boolean
+  | undefined
   ? Value
   : Value extends readonly (infer Element)[]
     ? readonly Given<Element>[]
-    : { readonly [Name in keyof Value]?: Given<Value[Name]> | undefined };
+    : {
+        readonly [Name in keyof Value]?:
+          | Given<Value[Name]>
+          | (Name extends "value" ? SharedValue : never)
+          | undefined;
+      };
 
 type MessageOf<Fields> = {
   readonly [Name in keyof Fields]: Fields[Name] extends Field<infer Value> ? Value : never;
@@ -84,11 +98,16 @@ export function message<Fields extends Readonly<Record<string, Field<unknown>>>>
 }
 
 function scalar<Value>(number: number, kind: Kind, initial: Value): Field<Value> {
-  return { number, kind, initial, isList: false, names: [], part: undefined };
+  return { number, kind, initial, isList: false, isView: false, names: [], part: undefined };
 }
 
 export function bytes(number: number): Field<ByteString> {
   return scalar(number, "bytes", "");
+}
+
+/** For bytes that are copied at once, since a view keeps the whole message in memory. */
+export function bytesOrView(number: number): Field<ByteString | Buffer> {
+  return { ...bytes(number), isView: true };
 }
 
 export function text(number: number): Field<string> {

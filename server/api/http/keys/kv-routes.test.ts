@@ -405,3 +405,12 @@ test("the session table being full is no fault of the client's", async () => {
   assert.equal(response.status, 429);
   assert.equal(errorCode(response), "SESSIONS_FULL");
 });
+
+test("a large raw value arrives as it was read, although it is overwritten meanwhile", async () => {
+  const url = `http://127.0.0.1:${port}/v1/kv/large`;
+  const value = Buffer.alloc(1_000_000, "\xff123456", "latin1");
+  assert.equal((await fetch(url, { method: "PUT", body: value })).status, 200);
+  const unread = await fetch(`${url}?raw=true`);
+  assert.equal((await fetch(url, { method: "PUT", body: Buffer.alloc(value.length) })).status, 200);
+  assert.ok(value.equals(Buffer.from(await unread.arrayBuffer())));
+});

@@ -14,6 +14,7 @@ import {
   encodeOperation,
   encodePut,
   type KvReader,
+  type KvRecord,
   keyIn,
   recordToJson,
   recordToJsonPieces,
@@ -217,11 +218,12 @@ function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answer
     const headers = isJson
       ? recordHeaders(tag, revision, used)
       : rawHeaders(record, tag, asOctets, revision, used);
-    if (record.value.length > LARGE_BYTES) {
+    const { length } = record.shared ?? record.value;
+    if (length > LARGE_BYTES) {
       const pieces = isJson
         ? jsonLine(recordToJsonPieces(key, record, deps.gateway.clocks))
-        : bytesInPieces(record.value);
-      const answer = deps.answers.begin(request, "value", record.value.length);
+        : bytesInPieces(record, request.hangUp !== undefined);
+      const answer = deps.answers.begin(request, "value", length);
       return answer instanceof RequestRefusal
         ? refuse(request, answer)
         : answer.send(headers, pieces);
@@ -240,7 +242,10 @@ function absentText({ withCollections }: KvReader, key: ByteString, revision: nu
     : "The key has no value, but a collection, such as a hash or a list: GET /v1/collections/{key}.";
 }
 
-function* bytesInPieces(value: ByteString): IterableIterator<Buffer> {
+/** Only a socket gets the store's memory: a program that embeds the routes could change it. */
+function* bytesInPieces(record: KvRecord, isForSocket: boolean): IterableIterator<Buffer> {
+  if (isForSocket && record.shared !== undefined) return yield* record.shared.blocks();
+  const { value } = record;
   for (let at = 0; at < value.length; at += LARGE_BYTES) {
     yield Buffer.from(value.slice(at, at + LARGE_BYTES), "latin1");
   }

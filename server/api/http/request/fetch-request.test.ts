@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listKeysResponseSchema, recordSchema } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { encodePut } from "../../../kv/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import { answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
@@ -83,4 +84,21 @@ test("a large JSON text is checked over several passes of the event loop", async
   assert(passes > 10, `checked in ${passes} passes`);
   loop.runSoon();
   assert.deepEqual(await settled, [200, 400]);
+});
+
+test("a program that changes the bytes of a response does not change the stored value", async () => {
+  const text = JSON.stringify("é€\n".repeat(60_000));
+  const value = Buffer.from(text);
+  const shown = { json: JSON.parse(text), text, binary: value.toString("base64") };
+  for (const type of ["json", "text", "binary"] as const) {
+    await new Promise((resolve) =>
+      gateway.submit(encodePut({ key: "large", value, type }), true, resolve),
+    );
+    for (const target of ["/v1/kv/large", "/v1/kv/large?raw=true"]) {
+      const { body } = await call(target);
+      assert.ok(body !== null);
+      for await (const chunk of body) chunk.fill(0);
+    }
+    assert.ok(recordSchema.parse(await (await call("/v1/kv/large")).json()).value === shown[type]);
+  }
 });

@@ -51,12 +51,10 @@ export function jsonAnswer(
   return { status, headers, body: `${json}\n` };
 }
 
-const LINE_END = Buffer.from("\n");
-
 /** Ends JSON that comes in pieces with a line break. */
 export function* jsonLine(pieces: Iterable<Buffer>): IterableIterator<Buffer> {
   yield* pieces;
-  yield LINE_END;
+  yield Buffer.from("\n");
 }
 
 /** The headers of an answer without a revision, such as the status of this node or a session. */
@@ -128,7 +126,7 @@ export function rawHeaders(
 ): Record<string, string> {
   return {
     "Content-Type": asOctets ? RAW_TYPES.binary : RAW_TYPES[record.type],
-    "Content-Length": String(record.value.length),
+    "Content-Length": String((record.shared ?? record.value).length),
     "Cache-Control": "no-store",
     Vary: "Accept",
     "X-Content-Type-Options": "nosniff",

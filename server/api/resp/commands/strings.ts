@@ -90,7 +90,7 @@ function answerOk(_result: StepResult, reply: Reply): void {
 }
 
 function answerRecord(found: readonly (KvRecord | undefined)[], reply: Reply): void {
-  reply.bulkOrNone(found[0]?.value);
+  reply.bulkOrNone(found[0]?.shared ?? found[0]?.value);
 }
 
 /** Returns the previous value, whether or not it was overwritten. */
@@ -419,8 +419,9 @@ export const STRING_COMMANDS: Commands = {
       answer: (found, reply) => {
         reply.list(found.length);
         return eachOf(found, (record) => {
-          reply.bulkOrNone(record?.value);
-          return record?.value.length ?? 0;
+          const value = record?.shared ?? record?.value;
+          reply.bulkOrNone(value);
+          return value?.length ?? 0;
         });
       },
     }),

@@ -115,3 +115,13 @@ test("KEYS without room for its reply ends with the connection", async (context)
   talker.clock.advance(stalledMs);
   assert.deepEqual([pinned(), talker.isCutOff], [0, true]);
 });
+
+test("a large value that waits for its client is counted, and later writes leave it", async () => {
+  const talker = await stalled();
+  await talker.say(GET + encode(["MGET", "a", "b"]) + ECHO + ECHO);
+  assert.ok(talker.memory.bytesOf("redis-replies") >= 2 * VALUE.length);
+  const writer = new Talker(talker.gateway);
+  await writer.command("SETRANGE", "a", "500000", "edit");
+  await writer.command("SET", "a", "y".repeat(VALUE.length));
+  assert.ok((await readAll(talker)) === `${FOUND}*2\r\n${FOUND}$-1\r\n${ECHOED}${ECHOED}`);
+});

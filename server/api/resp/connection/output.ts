@@ -14,6 +14,8 @@ import { PIECE_BYTES } from "../wire/reply.ts";
 export interface Port {
   /** Returns false if the writer must wait for `drained`. */
   write(text: ByteString): boolean;
+  /** Like `write`, for a port that needs no string. It must not change the bytes. */
+  writeBytes?(bytes: Buffer): boolean;
   /** Sends the written data, then closes the connection. */
   end(): void;
   /** Closes the connection at once, and logs that its client has left so many bytes unread. */
@@ -82,7 +84,7 @@ export class Output {
         this.#closeNewest();
         this.#pieces.push(piece);
         this.#count(piece.length);
-      } else this.#send(piece.toString("latin1"));
+      } else this.#send(piece);
     }
   }
 
@@ -94,7 +96,7 @@ export class Output {
     this.#hasRead = true;
     while (!this.#isFull && this.#bytes > 0) {
       const oldest = this.#pieces.shift();
-      const piece = oldest?.toString("latin1") ?? this.#newest;
+      const piece = oldest ?? this.#newest;
       if (oldest === undefined) this.#newest = "";
       this.#count(-piece.length);
       this.#send(piece);
@@ -143,8 +145,10 @@ export class Output {
     this.#parts.holding.add(bytes);
   }
 
-  #send(piece: ByteString): void {
-    this.#isFull = !this.#parts.port.write(piece);
+  #send(piece: ByteString | Buffer): void {
+    const { port } = this.#parts;
+    if (typeof piece === "string") this.#isFull = !port.write(piece);
+    else this.#isFull = !(port.writeBytes?.(piece) ?? port.write(piece.toString("latin1")));
     if (this.#isFull && this.#timer === undefined) this.#watch();
   }
 

@@ -5,7 +5,7 @@
  * One character is one byte, as in keys and values.
  */
 
-import type { ByteString } from "../../../kv/index.ts";
+import type { ByteString, SharedValue } from "../../../kv/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { textOfDouble } from "./doubles.ts";
 
@@ -125,9 +125,18 @@ export class Reply {
     this.#add(this.protocol === 3 ? "_\r\n" : "*-1\r\n");
   }
 
-  bulkOrNone(value: ByteString | undefined): void {
+  bulkOrNone(value: ByteString | SharedValue | undefined): void {
     if (value === undefined) this.none();
-    else this.bulk(value);
+    else if (typeof value === "string") this.bulk(value);
+    else if (value.length < PIECE_BYTES) this.bulk(value.toString());
+    else this.#share(value);
+  }
+
+  #share(value: SharedValue): void {
+    this.#add(`$${value.length}\r\n`);
+    this.#close();
+    this.addPieces([...value.blocks()]);
+    this.#add("\r\n");
   }
 
   /** Begins a list. This many replies must follow. */

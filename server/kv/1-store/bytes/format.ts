@@ -13,6 +13,7 @@
 import { assert } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { progressed } from "../../../platform/progress.ts";
+import type { SharedValue } from "../pieces/shared-value.ts";
 import type { ByteString } from "../records/record.ts";
 import type { ByteRange, Bytes } from "./byte-range.ts";
 import type { FieldReader, FieldWriter } from "./bytes.ts";
@@ -45,9 +46,11 @@ export interface Codec<Read, Written, R, W> {
 /** Keys and values are read as ranges of a buffer, but may be written from any bytes. */
 export type Writable<Value> = Value extends ByteRange
   ? Bytes
-  : Value extends object
-    ? { readonly [Name in keyof Value]: Writable<Value[Name]> }
-    : Value;
+  : Value extends SharedValue
+    ? Value
+    : Value extends object
+      ? { readonly [Name in keyof Value]: Writable<Value[Name]> }
+      : Value;
 
 export type Format<Value, R = FieldReader, W = FieldWriter> = Codec<Value, Writable<Value>, R, W>;
 

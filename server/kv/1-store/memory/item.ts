@@ -23,6 +23,7 @@ import { type ByteRange, copyRange, textOf, wholeOf } from "../bytes/byte-range.
 import { copyWords, knownWordsOf } from "../bytes/words.ts";
 import { assertIntact } from "../hashes/version-hash.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
+import { SharedValue } from "../pieces/shared-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../records/record-store.ts";
@@ -168,7 +169,9 @@ export class Item implements StoredRecord {
   }
 
   copy(): KvRecord {
-    return this.#copyWith(this.value);
+    const { valueBytes } = this;
+    if (!(valueBytes instanceof PiecedValue)) return this.#copyWith(textOf(valueBytes));
+    return withSharedValue(this.#copyWith(""), new SharedValue(valueBytes.root));
   }
 
   /** Key and value are next to each other, so one call of native code creates both strings. */
@@ -256,6 +259,14 @@ export class Item implements StoredRecord {
   get hasDeadline(): boolean {
     return (flagsOf(this) & HAS_DEADLINE) !== 0;
   }
+}
+
+/** `shared` is not enumerable, so that `{ ...record, value }` does not keep the former value. */
+function withSharedValue(record: KvRecord, shared: SharedValue): KvRecord {
+  return Object.defineProperties(record, {
+    value: { get: () => shared.toString() },
+    shared: { value: shared },
+  });
 }
 
 /**

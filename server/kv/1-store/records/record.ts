@@ -1,6 +1,7 @@
 /** One key's value and its revisions, as they were at one moment. */
 
 import type { Int64 } from "../../../../storage/index.ts";
+import type { SharedValue } from "../pieces/shared-value.ts";
 
 /** The declared type of a value, which determines its form in JSON answers. */
 export type ValueType = "json" | "text" | "binary";
@@ -30,6 +31,8 @@ export interface CollectionView {
 
 export interface KvRecord {
   readonly value: ByteString;
+  /** Set if the first use of `value` would copy a large value. Responses should send this. */
+  readonly shared?: SharedValue;
   readonly type: ValueType;
   /** The revision of the store that wrote this value. */
   readonly revision: number;

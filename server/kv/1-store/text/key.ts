@@ -62,16 +62,18 @@ export function textOf(bytes: ByteString): string | undefined {
   return isUtf8(buffer) ? buffer.toString("utf8") : undefined;
 }
 
-const CHECKED_BYTES = 64 * 1024;
+/** From this length on, native code is faster than the regular expression. */
+const LONG_BYTES = 1024;
+const CHECKED = Buffer.allocUnsafeSlow(16 * 1024);
 
-/** Whether `textOf` returns a text. Most values are ASCII, and others are copied in pieces. */
+/** Whether `textOf` returns a text. Slices are checked in one buffer, so no memory is needed. */
 export function isTextual(bytes: ByteString): boolean {
-  if (isAscii(bytes)) return true;
+  if (bytes.length < LONG_BYTES && !BEYOND_ASCII.test(bytes)) return true;
   for (let from = 0; from < bytes.length; ) {
-    let to = from + CHECKED_BYTES;
+    let to = from + CHECKED.length;
     // A character has up to three continuation bytes.
     for (let left = 3; left > 0 && (bytes.charCodeAt(to) & 0xc0) === 0x80; left -= 1) to -= 1;
-    if (!isUtf8(Buffer.from(bytes.slice(from, to), "latin1"))) return false;
+    if (!isUtf8(CHECKED.subarray(0, CHECKED.write(bytes.slice(from, to), "latin1")))) return false;
     from = to;
   }
   return true;

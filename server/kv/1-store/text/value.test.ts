@@ -18,6 +18,14 @@ test("a value without a content type is text if it is UTF-8, whatever its length
   }
 });
 
+test("a character may lie across the slices in which a long value is checked", () => {
+  for (const start of ["", "a", "aa", "aaa"]) {
+    const text = start + "\xf0\x9f\x98\x80".repeat(10_000);
+    const broken = `${text.slice(0, 16_384)}\x80${text.slice(16_384)}`;
+    assert.deepEqual([text, broken].map(typeOfBytes), ["text", "binary"]);
+  }
+});
+
 test("the content type and the bytes decide the type of a value", () => {
   assert.equal(classifyValue(undefined, bytes("a")), "text");
   assert.equal(classifyValue(FORM, bytes("a=b&c")), "text");

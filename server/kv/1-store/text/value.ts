@@ -19,14 +19,13 @@ export function classifyValue(contentType: string | undefined, body: Uint8Array)
 }
 
 const ASCII = /^[\0-\x7f]*$/u;
-/** From this length on, native code is faster than the regular expression: five times for 1 MiB. */
+/** Shorter values are mostly ASCII, which a regular expression finds fastest. */
 const LONG_BYTES = 1024;
 
 /** For protocols whose values have no type: valid UTF-8 is stored as text. */
-export function typeOfBytes(value: ByteString): "text" | "binary" {
-  const { length } = value;
-  const isAscii = length < LONG_BYTES ? ASCII.test(value) : Buffer.byteLength(value) === length;
-  return isAscii || isUtf8(Buffer.from(value, "latin1")) ? "text" : "binary";
+export function typeOfBytes(value: ByteString | Buffer): "text" | "binary" {
+  if (typeof value !== "string") return isUtf8(value) ? "text" : "binary";
+  return (value.length < LONG_BYTES && ASCII.test(value)) || isTextual(value) ? "text" : "binary";
 }
 
 /** Text types besides `text/…`. `curl --data` always sends the form type. */
@@ -130,22 +129,25 @@ type TypeField = "type" | "valueType";
 /** Returns the bytes of `valueToJsonFields` in pieces, between `before` and `after`. */
 export function* valueToJsonPieces(
   before: string,
-  { type, value }: Pick<KvRecord, "type" | "value">,
+  record: Pick<KvRecord, "shared" | "type" | "value">,
   after: string,
   typeField: TypeField = "type",
 ): IterableIterator<Buffer> {
-  const shownAs = type === "binary" || isTextual(value) ? type : "binary";
+  const { type, shared } = record;
+  const shownAs =
+    type === "binary" || (shared?.isText ?? isTextual(record.value)) ? type : "binary";
   const quotes = shownAs === "json" ? "" : '"';
   yield Buffer.from(`${before}"value":${quotes}`);
-  yield* encodedPieces(value, shownAs);
+  if (shared === undefined) yield* encodedPieces(record.value, shownAs);
+  else for (const slice of shared.slices(PIECE_BYTES)) yield sliceToJson(slice, shownAs);
   yield Buffer.from(`${quotes},"${typeField}":"${shownAs}"${after}`);
 }
 
 const LINE_END = /[\r\n]/;
 
 /** JSON is stored as sent, and may have line ends between its tokens. */
-export function hasLineEnds({ type, value }: KvRecord): boolean {
-  return type === "json" && LINE_END.test(value);
+export function hasLineEnds(record: KvRecord): boolean {
+  return record.type === "json" && LINE_END.test(record.value);
 }
 
 /**
@@ -174,6 +176,12 @@ export function* encodedPieces(value: ByteString, type: ValueType): IterableIter
   for (let at = 0; at < value.length; at += PIECE_BYTES) {
     yield pieceToJson(value.slice(at, at + PIECE_BYTES), type);
   }
+}
+
+/** Never returns the store's memory, since a program that embeds the routes could change it. */
+function sliceToJson(slice: Buffer, type: ValueType): Buffer {
+  if (type === "text") return pieceToJson(slice.toString("latin1"), type);
+  return type === "json" ? Buffer.from(slice) : Buffer.from(slice.toString("base64"), "latin1");
 }
 
 function pieceToJson(piece: ByteString, type: ValueType): Buffer {
