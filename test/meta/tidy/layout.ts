@@ -111,8 +111,10 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "ui/dashboard/api.ts") return ["clients/encoding/json-text.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
-  // Programs use an embedded store through the client.
-  return path.startsWith("server/node/embed/") ? ["clients/index.ts"] : [];
+  // Programs use an embedded store through the client, and get its warnings.
+  return path.startsWith("server/node/embed/")
+    ? ["clients/index.ts", "clients/encoding/warnings.ts"]
+    : [];
 }
 
 function isClientCommandLine(path: string): boolean {
