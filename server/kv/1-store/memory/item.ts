@@ -264,9 +264,14 @@ export class Item implements StoredRecord {
 /** `shared` is not enumerable, so that `{ ...record, value }` does not keep the former value. */
 function withSharedValue(record: KvRecord, shared: SharedValue): KvRecord {
   return Object.defineProperties(record, {
-    value: { get: () => shared.toString() },
+    value: { get: sharedText },
     shared: { value: shared },
   });
+}
+
+/** A closure for each record would keep the value alive until the next full collection. */
+function sharedText(this: { readonly shared: SharedValue }): ByteString {
+  return this.shared.toString();
 }
 
 /**
