@@ -7,6 +7,8 @@ import type { ScriptTexts } from "../scripts/script-texts.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 
+const NO_SUCH_HASH = "-";
+
 /** Compiles EVAL, which has the text of a script, or EVALSHA, which has its hash. */
 function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: boolean) {
   return (words: readonly ByteString[], session: Session): Action => {
@@ -41,7 +43,9 @@ function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[])
       return { ...call("script", name, texts.load(text)), sent: [text] };
     }
     case "exists":
-      return rest.length === 0 ? wrong : call("script", name, ...rest);
+      if (rest.length === 0) return wrong;
+      // A script counts only if this node could give its text to the next leader.
+      return call("script", name, ...rest.map((sha) => (texts.has(sha) ? sha : NO_SUCH_HASH)));
     case "flush":
       if (rest.length > 1 || !/^(?:a?sync)?$/iu.test(rest[0] ?? "")) {
         return fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option");

@@ -346,3 +346,14 @@ test("struct.unpack checks its position before its format", async () => {
   const reply = await new Talker().command("EVAL", "return struct.unpack('q', '', 2)", "0");
   assert.match(reply, /data string too short/u);
 });
+
+test("SCRIPT EXISTS denies a script that only the leader has", async () => {
+  const loader = new Talker();
+  // Each talker has the scripts of a node of its own.
+  const client = new Talker(loader.gateway);
+  const [, sha = ""] = (await loader.command("SCRIPT", "LOAD", "return 1")).split("\r\n");
+  assert.equal(await client.command("SCRIPT", "EXISTS", sha), "*1\r\n:0\r\n");
+  assert.match(await client.say(`MULTI\r\nSCRIPT EXISTS ${sha}\r\nEXEC\r\n`), /:0\r\n$/u);
+  const pipeline = `SCRIPT LOAD "return 1"\r\nSCRIPT EXISTS ${sha.toUpperCase()}\r\n`;
+  assert.match(await client.say(pipeline), /:1\r\n$/u);
+});
