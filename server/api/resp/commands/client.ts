@@ -89,11 +89,13 @@ function listFilterOf(options: readonly ByteString[]): Pick<Filter, "matches"> |
   return { matches: ({ id }) => ids.has(BigInt(id)) };
 }
 
-function list(options: readonly ByteString[], { node }: Session): Action {
+function list(options: readonly ByteString[], { node, account }: Session): Action {
   const filter = listFilterOf(options);
   if ("kind" in filter) return filter;
   return now((reply) => {
-    const found = node.clients.filter(filter.matches);
+    const found = node.clients.filter(
+      (each) => filter.matches(each) && account.mayList(each.session?.account),
+    );
     reply.verbatim(found.map((each) => `${describe(each, node.clocks.wallTimeMs)}\n`).join(""));
   });
 }

@@ -413,3 +413,33 @@ test("who guesses passwords is held back, whichever connection he takes", async 
   const other = new Talker(gateway, talker.accounts);
   assert.equal(await other.command("AUTH", shop), "+OK\r\n", "a good one is no guess");
 });
+
+test("CLIENT LIST shows a token its own connections, and an admin all of them", async () => {
+  const talkers = [shop, shop, admin, "wrong"].map((token) => ({
+    token,
+    talker: new Talker(gateway),
+  }));
+  for (const [at, { token, talker }] of talkers.entries()) {
+    talker.clients.push(...talkers.map((each) => each.talker.client));
+    talker.client.name = `c${at}`;
+    await talker.command("AUTH", token);
+  }
+  for (const filter of ["", "TYPE normal", "ID 7"]) {
+    const lists = await Promise.all(
+      talkers.map(({ talker }) => talker.say(`CLIENT LIST ${filter}\r\n`)),
+    );
+    const names = lists.map((list) => list.match(/(?<= name=)\w+/gu)?.join() ?? list);
+    assert.deepEqual(names, ["c0,c1", "c0,c1", "c0,c1,c2,c3", NO_AUTH], filter);
+  }
+});
+
+test("a pipelined RESET or AUTH does not widen an earlier CLIENT LIST", async () => {
+  const other = new Talker(gateway);
+  await other.say(`AUTH ${admin}\r\nCLIENT SETNAME hidden\r\n`);
+  for (const next of ["RESET", "AUTH wrong"]) {
+    const talker = new Talker(gateway);
+    talker.clients.push(other.client);
+    await talker.command("AUTH", shop);
+    assert.match(await talker.say(`CLIENT LIST\r\n${next}\r\n`), /^\$0\r\n/u);
+  }
+});

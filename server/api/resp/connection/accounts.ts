@@ -52,8 +52,6 @@ const TOO_MANY_GUESSES = fail("TRYAGAIN too many wrong passwords came from this 
 const TOO_MANY_WATCHES = fail(
   "UNAVAILABLE this token has the maximum number of subscribed connections",
 );
-/** The subcommands of CLIENT that show and close the connections of other clients. */
-const ABOUT_OTHERS: ReadonlySet<string> = new Set(["list", "kill"]);
 
 export interface AccountParts extends LargeReadParts {
   readonly gateway: NodeGateway;
@@ -209,6 +207,13 @@ export class Account {
     return caller.number === theirs.number;
   }
 
+  /** Whether CLIENT LIST shows the other connection to this one. */
+  mayList(other: Account | undefined): boolean {
+    const caller = this.#caller;
+    if (caller === EVERYBODY || caller?.isAdmin === true) return true;
+    return other?.hasTokenOf(this) === true;
+  }
+
   /** The name in the format of ACL WHOAMI. */
   get name(): string {
     return this.#principal?.name ?? "default";
@@ -329,7 +334,7 @@ export class Account {
     if (command.isForAll !== true && !mayUseChannels(caller, name, words)) return NO_CHANNEL;
     switch (name) {
       case "client":
-        return ABOUT_OTHERS.has(words[1]?.toLowerCase() ?? "") ? NO_CLIENTS : undefined;
+        return words[1]?.toLowerCase() === "kill" ? NO_CLIENTS : undefined;
       case "script":
         return words[1]?.toLowerCase() === "flush" ? NO_FLUSH : undefined;
       // The only setting is that of events, which nobody gets without a right to read.
