@@ -18,7 +18,7 @@ import type { AuditLog } from "./audit-log.ts";
 import { quantile } from "./histogram.ts";
 import { type Failure, type Meter, Meters } from "./meters.ts";
 
-const SLOW_ENTRIES_MAX = 128;
+export const SLOW_ENTRIES_MAX = 128;
 const SLOW_KEYS_MAX = 3;
 const CLIENTS_SHOWN_MAX = 1_000;
 /** Of a key or a name, outside of the audit log. */

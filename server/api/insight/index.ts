@@ -1,6 +1,6 @@
 /** The entry point of server/api/insight: metrics, events, findings, and what clients do. */
 
-export { Activity, Client, type Finished } from "./activity.ts";
+export { Activity, Client, type Finished, SLOW_ENTRIES_MAX } from "./activity.ts";
 export type { Advice } from "./advice.ts";
 export { policyOf } from "./cache.ts";
 export { Insight } from "./insight.ts";

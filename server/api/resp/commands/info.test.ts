@@ -103,3 +103,8 @@ test("the instantaneous figures are those of the last whole second", () => {
   assert.equal(traffic.perSecond(6_200).commands, 7);
   assert.equal(traffic.perSecond(8_000).commands, 0);
 });
+
+test("CONFIG GET has the length of the slow log, which Datadog's check reads", async () => {
+  const reply = await new Talker().command("CONFIG", "GET", "slowlog-max-len");
+  assert.equal(reply, encode(["slowlog-max-len", "128"]));
+});

@@ -175,10 +175,8 @@ function keyspaceOf(
 ): Section {
   const lines = databases.flatMap((database) => {
     const keys = withCollections.countKeys(keyIn(database, ""), undefined);
-    const count = withCollections.expiring.countIn(database);
-    // Tools pass over a line that says only how many keys there are, but zero would be wrong.
-    const expires = count === undefined ? "" : `,expires=${count},avg_ttl=0`;
-    return keys === 0 ? [] : [[`db${database}`, `keys=${keys}${expires}`]];
+    const expires = withCollections.expiring.countIn(database);
+    return keys === 0 ? [] : [[`db${database}`, `keys=${keys},expires=${expires},avg_ttl=0`]];
   });
   return Object.fromEntries(lines);
 }

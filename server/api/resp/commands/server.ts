@@ -1,6 +1,7 @@
 /** Commands for the node, and for the commands themselves. */
 import { EVICTION_POLICIES } from "../../../../clients/contract.ts";
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
+import { SLOW_ENTRIES_MAX } from "../../insight/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import { matches } from "../keys/glob.ts";
@@ -18,6 +19,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
   maxmemory: "0",
   "maxmemory-policy": "noeviction",
   save: "",
+  "slowlog-max-len": String(SLOW_ENTRIES_MAX),
   timeout: "0",
 };
 

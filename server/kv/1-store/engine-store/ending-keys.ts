@@ -23,16 +23,22 @@ const KEY_AT = 9;
 const NOTHING = Buffer.alloc(0);
 
 export class EndingKeys implements NumberedKeys {
-  readonly size = undefined;
   readonly #engine: Engine;
   readonly #kind: number;
+  readonly #counted: { readonly count: number } | undefined;
   /** No entry comes before this key. */
   #first: Buffer;
 
-  constructor(engine: Engine, kind: number) {
+  /** The store keeps `counted` up to date. */
+  constructor(engine: Engine, kind: number, counted?: { readonly count: number }) {
+    this.#counted = counted;
     this.#engine = engine;
     this.#kind = kind;
     this.#first = this.#entryKey(0);
+  }
+
+  get size(): number | undefined {
+    return this.#counted?.count;
   }
 
   add(number: Int64, key: ByteRange): void {

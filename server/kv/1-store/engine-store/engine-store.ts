@@ -44,6 +44,7 @@ import { changeKey, recordKey, valueKey, versionKey } from "./entry-keys.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { PastKeys, scanChanges } from "./past-keys.ts";
 import {
+  type ExpiringCount,
   readNumbers,
   readRanks,
   type StoreNumbers,
@@ -83,6 +84,7 @@ export class EngineStore implements LoadedStore {
   #untrimmedRevision = 0;
   #size: number;
   #recordBytes: number;
+  readonly #expiring: ExpiringCount;
   /** The records' share of the hash sum. */
   #laneA: number;
   #laneB: number;
@@ -127,7 +129,9 @@ export class EngineStore implements LoadedStore {
     sum.addHashed(this.#laneA, this.#laneB);
     this.#isOfPresent = isOfPresent;
     this.#ranks = new KeyRanks(this, isOfPresent ? readRanks(engine) : undefined);
-    ends.keepWith?.(new EndingKeys(engine, BY_DEADLINE), new EndingKeys(engine, BY_LEASE));
+    this.#expiring = numbers.expiring ?? { count: 0, fromRevision: numbers.revision + 1 };
+    const byDeadline = new EndingKeys(engine, BY_DEADLINE, this.#expiring);
+    ends.keepWith?.(byDeadline, new EndingKeys(engine, BY_LEASE));
   }
 
   get size(): number {
@@ -320,6 +324,7 @@ export class EngineStore implements LoadedStore {
       trimmed: this.#trimmed,
       history: this.#history.parts,
       replaced: this.replacedPieces.parts,
+      expiring: this.#expiring,
     });
     return lanes;
   }
@@ -452,6 +457,9 @@ export class EngineStore implements LoadedStore {
     this.#laneB = (this.#laneB + laneB) | 0;
     const hasEnd = record.lease !== 0 || record.expiresAt !== 0;
     if (!hasEnd && this.#ends.wantsAll !== true) return;
+    if (record.expiresAt !== 0 && record.revision >= this.#expiring.fromRevision) {
+      this.#expiring.count += sign;
+    }
     if (sign === 1) this.#ends.add(record);
     else this.#ends.remove(record);
   }

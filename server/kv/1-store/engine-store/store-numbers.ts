@@ -23,6 +23,15 @@ export interface StoreNumbers {
   readonly history: readonly HistoryPart[];
   /** The sizes of replaced pieces. Earlier releases have none. */
   readonly replaced?: readonly HistoryPart[];
+  /** Earlier releases ignore it, and save their numbers without it. */
+  readonly expiring?: ExpiringCount;
+}
+
+/** The number of records with a deadline, which only statistics use. */
+export interface ExpiringCount {
+  count: number;
+  /** Older records are left out, since counting them after an upgrade would take a scan. */
+  readonly fromRevision: number;
 }
 
 const NO_NUMBERS: StoreNumbers = {

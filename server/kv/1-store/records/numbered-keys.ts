@@ -45,7 +45,7 @@ export interface NumberedKey {
 }
 
 export interface NumberedKeys {
-  /** Undefined in an engine, which does not count the keys. */
+  /** An engine counts only the keys with a deadline, and may miss some (`ExpiringCount`). */
   readonly size: number | undefined;
   add(number: Int64, key: ByteRange): void;
   /** Removes a key that was added before. */

@@ -15,8 +15,8 @@ import { type RecordRole, Usage } from "../system/usage.ts";
 export interface Expiring {
   /** The earliest deadline, in cluster time. May be past, until an entry removes the record. */
   readonly next: number | undefined;
-  /** The number of expiring records; undefined if the engine does not count them. */
-  countIn(database: number): number | undefined;
+  /** The number of expiring records, for statistics. */
+  countIn(database: number): number;
 }
 
 export class Deadlines implements EndingRecords, Expiring {
@@ -69,9 +69,9 @@ export class Deadlines implements EndingRecords, Expiring {
     return Number.isFinite(next) ? next : undefined;
   }
 
-  countIn(database: number): number | undefined {
+  countIn(database: number): number {
     const found = [this, ...this.#others].find((one) => one.#database === database);
-    return found === undefined ? 0 : found.#byDeadline.size;
+    return found === undefined ? 0 : (found.#byDeadline.size ?? 0);
   }
 
   get wantsAll(): boolean {

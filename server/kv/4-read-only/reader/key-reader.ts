@@ -103,10 +103,6 @@ function bothOf(one: Expiring, other: Expiring): Expiring {
   const next = Math.min(one.next ?? Infinity, other.next ?? Infinity);
   return {
     next: Number.isFinite(next) ? next : undefined,
-    countIn: (database) => {
-      const first = one.countIn(database);
-      const second = other.countIn(database);
-      return first === undefined || second === undefined ? undefined : first + second;
-    },
+    countIn: (database) => one.countIn(database) + other.countIn(database),
   };
 }
