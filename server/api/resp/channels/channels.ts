@@ -27,7 +27,7 @@ export class Channels implements OwnChannels {
   };
   readonly #bytes: Record<NameKind, number> = { channel: 0, pattern: 0, shard: 0 };
 
-  constructor(clock: Pick<Clock, "after">) {
+  constructor(clock: Pick<Clock, "after" | "now">) {
     this.others = new OtherNodes(clock, this);
   }
 

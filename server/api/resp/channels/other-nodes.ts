@@ -16,6 +16,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { AsideListener, AsideState, AsideTalk } from "../../../replica/peer/index.ts";
 import { NAME_KINDS, Names } from "./names.ts";
+import { StartWait } from "./starting.ts";
 import { type Beacon, type Count, decodeTalk, encodeTalk } from "./talk.ts";
 import { type Wait, Waits } from "./waits.ts";
 
@@ -28,6 +29,8 @@ type Published = "channel" | "shard";
 
 interface OtherNode {
   readonly names: Names;
+  /** Whether `names` is complete. On each connection, a question follows the first counts. */
+  hasAllNames: boolean;
   state: AsideState;
   /** Whether subscriptions wait for its answer. */
   isAwaited: boolean;
@@ -63,6 +66,7 @@ export class OtherNodes implements AsideListener {
   readonly #nodes = new Map<number, OtherNode>();
   /** The clients of other nodes that wait for elements. */
   readonly waits = new Waits();
+  readonly start: StartWait;
   /** Returns the waits of this node's clients. */
   ownWaits: () => readonly Wait[] = () => [];
   readonly #flushListeners: (() => void)[] = [];
@@ -74,15 +78,22 @@ export class OtherNodes implements AsideListener {
   #asked = 0;
   #waiting: readonly Waiting[] = [];
 
-  constructor(clock: Pick<Clock, "after">, own: OwnChannels) {
+  constructor(clock: Pick<Clock, "after" | "now">, own: OwnChannels) {
     this.#clock = clock;
     this.#own = own;
+    this.start = new StartWait(clock, () =>
+      // The first messages also need the connection to that node.
+      [...this.#nodes.values()].some(
+        ({ state, hasAllNames }) => state === "opening" || (state === "open" && !hasAllNames),
+      ),
+    );
   }
 
   /** Called again when the node opens another port for members. */
   connect(talk: AsideTalk): void {
     this.#nodes.clear();
     this.#talk = talk;
+    this.start.restart();
     talk.open(this);
     this.#settle();
   }
@@ -176,11 +187,13 @@ export class OtherNodes implements AsideListener {
       this.#answer(id, node);
     }
     this.#settle();
+    if (state !== "opening") this.start.progressed();
   }
 
   receiving(id: number, isOpen: boolean): void {
     const node = this.#node(id);
     node.names.clear();
+    node.hasAllNames = false;
     this.waits.clear(id);
     node.asked = 0;
     if (node.port !== undefined) node.port = { ...node.port, isConnected: false };
@@ -206,7 +219,9 @@ export class OtherNodes implements AsideListener {
         return;
       case "question":
         node.asked = talk.number;
+        node.hasAllNames = true;
         this.#answer(id, node);
+        this.start.progressed();
         return;
       case "answer":
         node.answered = talk.number;
@@ -233,8 +248,14 @@ export class OtherNodes implements AsideListener {
   #node(id: number): OtherNode {
     const known = this.#nodes.get(id);
     if (known !== undefined) return known;
-    const names = new Names();
-    const node: OtherNode = { names, state: "closed", isAwaited: false, asked: 0, answered: 0 };
+    const node: OtherNode = {
+      names: new Names(),
+      hasAllNames: false,
+      state: "closed",
+      isAwaited: false,
+      asked: 0,
+      answered: 0,
+    };
     this.#nodes.set(id, node);
     return node;
   }

@@ -67,7 +67,7 @@ export class Connection {
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
   readonly #memory: RequestMemory;
-  /** The command that waits for the first feature level, or until long work is announced. */
+  /** The command that waits for the start of the node, or until long work is announced. */
   #early: Understood | undefined;
   #isAnnounced = false;
   #isBusy = false;
@@ -406,15 +406,19 @@ export class Connection {
     }
   }
 
-  /** Whether the command must wait for a feature level, or until long work is announced. */
+  /** Whether the command must wait for the start of the node, or until long work is announced. */
   #isEarly(command: Understood): boolean {
-    const { table, opening, node } = this.#parts;
+    const { table, opening, node, channels } = this.#parts;
+    const { start } = channels.others;
     const isLong =
       !this.#isAnnounced &&
       isLongToCompile(command, this.#session.transaction.heldBytes, node.limits) &&
       this.#account.isKnown;
     this.#isAnnounced = false;
-    const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
+    const isEarly =
+      isLong ||
+      (table.needsLevel(command.words) && opening.wait(this.#continue)) ||
+      (!start.isOver && start.holds(command.words, this.#continue));
     this.#early = isEarly ? command : undefined;
     if (isLong && this.#waiting.length === 0) this.#announce();
     return isEarly;

@@ -1,0 +1,61 @@
+/**
+ * Lets PUBLISH wait at a node that has just started, until the nodes that it can reach have sent
+ * their subscriptions. A node without a Redis port never sends any, so the wait has a timeout.
+ */
+import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
+import type { ByteString } from "../../../kv/index.ts";
+
+const TIMEOUT_MS = 3_000;
+const PUBLISHING = /^s?publish$/iu;
+
+export class StartWait {
+  /** Each command reads this field, and skips `holds` while it is true. */
+  isOver = true;
+  readonly #clock: Pick<Clock, "after" | "now">;
+  readonly #lacksNames: () => boolean;
+  readonly #waiting = new Set<() => void>();
+  #endsMs: MonotonicMs | undefined;
+  #timer: Timer | undefined;
+
+  constructor(clock: Pick<Clock, "after" | "now">, lacksNames: () => boolean) {
+    this.#clock = clock;
+    this.#lacksNames = lacksNames;
+  }
+
+  /** The node begins to connect to the others. */
+  restart(): void {
+    this.isOver = false;
+    this.#endsMs = undefined;
+  }
+
+  /** Returns false if the command must not wait. Otherwise, `again` is called once. */
+  holds([name = ""]: readonly ByteString[], again: () => void): boolean {
+    const leftMs = this.#deadline() - this.#clock.now();
+    this.isOver ||= leftMs <= 0;
+    if (this.isOver || !PUBLISHING.test(name) || !this.#lacksNames()) return false;
+    this.#timer ??= this.#clock.after(leftMs, () => this.#end());
+    this.#waiting.add(again);
+    return true;
+  }
+
+  /** An attempt to connect has ended, or a node has sent its subscriptions. */
+  progressed(): void {
+    if (this.isOver) return;
+    this.#deadline();
+    if (!this.#lacksNames()) this.#end();
+  }
+
+  /** The first call starts the time, so that loading the data does not count. */
+  #deadline(): MonotonicMs {
+    this.#endsMs ??= this.#clock.now() + TIMEOUT_MS;
+    return this.#endsMs;
+  }
+
+  #end(): void {
+    this.isOver = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const again of this.#waiting) again();
+    this.#waiting.clear();
+  }
+}
