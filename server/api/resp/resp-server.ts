@@ -112,6 +112,7 @@ export class RespServer {
     const endsMs = clock.now() + DRAIN_MS_MAX;
     const look = (): void => {
       const isAnswering = [...this.#connections.keys()].some(({ writable }) => writable);
+      if (!isAnswering) this.#options.service.drained();
       if (isAnswering && clock.now() < endsMs) clock.after(LOOK_MS, look);
       else done();
     };

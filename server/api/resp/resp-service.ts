@@ -15,6 +15,7 @@ import type { Gateway, NodeGateway } from "../gateway.ts";
 import { Activity, type Client, policyOf } from "../insight/index.ts";
 import { Waiting } from "./blocking/waiting.ts";
 import type { Channels } from "./channels/channels.ts";
+import { Gaps } from "./channels/gaps.ts";
 import { Notifications } from "./channels/notifications.ts";
 import type { AllUnread } from "./channels/unread.ts";
 import { CommandTable } from "./command-table.ts";
@@ -29,7 +30,7 @@ import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
 import type { Traffic } from "./connection/traffic.ts";
-import { hasLegacyReplies } from "./execution/legacy-errors.ts";
+import { hasLegacyXinfo } from "./execution/legacy-errors.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
 import { budgetOf } from "./level-rules.ts";
 import { RESP_LIMITS } from "./limits.ts";
@@ -120,7 +121,18 @@ export class RespService {
       written: this.#meters.written,
       valueBytesMax: options.valueBytesMax,
     });
-    this.#notifications = new Notifications(gateway, work);
+    const gaps = new Gaps({
+      gateway,
+      clock,
+      canMove: (client) => this.#canMove(client),
+      disconnect: (isChosen) => {
+        for (const [connection, { client }] of this.#connections) {
+          if (isChosen(client)) connection.stop();
+        }
+      },
+    });
+    options.channels.others.gapListener = gaps;
+    this.#notifications = new Notifications(gateway, work, () => gaps.missed("events"));
     this.#opening = new FirstLevelWait(gateway, clock);
     this.#node = this.#nodeView();
   }
@@ -133,7 +145,7 @@ export class RespService {
       clocks: gateway.clocks,
       clockOffset: new ClockOffset(() => gateway.reader.system.setting(WALL_OFFSET)),
       version: REDIS_VERSION,
-      hasLegacyReplies: () => hasLegacyReplies(gateway.reader),
+      hasLegacyXinfo: () => hasLegacyXinfo(gateway.reader),
       get clients() {
         return clients();
       },
@@ -183,10 +195,13 @@ export class RespService {
     if (this.#askers.size > ASKERS_MAX) this.#askers.delete(oldest);
   }
 
-  /** A client without Sentinels would only come back, and lose the state of its connection. */
   #shouldMove(client: ClientInfo): boolean {
     const { outage } = this.#accounts;
-    if (!outage.isLong && !outage.isStuck) return false;
+    return (outage.isLong || outage.isStuck) && this.#canMove(client);
+  }
+
+  /** A client without Sentinels would only come back, and lose the state of its connection. */
+  #canMove(client: ClientInfo): boolean {
     return this.sentinel !== undefined || this.#askers.has(hostOf(client));
   }
 
@@ -264,6 +279,11 @@ export class RespService {
   /** Lets each connection decide again whether its socket is read. */
   paceAll(): void {
     for (const connection of this.#connections.keys()) connection.pace();
+  }
+
+  /** The node stops, and has answered all commands of its Redis port. */
+  drained(): void {
+    this.#options.channels.others.finish();
   }
 
   closed(connection: Connection): void {

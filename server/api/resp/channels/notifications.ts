@@ -98,7 +98,8 @@ export class Notifications {
   /** The letters that each token has chosen. */
   readonly #choices = new Map<string | undefined, string>();
 
-  constructor(gateway: FeedParts["gateway"], work: FeedParts["work"]) {
+  /** `gap` is called when events were lost. */
+  constructor(gateway: FeedParts["gateway"], work: FeedParts["work"], gap = (): void => {}) {
     this.#gateway = gateway;
     const listener: ChangeListener<KeyEvents> = {
       isIdle: () => this.#channels.size + this.#patterns.size === 0,
@@ -107,8 +108,7 @@ export class Notifications {
         return { key, revision, names: eventsOf(change), isDeletion: kind === "delete" };
       },
       changed: (changes) => this.#report(changes),
-      // Like other messages, events may be lost.
-      gap: () => {},
+      gap,
       changesMax: SLICE_CHANGES,
       needsWholeRevisions: true,
     };

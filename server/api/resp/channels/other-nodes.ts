@@ -7,6 +7,7 @@
  * - A node that does not answer soon, or cannot be reached, is not waited for, until it answers.
  * - A message that does not fit into the buffer for a node is lost. If that happens to a count, the
  *   node gets a new connection and all counts.
+ * - A node learns that it may have missed messages, and tells its `GapListener`.
  *
  * The nodes also tell each other who waits for elements (waits.ts), of SCRIPT FLUSH, where their
  * Redis ports are, and which node their Sentinel ports name.
@@ -24,6 +25,8 @@ import { type Wait, Waits } from "./waits.ts";
 const PATIENCE_MS = 500;
 /** The number of names, or of clients that wait, in one aside. */
 const COUNTS_TOGETHER_MAX = 500;
+/** The messages that are dropped within this time are reported as one gap. */
+const GAP_DELAY_MS = 1_000;
 
 type Published = "channel" | "shard";
 
@@ -37,7 +40,18 @@ interface OtherNode {
   /** The last question that the peer asked, and the last one that the peer answered. */
   asked: number;
   answered: number;
+  /** Whether its present connection has brought messages, so that more may die with it. */
+  isPublishing: boolean;
+  /** Set while the peer has not been told of dropped messages. */
+  untoldGap?: Timer | undefined;
   port?: OtherPort;
+}
+
+export interface GapListener {
+  /** Messages of another node may have been lost. */
+  missed(): void;
+  /** The connection to another node has broken. */
+  lostNode(): void;
 }
 
 /** The Redis port of another node. Nodes of 0.4.0 do not announce theirs. */
@@ -69,6 +83,8 @@ export class OtherNodes implements AsideListener {
   readonly start: StartWait;
   /** Returns the waits of this node's clients. */
   ownWaits: () => readonly Wait[] = () => [];
+  gapListener: GapListener | undefined;
+  #hasPublished = false;
   readonly #flushListeners: (() => void)[] = [];
   #talk: AsideTalk | undefined;
   #address: HostPort | undefined;
@@ -127,13 +143,22 @@ export class OtherNodes implements AsideListener {
   publish(to: Published, channel: ByteString, text: ByteString): number {
     let body: Uint8Array | undefined;
     let receivers = 0;
-    for (const [id, { names }] of this.#nodes) {
-      const count = names.receivers(to, channel);
+    this.#hasPublished = true;
+    for (const [id, node] of this.#nodes) {
+      const count = node.names.receivers(to, channel);
       if (count === 0) continue;
       body ??= encodeTalk({ kind: "message", to, channel, text });
       if (this.#talk?.send(id, body) === true) receivers += count;
+      else this.#tellGapLater(id, node);
     }
     return receivers;
+  }
+
+  /** Tells the other nodes that the stop of this one loses no message. */
+  finish(): void {
+    for (const [id, { untoldGap }] of this.#nodes) {
+      if (untoldGap === undefined) this.#send(id, encodeTalk({ kind: "finished" }));
+    }
   }
 
   /** Tells the other nodes of changed counts. */
@@ -176,6 +201,7 @@ export class OtherNodes implements AsideListener {
 
   sending(id: number, state: AsideState): void {
     const node = this.#node(id);
+    if (node.state === "open" && state === "closed") this.gapListener?.lostNode();
     node.state = state;
     node.isAwaited = state !== "closed";
     if (state === "open") {
@@ -184,6 +210,7 @@ export class OtherNodes implements AsideListener {
       this.#tell(id, countsOf(this.#own.names));
       this.#tellWaits(id, this.ownWaits(), []);
       this.#ask(id);
+      this.#tellGap(id, node);
       this.#answer(id, node);
     }
     this.#settle();
@@ -192,6 +219,8 @@ export class OtherNodes implements AsideListener {
 
   receiving(id: number, isOpen: boolean): void {
     const node = this.#node(id);
+    if (node.isPublishing) this.gapListener?.missed();
+    node.isPublishing = false;
     node.names.clear();
     node.hasAllNames = false;
     this.waits.clear(id);
@@ -212,14 +241,24 @@ export class OtherNodes implements AsideListener {
     const node = this.#node(id);
     switch (talk?.kind) {
       case "message":
+        node.isPublishing = true;
         this.#own.deliver(talk.to, talk.channel, talk.text);
+        return;
+      case "gap":
+        this.gapListener?.missed();
+        return;
+      case "finished":
+        node.isPublishing = false;
         return;
       case "counts":
         for (const { kind, name, count } of talk.counts) node.names.set(kind, name, count);
         return;
       case "question":
         node.asked = talk.number;
-        node.hasAllNames = true;
+        if (!node.hasAllNames) {
+          node.hasAllNames = true;
+          this.#tellGap(id, node);
+        }
         this.#answer(id, node);
         this.start.progressed();
         return;
@@ -251,6 +290,7 @@ export class OtherNodes implements AsideListener {
     const node: OtherNode = {
       names: new Names(),
       hasAllNames: false,
+      isPublishing: false,
       state: "closed",
       isAwaited: false,
       asked: 0,
@@ -288,6 +328,21 @@ export class OtherNodes implements AsideListener {
 
   #tellBeacon(id: number): void {
     if (this.#beacon !== undefined) this.#send(id, encodeTalk({ kind: "beacon", ...this.#beacon }));
+  }
+
+  /**
+   * A gap is told only when it is over, which needs the connections in both directions. It precedes
+   * the answer to the peer's question, so it spares the subscriptions that wait for that answer.
+   */
+  #tellGap(id: number, node: OtherNode): void {
+    node.untoldGap?.cancel();
+    node.untoldGap = undefined;
+    if (!this.#hasPublished || node.state !== "open" || !node.hasAllNames) return;
+    if (!this.#send(id, encodeTalk({ kind: "gap" }))) this.#talk?.renew(id);
+  }
+
+  #tellGapLater(id: number, node: OtherNode): void {
+    node.untoldGap ??= this.#clock.after(GAP_DELAY_MS, () => this.#tellGap(id, node));
   }
 
   #ask(id: number): void {

@@ -11,7 +11,7 @@ import type { Account } from "../connection/accounts.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { Reply } from "../wire/reply.ts";
 import type { Channels } from "./channels.ts";
-import { NAME_KINDS, type NameKind } from "./names.ts";
+import { INVALIDATIONS, NAME_KINDS, type NameKind } from "./names.ts";
 import { mayHaveEvents, type Notifications } from "./notifications.ts";
 import type { Push, Subscriber } from "./push.ts";
 
@@ -23,6 +23,11 @@ const EVENT_CHANNEL_BYTES_MAX = "__keyspace@15__:".length + LIMITS.keyBytesMax;
 const TOO_MANY = "UNAVAILABLE this node has the maximum number of subscriptions";
 
 const PREFIXES: Readonly<Record<NameKind, string>> = { channel: "", pattern: "p", shard: "s" };
+
+/** The channels of keyspace events, and the usual patterns for them. */
+const ONLY_EVENTS = /^__key(?:space|event|\*)/u;
+
+export type Subscribed = "messages" | "events";
 
 /** Names whose subscription is not answered yet, although publishers count it. */
 interface Prepared {
@@ -73,6 +78,17 @@ export class Subscriptions implements Subscriber {
   get size(): number {
     const { channel, pattern, shard } = this.#names;
     return channel.size + pattern.size + shard.size;
+  }
+
+  /** A pattern such as `*` expects both, and the channel of invalidations neither. */
+  expects(what: Subscribed): boolean {
+    return NAME_KINDS.some((kind) =>
+      [...this.#names[kind]].some((name) => {
+        const hasEvents = mayHaveEvents(name, kind);
+        if (what === "events") return hasEvents;
+        return hasEvents ? !ONLY_EVENTS.test(name) : name !== INVALIDATIONS;
+      }),
+    );
   }
 
   subscribe(names: readonly ByteString[], kind: NameKind): Action {

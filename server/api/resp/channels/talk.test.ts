@@ -21,6 +21,8 @@ const PINNED: readonly (readonly [Talk, hex: string])[] = [
     "0401000000070100000000000000020000000000000001000000010000006b010000000900000000000000",
   ],
   [{ kind: "script-flush" }, "05"],
+  [{ kind: "gap" }, "08"],
+  [{ kind: "finished" }, "09"],
   [{ kind: "address", host: "a", port: 6379 }, "060100000061eb180000"],
   [
     {
@@ -53,5 +55,5 @@ test("fields that a later release appends are ignored", () => {
 test("talk that is cut off, unknown or impossible is ignored", () => {
   for (const [, hex] of PINNED) assert.equal(decodeHex(hex.slice(0, -2)), undefined, hex);
   const toPattern = "00010000000000000000";
-  for (const hex of ["08", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
+  for (const hex of ["0a", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
 });

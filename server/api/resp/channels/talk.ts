@@ -34,6 +34,10 @@ export type Talk =
   | { readonly kind: "answer"; readonly number: number }
   | { readonly kind: "waits"; readonly begun: readonly Wait[]; readonly ended: readonly number[] }
   | { readonly kind: "script-flush" }
+  /** The receiver may have missed messages of this node. */
+  | { readonly kind: "gap" }
+  /** The node stops, and has sent the messages of all of its commands. */
+  | { readonly kind: "finished" }
   /** Where clients find the Redis port of the node. */
   | { readonly kind: "address"; readonly host: string; readonly port: number }
   | ({ readonly kind: "beacon" } & Beacon);
@@ -107,6 +111,8 @@ const TALK: TalkFormat<Talk> = union("kind", {
       isUsed: FLAG,
     },
   ],
+  gap: [8, {}],
+  finished: [9, {}],
 });
 
 class TalkError extends Error {}

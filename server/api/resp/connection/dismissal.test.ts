@@ -214,3 +214,51 @@ test("a node that stops closes idle and blocked connections at once", async () =
   assert.equal(await busy.say(), ":1\r\n");
   assert.equal(busy.isEnded, true);
 });
+
+test("under outages=redis, each kind of command gets LOADING, and its connection closes", async () => {
+  const commands = [
+    "GET a",
+    "INCR a",
+    "HGETALL h",
+    "DBSIZE",
+    "KEYS *",
+    "FLUSHALL",
+    "SUNIONSTORE a b",
+    "BRPOP b 0",
+    "XREAD BLOCK 0 STREAMS s $",
+    "XREADGROUP GROUP g c BLOCK 0 STREAMS s >",
+    "EVAL 'return 1' 0",
+    "MULTI\r\nSET a 1\r\nPUBLISH a 1\r\nEXEC",
+    "MULTI\r\nEVAL 'return 1' 0\r\nEXEC",
+  ];
+  for (const command of commands) {
+    const node = start(true);
+    await node.change({ outages: "redis" });
+    const client = node.atRedis();
+    const early = await inVain(node, client, `${command}\r\n`);
+    // The reply of KEYS is sent in a later time slice.
+    node.gateway.clock.runSoon();
+    const replies = early + (await client.say());
+    assert.equal(
+      replies.slice(replies.indexOf("-")),
+      DOWN.replace("CLUSTERDOWN", "LOADING"),
+      command,
+    );
+    assert.equal(client.isEnded, true, command);
+  }
+});
+
+test("under outages=redis, UNCERTAIN and the errors of scripts and Sentinels stay", async () => {
+  const node = start(true);
+  await node.change({ outages: "redis" });
+  const client = node.atRedis();
+  const script = `return redis.error_reply('${DOWN.slice(1, -2)}')`;
+  assert.equal(await client.command("EVAL", script, "0"), DOWN);
+  node.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
+  assert.match(await client.say(INCR), /^-UNCERTAIN /u);
+  node.setLeader(false);
+  node.gateway.clock.advance(5_000);
+  for (const asker of [client, node.atSentinel()]) {
+    assert.match(await asker.command(...ASK), /^-CLUSTERDOWN /u);
+  }
+});

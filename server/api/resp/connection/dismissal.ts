@@ -5,7 +5,8 @@
 import type { ByteString } from "../../../kv/index.ts";
 import type { Session } from "./session.ts";
 
-const CLUSTER_DOWN = /(?:^|\r\n)-CLUSTERDOWN /u;
+/** Under `outages=redis`, the same refusals begin with LOADING. */
+const CLUSTER_DOWN = /(?:^|\r\n)-(?:CLUSTERDOWN |LOADING .*; nothing was done)/u;
 
 export class Dismissal {
   /** The node stops. */

@@ -60,7 +60,7 @@ export interface NodeView extends NodeLimits {
   readonly replicas: number;
   readonly version: string;
   /** See execution/legacy-errors.ts. */
-  readonly hasLegacyReplies: () => boolean;
+  readonly hasLegacyXinfo: () => boolean;
   /** The limits of commands that have no budget, such as the parts of a large removal. */
   readonly commandLimits: CommandLimits;
   /** The limit for a value that a client sends. */

@@ -4,6 +4,7 @@ import { KvStateMachine } from "../../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../../kv/testing/entries.ts";
 import { LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
 import { settingsIn } from "../../access/settings.ts";
+import { PortNode } from "../testing/ports.ts";
 import { Talker } from "../testing/talker.ts";
 
 const CLUSTERS = [
@@ -75,3 +76,24 @@ test("an upgrade sets legacy-errors without a revision, and not in an earlier sn
     { tokensRequired: false, legacyErrors: true },
   ]);
 });
+
+for (const { settings, hasNewFields, unknown } of [
+  { settings: { legacyXinfo: true }, hasNewFields: false, unknown: "-UNCERTAIN" },
+  { settings: { legacyErrors: true, legacyXinfo: null }, hasNewFields: false, unknown: "-ERR" },
+  { settings: { outages: "redis" }, hasNewFields: true, unknown: "-UNCERTAIN" },
+] as const) {
+  test(`XINFO and errors follow the settings ${JSON.stringify(settings)}`, async () => {
+    const node = new PortNode(1, false);
+    await node.change(settings);
+    const client = node.atRedis();
+    await client.say("XGROUP CREATE s g 0 MKSTREAM\r\nXGROUP CREATECONSUMER s g ann\r\n");
+    const script = `EVAL "return redis.call('xinfo', 'consumers', 's', 'g')" 0`;
+    for (const command of ["XINFO CONSUMERS s g", "XINFO STREAM s FULL", script]) {
+      const reply = await client.say(`${command}\r\n`);
+      assert.match(reply, /ann/u);
+      assert.equal(reply.includes("active"), hasNewFields, command);
+    }
+    node.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
+    assert.equal((await client.command("INCR", "n")).split(" ")[0], unknown);
+  });
+}

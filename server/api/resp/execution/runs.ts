@@ -153,6 +153,7 @@ export class Runs {
     const newReply = (): Reply => {
       const other = new Reply();
       other.protocol = reply.protocol;
+      other.worded = reply.worded;
       return other;
     };
     this.#store.read(LINEARIZABLE, (outcome) => {

@@ -127,7 +127,7 @@ function answersOf(
       return texts.length === 0 ? `-${OLD_LEADER}\r\n` : texts;
     }
     case "not-applied":
-      return `-${refusalText(outcome.reason)}\r\n`;
+      return `-${wordedError(refusalText(outcome.reason), reader)}\r\n`;
     case "unknown":
       return `-${wordedError(UNKNOWN, reader)}\r\n`;
   }

@@ -48,7 +48,7 @@ import type { Session } from "../connection/session.ts";
 import { answerWrite } from "../execution/blocks.ts";
 import { type Asking, nextOf } from "../execution/deriving.ts";
 import { answerAsked, keysOfRecords, shownOf } from "../execution/found.ts";
-import { hasLegacyReplies } from "../execution/legacy-errors.ts";
+import { hasLegacyXinfo } from "../execution/legacy-errors.ts";
 import { inRanges } from "../execution/ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
@@ -143,7 +143,7 @@ export class Dispatcher {
     const nodeLimits = { featureLevel, budget: budgetOf(draft), limits };
     this.#rules = rulesAt(featureLevel);
     this.#limitsStored = featuresAt(featureLevel).hasCarriedValueLimit;
-    const isLegacy = (): boolean => hasLegacyReplies({ featureLevel, system: draft.system });
+    const isLegacy = (): boolean => hasLegacyXinfo({ featureLevel, system: draft.system });
     this.#session = scriptSession(clocks, nodeLimits, outbox, database, draft.limits, isLegacy);
   }
 

@@ -28,7 +28,7 @@ export function scriptSession(
   channels: PublishChannels,
   database: ChosenDatabase,
   commandLimits: CommandLimits,
-  hasLegacyReplies = (): boolean => false,
+  hasLegacyXinfo = (): boolean => false,
 ): Session {
   return {
     reply: new Reply(),
@@ -39,7 +39,7 @@ export function scriptSession(
       clocks,
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
-      hasLegacyReplies,
+      hasLegacyXinfo,
       featureLevel,
       commandLimits,
       limits,

@@ -150,7 +150,7 @@ function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
         return yield* collect(itemsOf(yield* read(reads(key, part))));
       }
       const offsetMs = node.clockOffset.between(node.clocks);
-      const isLegacy = node.hasLegacyReplies();
+      const isLegacy = node.hasLegacyXinfo();
       const groups: (readonly Pair[])[] = [];
       for (const group of yield* parts({ part: "groups" })) {
         groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs, isLegacy }));
@@ -272,7 +272,7 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
     refusals: { ...NO_SUCH_KEY, "no-such-group": errorOf(error) },
     answer: ofAll(function* answer([found], reply): Steps {
       const items = yield* collect(itemsOf(found));
-      const isLegacy = node.hasLegacyReplies();
+      const isLegacy = node.hasLegacyXinfo();
       const since = (time: number): number => Math.max(0, node.clocks.clusterTime - time);
       reply.list(items.length);
       for (const { name, value } of items) {

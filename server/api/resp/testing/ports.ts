@@ -1,5 +1,9 @@
 /** The Redis and Sentinel ports of nodes, without sockets and in virtual time. */
+import assert from "node:assert/strict";
 import { Socket } from "node:net";
+import type { SettingsChange } from "../../../../clients/contract.ts";
+import { changeSettings } from "../../access/settings.ts";
+import { asNode, changeSystem } from "../../access/system-change.ts";
 import { FakeGateway, LEADER } from "../../http/testing/fake-gateway.ts";
 import type { Channels } from "../channels/channels.ts";
 import type { Connection } from "../connection/connection.ts";
@@ -80,6 +84,15 @@ export class PortNode {
 
   atSentinel(): PortClient {
     return new PortClient(this.service, true, "10.0.0.1");
+  }
+
+  async change(settings: SettingsChange): Promise<void> {
+    const outcome = await new Promise((resolve) => {
+      changeSystem(asNode(this.gateway), true, changeSettings(settings), ({ kind }) =>
+        resolve(kind),
+      );
+    });
+    assert.equal(outcome, "changed");
   }
 
   setLeader(hasLeader: boolean): void {

@@ -17,7 +17,7 @@ import { Accounts } from "../connection/accounts.ts";
 import { Connection } from "../connection/connection.ts";
 import { FirstLevelWait } from "../connection/opening.ts";
 import type { ClientInfo } from "../connection/session.ts";
-import { hasLegacyReplies } from "../execution/legacy-errors.ts";
+import { hasLegacyXinfo } from "../execution/legacy-errors.ts";
 import { ClockOffset } from "../keys/clock-offset.ts";
 import { budgetOf } from "../level-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
@@ -117,7 +117,7 @@ export class Talker {
           return valueBytesMax();
         },
         version: REDIS_VERSION,
-        hasLegacyReplies: () => hasLegacyReplies(gateway.reader),
+        hasLegacyXinfo: () => hasLegacyXinfo(gateway.reader),
         get featureLevel() {
           return gateway.reader.featureLevel;
         },

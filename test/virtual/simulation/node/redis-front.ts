@@ -96,7 +96,7 @@ export function partsOf(
       replicas: 0,
       valueBytesMax: 1024 * 1024,
       version: "simulated",
-      hasLegacyReplies: () => false,
+      hasLegacyXinfo: () => false,
       get featureLevel() {
         return gateway.reader.featureLevel;
       },
