@@ -13,6 +13,7 @@ import {
   type ImportedRecord,
   KeyExistsError,
   OWN_FORM,
+  REDIS_FORM,
   type ReadItem,
   type SnapshotSelection,
   STRINGS_ALONE,
@@ -100,6 +101,8 @@ function quoted(word: string): string {
 const STRINGS_ADVICE = "--strings-only leaves out all other types, and counts them";
 const UNSUPPORTED_ADVICE = "--skip-unsupported leaves out such keys, and names each";
 const EXISTING_ADVICE = "--existing skip keeps such keys, and --existing overwrite replaces them";
+const REDIS_ADVICE =
+  "for expiry and outages as in Redis: raft-kv settings clock=wall outages=redis";
 const EXISTING = ["refuse", "skip", "overwrite"] as const;
 
 export async function importKeys(
@@ -146,6 +149,7 @@ export async function importKeys(
     return await refuseFile(context, error);
   }
   await progress.end(isEmpty(done.form) ? NO_KEYS : told(), done);
+  if (done.form === REDIS_FORM && !context.isJson) await say(io, REDIS_ADVICE);
   return EXIT.ok;
 }
 

@@ -68,6 +68,7 @@ export type ReadItems = AsyncGenerator<ReadItem, void, undefined>;
 
 /** The format has the name of the command that writes it, like the others. */
 export const OWN_FORM = "raft-kv export";
+export const REDIS_FORM = "a snapshot of Redis";
 export const FORMS =
   "import takes what `raft-kv export`, `consul kv export`, `etcdctl get --prefix -w json` and " +
   "`redis-dump` print, a snapshot of Redis, and CSV with the columns key and value";

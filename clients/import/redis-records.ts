@@ -16,6 +16,7 @@ import {
   invalid,
   type LeftOut,
   type Place,
+  REDIS_FORM,
   type ReadItem,
   type ReadItems,
   type SnapshotSelection,
@@ -30,7 +31,6 @@ import {
 import { Piece } from "./redis-pieces.ts";
 import type { Bytes } from "./text.ts";
 
-const FORM = "a snapshot of Redis";
 /** Redis has no longer string. */
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
 const DATABASE_COUNT = 16;
@@ -208,7 +208,7 @@ class OpenKey {
   }
 
   #item(record: ReadItem["record"]): ReadItem {
-    return { place: this.#place, form: FORM, record };
+    return { place: this.#place, form: REDIS_FORM, record };
   }
 
   #unsupported(what: string): ReadItem {
