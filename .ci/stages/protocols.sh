@@ -38,6 +38,7 @@ stage_libraries_failover() {
   from_debian php:php-cli
   php --ri redis >/dev/null || from_debian phpredis:php-redis
   long libraries-failover --faults kill,restart --without stackexchange --any-speed
+  long celery-failover --faults cut
 }
 
 stage_clientv3() {

@@ -30,7 +30,7 @@ function portOf(address: string): number {
   return Number(address.split(":")[1]);
 }
 
-export const startNodes: StartMachines = async (fault) => {
+export async function startNodes(fault: Fault, hasRedisOutages: boolean): Promise<Machines> {
   const network = new PeerNetwork();
   let elections = 0;
   const cluster = await createCluster({
@@ -44,6 +44,11 @@ export const startNodes: StartMachines = async (fault) => {
   });
   cluster.startAll();
   await everybodyReady(cluster, { limitMs: START_MS });
+  if (hasRedisOutages) {
+    const client = clientOf(cluster);
+    await client.admin.changeSettings({ outages: "redis" }, { timeoutMs: START_MS });
+    await client.close();
+  }
   return {
     dataPorts: cluster.nodes.map(({ redis }) => portOf(redis)),
     sentinelPorts: cluster.nodes.map(({ sentinel }) => portOf(sentinel)),
@@ -72,4 +77,4 @@ export const startNodes: StartMachines = async (fault) => {
       network.close();
     },
   };
-};
+}
