@@ -79,8 +79,10 @@ test("the lines for redis-cli and redis-benchmark work as they stand in the docu
   const person = await newcomer(context);
   const [, client = ""] = /:(\d+)/u.exec(person.moved(":8001")) ?? [];
   const [, second = ""] = /:(\d+)/u.exec(person.moved(":8002")) ?? [];
+  const settings = await person.type("sh", "-c", `./${snippetsOf("docs/redis.md")[0]?.text}`);
+  assert.match(settings, /^clock=wall\noutages=redis$/mu);
   for (const page of ["docs/coming-from.md", "docs/redis.md"]) {
-    const lines = snippetsOf(page)[0]?.text ?? "";
+    const lines = snippetsOf(page).find(({ text }) => text.startsWith("redis-cli"))?.text ?? "";
     assert.match(lines, /^redis-cli -p 63791 /u, page);
     const text = lines
       .replaceAll("63791", String(Number(client) + 200))
