@@ -107,23 +107,10 @@ export class RespService {
     const work = (step: Step): void => slices.add(step);
     const waiting = new Waiting({ gateway, work, clock, others: options.channels.others, onLost });
     this.#waiting = waiting;
-    this.#accounts = new Accounts({
-      gateway,
-      clock,
-      workClock,
-      keyring,
-      longCalls,
-      waiting,
-      watches,
-      work,
-      memory: this.memory,
-      limits: RESP_LIMITS,
-      written: this.#meters.written,
-      valueBytesMax: options.valueBytesMax,
-    });
     const gaps = new Gaps({
       gateway,
       clock,
+      tellOthers: () => options.channels.others.tellGap(),
       canMove: (client) => this.#canMove(client),
       disconnect: (isChosen) => {
         for (const [connection, { client }] of this.#connections) {
@@ -132,6 +119,21 @@ export class RespService {
       },
     });
     options.channels.others.gapListener = gaps;
+    this.#accounts = new Accounts({
+      gateway,
+      clock,
+      workClock,
+      keyring,
+      longCalls,
+      waiting,
+      gaps,
+      watches,
+      work,
+      memory: this.memory,
+      limits: RESP_LIMITS,
+      written: this.#meters.written,
+      valueBytesMax: options.valueBytesMax,
+    });
     this.#notifications = new Notifications(gateway, work, () => gaps.missed("events"));
     this.#opening = new FirstLevelWait(gateway, clock);
     this.#node = this.#nodeView();

@@ -26,6 +26,7 @@ function setUp() {
       return {
         ran: calls.map((_, at) => at),
         loggedReplyOf: () => undefined,
+        onUnknown: () => void answers.push("the runner knows"),
         command: Uint8Array.of(seen, calls.length),
         answers: (result) => (result === seen ? calls.map((_, at) => seen + at + 1) : undefined),
       };
@@ -94,7 +95,7 @@ test("calls whose outcome is unknown do not run again", () => {
   const effects = calls.run(false);
   assert.ok(typeof effects === "object");
   effects.waiter.done({ kind: "unknown", reason: "leadership-lost" });
-  assert.deepEqual(answers, ["1: unknown"]);
+  assert.deepEqual(answers, ["the runner knows", "1: unknown"]);
   assert.equal(waiting.size, 0);
 });
 

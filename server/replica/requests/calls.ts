@@ -37,6 +37,8 @@ export interface CallsRun<Result> {
    * `executionOf`. Undefined if the call has no effects, so that its origin may repeat it.
    */
   loggedReplyOf(position: number): string | undefined;
+  /** Called instead of `answers` if the outcome of `command` is unknown. */
+  onUnknown?(): void;
 }
 
 /** What an applied command has done for a forwarded write. */
@@ -213,6 +215,7 @@ export class Calls<Result> {
     const done = (outcome: WriteOutcome<Result>): void => {
       this.#running = undefined;
       if (this.#waiting.size > 0) this.#deps.askTurn();
+      if (outcome.kind === "unknown") run.onUnknown?.();
       if (outcome.kind !== "applied") {
         for (const { waiter } of calls) this.#deps.answer(waiter, outcome);
         return;

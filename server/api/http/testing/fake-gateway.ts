@@ -63,6 +63,8 @@ export class FakeGateway implements NodeGateway {
   memberAnswer: MemberAnswer | undefined;
   /** Whether writes wait until `release` applies them. */
   isHolding = false;
+  /** Whether the effects of scripts have an unknown outcome. */
+  losesEffects = false;
   ready = true;
   currentLeader: Member | undefined = LEADER;
   statusOverrides: Partial<ReplicaStatus> = {};
@@ -228,7 +230,10 @@ export class FakeGateway implements NodeGateway {
       else done({ kind: "applied", result: answer });
     };
     if (run.command === undefined) settle(undefined);
-    else {
+    else if (this.losesEffects) {
+      run.onUnknown?.();
+      done({ kind: "unknown", reason: "leadership-lost" });
+    } else {
       this.#apply(run.command, (outcome) => {
         if (outcome.kind === "applied") settle(outcome.result);
       });

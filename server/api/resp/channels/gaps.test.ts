@@ -7,11 +7,13 @@ import { Wires } from "../testing/wires.ts";
 const OF_MESSAGES = ["SUBSCRIBE news", "SSUBSCRIBE news", "PSUBSCRIBE *"];
 const OF_EVENTS = ["PSUBSCRIBE *", "SUBSCRIBE __keyevent@0__:set", "PSUBSCRIBE __key*__:*"];
 const OF_BOTH = [...new Set([...OF_MESSAGES, ...OF_EVENTS])];
+const TRANSACTION = "MULTI\r\nSET a 1\r\nPUBLISH news hi\r\nEXEC";
+const SCRIPT = `EVAL "redis.call('publish','news','hi')" 0`;
 
 async function start(isSet: boolean, hasSentinel = true) {
   const one = new PortNode(1, hasSentinel);
   const two = new PortNode(2, false);
-  if (isSet) await one.change({ outages: "redis" });
+  if (isSet) for (const node of [one, two]) await node.change({ outages: "redis" });
   const commands = [...OF_BOTH, "SUBSCRIBE __redis__:invalidate", "PING"];
   const clients = new Map(commands.map((command) => [command, one.atRedis()]));
   if (hasSentinel) clients.set("SUBSCRIBE +switch-master", one.atSentinel());
@@ -31,11 +33,30 @@ async function start(isSet: boolean, hasSentinel = true) {
     one.channels.others.sending(2, "closed");
     one.gateway.clock.advance(3_000);
   };
+  const stopTwo = (): void => {
+    two.service.drained();
+    wires.deliver();
+    loseTwo();
+  };
   const ended = (): readonly string[] => {
     wires.deliver();
     return [...clients].filter(([, { isEnded }]) => isEnded).map(([command]) => command);
   };
-  return { one, two, wires, publish, loseTwo, ended };
+  return { one, two, wires, publish, loseTwo, stopTwo, ended };
+}
+
+async function sendUncertain(node: PortNode, commands: string): Promise<void> {
+  const unknown = { kind: "unknown", reason: "leadership-lost" } as const;
+  node.gateway.readOutcome = { kind: "refused", reason: "timeout", leader: undefined };
+  node.gateway.writeOutcome = commands.startsWith("EVAL") ? undefined : unknown;
+  node.gateway.losesEffects = true;
+  assert.match(await node.atRedis().say(`${commands}\r\n`), /-UNCERTAIN/u);
+}
+
+async function settle(node: PortNode): Promise<void> {
+  node.setLeader(true);
+  node.gateway.clock.advance(1_000);
+  await new Promise(setImmediate);
 }
 
 interface Fault {
@@ -61,7 +82,7 @@ const FAULTS: readonly Fault[] = [
     cause: ({ two, wires, publish, ended }) => {
       two.channels.others.receiving(1, false);
       publish();
-      wires.connect(2, 1);
+      two.gateway.clock.advance(1_000);
       assert.deepEqual(ended(), [], "the gap is not over yet");
       wires.connect(1, 2);
     },
@@ -100,22 +121,65 @@ const FAULTS: readonly Fault[] = [
     },
   },
   {
-    name: "the crash and return of a node without publishers",
-    disconnects: [],
-    cause: ({ wires, loseTwo }) => {
-      loseTwo();
-      wires.connect(1, 2);
-      wires.connect(2, 1);
+    name: "the crash of a node before its first message has arrived",
+    disconnects: OF_MESSAGES,
+    cause: ({ loseTwo }) => loseTwo(),
+  },
+  {
+    name: "the removal of a node that still runs",
+    disconnects: OF_MESSAGES,
+    cause: ({ one }) => one.channels.others.removed(2),
+  },
+  {
+    name: "the replacement of the port for members",
+    disconnects: OF_MESSAGES,
+    cause: ({ one, wires }) => wires.join(1, one),
+  },
+  {
+    name: "the planned stop of a node that has published without the subscriptions",
+    disconnects: OF_MESSAGES,
+    cause: ({ two, publish, stopTwo }) => {
+      two.channels.others.receiving(1, false);
+      publish();
+      stopTwo();
     },
   },
   {
-    name: "the planned stop of a node with publishers",
+    name: "the planned stop of a node with an unsettled transaction",
+    disconnects: OF_MESSAGES,
+    cause: async ({ two, stopTwo }) => {
+      await sendUncertain(two, TRANSACTION);
+      stopTwo();
+    },
+  },
+  {
+    name: "uncertain writes without messages",
     disconnects: [],
-    cause: ({ two, wires, publish, loseTwo }) => {
+    cause: async ({ two }) => {
+      await sendUncertain(two, "MULTI\r\nSET a publish\r\nEXEC");
+      await sendUncertain(two, `EVAL "redis.call('set','a','1')" 0`);
+      await settle(two);
+    },
+  },
+  {
+    name: "a planned restart, and a script's message right after it",
+    disconnects: [],
+    cause: async ({ wires, stopTwo }) => {
+      stopTwo();
+      const restarted = new PortNode(2, false);
+      wires.join(2, restarted);
+      wires.connect(2, 1);
+      await restarted.atRedis().say(`${SCRIPT}\r\n`);
+      wires.connect(1, 2);
+    },
+  },
+  {
+    name: "the planned stop and the removal of a node with publishers",
+    disconnects: [],
+    cause: ({ one, publish, stopTwo }) => {
       publish();
-      two.service.drained();
-      wires.deliver();
-      loseTwo();
+      stopTwo();
+      one.channels.others.removed(2);
     },
   },
   {
@@ -141,16 +205,47 @@ for (const { name, disconnects, cause } of FAULTS) {
 }
 
 test("a node that is cut off keeps the subscribers that know no other node", async () => {
-  const { one, loseTwo, ended } = await start(true, false);
+  const { one, ended } = await start(true, false);
   one.setLeader(false);
-  loseTwo();
+  one.channels.others.sending(2, "closed");
+  one.gateway.clock.advance(3_000);
   assert.deepEqual(ended(), []);
 });
 
-test("a connection without room for the report of a gap is replaced", async () => {
-  const { two, wires, publish } = await start(true);
+test("the report of a gap waits for room, and the connection stays", async () => {
+  const { two, wires, publish, ended } = await start(true);
   wires.room = 0;
   publish();
   two.gateway.clock.advance(1_000);
-  assert.equal(wires.renewed, 1);
+  assert.equal(wires.renewed, 0);
+  wires.room = 1;
+  two.gateway.clock.advance(1_000);
+  assert.deepEqual(ended(), OF_MESSAGES);
+});
+
+test("an uncertain write with messages is a gap at every node once it is settled", async () => {
+  for (const commands of [TRANSACTION, SCRIPT]) {
+    for (const isSet of [false, true]) {
+      const { two, ended } = await start(isSet);
+      const local = two.atRedis();
+      await local.command("SUBSCRIBE", "news");
+      await sendUncertain(two, commands);
+      assert.deepEqual([ended(), local.isEnded], [[], false]);
+      await settle(two);
+      assert.deepEqual([ended(), local.isEnded], [isSet ? OF_MESSAGES : [], isSet], commands);
+    }
+  }
+});
+
+test("the return or the removal of a lost node is another gap", async () => {
+  for (const isRemoved of [false, true]) {
+    const { one, loseTwo } = await start(true);
+    loseTwo();
+    const client = one.atRedis();
+    await client.command("SUBSCRIBE", "news");
+    assert.equal(client.isEnded, false);
+    if (isRemoved) one.channels.others.removed(2);
+    else one.channels.others.receiving(2, true);
+    assert.equal(client.isEnded, true);
+  }
 });

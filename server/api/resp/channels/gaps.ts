@@ -3,6 +3,7 @@
  * events. Libraries repair a gap only when they reconnect (docs/design/redis.md).
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
+import { isOver, LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { ClientInfo } from "../connection/session.ts";
 import { hasRedisOutages } from "../execution/legacy-errors.ts";
@@ -11,10 +12,13 @@ import type { Subscribed } from "./subscriptions.ts";
 
 /** A node that has no leader this long after it has lost another node is probably cut off. */
 const CUT_OFF_MS = 3_000;
+const READ_AGAIN_MS = 250;
 
 interface GapParts {
-  readonly gateway: Pick<NodeGateway, "leader" | "reader">;
+  readonly gateway: Pick<NodeGateway, "leader" | "read" | "reader">;
   readonly clock: Pick<Clock, "after">;
+  /** Reports a gap to all other nodes. */
+  readonly tellOthers: () => void;
   /** Whether the client can find another node. */
   readonly canMove: (client: ClientInfo) => boolean;
   /** Ends the chosen connections after their commands in progress. */
@@ -24,6 +28,7 @@ interface GapParts {
 export class Gaps implements GapListener {
   readonly #parts: GapParts;
   #cutOffCheck: Timer | undefined;
+  #uncertainWrites = 0;
 
   constructor(parts: GapParts) {
     this.#parts = parts;
@@ -32,6 +37,30 @@ export class Gaps implements GapListener {
   missed(what: Subscribed = "messages"): void {
     const { gateway, disconnect } = this.#parts;
     if (hasRedisOutages(gateway.reader)) disconnect((client) => expects(client, what));
+  }
+
+  get isSettled(): boolean {
+    return this.#uncertainWrites === 0;
+  }
+
+  uncertain(): void {
+    if (!hasRedisOutages(this.#parts.gateway.reader)) return;
+    this.#uncertainWrites += 1;
+    if (this.#uncertainWrites === 1) this.#reportAfterRead();
+  }
+
+  /** A subscriber that reconnects before the write commits would not find its effects. */
+  #reportAfterRead(): void {
+    const { gateway, clock, tellOthers } = this.#parts;
+    const writesBefore = this.#uncertainWrites;
+    gateway.read(LINEARIZABLE, (outcome) => {
+      if (outcome.kind === "granted" || isOver(outcome)) {
+        this.missed();
+        tellOthers();
+        this.#uncertainWrites -= writesBefore;
+      }
+      if (!this.isSettled) clock.after(READ_AGAIN_MS, () => this.#reportAfterRead());
+    });
   }
 
   /** No other node can report a gap while a partition lasts. */

@@ -40,10 +40,11 @@ interface OtherNode {
   /** The last question that the peer asked, and the last one that the peer answered. */
   asked: number;
   answered: number;
-  /** Whether its present connection has brought messages, so that more may die with it. */
-  isPublishing: boolean;
-  /** Set while the peer has not been told of dropped messages. */
-  untoldGap?: Timer | undefined;
+  /** Whether it has connected and not sent `finished` since. This outlasts the connection. */
+  mayPublish: boolean;
+  /** Whether it may have missed messages of this node, and has not been told. */
+  hasUntoldGap: boolean;
+  gapTimer?: Timer | undefined;
   port?: OtherPort;
 }
 
@@ -52,6 +53,10 @@ export interface GapListener {
   missed(): void;
   /** The connection to another node has broken. */
   lostNode(): void;
+  /** A write has an unknown outcome, so it may commit without its messages. */
+  uncertain(): void;
+  /** Whether the gaps of all such writes have been reported. */
+  readonly isSettled: boolean;
 }
 
 /** The Redis port of another node. Nodes of 0.4.0 do not announce theirs. */
@@ -107,6 +112,7 @@ export class OtherNodes implements AsideListener {
 
   /** Called again when the node opens another port for members. */
   connect(talk: AsideTalk): void {
+    if ([...this.#nodes.values()].some(({ mayPublish }) => mayPublish)) this.gapListener?.missed();
     this.#nodes.clear();
     this.#talk = talk;
     this.start.restart();
@@ -145,6 +151,7 @@ export class OtherNodes implements AsideListener {
     let receivers = 0;
     this.#hasPublished = true;
     for (const [id, node] of this.#nodes) {
+      node.hasUntoldGap ||= !node.hasAllNames;
       const count = node.names.receivers(to, channel);
       if (count === 0) continue;
       body ??= encodeTalk({ kind: "message", to, channel, text });
@@ -156,8 +163,18 @@ export class OtherNodes implements AsideListener {
 
   /** Tells the other nodes that the stop of this one loses no message. */
   finish(): void {
-    for (const [id, { untoldGap }] of this.#nodes) {
-      if (untoldGap === undefined) this.#send(id, encodeTalk({ kind: "finished" }));
+    this.start.end();
+    if (this.gapListener?.isSettled === false) return;
+    for (const [id, { hasUntoldGap }] of this.#nodes) {
+      if (!hasUntoldGap) this.#send(id, encodeTalk({ kind: "finished" }));
+    }
+  }
+
+  /** Tells the other nodes that they may have missed messages of this one. */
+  tellGap(): void {
+    for (const [id, node] of this.#nodes) {
+      node.hasUntoldGap = true;
+      this.#tellGap(id, node);
     }
   }
 
@@ -219,8 +236,12 @@ export class OtherNodes implements AsideListener {
 
   receiving(id: number, isOpen: boolean): void {
     const node = this.#node(id);
-    if (node.isPublishing) this.gapListener?.missed();
-    node.isPublishing = false;
+    if (node.mayPublish) {
+      this.gapListener?.missed();
+      // Subscriptions may have been lost with the connection, too.
+      node.hasUntoldGap ||= this.#hasPublished;
+    }
+    node.mayPublish ||= isOpen;
     node.names.clear();
     node.hasAllNames = false;
     this.waits.clear(id);
@@ -231,6 +252,7 @@ export class OtherNodes implements AsideListener {
   }
 
   removed(id: number): void {
+    if (this.#nodes.get(id)?.mayPublish === true) this.gapListener?.missed();
     this.#nodes.delete(id);
     this.waits.clear(id);
     this.#settle();
@@ -241,14 +263,14 @@ export class OtherNodes implements AsideListener {
     const node = this.#node(id);
     switch (talk?.kind) {
       case "message":
-        node.isPublishing = true;
+        node.mayPublish = true;
         this.#own.deliver(talk.to, talk.channel, talk.text);
         return;
       case "gap":
         this.gapListener?.missed();
         return;
       case "finished":
-        node.isPublishing = false;
+        node.mayPublish = false;
         return;
       case "counts":
         for (const { kind, name, count } of talk.counts) node.names.set(kind, name, count);
@@ -290,7 +312,8 @@ export class OtherNodes implements AsideListener {
     const node: OtherNode = {
       names: new Names(),
       hasAllNames: false,
-      isPublishing: false,
+      mayPublish: false,
+      hasUntoldGap: this.#hasPublished,
       state: "closed",
       isAwaited: false,
       asked: 0,
@@ -335,14 +358,18 @@ export class OtherNodes implements AsideListener {
    * the answer to the peer's question, so it spares the subscriptions that wait for that answer.
    */
   #tellGap(id: number, node: OtherNode): void {
-    node.untoldGap?.cancel();
-    node.untoldGap = undefined;
-    if (!this.#hasPublished || node.state !== "open" || !node.hasAllNames) return;
-    if (!this.#send(id, encodeTalk({ kind: "gap" }))) this.#talk?.renew(id);
+    node.gapTimer?.cancel();
+    node.gapTimer = undefined;
+    if (!node.hasUntoldGap || node.state !== "open" || !node.hasAllNames) return;
+    if (this.#send(id, encodeTalk({ kind: "gap" }))) node.hasUntoldGap = false;
+    else this.#tellGapLater(id, node);
   }
 
   #tellGapLater(id: number, node: OtherNode): void {
-    node.untoldGap ??= this.#clock.after(GAP_DELAY_MS, () => this.#tellGap(id, node));
+    node.hasUntoldGap = true;
+    node.gapTimer ??= this.#clock.after(GAP_DELAY_MS, () => {
+      if (this.#nodes.get(id) === node) this.#tellGap(id, node);
+    });
   }
 
   #ask(id: number): void {

@@ -51,7 +51,11 @@ export class Outbox implements PublishChannels {
   }
 
   send(): void {
-    for (const { to, channel, text } of this.#messages) this.#channels.publish(to, channel, text);
+    if (!this.hasMessages) return;
+    const messages = this.#messages;
+    this.#channels.others.start.defer(() => {
+      for (const { to, channel, text } of messages) this.#channels.publish(to, channel, text);
+    });
     this.clear();
   }
 }

@@ -34,6 +34,17 @@ test("a starting node publishes once it knows the subscriptions of the others", 
   }
 });
 
+test("the messages of a script wait for the subscriptions, and keep their order", async () => {
+  const { publisher, subscriber, wires } = await start();
+  await publisher.say(`EVAL "redis.call('publish','news','first')" 0\r\nPUBLISH news second\r\n`);
+  wires.connect(2, 1);
+  wires.deliver();
+  await publisher.say("");
+  wires.deliver();
+  await subscriber.say("");
+  assert.match(subscriber.sent, /first.*second/su);
+});
+
 test("a starting node does not wait for a node that it cannot reach", async () => {
   const { publisher } = await start();
   assert.equal(await publisher.command("PUBLISH", "news", "hi"), "");

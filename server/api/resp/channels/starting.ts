@@ -8,12 +8,17 @@ import type { ByteString } from "../../../kv/index.ts";
 const TIMEOUT_MS = 3_000;
 const PUBLISHING = /^s?publish$/iu;
 
+export function isPublishing([name = ""]: readonly ByteString[]): boolean {
+  return PUBLISHING.test(name);
+}
+
 export class StartWait {
   /** Each command reads this field, and skips `holds` while it is true. */
   isOver = true;
   readonly #clock: Pick<Clock, "after" | "now">;
   readonly #lacksNames: () => boolean;
   readonly #waiting = new Set<() => void>();
+  readonly #deferred: (() => void)[] = [];
   #endsMs: MonotonicMs | undefined;
   #timer: Timer | undefined;
 
@@ -29,12 +34,25 @@ export class StartWait {
   }
 
   /** Returns false if the command must not wait. Otherwise, `again` is called once. */
-  holds([name = ""]: readonly ByteString[], again: () => void): boolean {
+  holds(words: readonly ByteString[], again: () => void): boolean {
+    if (!this.#mustWait(isPublishing(words))) return false;
+    this.#waiting.add(again);
+    return true;
+  }
+
+  /** Calls `send` for the messages of a script: now, or before the commands that wait. */
+  defer(send: () => void): void {
+    if (!this.isOver && this.#mustWait(true)) this.#deferred.push(send);
+    else send();
+  }
+
+  #mustWait(hasMessages: boolean): boolean {
+    // No message may overtake those that wait.
+    if (this.#timer !== undefined) return hasMessages;
     const leftMs = this.#deadline() - this.#clock.now();
     this.isOver ||= leftMs <= 0;
-    if (this.isOver || !PUBLISHING.test(name) || !this.#lacksNames()) return false;
-    this.#timer ??= this.#clock.after(leftMs, () => this.#end());
-    this.#waiting.add(again);
+    if (this.isOver || !hasMessages || !this.#lacksNames()) return false;
+    this.#timer = this.#clock.after(leftMs, () => this.end());
     return true;
   }
 
@@ -42,7 +60,7 @@ export class StartWait {
   progressed(): void {
     if (this.isOver) return;
     this.#deadline();
-    if (!this.#lacksNames()) this.#end();
+    if (!this.#lacksNames()) this.end();
   }
 
   /** The first call starts the time, so that loading the data does not count. */
@@ -51,10 +69,11 @@ export class StartWait {
     return this.#endsMs;
   }
 
-  #end(): void {
+  end(): void {
     this.isOver = true;
     this.#timer?.cancel();
     this.#timer = undefined;
+    for (const send of this.#deferred.splice(0)) send();
     for (const again of this.#waiting) again();
     this.#waiting.clear();
   }

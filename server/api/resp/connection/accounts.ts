@@ -19,6 +19,7 @@ import { isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
+import type { GapListener } from "../channels/other-nodes.ts";
 import { mayUseChannels, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
 import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
@@ -63,6 +64,7 @@ export interface AccountParts extends LargeReadParts {
   readonly waiting: Waiting;
   /** The places of subscribed connections, if they are limited. */
   readonly watches?: Places | undefined;
+  readonly gaps?: Pick<GapListener, "uncertain"> | undefined;
   readonly written?: WrittenKeys | undefined;
   readonly valueBytesMax: () => number;
 }
@@ -110,6 +112,7 @@ export class Accounts {
       hasGone,
       touchesKeys,
       lookups: this.lookups,
+      gaps: this.parts.gaps,
     });
   }
 

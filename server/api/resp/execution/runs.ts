@@ -26,6 +26,7 @@ import {
 } from "../action.ts";
 import type { OnWait } from "../blocking/pending-reply.ts";
 import { TakeCall, type TakeParts } from "../blocking/takes.ts";
+import type { GapListener } from "../channels/other-nodes.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { callLeader, isCalling, type WrittenKeys } from "../scripts/call-leader.ts";
 import { FollowCall } from "../streams/follow-call.ts";
@@ -105,6 +106,7 @@ interface RunParts extends TakeParts, DerivingParts {
   readonly lookups: { hits: number; misses: number };
   readonly written: WrittenKeys | undefined;
   readonly touchesKeys: () => boolean;
+  readonly gaps?: Pick<GapListener, "uncertain"> | undefined;
 }
 
 export class Runs {

@@ -4,6 +4,8 @@ import { encodePut, encodeRun, type Run, type RunDone } from "../../../kv/index.
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import { type Bytes, TOO_MUCH_IN_ONE } from "../action.ts";
+import type { GapListener } from "../channels/other-nodes.ts";
+import { isPublishing } from "../channels/starting.ts";
 import { rulesAt } from "../level-rules.ts";
 import type { RespLimits } from "../limits.ts";
 import { goesOn } from "../parts/sending.ts";
@@ -23,6 +25,7 @@ interface WriteParts {
   readonly store: Store;
   readonly limits: RespLimits;
   readonly valueBytesMax: () => number;
+  readonly gaps?: Pick<GapListener, "uncertain"> | undefined;
 }
 
 export function writeRun(
@@ -55,6 +58,7 @@ export function writeRun(
       writeRun(parts, run, reply, done);
       return;
     }
+    if (results === UNKNOWN && run.some(hasMessages)) parts.gaps?.uncertain();
     for (const action of run) {
       if (action.kind === "now") action.answer(reply);
       else if (action.kind === "write") answerFailure(action, results, reply);
@@ -62,6 +66,10 @@ export function writeRun(
     }
     done(run.length);
   });
+}
+
+function hasMessages(action: Short): boolean {
+  return action.kind === "exec" && action.commands.some(isPublishing);
 }
 
 function refusalByDryRun(outcome: WriteOutcome): string | undefined {

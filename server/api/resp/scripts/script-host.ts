@@ -204,6 +204,9 @@ export class ScriptHost implements CallRunner<KvResult> {
       command: effects?.command,
       answers: (result) => answersFor(answers, kinds, result, reader),
       loggedReplyOf: (position) => logged.replyOf(position, refusals),
+      onUnknown: () => {
+        if (hasMessages) this.#parts.channels.others.gapListener?.uncertain();
+      },
     };
   }
 
