@@ -38,7 +38,7 @@ const INHERITED_ERRORS: Finding = {
   nodeId: null,
   text: "As before the upgrade, Redis clients get an unknown outcome as an error that begins with ERR. PHP throws no exception for that, so a lost write can look like a success.",
   advice:
-    'raft-kv settings legacy-errors=off; or legacy-errors=on, if a program matches "ERR outcome unknown", or calls XINFO CONSUMERS with go-redis 8',
+    'raft-kv settings legacy-errors=off; or legacy-errors=on, if a program matches "ERR outcome unknown". For XINFO CONSUMERS with go-redis 8, legacy-xinfo=on is enough',
 };
 
 const RULES: readonly Rule[] = [
