@@ -74,9 +74,20 @@ export class HttpConnection implements WireConnection {
       const { socket, ip } = outcome;
       this.#ip = ip;
       this.connectingMs = clock.now() - startedAtMs;
+      if (encryption === undefined) {
+        done(null, socket);
+        return;
+      }
       // A proxy may choose the member by the name in the handshake.
       const named = isIP(address.host) === 0 ? { servername: address.host } : {};
-      done(null, encryption === undefined ? socket : connect({ ...encryption, ...named, socket }));
+      // The agent of Node.js 24 destroys a socket with unread bytes, even those of a handshake.
+      const secure = connect({ ...encryption, ...named, socket }, () => {
+        this.#cancelConnecting = undefined;
+        done(null, secure);
+      });
+      // The agent heeds only the first call.
+      secure.on("error", done);
+      this.#cancelConnecting = () => secure.destroy();
     });
   };
 
@@ -95,10 +106,10 @@ export class HttpConnection implements WireConnection {
       report();
     };
     const fail = (error: NodeJS.ErrnoException): void => {
-      const isProtocol = error.code === "EPROTO";
+      const isUnknown = isKeyUnknown(error);
+      const isProtocol = !isUnknown && /^(?:EPROTO$|ERR_SSL_)/u.test(error.code ?? "");
       if (isProtocol) misunderstood();
       const isReset = error.code === "ECONNRESET";
-      const isUnknown = isKeyUnknown(error);
       const report = (): void => {
         const told = isProtocol ? "it does not encrypt (--peer-encryption)" : error.message;
         const reason = isUnknown ? OTHER_SECRET : told;

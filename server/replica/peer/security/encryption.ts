@@ -66,10 +66,7 @@ function optionsWith(key: PresharedKey): ConnectionOptions {
   };
 }
 
-/**
- * Whether a caller's connection ended because the other end does not know its key. The error's code
- * does not tell this: it is `EPROTO` if a request was waiting, as for an end without TLS.
- */
+/** Whether a caller's connection ended because the other end does not know its key. */
 export function isKeyUnknown({ message }: Error): boolean {
   return message.includes("alert unknown psk identity");
 }
