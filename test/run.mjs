@@ -33,7 +33,8 @@ async function work(queues, report) {
     // A process is reported when it has ended, so that the lines of two processes do not mix.
     const events = [];
     const startedAtMs = performance.now();
-    const stream = run({ files: [next.file], timeout: PROCESS_TIMEOUT_MS });
+    // On Node.js 24, the option `timeout` ends only a test, and leaves its process running.
+    const stream = run({ files: [next.file], signal: AbortSignal.timeout(PROCESS_TIMEOUT_MS) });
     for await (const event of stream) events.push(event);
     // Node.js reports a file without tests as a test that has passed.
     if (events.some(({ type, data }) => type === "test:pass" && data.name === next.file)) {

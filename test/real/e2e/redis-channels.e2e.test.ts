@@ -158,6 +158,8 @@ test("subscriptions of GraphQL get what another node publishes", async () => {
       ];
       return count === 1 ? true : undefined;
     });
+    // The library drops a message that arrives together with the reply to SUBSCRIBE.
+    await here.getSubscriber().ping();
     await there.publish("messages", { text: "hello" });
     assert.deepEqual(await next, { done: false, value: { text: "hello" } });
     await events.return?.();
