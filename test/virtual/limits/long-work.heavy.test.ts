@@ -288,8 +288,11 @@ test("a large command is staged in parts, between which small writes are done", 
 });
 
 /** Returns how many parts the late follower lacked at most, and how long the command took. */
-function stageBesideLateFollower(delayMs: number): { lackedParts: number; tookMs: number } {
-  const cluster = open();
+function stageBesideLateFollower(
+  delayMs: number,
+  seed = 1,
+): { lackedParts: number; tookMs: number } {
+  const cluster = open(seed);
   cluster.longWorkMs = 0;
   cluster.run(1_000);
   const { leader, follower: late, network, scheduler } = cluster;
@@ -310,10 +313,16 @@ function stageBesideLateFollower(delayMs: number): { lackedParts: number; tookMs
 }
 
 test("Each part of a large command follows as soon as a slower follower has the one before", () => {
-  const soon = stageBesideLateFollower(20);
-  const later = stageBesideLateFollower(23);
-  assert.deepEqual([soon.lackedParts, later.lackedParts], [1, 1]);
-  assert.equal(Math.round((later.tookMs - soon.tookMs) / 3), 4, "four parts wait 3 ms longer");
+  // The random times of the disks move a single run by as much as one part's wait.
+  const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
+  let longerMs = 0;
+  for (const seed of seeds) {
+    const soon = stageBesideLateFollower(20, seed);
+    const later = stageBesideLateFollower(23, seed);
+    assert.deepEqual([soon.lackedParts, later.lackedParts], [1, 1]);
+    longerMs += (later.tookMs - soon.tookMs) / seeds.length;
+  }
+  assert.equal(Math.round(longerMs / 3), 5, "five parts wait 3 ms longer");
 });
 
 test("A follower that is much slower delays a large command for a limited time", () => {
