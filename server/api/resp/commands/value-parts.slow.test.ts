@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PiecedValue } from "../../../kv/1-store/pieces/pieced-value.ts";
+import { SharedValue } from "../../../kv/1-store/pieces/shared-value.ts";
 import { Talker } from "../testing/talker.ts";
 
 const BITS = 8 * 900_000;
@@ -49,15 +50,20 @@ for (const level of [7, 8]) {
       await client.command("SET", "k", "\0".repeat(900_000));
       const listener = new Talker(client.gateway);
       await listener.command("PSUBSCRIBE", "__keyevent@0__:*");
-      const joined = t.mock.getter(PiecedValue.prototype, "bytes");
+      const spies = [
+        t.mock.getter(PiecedValue.prototype, "bytes"),
+        t.mock.method(SharedValue.prototype, "toString"),
+        t.mock.method(SharedValue.prototype, "blocks"),
+      ];
+      const wholeReads = (): number => spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
       for (const [command, expected] of EXCHANGES) {
         const reply = await send(client, command.split(" "));
         assert.equal(reply.replaceAll("\r\n", " ").trim(), expected, command);
-        assert.equal(joined.mock.callCount(), 0, command);
+        assert.equal(wholeReads(), 0, command);
       }
       assert.match(listener.sent, /:expire\r\n.*:persist\r\n/su);
       await client.command("GET", "k");
-      assert.equal(joined.mock.callCount(), level === 8 ? 1 : 0);
+      assert.equal(wholeReads(), level === 8 ? 1 : 0);
     });
   }
 }
