@@ -176,7 +176,7 @@ describe("the package", () => {
         console.log(names.includes("RefusedError"));
       })();`;
     writeFileSync(join(home, "formats.cjs"), program);
-    const requiresModules = Reflect.get(process.features, "require_module") === true;
+    const requiresModules = node("-p", "process.features.require_module").includes("true");
     const flags = requiresModules ? ["--no-experimental-require-module"] : [];
     assert.equal(node(...flags, "formats.cjs"), "true\n");
     const same =
