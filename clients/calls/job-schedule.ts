@@ -21,7 +21,7 @@ import {
   UnexpectedResponseError,
 } from "../errors.ts";
 import type { GuardedOptions, ScheduleOptions } from "../options.ts";
-import { onAbort } from "../transport/aborts.ts";
+import { onAbort, unlessAborted } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { keyOfQueue } from "./claims.ts";
 import { encodeJob } from "./job-values.ts";
@@ -210,10 +210,7 @@ class Scheduler {
   #jobAt(dateMs: number, signal: AbortSignal): Promise<unknown> {
     const job = this.#job;
     const make = async () => (typeof job === "function" ? job(new Date(dateMs)) : job);
-    return new Promise((resolve, reject) => {
-      const ignore = onAbort(signal, () => reject(signal.reason));
-      make().finally(ignore).then(resolve, reject);
-    });
+    return unlessAborted(signal, make, () => signal.reason);
   }
 
   #stored([{ value, createRevision, time }]: readonly [Entry]): Stored {

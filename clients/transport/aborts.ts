@@ -22,6 +22,18 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): () =>
   };
 }
 
+/** Settles like `work`, or rejects with `errorOf()` if the signal fires in the meantime. */
+export function unlessAborted<Result>(
+  signal: AbortSignal | undefined,
+  work: () => Promise<Result>,
+  errorOf: () => unknown,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const ignore = onAbort(signal, () => reject(errorOf()));
+    work().finally(ignore).then(resolve, reject);
+  });
+}
+
 function listen(signal: AbortSignal): Waiting {
   const runs = new Set<() => void>();
   const fire = () => {

@@ -1,7 +1,7 @@
 /** Reads a long answer, with a limit for the silence of a node. */
 import type { ClientClock } from "../clock.ts";
 import { AbortedError } from "../errors.ts";
-import { onAbort } from "./aborts.ts";
+import { unlessAborted } from "./aborts.ts";
 import type { StreamReader } from "./http-try.ts";
 import type { Operation } from "./operation.ts";
 
@@ -10,12 +10,12 @@ const SILENCE_MS = 15_000;
 
 /** Lets the caller's signal end a response after it has begun, which the time limit must not. */
 export function abortable(reader: StreamReader, operation: Operation): StreamReader {
+  const { signal } = operation;
+  const errorOf = () => operation.abortedError();
   const read: StreamReader["read"] = () =>
-    new Promise((resolve, reject) => {
-      if (operation.signal?.aborted) throw operation.abortedError();
-      const ignore = onAbort(operation.signal, () => reject(operation.abortedError()));
-      reader.read().finally(ignore).then(resolve, reject);
-    });
+    signal?.aborted
+      ? Promise.reject(errorOf())
+      : unlessAborted(signal, () => reader.read(), errorOf);
   return { read, cancel: () => reader.cancel() };
 }
 
