@@ -6,8 +6,8 @@
  * Every node keeps a reading: the cluster time at a moment of its own monotonic clock. No wall
  * clock enters after the first stamp of the log. The time stands still while nobody can renew a
  * lease: without a leader, while the leader's process is suspended, and while it cannot commit.
- * Long work is no such time (busy.ts). A host that counts outages keeps the time running, and lets
- * it jump over the rest.
+ * Long work is no such time (busy.ts). Only a host that counts outages departs from this: it keeps
+ * the time running while it leads, and moves the time forward by the length of any other outage.
  *
  * Invariants: no stamp is smaller than the one before it; a reading comes from a leader, never from
  * this node's own log of an earlier life, which cannot say how much time has passed since.

@@ -3,7 +3,7 @@
  * replaces it with its own clock.
  *
  * - `now` is monotonic and unrelated to the wall clock, which enters the process in one place only
- *   (`wallTimeMs`, the first stamp of an empty log).
+ *   (`wallTimeMs`).
  * - After a delay of the event loop, `every` fires once, not once per missed interval: Node.js
  *   starts an interval again after it has run.
  */
@@ -58,7 +58,7 @@ export function inMicrotask(run: () => void): void {
   void Promise.resolve().then(run);
 }
 
-/** Returns milliseconds since 1970 on the system clock. It may jump, so nothing is timed by it. */
+/** Returns milliseconds since 1970 on the system clock. It may jump, so no timer uses it. */
 export function wallTimeMs(): number {
   return Date.now();
 }

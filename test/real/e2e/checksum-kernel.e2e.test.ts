@@ -33,7 +33,7 @@ describe("checksums and sectors are the same", () => {
     assertUses([], process.execPath, ["--jitless", program]);
   });
 
-  test("on a processor without SIMD", { skip: !IS_X64 }, () => {
+  test("on a processor without SIMD", { skip: !IS_X64 && "only x64 can turn SIMD off" }, () => {
     assertUses([], process.execPath, ["--no-enable-sse4-1", program]);
   });
 
@@ -42,7 +42,7 @@ describe("checksums and sectors are the same", () => {
   });
 
   test("when the address space has room for one memory", {
-    skip: process.platform !== "linux",
+    skip: process.platform !== "linux" && "needs the ulimit -v of Linux",
   }, () => {
     assertUses([], "sh", ["-c", 'ulimit -v 16000000 && exec "$0" "$1"', process.execPath, program]);
   });
