@@ -5,7 +5,6 @@ import { UnsupportedFormatError } from "../errors.ts";
 import { putUint32 } from "./bytes.ts";
 import { checksum } from "./checksum.ts";
 import {
-  allocatePayload,
   decodeEntry,
   decodeEntryHeader,
   ENTRY_HEADER_BYTES,
@@ -14,6 +13,7 @@ import {
   entryChecksum,
   previousOf,
 } from "./entry-codec.ts";
+import { allocatePayload } from "./entry-room.ts";
 
 const BIGGEST = Number.MAX_SAFE_INTEGER;
 const PREVIOUS = { term: 7, checksum: 0xdeadbeef };

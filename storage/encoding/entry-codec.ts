@@ -23,6 +23,7 @@ import { ByteWriter } from "./byte-writer.ts";
 import { getUint8, getUint16, getUint32, getUint64, putUint32, putUint64 } from "./bytes.ts";
 import { checksum, checksumOfFirst } from "./checksum.ts";
 import { readConfiguration, writeConfiguration } from "./configuration-codec.ts";
+import { extendedTo, ROOMY_BYTES_MIN } from "./entry-room.ts";
 import { swapProvisional } from "./provisional-level.ts";
 
 export const ENTRY_HEADER_BYTES = 56;
@@ -56,26 +57,13 @@ export interface EntryHeader extends EntryId {
   readonly checksum: number;
 }
 
-/** Copying a shorter payload costs less than remembering its room. */
-const IN_PLACE_BYTES_MIN = 16 * 1024;
-/** For each payload from `allocatePayload`, its memory with the room for a header. */
-const unencoded = new WeakMap<Uint8Array, Buffer>();
-
-/** Returns memory for the data of a command entry, which `encodeEntry` then need not copy. */
-export function allocatePayload(bytes: number): Uint8Array {
-  if (bytes < IN_PLACE_BYTES_MIN) return new Uint8Array(bytes);
-  const whole = Buffer.allocUnsafeSlow(ENTRY_HEADER_BYTES + bytes);
-  const payload = new Uint8Array(whole.buffer, ENTRY_HEADER_BYTES, bytes);
-  unencoded.set(payload, whole);
-  return payload;
-}
-
 /** Fills `entry.encoded` at the first call and returns the same bytes from then on. */
 export function encodeEntry(entry: Entry, previous: PreviousEntry): Uint8Array {
   if (entry.encoded !== undefined) return entry.encoded;
   const payload = entryPayload(entry);
-  const whole = payload.length < IN_PLACE_BYTES_MIN ? undefined : unencoded.get(payload);
-  const bytes = whole ?? Buffer.allocUnsafe(ENTRY_HEADER_BYTES + payload.length);
+  const length = ENTRY_HEADER_BYTES + payload.length;
+  const inPlace = payload.length < ROOMY_BYTES_MIN ? undefined : extendedTo(length, payload);
+  const bytes = inPlace ?? Buffer.allocUnsafe(length);
   bytes[0] = ENTRY_FORMAT_VERSION;
   bytes[1] = typeCode(entry);
   bytes[2] = 0;
@@ -89,9 +77,7 @@ export function encodeEntry(entry: Entry, previous: PreviousEntry): Uint8Array {
   putUint32(bytes, 44, payload.length);
   putUint32(bytes, 48, checksum(payload));
   putUint32(bytes, HEADER_CHECKSUM_AT, checksumOfFirst(bytes, HEADER_CHECKSUM_AT));
-  // Another entry with the same payload must not write over this header.
-  if (whole === undefined) bytes.set(payload, ENTRY_HEADER_BYTES);
-  else unencoded.delete(payload);
+  if (inPlace === undefined) bytes.set(payload, ENTRY_HEADER_BYTES);
   entry.encoded = bytes;
   return bytes;
 }

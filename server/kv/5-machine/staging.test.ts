@@ -61,9 +61,10 @@ test("the parts that a snapshot has replaced do not complete a command", () => {
 });
 
 test("no part of a put without a session allocates room for the whole value", (context) => {
+  const command = encodePut(PUT);
   const log = logAt(8);
   const { mock } = context.mock.method(Buffer, "allocUnsafeSlow");
-  for (const part of partsOf(encodePut(PUT), PART_BYTES)) log.apply(part);
+  for (const part of partsOf(command, PART_BYTES)) log.apply(part);
   // The store allocates its own memory in larger chunks.
   const sizes = mock.calls.map((call) => call.arguments[0]);
   assert.ok(

@@ -197,8 +197,10 @@ export class Proposer<Result> {
         }
       }
     }
-    const { leasesEndBy } = grace;
-    return encodeCommands(commands, wallClock(), leasesEndBy, origins.take(), allocatePayload);
+    const trailer = origins.take();
+    const only = commands.length === 1 && trailer === undefined ? commands[0] : undefined;
+    const allocate = (bytes: number): Uint8Array => allocatePayload(bytes, only);
+    return encodeCommands(commands, wallClock(), grace.leasesEndBy, trailer, allocate);
   }
 
   /** The storage gets the entries of this turn before other input arrives. */

@@ -161,11 +161,16 @@ export class FieldWriter {
 
   /** Removes the first `count` bytes and returns a copy of them. */
   shift(count: number): Buffer {
-    assert(count <= this.length, "no more is taken than was written");
-    const taken = Buffer.allocUnsafe(count);
-    this.#buffer.copy(taken, 0, this.#start, this.#start + count);
-    this.#start += count;
-    return taken;
+    return this.shiftInto(Buffer.allocUnsafe(count));
+  }
+
+  /** Moves the first bytes into `target`, and returns it. */
+  shiftInto(target: Buffer): Buffer {
+    const end = this.#start + target.length;
+    assert(end <= this.#end, "no more is taken than was written");
+    this.#buffer.copy(target, 0, this.#start, end);
+    this.#start = end;
+    return target;
   }
 
   #extend(count: number): number {

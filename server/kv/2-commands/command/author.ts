@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { allocateCommand } from "../../../../storage/index.ts";
 import {
   AUTHOR_BYTES,
   COMMAND_VERSION,
@@ -24,7 +25,7 @@ export function withAuthor(command: Uint8Array, author: number): Buffer {
   const isWide = content[0] === WIDE_VERSION;
   assert(isWide || content[0] === COMMAND_VERSION, "a command has one of two versions");
   const at = from + (isWide ? authorAt(content) : plainAuthorAt(content));
-  const signed = Buffer.allocUnsafe(command.length + AUTHOR_BYTES);
+  const signed = allocateCommand(command.length + AUTHOR_BYTES);
   signed.set(command.subarray(0, at));
   signed.writeUInt32LE(author, at);
   signed.set(command.subarray(at), at + AUTHOR_BYTES);

@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { allocateCommand } from "../../../../storage/index.ts";
 import { writeBytes, writeUint64 } from "../../1-store/bytes/bytes.ts";
 import { databaseOf } from "../../1-store/records/database.ts";
 import { SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
@@ -158,7 +159,7 @@ function allocate(kind: number, flags: number, bodyBytes: number, context: Comma
   assert(sessionIdBytes <= BYTE_MAX, "a session id has at most 255 bytes");
   assert(principal.length <= BYTE_MAX, "a principal has at most 255 bytes");
   const headerBytes = HEADER_BYTES + sessionBytes + principal.length;
-  const command = Buffer.allocUnsafe(headerBytes + bodyBytes);
+  const command = allocateCommand(headerBytes + bodyBytes);
   command[0] = COMMAND_VERSION;
   command[1] = kind;
   command[2] = flags;

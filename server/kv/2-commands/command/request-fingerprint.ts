@@ -4,6 +4,7 @@
  * then recognised even if another release compiles the request to another command.
  */
 
+import { allocateCommand } from "../../../../storage/index.ts";
 import { writeUint64 } from "../../1-store/bytes/bytes.ts";
 import { FLAG_HAS_REQUEST_FINGERPRINT, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
 import { contentOf } from "./envelope.ts";
@@ -14,7 +15,7 @@ const FLAGS_AT = 2;
 
 /** Returns a copy. `fingerprint` is a safe whole number; 0 matches no request. */
 export function withRequestFingerprint(command: Uint8Array, fingerprint: number): Buffer {
-  const marked = Buffer.allocUnsafe(command.length + REQUEST_FINGERPRINT_BYTES);
+  const marked = allocateCommand(command.length + REQUEST_FINGERPRINT_BYTES);
   marked.set(command);
   writeUint64(marked, fingerprint, command.length);
   const content = contentOf(marked);

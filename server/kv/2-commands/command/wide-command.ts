@@ -28,6 +28,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { allocateCommand } from "../../../../storage/index.ts";
 import { featuresAt } from "../../../platform/features.ts";
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
@@ -357,7 +358,7 @@ function begin(
 
 function end(writer: FieldWriter): Buffer {
   const { length } = writer;
-  const command = writer.shift(length);
+  const command = writer.shiftInto(allocateCommand(length));
   const content = contentOf(command);
   if (writer.isOfLevel6) content[2] = (content[2] ?? 0) | LEVEL_FLAGS[6];
   if (writer.hasLongKeys) content[1] = (content[1] ?? 0) | (LEVEL_FLAGS[8] >> 8);
