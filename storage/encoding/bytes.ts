@@ -43,7 +43,8 @@ export function getUint16(bytes: Uint8Array, at: number): number {
 }
 
 export function getUint32(bytes: Uint8Array, at: number): number {
-  return (getUint16(bytes, at) | (getUint16(bytes, at + 2) << 16)) >>> 0;
+  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
+  return (low | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
 }
 
 export function getUint64(bytes: Uint8Array, at: number): number {

@@ -62,6 +62,8 @@ const HAS_DEADLINE = 8;
 const DISTANCE_SHIFT = 4;
 const OTHER_FLAGS = 2 ** DISTANCE_SHIFT - 1;
 
+const NO_DEADLINE = { lease: 0, expiresAt: 0 } as const;
+
 export class Item implements StoredRecord {
   readonly chunk: Chunk;
   readonly offset: number;
@@ -251,7 +253,8 @@ export class Item implements StoredRecord {
   }
 
   #copyWith(value: ByteString): KvRecord {
-    const { type, revision, createRevision, version, lease, expiresAt, time, principal } = this;
+    const { type, revision, createRevision, version, time, principal } = this;
+    const { lease, expiresAt } = this.hasDeadline ? this : NO_DEADLINE;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }
 
@@ -282,7 +285,7 @@ function flagsOf({ chunk, offset }: Item): number {
 }
 
 function keyOffsetOf(item: Item): number {
-  return item.offset + HEADER_BYTES + (item.hasDeadline ? DEADLINE_BYTES : 0);
+  return item.offset + HEADER_BYTES + ((flagsOf(item) & HAS_DEADLINE) === 0 ? 0 : DEADLINE_BYTES);
 }
 
 /** The numbers that records and deletions have in common. */
