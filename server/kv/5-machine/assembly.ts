@@ -6,7 +6,8 @@
  */
 import { checksum } from "../../../storage/index.ts";
 import { lengthOf } from "../1-store/bytes/byte-range.ts";
-import { editedTree, type PieceNode, ROOT_HEIGHT, spanOf } from "../1-store/pieces/piece-tree.ts";
+import type { PieceNode } from "../1-store/pieces/piece-node.ts";
+import { editedTree, ROOT_HEIGHT, spanOf } from "../1-store/pieces/piece-tree.ts";
 import { PiecedValue } from "../1-store/pieces/pieced-value.ts";
 import { LARGE_VALUE_BYTES } from "../1-store/records/large-value.ts";
 import { type ValuePlace, valuePlaceOfPut } from "../2-commands/command/command-decoder.ts";

@@ -6,6 +6,7 @@
  *   to the bytes of their snapshots. The timestamps of entries are its only clock, and the only
  *   random numbers are those in commands.
  * - The revision increases by one with every command that changes something, and with no other.
+ * - The bytes of an applied entry must never change, because a large value may share them.
  * - Returned data never changes: it is a copy, or is copied before a change.
  * - An invalid command gets an answer. If only a newer build knows a command, the process ends with
  *   an error, because replicas must stop rather than diverge.
@@ -281,6 +282,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
     switch (entry.type) {
       case "command":
+        this.#state.executor.records.entryData = entry.data;
         forEachCommand(entry.data, (command, ordinal) => {
           if (this.revision >= this.#revisionMax) return;
           answer(entry, ordinal, this.#commands.apply(command, entry));

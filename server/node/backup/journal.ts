@@ -83,7 +83,8 @@ type JournalDescription = Readonly<z.output<typeof descriptionSchema>>;
 
 export class JournalParser extends FrameParser<JournalDescription> {
   constructor(file: string, onEntries: (entries: readonly Entry[]) => void) {
-    super(file, decodeJournalDescription, (run) => onEntries(entriesIn(run)));
+    // The parser reuses its memory, and the bytes of an entry must never change.
+    super(file, decodeJournalDescription, (run) => onEntries(entriesIn(Buffer.from(run))));
   }
 }
 

@@ -5,7 +5,7 @@ import type { PassingBytes } from "../engines/engine.ts";
 import { BtreeEngine } from "../engines/testing/btree.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import { MemoryStore } from "../memory/memory-store.ts";
-import { PIECE_BYTES } from "../pieces/piece-tree.ts";
+import { PIECE_BYTES } from "../pieces/piece-node.ts";
 import { editedValue, inPieces } from "../pieces/pieced-value.ts";
 import type { LoadedStore } from "../records/record-store.ts";
 import { PIECES, runModel, STORES } from "../records/testing/run-model.ts";

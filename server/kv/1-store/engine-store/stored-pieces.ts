@@ -15,13 +15,8 @@ import { asBuffer } from "../bytes/bytes.ts";
 import type { Engine } from "../engines/engine.ts";
 import { putImmutable } from "../engines/put-immutable.ts";
 import type { Checksum } from "../pieces/checksum.ts";
-import {
-  bytesOfNode,
-  isSameNode,
-  nodesNotIn,
-  type PieceNode,
-  ROOT_HEIGHT,
-} from "../pieces/piece-tree.ts";
+import type { PieceNode } from "../pieces/piece-node.ts";
+import { bytesOfNode, isSameNode, nodesNotIn, ROOT_HEIGHT } from "../pieces/piece-tree.ts";
 import { type HistoryPart, HistorySizes } from "../records/history-sizes.ts";
 
 const NODE = 8;

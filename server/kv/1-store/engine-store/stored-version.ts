@@ -17,7 +17,7 @@
 import { assert } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf } from "../bytes/byte-range.ts";
-import type { PieceNode } from "../pieces/piece-tree.ts";
+import type { PieceNode } from "../pieces/piece-node.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";

@@ -3,12 +3,12 @@
  * through a `TreeOfItem`, so the tree can be freed wherever the item is, and before the item dies.
  * The garbage collector then frees the nodes that no later version shares.
  */
+import type { PieceNode } from "../pieces/piece-node.ts";
 import {
   bytesNotIn,
   bytesOfNode,
   hasNode,
   nodesNotIn,
-  type PieceNode,
   rootWithoutPieces,
 } from "../pieces/piece-tree.ts";
 import { HistorySizes } from "../records/history-sizes.ts";

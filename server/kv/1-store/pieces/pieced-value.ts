@@ -3,13 +3,14 @@
  * Its length and checksum cost nothing, but `bytes` copies the whole value.
  */
 import { type ByteRange, copyOf, lengthOf, wholeOf } from "../bytes/byte-range.ts";
+import type { PieceNode } from "./piece-node.ts";
 import {
   detachedTree,
   type Edit,
   editedTree,
-  type PieceNode,
   readTree,
   rootWithoutPieces,
+  treeOf,
 } from "./piece-tree.ts";
 
 export class PiecedValue implements ByteRange {
@@ -34,10 +35,19 @@ export class PiecedValue implements ByteRange {
   }
 }
 
-/** Cuts a value into pieces, unless it has pieces already. The value must not be empty. */
-export function inPieces(value: ByteRange): PiecedValue {
+/** A value may keep so many other bytes of its entry alive: less than its leaves count for. */
+const BESIDE_VALUE_BYTES_MAX = 2_048;
+
+/**
+ * Cuts a value into pieces, unless it has pieces already. The value must not be empty. It is not
+ * copied if it fills the memory of `entryData`, whose bytes never change.
+ */
+export function inPieces(value: ByteRange, entryData?: Uint8Array): PiecedValue {
   if (value instanceof PiecedValue) return value;
-  return new PiecedValue(editedTree(undefined, { offset: 0, bytes: value }));
+  const { buffer } = value.bytes;
+  const isEntry =
+    buffer === entryData?.buffer && buffer.byteLength - lengthOf(value) <= BESIDE_VALUE_BYTES_MAX;
+  return new PiecedValue(treeOf(value, isEntry));
 }
 
 /** Returns a value that stays valid after writes, and that may be written to another key. */

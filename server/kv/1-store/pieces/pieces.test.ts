@@ -3,16 +3,10 @@ import { isUtf8 } from "node:buffer";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { textOf, wholeOf } from "../bytes/byte-range.ts";
+import { LARGE_VALUE_BYTES } from "../records/large-value.ts";
 import { checksumOf } from "../records/record-codec.ts";
-import {
-  blocksOf,
-  bytesNotIn,
-  changedLeaves,
-  nodesNotIn,
-  PIECE_BYTES,
-  type PieceNode,
-  spanOf,
-} from "./piece-tree.ts";
+import { PIECE_BYTES, type PieceNode } from "./piece-node.ts";
+import { blocksOf, bytesNotIn, changedLeaves, nodesNotIn, spanOf } from "./piece-tree.ts";
 import { editedValue, inPieces, keptValueOf, sliceOf } from "./pieced-value.ts";
 import { isText, joinTransitions, transitionsOf } from "./utf8-transitions.ts";
 
@@ -76,29 +70,72 @@ test("a search for changed leaves pauses after few comparisons, and seldom witho
 /** Returns the size of all buffers that the trees keep alive. */
 function memoryOf(...roots: readonly PieceNode[]): number {
   const pairs = roots.flatMap((root) => [...nodesNotIn(root, undefined)]);
-  const buffers = new Set(pairs.map(({ node }) => node.piece.buffer));
+  const buffers = new Set(pairs.map(({ node }) => (node.block ?? node.piece).buffer));
   return [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
+}
+
+/** Returns a value that shares the memory of an entry, which has so many other bytes. */
+function inEntry(plain: Buffer, otherBytes = 0) {
+  const entry = Buffer.concat([Buffer.alloc(otherBytes), plain]);
+  return { entry, value: inPieces({ bytes: entry, from: otherBytes, to: entry.length }, entry) };
 }
 
 test("a value and its old version keep no more memory alive than is counted", () => {
   const random = new SeededRandom(3);
   let plain = Buffer.alloc(3 * spanOf(1) + 100, "0123456");
   let value = inPieces(wholeOf(plain));
-  for (let round = 0; round < 60; round += 1) {
-    const before = { root: value.root, blocks: [...blocksOf(value.root)], plain };
+  for (let round = 0; round < 120; round += 1) {
+    if (round % 5 === 4) ({ value } = inEntry(plain));
+    const before = { root: value.root, plain };
+    const blocks = round % 7 === 0 ? [...blocksOf(value.root)] : undefined;
     const offset = random.below(3 * spanOf(1));
     const bytes = Buffer.alloc(1 + random.below(round % 2 === 0 ? 9 : 3 * spanOf(1)), `${round}ab`);
     plain = Buffer.concat([plain], Math.max(plain.length, offset + bytes.length));
     bytes.copy(plain, offset);
     const edit = { offset, bytes: wholeOf(bytes) };
+    const countedBefore = bytesNotIn(before.root, undefined);
     value = editedValue(round % 3 === 0 ? keptValueOf(value) : value, edit);
     bytes.fill(0);
     assert.ok(value.bytes.equals(plain));
     assert.equal(memoryOf(value.root), plain.length);
+    assert.equal(bytesNotIn(before.root, undefined), countedBefore, "an edit changes no count");
     const counted = plain.length + bytesNotIn(before.root, value.root);
     assert.ok(memoryOf(value.root, before.root) <= counted);
-    assert.ok(Buffer.concat(before.blocks).equals(before.plain), "a reader's blocks stay");
+    assert.ok(Buffer.concat(blocks ?? [...blocksOf(before.root)]).equals(before.plain));
   }
+});
+
+test("an edit that replaces a whole block frees the entry", () => {
+  const plain = Buffer.alloc(3 * spanOf(1));
+  const edit = { offset: spanOf(1), bytes: wholeOf(Buffer.alloc(spanOf(1), 1)) };
+  assert.equal(memoryOf(editedValue(inEntry(plain).value, edit).root), plain.length);
+});
+
+test("a value shares only an entry that has few other bytes", () => {
+  const plain = Buffer.alloc(LARGE_VALUE_BYTES + 1);
+  const { value } = inEntry(plain, 2_048);
+  assert.equal(memoryOf(value.root), plain.length + 2_048);
+  assert.ok(memoryOf(value.root) <= bytesNotIn(value.root, undefined));
+  assert.equal(memoryOf(inEntry(plain, 2_049).value.root), plain.length);
+  const copied = inPieces(wholeOf(plain), Buffer.alloc(plain.length));
+  plain.fill(1);
+  assert.equal(copied.bytes[0], 0);
+});
+
+test("a reader's block keeps no entry alive", () => {
+  const plain = Buffer.alloc(2 * spanOf(1) + 1, "0123456");
+  const blocks = [...blocksOf(inEntry(plain).value.root)];
+  assert.ok(Buffer.concat(blocks).equals(plain));
+  for (const { buffer, length } of blocks) assert.equal(buffer.byteLength, length);
+});
+
+test("a piece keeps its first checksum through an edit, so that later damage shows", () => {
+  const { entry, value } = inEntry(Buffer.alloc(spanOf(1), "a"));
+  checksumOf(value);
+  entry.fill("b", 0, 1);
+  const edited = editedValue(value, { offset: PIECE_BYTES, bytes: wholeOf(Buffer.from("a")) });
+  assert.equal(checksumOf(edited), checksumOf(wholeOf(Buffer.alloc(spanOf(1), "a"))));
+  assert.notEqual(checksumOf(edited), checksumOf(wholeOf(edited.bytes)));
 });
 
 test("a value that was not edited is read without a copy", () => {

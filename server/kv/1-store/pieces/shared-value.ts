@@ -4,7 +4,8 @@
  * by its length, like a string.
  */
 
-import { blocksOf, type PieceNode, readTree, spanOf } from "./piece-tree.ts";
+import type { PieceNode } from "./piece-node.ts";
+import { blocksOf, readTree, spanOf } from "./piece-tree.ts";
 import { isText } from "./utf8-transitions.ts";
 
 export class SharedValue {

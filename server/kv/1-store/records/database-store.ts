@@ -44,6 +44,7 @@ export interface OtherStores {
 
 export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedStore {
   hasPieces = false;
+  entryData: Uint8Array | undefined;
   droppedRevision = 0;
   readonly #source: OtherStores;
   readonly #others: LoadedStore[] = [];
@@ -126,7 +127,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
 
   put(key: ByteRange, given: ByteRange, written: Written): StoredRecord {
     const isCut = this.hasPieces && given.to - given.from > LARGE_VALUE_BYTES;
-    const value = isCut ? inPieces(given) : given;
+    const value = isCut ? inPieces(given, this.entryData) : given;
     const { database } = key;
     if (database === undefined) return this.zero.put(key, value, written);
     this.advance(written.revision);

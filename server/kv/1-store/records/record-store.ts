@@ -175,6 +175,8 @@ export interface RecordStore extends RecordView {
   readonly compactedRevision: number;
   /** Set from feature level 8 on, for the store of values: large values are kept in pieces. */
   hasPieces?: boolean;
+  /** The data of the entry that is applied. A large value may share its memory. */
+  entryData?: Uint8Array | undefined;
   /** Large values that were replaced up to this revision cannot be read (dropped-values.ts). */
   droppedRevision?: number;
 

@@ -2,7 +2,8 @@
  * Decodes commands. Every input decodes to a command or to "malformed", the same on every replica.
  * Only an unknown version, kind, flag or field throws, which stops the node.
  *
- * Keys and values are views of the entry; code that keeps them must copy them.
+ * Keys and values are views of the entry; code that keeps them must copy them, or it keeps the
+ * whole entry alive.
  */
 
 import type { Int64 } from "../../../../storage/index.ts";

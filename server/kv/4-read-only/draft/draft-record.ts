@@ -12,7 +12,7 @@ import {
   rangeIn,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
-import type { PieceNode } from "../../1-store/pieces/piece-tree.ts";
+import type { PieceNode } from "../../1-store/pieces/piece-node.ts";
 import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type {

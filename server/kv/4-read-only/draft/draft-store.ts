@@ -15,7 +15,7 @@ import {
   lengthOf,
   pooledRangeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { PIECE_BYTES } from "../../1-store/pieces/piece-tree.ts";
+import { PIECE_BYTES } from "../../1-store/pieces/piece-node.ts";
 import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import { SHORT_KEY_BYTES_MAX, surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
