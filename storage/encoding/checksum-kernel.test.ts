@@ -61,25 +61,33 @@ test("the kernel's UTF-8 equals V8's at all lengths and alignments, also after i
     assert.equal(kernel.crc32(converted, 0), crc32(expected), label);
     assert.ok(expected.equals(converted), label);
   };
-  const longest = numbers(KERNEL_INPUT_BYTES - 8, KERNEL_INPUT_BYTES);
+  const longest = numbers(KERNEL_INPUT_BYTES - 16, KERNEL_INPUT_BYTES);
   for (const [bytes, label] of inputs([...numbers(0, 600), ...longest])) compare(bytes, label);
   for (const byte of [0, 0x7f, 0x80, 0xff]) {
     compare(Buffer.alloc(KERNEL_INPUT_BYTES, byte), `only the byte ${byte}`);
   }
 });
 
-test("the kernel seals blocks with zlib's CRC, and changes nothing around them", () => {
+test("the kernel makes sectors in place with zlib's CRC, and changes nothing around them", () => {
   const kernel = loadedKernel();
-  const counts = [...numbers(0, 9), 127, 128, 129, 256, 257];
+  const counts = [...numbers(1, 9), 127, 128, 129, 256, 257];
   for (const [bytes, label] of inputs(counts.map((count) => 512 * count + ALIGNMENTS))) {
+    const count = (bytes.length - ALIGNMENTS) / 512;
     const from = bytes.byteOffset % ALIGNMENTS;
-    const to = from + bytes.length - ALIGNMENTS;
+    const payloadsAt = from + 32 * count;
+    const to = from + 512 * count;
+    const header = Buffer.from(bytes.subarray(0, 32)).fill(0, 24, 28);
     const expected = Buffer.from(bytes);
-    for (let at = from; at < to; at += 512) {
-      expected.writeUInt32LE(crc32(bytes.subarray(at + 4, at + 512)), at);
+    for (let index = 0; index < count; index += 1) {
+      const sector = expected.subarray(from + 512 * index).subarray(0, 512);
+      sector.set(header);
+      sector.writeUInt32LE(index, 24);
+      bytes.copy(sector, 32, payloadsAt + 480 * index);
+      sector.writeUInt32LE(crc32(sector.subarray(4)), 0);
     }
-    const sealed = Buffer.from(bytes);
-    kernel.sealBlocks(sealed.subarray(from, to), 512);
-    assert.ok(sealed.equals(expected), label);
+    const made = Buffer.from(bytes);
+    kernel.toSectors(header, made.subarray(payloadsAt, to), made.subarray(from, to));
+    assert.ok(made.equals(expected), label);
+    assert.equal(kernel.crc32(made, 0), crc32(made), label);
   }
 });

@@ -20,8 +20,8 @@ declare const WebAssembly:
 
 interface KernelExports {
   readonly memory: { readonly buffer: ArrayBuffer };
-  crcByTable(at: number, end: number, sum: number): number;
   crcByFolding(at: number, end: number, sum: number): number;
+  toSectors(at: number, end: number, to: number): number;
   toUtf8(at: number, end: number, to: number): number;
 }
 
@@ -33,9 +33,12 @@ export const BYTES_BEFORE_KERNEL = 4 * 1024 * 1024;
 /** checksum-kernel.wat describes the memory. */
 const TABLE_BYTES = 1024;
 const SHUFFLES_AT = 16_384;
+const SECTOR_HEADER_AT = 20_800;
 const INPUT_AT = 24_576;
 const OUTPUT_AT = 98_304;
 export const KERNEL_INPUT_BYTES = 64 * 1024;
+/** The payloads of 128 sectors. */
+const PAYLOADS_BYTES = 128 * 480;
 
 export class ChecksumKernel {
   readonly #exports: KernelExports;
@@ -57,18 +60,17 @@ export class ChecksumKernel {
     return ~sum >>> 0;
   }
 
-  /** Writes into the first four bytes of each block the CRC-32 of its other bytes. */
-  sealBlocks(bytes: Uint8Array, blockBytes: number): void {
-    assert(KERNEL_INPUT_BYTES % blockBytes === 0, "no block spans two slices");
-    assert(bytes.length % blockBytes === 0, "the last block is complete");
-    for (let from = 0; from < bytes.length; from += KERNEL_INPUT_BYTES) {
-      const end = this.#copySlice(bytes, from);
-      for (let at = INPUT_AT; at < end; at += blockBytes) {
-        // These four bytes turn the sum 0 into the initial -1, so no odd bytes remain.
-        putUint32(this.#memory, at, 0x9226f562);
-        const sum = this.#exports.crcByTable(at, at + blockBytes, 0);
-        putUint32(bytes, from + at - INPUT_AT, ~sum >>> 0);
-      }
+  /**
+   * Fills `target` with sectors (../log/sector.ts), whose first one has this header. The payloads
+   * may be the end of `target`.
+   */
+  toSectors(header: Uint8Array, payloads: Uint8Array, target: Uint8Array): void {
+    this.#memory.set(header, SECTOR_HEADER_AT);
+    for (let from = 0, to = 0; from < payloads.length; from += PAYLOADS_BYTES) {
+      const end = this.#copySlice(payloads.subarray(from, from + PAYLOADS_BYTES), 0);
+      const outputEnd = this.#exports.toSectors(INPUT_AT, end, OUTPUT_AT);
+      target.set(this.#memory.subarray(OUTPUT_AT, outputEnd), to);
+      to += outputEnd - OUTPUT_AT;
     }
   }
 

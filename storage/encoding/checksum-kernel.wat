@@ -3,17 +3,17 @@
 ;;
 ;;        0  16 CRC tables of 256 words: table n is for a byte that n other bytes follow
 ;;    16384  256 shuffles of 16 bytes, for `toUtf8`
-;;    20480  the remainder of `crcByFolding` (320 bytes), then zeros
+;;    20480  the remainder of `crcByFolding` (320 bytes)
+;;    20800  the header of the next sector (32 bytes), then zeros
 ;;    24576  the input (64 KiB, and room to write past its end)
-;;    98304  the output of `toUtf8` (128 KiB, and room likewise)
+;;    98304  the output (128 KiB, and room likewise)
 ;;
 ;; A sum is a CRC-32 without the inversions at its beginning and its end.
 (module
   (memory (export "memory") 4 4)
 
   ;; Continues a sum over the bytes from $at to $end, by slicing-by-16.
-  (func $crcByTable (export "crcByTable")
-    (param $at i32) (param $end i32) (param $sum i32) (result i32)
+  (func $crcByTable (param $at i32) (param $end i32) (param $sum i32) (result i32)
     (block $done
       (loop $next
         (br_if $done (i32.gt_u (i32.add (local.get $at) (i32.const 16)) (local.get $end)))
@@ -99,29 +99,63 @@
       (local.set $to (i32.add (local.get $to) (i32.const 16)))
       (br_if $next (i32.lt_u (local.get $to) (local.get $end)))))
 
-  ;; Converts Latin-1 to UTF-8, eight characters at a time. Returns the end of the output.
+  ;; Makes a sector (../log/sector.ts) of every 480 bytes, and counts up the index in the header.
+  ;; Returns the end of the output.
+  (func (export "toSectors") (param $at i32) (param $end i32) (param $to i32) (result i32)
+    (local $sector i32)
+    (loop $nextSector
+      (local.set $sector (local.get $to))
+      (v128.store (local.get $to) (v128.load (i32.const 20800)))
+      (v128.store offset=16 (local.get $to) (v128.load (i32.const 20816)))
+      (i32.store (i32.const 20824) (i32.add (i32.load (i32.const 20824)) (i32.const 1)))
+      (local.set $to (i32.add (local.get $to) (i32.const 32)))
+      (loop $next
+        (v128.store (local.get $to) (v128.load (local.get $at)))
+        (local.set $at (i32.add (local.get $at) (i32.const 16)))
+        (local.set $to (i32.add (local.get $to) (i32.const 16)))
+        (br_if $next (i32.lt_u (i32.sub (local.get $to) (local.get $sector)) (i32.const 512))))
+      ;; These four bytes turn the sum 0 into the initial -1, so no odd bytes remain.
+      (i32.store (local.get $sector) (i32.const 0x9226f562))
+      (i32.store (local.get $sector) (i32.xor
+        (call $crcByTable (local.get $sector) (local.get $to) (i32.const 0))
+        (i32.const -1)))
+      (br_if $nextSector (i32.lt_u (local.get $at) (local.get $end))))
+    (local.get $to))
+
+  ;; Converts Latin-1 to UTF-8, sixteen characters at a time. Returns the end of the output.
   (func (export "toUtf8") (param $at i32) (param $end i32) (param $to i32) (result i32)
-    (local $asciiMax v128) (local $prefixes v128) (local $sixBits v128)
-    (local $codes v128) (local $pairs v128) (local $isPair v128) (local $mask i32)
-    (local.set $asciiMax (i16x8.splat (i32.const 0x7f)))
-    (local.set $prefixes (i16x8.splat (i32.const 0x80c0)))
-    (local.set $sixBits (i16x8.splat (i32.const 0x3f)))
+    (local $twoBits v128) (local $prefix v128) (local $withoutBit6 v128) (local $zeros v128)
+    (local $codes v128) (local $firsts v128) (local $seconds v128)
+    (local $masks i32) (local $mask i32)
+    (local.set $twoBits (i8x16.splat (i32.const 0x03)))
+    (local.set $prefix (i8x16.splat (i32.const 0xc0)))
+    (local.set $withoutBit6 (i8x16.splat (i32.const 0xbf)))
     ;; Zeros pad the input. Each becomes one byte, which the result leaves out.
-    (i64.store (local.get $end) (i64.const 0))
+    (v128.store (local.get $end) (local.get $zeros))
     (loop $next
-      (local.set $codes (v128.load8x8_u (local.get $at)))
-      (local.set $isPair (i16x8.gt_s (local.get $codes) (local.get $asciiMax)))
-      (local.set $mask (i16x8.bitmask (local.get $isPair)))
-      ;; The character aabbbbbb becomes 110000aa 10bbbbbb.
-      (local.set $pairs (v128.or
-        (v128.or (local.get $prefixes) (i16x8.shr_u (local.get $codes) (i32.const 6)))
-        (i16x8.shl (v128.and (local.get $codes) (local.get $sixBits)) (i32.const 8))))
-      ;; The mask's shuffle drops the second byte of each ASCII character.
+      (local.set $codes (v128.load (local.get $at)))
+      (local.set $masks (i8x16.bitmask (local.get $codes)))
+      ;; The character 1abbbbbb becomes 1100001a 10bbbbbb.
+      (local.set $firsts (v128.bitselect
+        (v128.or
+          (local.get $prefix)
+          (v128.and (i16x8.shr_u (local.get $codes) (i32.const 6)) (local.get $twoBits)))
+        (local.get $codes)
+        (i8x16.lt_s (local.get $codes) (local.get $zeros))))
+      (local.set $seconds (v128.and (local.get $codes) (local.get $withoutBit6)))
+      ;; In each half, the mask's shuffle drops the second byte of each ASCII character.
+      (local.set $mask (i32.and (local.get $masks) (i32.const 0xff)))
       (v128.store (local.get $to) (i8x16.swizzle
-        (v128.bitselect (local.get $pairs) (local.get $codes) (local.get $isPair))
+        (i8x16.shuffle 0 16 1 17 2 18 3 19 4 20 5 21 6 22 7 23
+          (local.get $firsts) (local.get $seconds))
         (v128.load offset=16384 (i32.shl (local.get $mask) (i32.const 4)))))
+      (v128.store offset=8 (i32.add (local.get $to) (i32.popcnt (local.get $mask))) (i8x16.swizzle
+        (i8x16.shuffle 8 24 9 25 10 26 11 27 12 28 13 29 14 30 15 31
+          (local.get $firsts) (local.get $seconds))
+        (v128.load offset=16384
+          (i32.shl (i32.shr_u (local.get $masks) (i32.const 8)) (i32.const 4)))))
       (local.set $to
-        (i32.add (local.get $to) (i32.add (i32.const 8) (i32.popcnt (local.get $mask)))))
-      (local.set $at (i32.add (local.get $at) (i32.const 8)))
+        (i32.add (local.get $to) (i32.add (i32.const 16) (i32.popcnt (local.get $masks)))))
+      (local.set $at (i32.add (local.get $at) (i32.const 16)))
       (br_if $next (i32.lt_u (local.get $at) (local.get $end))))
     (i32.sub (local.get $to) (i32.sub (local.get $at) (local.get $end)))))

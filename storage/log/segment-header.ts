@@ -8,7 +8,7 @@ import type { Identity } from "../contract.ts";
 import { ByteReader } from "../encoding/byte-reader.ts";
 import { ByteWriter } from "../encoding/byte-writer.ts";
 import { MalformedError, UnsupportedFormatError } from "../errors.ts";
-import { PAGE_BYTES, SECTOR_BYTES, SECTOR_HEADER_BYTES, sealSectors } from "./sector.ts";
+import { encodeSectors, PAGE_BYTES, SECTOR_BYTES, SECTOR_HEADER_BYTES } from "./sector.ts";
 
 const MAGIC = "RAFT-WAL";
 const HEADER_VERSION = 1;
@@ -39,8 +39,12 @@ export function encodeSegmentHeader(into: Buffer, header: SegmentHeader): void {
   into.fill(0, 0, PAGE_BYTES);
   into.set(writer.take(), SECTOR_HEADER_BYTES);
   const { sequence, firstBatch } = header;
-  const place = { kind: "segment-header", segment: sequence, batch: firstBatch } as const;
-  sealSectors(into, 0, { ...place, count: 1 });
+  encodeSectors(into, 0, {
+    kind: "segment-header",
+    segment: sequence,
+    batch: firstBatch,
+    count: 1,
+  });
 }
 
 /** Decodes an intact header sector. `firstBatch` is in the sector's own header. */

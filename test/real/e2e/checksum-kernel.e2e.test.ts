@@ -26,7 +26,7 @@ describe("checksums and sectors are the same", () => {
   after(() => rmSync(directory, { recursive: true }));
 
   test("with the kernel, which only many long inputs load", () => {
-    assertUses([...(IS_X64 ? ["crc32"] : []), "sealBlocks", "toUtf8"], process.execPath, [program]);
+    assertUses([...(IS_X64 ? ["crc32"] : []), "toSectors", "toUtf8"], process.execPath, [program]);
   });
 
   test("without WebAssembly", () => {

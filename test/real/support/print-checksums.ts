@@ -16,7 +16,7 @@ const HEADER = {
   recordCount: 2,
 };
 
-const spies = (["crc32", "sealBlocks", "toUtf8"] as const).map((name) => ({
+const spies = (["crc32", "toSectors", "toUtf8"] as const).map((name) => ({
   name,
   spy: mock.method(ChecksumKernel.prototype, name),
 }));
