@@ -5,7 +5,7 @@
 import {
   checksumWithFrame,
   encodeFooter,
-  encodeFrame,
+  encodeFrameHeader,
   FRAME_BROKEN_OFF,
   FRAME_CHUNK,
   FRAME_DESCRIPTION,
@@ -22,8 +22,13 @@ export class FrameWriter {
   }
 
   chunk(payload: Uint8Array): Buffer {
+    return Buffer.concat([this.chunkHeader(payload), payload]);
+  }
+
+  /** The caller writes the payload after it. */
+  chunkHeader(payload: Uint8Array): Buffer {
     this.#stateBytes += payload.length;
-    return this.#frame(FRAME_CHUNK, payload);
+    return this.#header(FRAME_CHUNK, payload);
   }
 
   footer(): Buffer {
@@ -37,9 +42,13 @@ export class FrameWriter {
   }
 
   #frame(kind: number, payload: Uint8Array): Buffer {
-    const frame = encodeFrame(kind, this.#frames, payload);
+    return Buffer.concat([this.#header(kind, payload), payload]);
+  }
+
+  #header(kind: number, payload: Uint8Array): Buffer {
+    const header = encodeFrameHeader(kind, this.#frames, payload);
     this.#frames += 1;
-    this.#checksum = checksumWithFrame(this.#checksum, frame);
-    return frame;
+    this.#checksum = checksumWithFrame(this.#checksum, header);
+    return header;
   }
 }

@@ -48,22 +48,21 @@ export interface SnapshotFooter {
   readonly fileChecksum: number;
 }
 
-export function encodeFrame(kind: number, number: number, payload: Uint8Array): Buffer {
+export function encodeFrameHeader(kind: number, number: number, payload: Uint8Array): Buffer {
   assert(payload.length <= FRAME_BYTES_MAX, "a snapshot chunk fits a frame");
-  const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
-  putUint32(frame, 0, kind);
-  putUint32(frame, 4, number);
-  putUint32(frame, 8, payload.length);
-  putUint32(frame, 12, checksum(payload));
-  putUint32(frame, 16, checksumOfFirst(frame, 16));
-  frame.set(payload, FRAME_HEADER_BYTES);
-  return frame;
+  const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
+  putUint32(header, 0, kind);
+  putUint32(header, 4, number);
+  putUint32(header, 8, payload.length);
+  putUint32(header, 12, checksum(payload));
+  putUint32(header, 16, checksumOfFirst(header, 16));
+  return header;
 }
 
-/** Continues the checksum of a file. The header has that of the payload, which saves a pass. */
+/** Continues the checksum of a file. The header has that of the payload, which is not read. */
 export function checksumWithFrame(before: number, frame: Buffer): number {
   const withHeader = checksum(frame.subarray(0, FRAME_HEADER_BYTES), before);
-  const factor = checksumFactor(frame.length - FRAME_HEADER_BYTES);
+  const factor = checksumFactor(getUint32(frame, 8));
   return (multiplyChecksum(withHeader, factor) ^ getUint32(frame, 12)) >>> 0;
 }
 

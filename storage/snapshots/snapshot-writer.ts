@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../raft/index.ts";
 import type { Identity, SnapshotDescription } from "../contract.ts";
+import { ByteWriter } from "../encoding/byte-writer.ts";
 import { StateGivenUpError } from "../errors.ts";
 import type { File, FileSystem } from "../file-system/file-system.ts";
 import { FrameWriter } from "./frame-writer.ts";
@@ -76,6 +77,8 @@ class SnapshotWriter {
   readonly #isReadBack: boolean;
   readonly #done: Written;
   readonly #frames = new FrameWriter();
+  /** The frames of one step. All steps share its memory, because new buffers cause collections. */
+  readonly #step = new ByteWriter();
   #at = 0;
   #syncedTo = 0;
   /** How long the last write took, including the wait for the event loop. */
@@ -89,7 +92,8 @@ class SnapshotWriter {
   }
 
   start(description: Uint8Array): void {
-    this.#write([this.#frames.description(description)], () => this.#next());
+    this.#step.raw(this.#frames.description(description));
+    this.#write(() => this.#next());
   }
 
   #next(): void {
@@ -100,10 +104,10 @@ class SnapshotWriter {
     }
     const times = Math.min(Math.max(1, this.#waitedMs / WAIT_MS_PER_TIME), STEP_TIMES_MAX);
     const endMs = (clock?.now() ?? 0) + times * STEP_MS;
-    const frames: Buffer[] = [];
+    let chunks = 0;
     let pauses = 0;
     const hasRoom = (): boolean =>
-      frames.length - pauses < times * STEP_CHUNKS_MAX && pauses < times * STEP_PAUSES_MAX;
+      chunks < times * STEP_CHUNKS_MAX && pauses < times * STEP_PAUSES_MAX;
     do {
       const chunk = this.#nextChunk();
       if (chunk instanceof Error) {
@@ -111,13 +115,15 @@ class SnapshotWriter {
         return;
       }
       if (chunk === undefined) {
-        this.#end(frames);
+        this.#end();
         return;
       }
-      frames.push(this.#frames.chunk(chunk));
+      this.#step.raw(this.#frames.chunkHeader(chunk));
+      this.#step.raw(chunk);
       if (chunk.length === 0) pauses += 1;
+      else chunks += 1;
     } while (hasRoom() && clock !== undefined && clock.now() < endMs);
-    this.#write(frames, () => this.#next());
+    this.#write(() => this.#next());
   }
 
   /** Returns undefined after the last one. */
@@ -131,8 +137,9 @@ class SnapshotWriter {
     }
   }
 
-  #end(frames: readonly Buffer[]): void {
-    this.#write([...frames, this.#frames.footer()], () => {
+  #end(): void {
+    this.#step.raw(this.#frames.footer());
+    this.#write(() => {
       this.#file.sync((error) => {
         if (error !== undefined || !this.#isReadBack) this.#finish(error);
         else this.#readBack();
@@ -140,14 +147,14 @@ class SnapshotWriter {
     });
   }
 
-  #write(frames: readonly Buffer[], next: () => void): void {
-    const [first] = frames;
-    const bytes = frames.length === 1 && first !== undefined ? first : Buffer.concat(frames);
+  #write(next: () => void): void {
+    const bytes = this.#step.take();
     const { clock } = this.#source;
     const sinceMs = clock?.now() ?? 0;
     this.#file.write(bytes, this.#at, (error) => {
       this.#waitedMs = (clock?.now() ?? 0) - sinceMs;
       this.#at += bytes.length;
+      this.#step.reuse();
       if (error !== undefined) this.#finish(error);
       else if (this.#at - this.#syncedTo < SYNC_STEP_BYTES) next();
       else {
