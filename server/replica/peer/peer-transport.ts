@@ -369,6 +369,7 @@ export class PeerTransport implements Transport {
       message: (message) => this.#options.events.message(message),
       aside: (body) => this.asides.received(handshake.from, body),
       term: this.#options.term,
+      now: () => this.#options.clock.now(),
       heard: () => {
         closePrevious();
         this.#links.get(handshake.from)?.heard();

@@ -3,7 +3,7 @@
  * keep-alives and nothing else. The first frame that breaks the protocol, or names another sender
  * than the handshake did, ends the connection and has no effect.
  */
-import { isReachableTerm } from "../../../../raft/index.ts";
+import { isReachableTerm, type MonotonicMs } from "../../../../raft/index.ts";
 import { FRAME_FORMAT_VERSION, FRAME_KINDS, FRAMES } from "../encoding/frame.ts";
 import { FrameReader } from "../encoding/frame-reader.ts";
 import { decodeFrame } from "../encoding/peer-codec.ts";
@@ -22,10 +22,13 @@ const SILENT_TICKS_MAX = 10;
  * would give the connection up, with the results that wait for it.
  */
 const UNANSWERED_BYTES_MAX = 256 * 1024;
+/** A fast stream would get hundreds of those answers a second, each of which wakes the sender. */
+const UNASKED_ANSWER_MS_MIN = 20;
 
 export interface InboundStreamEvents {
   /** Returns this node's current term. */
   term(): number;
+  now(): MonotonicMs;
   message(message: PeerMessage): void;
   /** Called for each aside, whose bytes are only valid during the call. */
   aside(body: Buffer): void;
@@ -46,6 +49,7 @@ export class InboundStream {
   readonly #sealer: RecordSealer;
   #silentTicks = 0;
   #unansweredBytes = 0;
+  #answerDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(accepted: AcceptedStream, stream: ByteStream, events: InboundStreamEvents) {
     this.handshake = accepted.handshake;
@@ -85,7 +89,7 @@ export class InboundStream {
     this.#silentTicks = 0;
     this.#events.heard();
     this.#unansweredBytes += chunk.length;
-    if (this.#unansweredBytes >= UNANSWERED_BYTES_MAX) this.#answerKeepAlive();
+    if (this.#unansweredBytes >= UNANSWERED_BYTES_MAX) this.#answerUnasked();
     this.#records.push(chunk);
     // Messages are handled outside of `try`, so that a broken invariant is not caught.
     for (;;) {
@@ -128,6 +132,13 @@ export class InboundStream {
       if (contents === undefined) return undefined;
       this.#frames.push(contents);
     }
+  }
+
+  #answerUnasked(): void {
+    const nowMs = this.#events.now();
+    if (nowMs < this.#answerDueMs) return;
+    this.#answerDueMs = nowMs + UNASKED_ANSWER_MS_MIN;
+    this.#answerKeepAlive();
   }
 
   #answerKeepAlive(): void {

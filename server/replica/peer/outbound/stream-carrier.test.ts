@@ -74,7 +74,9 @@ test("a peer that does not answer is given up as soon after a message as ever", 
   assert.equal(seen.lost, "keep-alives stay unanswered");
 });
 
-test("A connection stays while a large frame arrives in front of its keep-alives", () => {
+/** Sends a frame of 8 MiB. `deliver` passes its next record, and returns the answers so far. */
+function largeFrame(now: () => number) {
+  let answers = 0;
   const queued: Buffer[] = [];
   const listeners: StreamEvents[] = [];
   const streamTo = (write: (record: Buffer) => unknown): ByteStream => ({
@@ -97,16 +99,45 @@ test("A connection stays while a large frame arrives in front of its keep-alives
   const pass = () => {};
   new InboundStream(
     { keys: KEYS, channel: "entries" } as AcceptedStream,
-    streamTo((record) => listeners[0]?.data(record)),
-    { term: () => 1, heard: pass, message: fail, aside: fail, protocolError: fail, closed: fail },
+    streamTo((record) => {
+      answers += 1;
+      listeners[0]?.data(record);
+    }),
+    {
+      now,
+      term: () => 1,
+      heard: pass,
+      message: fail,
+      aside: fail,
+      protocolError: fail,
+      closed: fail,
+    },
   ).start();
   const frame = Buffer.alloc(8 * 1024 * 1024);
   frame.writeUInt32LE(frame.length - RECORD_PREFIX_BYTES - 4, RECORD_PREFIX_BYTES);
   carrier.send(frame);
-  for (let ticks = 0; ticks < 2 * TICKS_OF_THE_OTHER_END; ticks += 1) {
-    carrier.tick();
+  const deliver = (): number => {
     // The prefix and the contents of one record.
     listeners[1]?.data(Buffer.concat(queued.splice(0, 2)));
+    return answers;
+  };
+  return { carrier, deliver };
+}
+
+test("A connection stays while a large frame arrives in front of its keep-alives", () => {
+  let ticks = 0;
+  const { carrier, deliver } = largeFrame(() => 1_000 * ticks);
+  for (; ticks < 2 * TICKS_OF_THE_OTHER_END; ticks += 1) {
+    carrier.tick();
+    deliver();
     assert.equal(carrier.isAwaiting, false);
   }
+});
+
+test("A fast stream gets an unasked answer only every 20 ms", () => {
+  let nowMs = 0;
+  const { deliver } = largeFrame(() => nowMs);
+  const answers: number[] = [];
+  for (nowMs of [0, 1, 19, 20, 39, 40]) answers.push(deliver());
+  assert.deepEqual(answers, [1, 1, 1, 2, 2, 3]);
 });
