@@ -70,6 +70,7 @@ export interface Responder {
 
 /** Messages of a stream that arrive before its caller is known. */
 const WAITING_MAX = 1_000;
+const NO_KEYS: readonly Keys[] = [];
 const TOO_MANY_MESSAGES = new Status(
   CODES.internal,
   "raft-kv: the request has more messages than its method takes",
@@ -92,6 +93,8 @@ export class EtcdCall implements Caller {
   /** Messages that no method has taken yet. */
   readonly #waiting: Buffer[];
   #waitingBytes = 0;
+  /** The keys of a unary request that is no longer kept. */
+  #keys: readonly Keys[] = NO_KEYS;
   #inlet: Inlet | undefined;
   #isFinished = false;
   /** The caller is looked up, or a unary method is called. */
@@ -208,6 +211,12 @@ export class EtcdCall implements Caller {
     else this.#giveUp = run;
   }
 
+  /** The request's size still counts, for its command. */
+  keepOnly(keys: readonly Keys[]): void {
+    this.#keys = keys;
+    this.#waiting.length = 0;
+  }
+
   get heldBytes(): number {
     return this.#waitingBytes;
   }
@@ -268,7 +277,7 @@ export class EtcdCall implements Caller {
       const method = this.#method;
       const [body] = this.#waiting;
       if (refused !== undefined) return [refused];
-      if (method?.kind !== "unary" || body === undefined) return [];
+      if (method?.kind !== "unary" || body === undefined) return this.#keys;
       return method.keysIn?.(this.#responder.form, body) ?? [];
     };
     const request = {

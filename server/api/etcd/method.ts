@@ -26,7 +26,12 @@ export interface Caller {
   readonly address: string;
   /** For a method that may wait for long. It must still answer. Replaces an earlier function. */
   whenGivenUp(run: () => void): void;
+  /** The caller may keep these keys of its request instead of the request. */
+  keepOnly?(keys: readonly Keys[]): void;
 }
+
+/** A longer request would survive until a full collection, if it were kept until its answer. */
+const KEPT_REQUEST_BYTES_MAX = 64 * 1024;
 
 export interface UnaryMethod {
   readonly kind: "unary";
@@ -96,6 +101,7 @@ export function unary<Request, Response>(
       const asked = read(form, request, body);
       if (asked instanceof Status) done(asked);
       else {
+        if (body.length > KEPT_REQUEST_BYTES_MAX) caller.keepOnly?.(keysIn(request, asked));
         const answer: Respond<Response> = (answered) => {
           done(answered instanceof Status ? answered : form.encode(response, answered));
         };

@@ -28,6 +28,8 @@ class Peer {
   readonly clock = new ManualClock();
   readonly streams: Stream[] = [];
   readonly received: string[] = [];
+  /** The sizes of the buffers that the socket got without a copy. */
+  readonly viewed: number[] = [];
   cancelled = 0;
   isPaused = false;
   isTaking = true;
@@ -40,6 +42,11 @@ class Peer {
       port: {
         write: (bytes) => {
           this.#reader.read(bytes, (next) => this.#frames.push(next) > 0);
+          return this.isTaking;
+        },
+        writeAll: (pieces) => {
+          this.viewed.push(...pieces.map(({ buffer }) => buffer.byteLength));
+          this.#reader.read(Buffer.concat(pieces), (next) => this.#frames.push(next) > 0);
           return this.isTaking;
         },
         end: () => {
@@ -351,4 +358,18 @@ test("the short rest of a response does not keep its large buffer alive", async 
   const rest = mock.calls.at(-1)?.arguments[1];
   assert.equal(rest?.length, 70_000 - 65_535);
   assert.ok(rest.buffer.byteLength <= Buffer.poolSize);
+});
+
+test("a socket gets no slice that keeps much more memory alive than it has", async () => {
+  for (const [bufferBytes, isViewed] of [
+    [40_000, true],
+    [1_000_000, false],
+  ] as const) {
+    const peer = await connected();
+    await peer.say(frame(TYPES.headers, END, 1, HEADERS));
+    peer.streams[0]?.write(Buffer.alloc(bufferBytes).subarray(0, 16_000));
+    await peer.say();
+    assert.deepEqual(peer.heard(), ["0/1"]);
+    assert.equal(peer.viewed.includes(bufferBytes), isViewed);
+  }
 });

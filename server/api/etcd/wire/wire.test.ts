@@ -90,3 +90,13 @@ test("JSON that Node.js would read as something else is refused", () => {
   const { key, value, lease } = JSON_FORM.decode(PUT_REQUEST, right);
   assert.deepEqual([key, value, lease], ["a", "a", 1_234_567_890_123_456_789n]);
 });
+
+test("a put's value is a view only if it fills most of its request's memory", () => {
+  const encoded = PROTOBUF.encode(PUT_REQUEST, { key: "k", value: "v".repeat(10_000) });
+  const isViewIn = (memoryBytes: number): boolean => {
+    const request = Buffer.alloc(memoryBytes).subarray(0, encoded.length - MESSAGE_HEAD_BYTES);
+    encoded.copy(request, 0, MESSAGE_HEAD_BYTES);
+    return typeof PROTOBUF.decode(PUT_REQUEST, request).value !== "string";
+  };
+  assert.deepEqual([isViewIn(20_000), isViewIn(20_001)], [true, false]);
+});
