@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
 import { onProgress, progressed, stepsFor } from "../platform/progress.ts";
-import { collectNearLimit, letHeapGrow, shrinkAfterStart } from "./garbage.ts";
+import { collectNearLimit, shrinkAfterStart } from "./garbage.ts";
 
 const MIB = 1024 * 1024;
 
@@ -143,24 +143,4 @@ test("Memory is preferred to speed only in the idle seconds after a start", () =
     clock.advance(1_000);
   }
   assert.deepEqual(changes, ["true at 3", "false at 10", "true at 12", "false at 25"]);
-});
-
-test("the heap may grow by as much as the node holds in buffers, if its memory allows", () => {
-  const percentsFor = (memory: number, sizes: readonly (readonly [number, number])[]) => {
-    const clock = new ManualClock();
-    const percents: number[] = [];
-    const now = { heapBytes: 0, bufferBytes: 0 };
-    const setPercent = (percent: number): number => percents.push(percent);
-    letHeapGrow({ clock, memoryBytes: memory * MIB, sizes: () => now, setPercent });
-    for (const [heap, buffers] of sizes) {
-      Object.assign(now, { heapBytes: heap * MIB, bufferBytes: buffers * MIB });
-      clock.advance(2_000);
-    }
-    return percents;
-  };
-  const idle = [24, 10] as const;
-  const withValues = [24, 200] as const;
-  assert.deepEqual(percentsFor(4096, [idle, withValues, withValues, [300, 200]]), [100, 400, 100]);
-  assert.deepEqual(percentsFor(1024, [withValues, idle]), [100, 200, 100]);
-  assert.deepEqual(percentsFor(512, [withValues]), []);
 });

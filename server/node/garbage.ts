@@ -1,9 +1,9 @@
 /**
  * Collects garbage when the process nears its memory. V8 looks at its heap alone, which may be half
- * empty while data, garbage and dead buffers together fill the container. Also tells V8 how far the
- * heap may grow, and to return the garbage of a start.
+ * empty while data, garbage and dead buffers together fill the container. Also tells V8 to return
+ * the garbage of a start.
  */
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Clock } from "../../raft/index.ts";
 import { type ProgressListener, pausing } from "../platform/progress.ts";
@@ -88,51 +88,6 @@ export function allocatedBytes(): number {
   const { total_heap_size: heap, external_memory: buffers } = getHeapStatistics();
   return heap + buffers;
 }
-
-export interface GrowthParts {
-  readonly clock: Pick<Clock, "every">;
-  readonly memoryBytes: number;
-  readonly sizes: () => { readonly heapBytes: number; readonly bufferBytes: number };
-  readonly setPercent: (percent: number) => void;
-}
-
-/** V8 collects all of the heap after 64 MiB of new buffers in any case. */
-const GROWTH_FLOOR_BYTES = 96 * MIB;
-const GROWTH_FLOOR_SHARE = 1 / 16;
-const GROWTH_LOOK_MS = 2_000;
-const GROWTH_STEP_PERCENT = 100;
-
-/**
- * V8 counts new buffers as growth of the heap. The data is outside the heap, so the heap stays
- * small, and V8 would collect all of it after every few megabytes of values. Each time, it also
- * drops optimized code. So the heap may double, or grow by as much as the node holds in buffers, up
- * to a floor. A small node needs the memory more. Returns a function that ends it.
- */
-export function letHeapGrow({ clock, memoryBytes, sizes, setPercent }: GrowthParts): () => void {
-  if (memoryBytes < 1024 * MIB) return () => {};
-  const floorBytes = Math.min(GROWTH_FLOOR_BYTES, GROWTH_FLOOR_SHARE * memoryBytes);
-  let percent = GROWTH_STEP_PERCENT;
-  setPercent(percent);
-  const timer = clock.every(GROWTH_LOOK_MS, () => {
-    const { heapBytes, bufferBytes } = sizes();
-    const times = Math.max(1, Math.floor(Math.min(floorBytes, bufferBytes) / heapBytes));
-    if (times * GROWTH_STEP_PERCENT === percent) return;
-    percent = times * GROWTH_STEP_PERCENT;
-    setPercent(percent);
-  });
-  return () => timer.cancel();
-}
-
-/** The heap of this process. */
-export const HEAP: Pick<GrowthParts, "sizes" | "setPercent"> = {
-  sizes: () => {
-    // The percentage applies only to the old generation.
-    const old = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("new_"));
-    const heapBytes = old.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
-    return { heapBytes, bufferBytes: getHeapStatistics().external_memory };
-  },
-  setPercent: (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`),
-};
 
 export interface StartParts {
   readonly clock: Pick<Clock, "every">;

@@ -20,11 +20,10 @@ import {
   allocatedBytes,
   collectGarbage,
   collectNearLimit,
-  HEAP,
-  letHeapGrow,
   preferMemory,
   shrinkAfterStart,
 } from "./garbage.ts";
+import { HEAP, letHeapGrow } from "./heap-growth.ts";
 import { distrustImage } from "./image-file.ts";
 import { planMemory } from "./memory-plan.ts";
 import { serverHelp } from "./settings/cli-help.ts";
