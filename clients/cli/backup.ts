@@ -8,7 +8,7 @@ import { ConnectionError, KvClientError } from "../errors.ts";
 import { onAbort } from "../transport/aborts.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import type { BackupFiles, BackupPlace, BackupSummary, BackupWriter } from "./backup-port.ts";
-import { type Context, complain, EXIT, say } from "./context.ts";
+import { type Context, complain, EXIT, endIfInterrupted, say } from "./context.ts";
 import { intervalMs } from "./durations.ts";
 import { jsonLine } from "./format.ts";
 import { keepJournal, momentOf } from "./journal.ts";
@@ -191,6 +191,7 @@ async function download(context: Context, writer: BackupWriter, order: Order): P
       await writer.write(bytes);
       length += bytes.length;
       await progress.tell(`${Math.floor(length / MIB)} MiB`);
+      endIfInterrupted(ending.signal);
     }
   } finally {
     ignore();

@@ -22,7 +22,7 @@ import {
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { checkedInput } from "./checked-input.ts";
 import { otherDatabases } from "./collections.ts";
-import { type ClientIo, type Context, complain, EXIT, say } from "./context.ts";
+import { type ClientIo, type Context, complain, EXIT, endIfInterrupted, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { ClusterCheck } from "./import-checks/cluster-check.ts";
 import { FileCheck, type ImportTarget } from "./import-checks/file-check.ts";
@@ -52,6 +52,7 @@ export async function exportKeys(
       keys += lines.count;
       last = lines;
       await progress.tell(`${counted(keys)}, up to ${shown(lines.lastKey)}`);
+      endIfInterrupted(signal);
     }
   } catch (error) {
     // If the output is closed or full, there is nothing to continue.

@@ -9,7 +9,7 @@ import { KvClientError, RefusedError } from "../errors.ts";
 import { contentsIn } from "../import/piece.ts";
 import type { DescribeOptions } from "../options.ts";
 import { UsageError, type Values } from "./arguments.ts";
-import { type Context, say } from "./context.ts";
+import { type Context, endIfInterrupted, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { shown, shownJson } from "./text.ts";
@@ -113,6 +113,7 @@ export async function printCollection(
       const lines = isJson ? [shownJson(line)] : contentLines(contentsIn(record));
       await write(io.stdout, lines.map((text) => `${text}\n`).join(""));
     }
+    endIfInterrupted(signal);
   }
   return isFound;
 }

@@ -4,6 +4,7 @@
  */
 import type { Outcome } from "../contract.ts";
 import { joined } from "../encoding/bytes.ts";
+import { AbortedError } from "../errors.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvClientOptions } from "../options.ts";
 import { UsageError } from "./arguments.ts";
@@ -139,4 +140,9 @@ export interface Offer {
 /** A command outside the client, such as `server`. */
 export interface OtherCommand extends Offer {
   readonly options: readonly Offer[];
+}
+
+/** A backup or an export that has begun ignores its signal, so its loop must look. */
+export function endIfInterrupted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw new AbortedError("interrupted", { outcome: "not_applied" });
 }

@@ -33,7 +33,7 @@ import {
 import { LeaderFinder } from "./leader-finder.ts";
 import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
-import { abortable } from "./read-within.ts";
+import { warningOfSignal } from "./read-within.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { withTunnel } from "./tunnel.ts";
@@ -202,7 +202,7 @@ export class ClusterCaller {
     if (result.kind === "refusal") throw refusalError(result, operation);
     if (!isReader(result.body))
       throw new InvalidArgumentError("this fetch does not support streams");
-    return abortable(result.body, operation);
+    return warningOfSignal(result.body, options.signal);
   }
 
   /** Reads from a given node or from any node. */

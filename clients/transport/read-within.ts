@@ -1,21 +1,18 @@
 /** Reads a long answer, with a limit for the silence of a node. */
 import type { ClientClock } from "../clock.ts";
-import { AbortedError } from "../errors.ts";
-import { unlessAborted } from "./aborts.ts";
+import { warnOnce } from "../encoding/warnings.ts";
 import type { StreamReader } from "./http-try.ts";
-import type { Operation } from "./operation.ts";
 
 /** A healthy node sends more data as soon as it is requested. */
 const SILENCE_MS = 15_000;
 
-/** Lets the caller's signal end a response after it has begun, which the time limit must not. */
-export function abortable(reader: StreamReader, operation: Operation): StreamReader {
-  const { signal } = operation;
-  const errorOf = () => operation.abortedError();
-  const read: StreamReader["read"] = () =>
-    signal?.aborted
-      ? Promise.reject(errorOf())
-      : unlessAborted(signal, () => reader.read(), errorOf);
+/** Programs of earlier releases give a long download a short `AbortSignal.timeout`, and finish. */
+export function warningOfSignal(reader: StreamReader, signal?: AbortSignal): StreamReader {
+  const subject = "a backup or an export ignores its signal once it has begun";
+  const read: StreamReader["read"] = () => {
+    if (signal?.aborted) warnOnce(subject, "leave its loop instead");
+    return reader.read();
+  };
   return { read, cancel: () => reader.cancel() };
 }
 
@@ -30,8 +27,7 @@ export async function readWithin(
     const { value } = await reader.read();
     const isSilent = value === undefined && clock.now() - startMs >= SILENCE_MS;
     return isSilent ? "broken" : value;
-  } catch (error) {
-    if (error instanceof AbortedError) throw error;
+  } catch {
     return "broken";
   } finally {
     cancel();

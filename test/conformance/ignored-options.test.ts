@@ -196,12 +196,12 @@ test("An update that deletes its key is refused after its lock was lost", async 
   assert.equal((await kv.get("k"))?.value, "kept");
 });
 
-test("A signal ends a backup and an export that have begun", async () => {
+test("A backup and an export that have begun outlast their signal, with a warning", async () => {
   const store = openKv(":memory:");
   const { headers } = await store.fetch("http://memory/v1/status");
   const lines = new TextEncoder().encode('{"revision":1}\n{"key":"a","value":"1"}\n');
   const cancel = mock.fn();
-  const endless = () => new ReadableStream({ start: (stream) => stream.enqueue(lines), cancel });
+  const endless = () => new ReadableStream({ pull: (stream) => stream.enqueue(lines), cancel });
   const kv = new KvClient({
     endpoints: store.endpoints,
     fetch: async (url) =>
@@ -212,11 +212,16 @@ test("A signal ends a backup and an export that have begun", async () => {
   const backup = kv.backup({ signal });
   const exported = kv.exportLines({ signal, allDatabases: true });
   await backup.next();
-  const waiting = backup.next();
   await exported.next();
+  assert.deepEqual(await warningsOf(() => backup.next()), []);
   ending.abort();
-  await assert.rejects(waiting, { code: "ABORTED" });
-  await assert.rejects(exported.next(), { code: "ABORTED" });
+  for (const download of [backup, exported]) {
+    const [warning = ""] = await warningsOf(async () => {
+      assert.equal((await download.next()).done, false);
+    });
+    assert.match(warning, /ignores its signal once it has begun; leave its loop/u);
+    await download.return();
+  }
   assert.equal(cancel.mock.callCount(), 2);
 });
 
