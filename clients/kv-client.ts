@@ -67,7 +67,7 @@ import {
   writeParameters,
 } from "./encoding/request-options.ts";
 import { CONTENT_TYPES, toBody, toJson } from "./encoding/value-body.ts";
-import { warnOfIgnored } from "./encoding/warnings.ts";
+import { warningOfSignal, warnOfIgnored } from "./encoding/warnings.ts";
 import type { Entry } from "./entry.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import type { ImportProgress } from "./import/import-lines.ts";
@@ -465,13 +465,13 @@ export class KvClient {
     Check.EXPORT.check(options, "exportLines");
     // Like an import: loaded when it is used.
     const { exportLines } = await import("./calls/export-lines.ts");
-    yield* exportLines(this.#caller, options);
+    yield* warningOfSignal(exportLines(this.#caller, options), options.signal);
   }
 
   /** Returns a backup of everything at one moment, for `raft-kv server --restore`. */
   async *backup(options: BackupOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
     Check.BACKUP.check(options, "backup");
-    yield* downloadBackup(this.#caller, options);
+    yield* warningOfSignal(downloadBackup(this.#caller, options), options.signal);
   }
 
   /**

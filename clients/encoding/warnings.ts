@@ -46,3 +46,15 @@ export function warnOfIgnored(
     }
   }
 }
+
+/** Programs of earlier releases give a long download a short `AbortSignal.timeout`, and finish. */
+export async function* warningOfSignal<Part>(
+  download: AsyncIterable<Part>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Part, void, undefined> {
+  const subject = "a backup or an export ignores its signal once it has begun";
+  for await (const part of download) {
+    yield part;
+    if (signal?.aborted) warnOnce(subject, "leave its loop instead");
+  }
+}

@@ -33,7 +33,6 @@ import {
 import { LeaderFinder } from "./leader-finder.ts";
 import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
-import { warningOfSignal } from "./read-within.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { withTunnel } from "./tunnel.ts";
@@ -202,7 +201,7 @@ export class ClusterCaller {
     if (result.kind === "refusal") throw refusalError(result, operation);
     if (!isReader(result.body))
       throw new InvalidArgumentError("this fetch does not support streams");
-    return warningOfSignal(result.body, options.signal);
+    return result.body;
   }
 
   /** Reads from a given node or from any node. */
