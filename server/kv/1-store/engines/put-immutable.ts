@@ -5,7 +5,7 @@ interface KeepingEngine extends Engine {
   putImmutable?(key: PassingBytes, value: Uint8Array): void;
 }
 
-/** The value has a buffer to itself that never changes, so the engine may keep that buffer. */
+/** The bytes of the value never change, so the engine may keep them without a copy. */
 export function putImmutable(engine: KeepingEngine, key: PassingBytes, value: Uint8Array): void {
   if (engine.putImmutable === undefined) engine.put(key, value);
   else engine.putImmutable(key, value);

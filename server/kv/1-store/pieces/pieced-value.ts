@@ -37,6 +37,8 @@ export class PiecedValue implements ByteRange {
 
 /** A value may keep so many other bytes of its entry alive: less than its leaves count for. */
 const BESIDE_VALUE_BYTES_MAX = 2_048;
+/** The first edit copies a value out of its entry, and is charged for much less. */
+const SHARED_ENTRY_BYTES_MAX = 1.5 * 1024 * 1024;
 
 /**
  * Cuts a value into pieces, unless it has pieces already. The value must not be empty. It is not
@@ -45,8 +47,8 @@ const BESIDE_VALUE_BYTES_MAX = 2_048;
 export function inPieces(value: ByteRange, entryData?: Uint8Array): PiecedValue {
   if (value instanceof PiecedValue) return value;
   const { buffer } = value.bytes;
-  const isEntry =
-    buffer === entryData?.buffer && buffer.byteLength - lengthOf(value) <= BESIDE_VALUE_BYTES_MAX;
+  const bytesMax = Math.min(lengthOf(value) + BESIDE_VALUE_BYTES_MAX, SHARED_ENTRY_BYTES_MAX);
+  const isEntry = buffer === entryData?.buffer && buffer.byteLength <= bytesMax;
   return new PiecedValue(treeOf(value, isEntry));
 }
 

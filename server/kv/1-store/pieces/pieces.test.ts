@@ -122,6 +122,15 @@ test("a value shares only an entry that has few other bytes", () => {
   assert.equal(copied.bytes[0], 0);
 });
 
+test("the first edit of a value copies at most 1.5 MiB", () => {
+  const isShared = (length: number): boolean => {
+    const { entry, value } = inEntry(Buffer.alloc(length));
+    entry.fill(1);
+    return value.bytes[0] === 1;
+  };
+  assert.deepEqual([isShared(1536 * 1024), isShared(1536 * 1024 + 1)], [true, false]);
+});
+
 test("a reader's block keeps no entry alive", () => {
   const plain = Buffer.alloc(2 * spanOf(1) + 1, "0123456");
   const blocks = [...blocksOf(inEntry(plain).value.root)];
