@@ -154,7 +154,7 @@ class SnapshotWriter {
     this.#file.write(bytes, this.#at, (error) => {
       this.#waitedMs = (clock?.now() ?? 0) - sinceMs;
       this.#at += bytes.length;
-      this.#step.reuse();
+      this.#step.truncate(0);
       if (error !== undefined) this.#finish(error);
       else if (this.#at - this.#syncedTo < SYNC_STEP_BYTES) next();
       else {
