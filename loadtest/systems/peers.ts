@@ -72,6 +72,11 @@ export async function startRedis({ hasReplica = false } = {}): Promise<System> {
         // The primary takes no write until its replica is there, so `answers` waits for that.
         "--min-replicas-to-write",
         String(ports.length - 1),
+        // In a long round of large writes the replica lags. The primary must not drop it for that.
+        "--client-output-buffer-limit",
+        "replica 0 0 0",
+        "--min-replicas-max-lag",
+        "3600",
         "--repl-diskless-sync-delay",
         "0",
         ...(at === 0 ? [] : ["--replicaof", HOST, String(ports[0])]),
