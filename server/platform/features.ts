@@ -98,7 +98,7 @@ const FIRST_LEVELS = {
   /** A group that reads on behind a trim counts the trimmed entries as read. */
   hasTrimmedAsRead: 9,
 
-  // Provisional.
+  // Release 0.7.0.
   /** Members tell each other their wall clocks, and every leader obeys the setting `clock`. */
   hasWallClock: 10,
   /** Every member obeys the settings `outages` and `legacy-xinfo`. */

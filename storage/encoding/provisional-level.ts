@@ -12,8 +12,9 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [8, 803],
   // Final: release 0.6.0.
   [9, 905],
-  // Until its release, each change of this level's meaning raises the number.
+  // Final: release 0.7.0.
   [10, 1001],
+  // The next level begins at 1101. Until its release, each change of its meaning raises the number.
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -74,7 +74,7 @@ test("level 9 is refused with any other meaning than its final one", () => {
   }
 });
 
-test("level 10 is refused with any other meaning than that of this build", () => {
+test("level 10 is refused with any other meaning than its final one", () => {
   const own = 1001;
   assert.equal(swapProvisional(LEVEL_10), own);
   checkFeatureLevel(swapProvisional(own), LEVEL_10);

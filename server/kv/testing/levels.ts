@@ -12,6 +12,7 @@ export const LEVEL_7 = 7;
 export const LEVEL_8 = 8;
 /** The level of release 0.6.0. */
 export const LEVEL_9 = 9;
+/** The level of release 0.7.0. */
 export const LEVEL_10 = 10;
 
 /**
