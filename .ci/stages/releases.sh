@@ -1,9 +1,9 @@
 # This build beside earlier releases.
 
-# The commits of the releases 0.6.0 and 0.5.0, and of 0.4.0 and 0.3.0.
-LAST_RELEASE=d76f16b7
-SECOND_LAST_RELEASE=e063208e
-EARLIER_RELEASES=(78ae7040 51669621)
+# The commits of the releases 0.7.0 and 0.6.0, and of 0.5.0, 0.4.0 and 0.3.0.
+LAST_RELEASE=0eff49d8
+SECOND_LAST_RELEASE=d76f16b7
+EARLIER_RELEASES=(e063208e 78ae7040 51669621)
 
 # upgrade_from COMMIT [options]
 upgrade_from() {

@@ -14,7 +14,8 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [9, 905],
   // Final: release 0.7.0.
   [10, 1001],
-  // The next level begins at 1101. Until its release, each change of its meaning raises the number.
+  // Provisional: until its release, each change of its meaning raises the number.
+  [11, 1101],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -10,7 +10,7 @@ import { LEVEL_FLAGS } from "../2-commands/command/operation-encodings.ts";
 import { isKnownWide } from "../2-commands/command/wide-command.ts";
 import { checkFeatureLevel, EngineStore, KvStateMachine, type OpenStore } from "../index.ts";
 import { LogWriter, restoreFrom } from "../testing/entries.ts";
-import { LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10 } from "../testing/levels.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, LEVEL_11 } from "../testing/levels.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
 for (const level of [LEVEL_6, LEVEL_7, LEVEL_8] as const) {
@@ -81,6 +81,16 @@ test("level 10 is refused with any other meaning than its final one", () => {
   for (const stored of [own - 1, own + 1, LEVEL_10]) {
     const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_10);
     assert.throws(check, /level 10 as another build defined it/u);
+  }
+});
+
+test("level 11 is refused with any other meaning than that of this build", () => {
+  const own = 1101;
+  assert.equal(swapProvisional(LEVEL_11), own);
+  checkFeatureLevel(swapProvisional(own), LEVEL_11);
+  for (const stored of [own - 1, own + 1, LEVEL_11]) {
+    const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_11);
+    assert.throws(check, /level 11 as another build defined it/u);
   }
 });
 

@@ -14,6 +14,7 @@ export const LEVEL_8 = 8;
 export const LEVEL_9 = 9;
 /** The level of release 0.7.0. */
 export const LEVEL_10 = 10;
+export const LEVEL_11 = 11;
 
 /**
  * New clusters have the newest level, and so have three seeds of four. The seeds 2, 6, 10 and so on

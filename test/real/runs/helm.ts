@@ -18,7 +18,7 @@ import { withChart, withManifest } from "./helm/stories.ts";
 import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
-const RELEASE = "d76f16b7";
+const RELEASE = "0eff49d8";
 const NEEDED = [
   ...PROGRAMS,
   "kube-scheduler",

@@ -51,6 +51,7 @@ export const LEVEL_FLAGS = {
   8: 0x4000,
   9: 0x1_0000,
   10: 0x2_0000,
+  11: 0x4_0000,
 } as const;
 
 interface Encoding<One> {

@@ -10,8 +10,6 @@ const OWN_NUMBERS =
 const OWN_TEXTS = /"(message|token|ticket|clusterId|join|\w+Address|leader)":"(?:[^"\\]|\\.)*"/gu;
 /** The routes for Redis commands have the message in one text with the code. */
 const OWN_MESSAGE = /^(\{"error":"FORBIDDEN) .*/u;
-/** The advice for a parameter of Consul is worded otherwise than in the last release. */
-const OWN_ADVICE = /(Known here: none\.) (?:Here it is|Use) .*(?="\})/u;
 const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
 const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
@@ -62,9 +60,6 @@ export class ComparedNode {
     if (call === "POST /v1/queues/:name") await this.ask(byAdmin("DELETE", "/v1/kv/absent"));
     const lines = headerLines(answer, method);
     const all = `${answer.statusCode} ${comparable(call, received)}\n${lines}`;
-    if (OWN_ADVICE.test(all)) {
-      return all.replace(OWN_ADVICE, "$1 advice").replace(/(?<=content-length): \d+/u, "");
-    }
     // A long poll returns as much history as it can read in one slice of time.
     return call === "GET /v1/watch" ? all.replace(/Revision: \d+/u, "Revision") : all;
   }
@@ -91,16 +86,9 @@ function headerLines({ rawHeaders }: IncomingMessage, method: string): string {
     .join("; ");
 }
 
-/** The fields that the last release does not have yet. */
-const ADDED_FIELDS: ReadonlySet<string> = new Set(["advice"]);
-
 function comparable(call: string, body: string): string {
   if (ONLY_HEAD.test(call)) return "";
-  if (ONLY_FIELDS.test(call)) {
-    return Object.keys(JSON.parse(body))
-      .filter((field) => !ADDED_FIELDS.has(field))
-      .join();
-  }
+  if (ONLY_FIELDS.test(call)) return Object.keys(JSON.parse(body)).join();
   if (call === "GET /") return body.replace(OWN_VERSION, "raft-kv,");
   if (OWN_MESSAGE.test(body)) return body.replace(OWN_MESSAGE, "$1");
   const masked = body.replace(OWN_NUMBERS, "$1").replace(OWN_TEXTS, "$1").replace(OWN_IDS, "id");
