@@ -17,6 +17,15 @@ stage_terminal() {
   run_tests script --quiet --return --command "npm test" /dev/null
 }
 
+# The image has the newest Node.js 24, whichever version this machine has.
+stage_tests_node24() {
+  local binary
+  binary=$(fetch_node 24)
+  PATH="$(dirname "$binary"):$PATH"
+  [[ "$(node --version)" == v24.* ]] || fail "$binary is not Node 24"
+  run_tests npm test
+}
+
 # All tests that `npm test` leaves out. A test whose program is missing is skipped alone.
 stage_tests() {
   need_libraries &

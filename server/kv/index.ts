@@ -12,7 +12,7 @@ export {
   textOf as byteStringOf,
   wholeOf,
 } from "./1-store/bytes/byte-range.ts";
-export { writeBytes } from "./1-store/bytes/bytes.ts";
+export { ownCopyOf, writeBytes } from "./1-store/bytes/bytes.ts";
 export { KeySet } from "./1-store/bytes/key-set.ts";
 export { EngineStore } from "./1-store/engine-store/engine-store.ts";
 export { checkFeatureLevel } from "./1-store/feature-level.ts";
@@ -189,6 +189,7 @@ export {
   largestValueOf,
   namedMaxOf,
 } from "./3-execution/limits/budget.ts";
+export { COORDINATION_LIMITS } from "./3-execution/limits/coordination-limits.ts";
 export { limitMetBy } from "./3-execution/limits/limit-met.ts";
 export { type CommandLimits, FIXED_LIMITS } from "./3-execution/limits/limits.ts";
 export { BLANK_RECORD } from "./3-execution/limits/result-room.ts";

@@ -95,7 +95,7 @@ test("A failed command ends its stage and the gate, while all goes on", OPTIONS,
   assert.deepEqual([gate.code, gate.stages], [1, ["install", "check"]]);
   assert.doesNotMatch(gate.output, /went on/u);
   const all = run(["all", "short"], bodies);
-  assert.deepEqual([all.code, all.stages], [1, ["install", "check", "terminal"]]);
+  assert.deepEqual([all.code, all.stages], [1, ["install", "check", "terminal", "tests_node24"]]);
   assert.match(all.output, /repeat with: \.ci\/run check$/mu);
 });
 

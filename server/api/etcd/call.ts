@@ -4,6 +4,7 @@
  */
 
 import type { Clock, Timer } from "../../../raft/index.ts";
+import { ownCopyOf } from "../../kv/index.ts";
 import type { SiteCheck } from "../http/index.ts";
 import type { Activity, Meter, Client as Sender } from "../insight/index.ts";
 import { checkBrowser } from "./browsers.ts";
@@ -178,7 +179,7 @@ export class EtcdCall implements Caller {
     }
     // A short message must not keep the whole chunk in memory that it came in.
     const isShort = message.length < message.buffer.byteLength / 2;
-    this.#waiting.push(isShort ? Buffer.from(message) : message);
+    this.#waiting.push(isShort ? ownCopyOf(message) : message);
     this.#waitingBytes += message.length;
   }
 

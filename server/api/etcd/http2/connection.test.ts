@@ -357,7 +357,7 @@ test("the short rest of a response does not keep its large buffer alive", async 
   await peer.say(numbersFrame(TYPES.window, 0, 10_000));
   const rest = mock.calls.at(-1)?.arguments[1];
   assert.equal(rest?.length, 70_000 - 65_535);
-  assert.ok(rest.buffer.byteLength <= Buffer.poolSize);
+  assert.equal(rest.buffer.byteLength, rest.length);
 });
 
 test("a socket gets no slice that keeps much more memory alive than it has", async () => {

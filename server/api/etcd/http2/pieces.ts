@@ -2,6 +2,11 @@
  * A queue of bytes. `Array.shift` moves all elements that remain, which takes half a millisecond
  * from some thousand of them on: a client that opens its window late would stop the process.
  */
+import { ownCopyOf } from "../../../kv/index.ts";
+
+/** A buffer up to this size is not worth a copy. */
+const KEPT_BYTES_MAX = 8 * 1024;
+
 export class Pieces {
   #pieces: Buffer[] = [];
   /** The place of the first piece. Those before it are empty. */
@@ -22,8 +27,8 @@ export class Pieces {
   /** Only the rest of a piece is counted, so a short rest must not keep a large buffer alive. */
   freeTaken(): void {
     const { first = NOTHING } = this;
-    if (first.buffer.byteLength <= Math.max(2 * first.length, Buffer.poolSize)) return;
-    this.#pieces[this.#at] = Buffer.from(first);
+    if (first.buffer.byteLength <= Math.max(2 * first.length, KEPT_BYTES_MAX)) return;
+    this.#pieces[this.#at] = ownCopyOf(first);
   }
 
   /** Removes this many bytes from the first piece; returns true if that was all of it. */
