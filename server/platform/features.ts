@@ -103,6 +103,10 @@ const FIRST_LEVELS = {
   hasWallClock: 10,
   /** Every member obeys the settings `outages` and `legacy-xinfo`. */
   hasRedisSettings: 10,
+
+  // Provisional.
+  /** A hand-over of a lock skips the waiters whose wait has ended, and who only keep a place. */
+  hasSkippedWaiters: 11,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

@@ -8,6 +8,7 @@ import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
+  COORDINATION_LIMITS,
   type Coordination,
   encodeCoordination,
   type LockResult,
@@ -15,6 +16,7 @@ import {
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
+import { submit } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
 import { jsonFields } from "../request/json-fields.ts";
@@ -37,7 +39,6 @@ import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 
 /** Keeps the previous time. */
 const SAME_TTL = 0;
-const KEPT_PLACE_MS = 2_000;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
 const NOT_FREED = "The lock did not become free before the timeout.";
 
@@ -128,7 +129,7 @@ lockRoutes.add(
     const { gateway, param: name, body } = c.var;
     const owner = bytesOf(body.owner);
     const asked: Acquire = { ...body, kind: "lock-acquire", name, owner };
-    const waitMs = body.waitMs === 0 ? 0 : body.waitMs + KEPT_PLACE_MS;
+    const waitMs = body.waitMs === 0 ? 0 : body.waitMs + COORDINATION_LIMITS.keptPlaceMs;
     const first = await coordinate(c.var, encodeCoordination({ ...asked, waitMs }), "lock");
     if (isAnswer(first)) return toResponse(first);
     if (first.state === "taken") return respondError("LOCK_HELD", TAKEN);
@@ -188,16 +189,18 @@ lockRoutes.add(
 
 function waitInQueue(
   { deps: { waits }, gateway, request }: RouteCall,
-  { name, owner, ttlMs, waitMs }: Acquire,
+  asked: Acquire,
   { token: place, revision }: LockResult,
 ): Promise<LockResult | PlainResponse> {
+  const { name, owner, ttlMs, waitMs } = asked;
   return new Promise((resolve) => {
     const claim = (token: number): void => {
       const command = encodeCoordination({ kind: "lock-renew", name, token, ttlMs });
       resolve(coordinate({ gateway, query: { forward: true } }, command, "lock"));
     };
     const giveUp = (): void => resolve(errorResponse("LOCK_HELD", NOT_FREED));
-    const wait = { name, owner, place, revision, waitMs, claim, giveUp };
+    const timeOut = (): void => resolve(lastTry(gateway, asked));
+    const wait = { name, owner, place, revision, waitMs, claim, timeOut, giveUp };
     waits.add(wait);
     request.whenGone?.((who) => {
       if (!waits.remove(wait)) return;
@@ -213,6 +216,22 @@ function waitInQueue(
       });
     });
   });
+}
+
+/**
+ * Lets the log decide how a wait ends. The lock may have passed to this client in an entry that
+ * this node has not applied yet, and would then stay unused until the claim expires. In a long
+ * queue that is common, because the first waiter is the one whose wait is about to end.
+ */
+async function lastTry(gateway: Gateway, asked: Acquire): Promise<LockResult | PlainResponse> {
+  // Without a leader, the command would only delay the response.
+  if (gateway.leader() !== undefined) {
+    const outcome = await submit(gateway, encodeCoordination({ ...asked, waitMs: 0 }), true);
+    if (outcome.kind === "unknown") return writeFailedResponse(outcome);
+    const result = outcome.kind === "applied" ? outcome.result : undefined;
+    if (result?.kind === "lock" && result.state === "held") return result;
+  }
+  return errorResponse("LOCK_HELD", NOT_FREED);
 }
 
 interface Holder extends Pick<LockResult, "token" | "expiresAt"> {

@@ -18,6 +18,9 @@ export interface Wait {
   readonly waitMs: number;
   /** The client has the lock for a short time, in which the node must claim it. */
   readonly claim: (token: number) => void;
+  /** `waitMs` has passed. */
+  readonly timeOut: () => void;
+  /** A newer request of the same owner waits instead. */
   readonly giveUp: () => void;
 }
 
@@ -47,7 +50,7 @@ export class LockWaits {
     if (before !== undefined) this.#end(before, before.giveUp);
     const timer = this.#clock.after(wait.waitMs, () => {
       const waiting = this.#waiting.get(wait.place);
-      if (waiting !== undefined) this.#end(waiting, waiting.giveUp);
+      if (waiting !== undefined) this.#end(waiting, waiting.timeOut);
     });
     const waiting = { ...wait, timer };
     this.#waiting.set(wait.place, waiting);

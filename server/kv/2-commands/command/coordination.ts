@@ -36,7 +36,10 @@ export interface LockAcquire {
   readonly name: ByteString;
   readonly owner: ByteString;
   readonly ttlMs: number;
-  /** How long to wait if another owner has the lock; 0 for not at all. */
+  /**
+   * How long to stay in the queue if another owner has the lock; 0 for not at all. This is the
+   * client's wait plus `keptPlaceMs`.
+   */
   readonly waitMs: number;
 }
 

@@ -96,10 +96,10 @@ export class Book {
     return this.#places.get(ownerKey(name, owner));
   }
 
-  /** Returns the client that has waited longest, among those still waiting at `now`. */
+  /** Returns the client that has waited longest, among those whose place outlasts `time`. */
   firstWaiter(
     name: ByteString,
-    now: number,
+    time: number,
   ): { readonly place: number; readonly entry: Entry } | undefined {
     if (this.waitersOf(name) === 0) return undefined;
     let first: { readonly place: number; readonly entry: Entry } | undefined;
@@ -107,7 +107,7 @@ export class Book {
     this.#store.scan({ start, end: undefined }, (record) => {
       const found = placeOf(textOf(record.key));
       if (found.kind !== "waiter" || found.name !== name) return false;
-      if (record.expiresAt > now) first = { place: found.place, entry: entryOf(record) };
+      if (record.expiresAt > time) first = { place: found.place, entry: entryOf(record) };
       return first === undefined;
     });
     return first;

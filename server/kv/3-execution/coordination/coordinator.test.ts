@@ -14,15 +14,16 @@ import {
 import type { KvResult, LockResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { LEVEL_10, LEVEL_11 } from "../../testing/levels.ts";
 import { COORDINATION_LIMITS } from "../limits/coordination-limits.ts";
 import type { HandOver } from "./coordinator.ts";
 
 const LOCK = "a lock";
 
-function start() {
+function start(level = 3) {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
-  log.raiseLevel(3);
+  log.raiseLevel(level);
   const handOvers: (HandOver | undefined)[] = [];
   machine.onHandOver((told) => handOvers.push(told));
   const ask = (request: Coordination): KvResult => log.apply(encodeCoordination(request));
@@ -106,6 +107,62 @@ test("a lock skips clients that do not claim it, and clients whose wait has expi
   assert.equal(machine.reader.lock(LOCK)?.waiting, 1);
   const { revision } = acquire("left", 60_000);
   assert.equal(ask({ ...leave, revision }).kind, "deleted");
+  assert.equal(machine.reader.lock(LOCK)?.waiting, 0);
+});
+
+/** Ana holds the lock. Ben waits for 1 s, and then keeps his place for 2 s. */
+function startQueue(level: number, ttlMs = 60_000) {
+  const started = start(level);
+  const { acquire, ask, machine } = started;
+  acquire("ana", 0, ttlMs);
+  acquire("ben", 3_000);
+  const release = (): KvResult =>
+    ask({ kind: "lock-release", name: LOCK, token: machine.reader.lock(LOCK)?.token ?? 0 });
+  return { ...started, release };
+}
+
+test("From level 11 on, a released or expired lock skips a client whose wait has ended", () => {
+  for (const [level, afterMs, next] of [
+    [LEVEL_10, 2_999, "ben"],
+    [LEVEL_11, 999, "ben"],
+    [LEVEL_11, 1_000, "eve"],
+  ] as const) {
+    for (const expires of [false, true]) {
+      const { acquire, release, log, owner } = startQueue(level, expires ? afterMs : 60_000);
+      acquire("eve", 60_000);
+      log.wait(afterMs);
+      if (expires) log.tick();
+      else release();
+      assert.equal(owner(), next, `level ${level}, after ${afterMs} ms`);
+    }
+  }
+});
+
+test("A skipped client keeps its place for two seconds, also while the lock is free", () => {
+  for (const [pauseMs, next] of [
+    [1_999, "ben"],
+    [2_000, "dan"],
+  ] as const) {
+    const { acquire, release, log, owner } = startQueue(LEVEL_10);
+    log.raiseLevel(LEVEL_11);
+    log.wait(1_000);
+    release();
+    assert.equal(acquire("eve", 0, 60_000).state, "held");
+    acquire("dan", 60_000);
+    log.wait(pauseMs);
+    acquire("ben", 60_000);
+    release();
+    assert.equal(owner(), next);
+  }
+});
+
+test("A skipped client that takes the free lock leaves the queue, also after a snapshot", () => {
+  const { acquire, release, log, machine } = startQueue(LEVEL_11);
+  log.wait(1_000);
+  release();
+  restoreFrom(machine, captureChunks(machine));
+  assert.deepEqual([machine.reader.locksAfter("", 9), machine.lockCount], [[], 1]);
+  assert.equal(acquire("ben").state, "held");
   assert.equal(machine.reader.lock(LOCK)?.waiting, 0);
 });
 

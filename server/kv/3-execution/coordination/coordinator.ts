@@ -5,10 +5,13 @@
  *   waiting client gets it in the same revision.
  * - That client has the lock only for a moment, unless its node claims the lock. So a lock skips
  *   clients that are gone, and no client is told of a lock that it has already lost.
+ * - A client whose wait has ended keeps its place for a moment, even while the lock is free. No
+ *   node would claim the lock for that client, so from feature level 11 on, a hand-over skips it.
  * - The token of a lock is the revision at which its holder last changed. So tokens increase, and a
  *   renewal keeps the token.
  */
 import { unreachable } from "../../../../raft/index.ts";
+import { type Features, featuresAt } from "../../../platform/features.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
@@ -33,6 +36,7 @@ const FULL: Refused = { kind: "refused", reason: "no-room", at: 0 };
 
 export class Coordinator {
   readonly book: Book;
+  features: Features = featuresAt(0);
   readonly #lessor: Lessor;
   readonly #records: RecordStore;
   readonly #onHandOver: (handOver: HandOver) => void;
@@ -122,11 +126,15 @@ export class Coordinator {
     const holder = this.book.find({ kind: "holder", name });
     if (holder?.owner === owner) return this.#hold(name, owner, ttlMs, revision, moment);
     const isFull = this.book.lockCount >= locksMax;
+    const known = this.book.placeOf(name, owner);
     if (holder === undefined) {
-      return isFull ? FULL : this.#hold(name, owner, ttlMs, revision, moment);
+      if (known !== undefined && this.features.hasSkippedWaiters) {
+        // A place is good for one turn.
+        this.book.remove({ kind: "waiter", name, place: known }, revision);
+      } else if (isFull) return FULL;
+      return this.#hold(name, owner, ttlMs, revision, moment);
     }
     if (waitMs === 0) return lockResult("taken", holder);
-    const known = this.book.placeOf(name, owner);
     if (known === undefined && (isFull || this.book.waitersOf(name) >= waitersPerLockMax)) {
       return FULL;
     }
@@ -163,7 +171,10 @@ export class Coordinator {
   /** Passes a lock from its holder to the first client that still waits. */
   #handOver(name: ByteString, revision: number, moment: Moment): void {
     this.book.remove({ kind: "holder", name }, revision);
-    const first = this.book.firstWaiter(name, this.#dueBy);
+    const skippedUpTo = this.features.hasSkippedWaiters
+      ? moment.time + COORDINATION_LIMITS.keptPlaceMs
+      : this.#dueBy;
+    const first = this.book.firstWaiter(name, skippedUpTo);
     if (first === undefined) return;
     const { place, entry } = first;
     this.book.remove({ kind: "waiter", name, place }, revision);

@@ -11,6 +11,8 @@ export const COORDINATION_LIMITS = {
   waitersPerLockMax: 10_000,
   /** How long a client has to claim a lock. */
   claimMs: 5_000,
+  /** How long a client keeps its place in the queue after its wait has ended. */
+  keptPlaceMs: 2_000,
 } as const;
 
 /** The leases that keys can be attached to. */

@@ -174,6 +174,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#hasCollections = features.hasCollections;
     this.budget = budgetAt(features, this.system);
     this.#lessor.features = features;
+    this.#coordinator.features = features;
     this.records.hasPieces = features.hasLargeValues;
     this.records.droppedRevision = this.system.droppedRevision;
   }

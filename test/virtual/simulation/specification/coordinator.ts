@@ -1,12 +1,13 @@
 /**
- * Leases and locks, implemented a second time with plain maps and lists. A lock exists only while
- * it has a holder. Waiting clients are in the order of their requests.
+ * Leases and locks, implemented a second time with plain maps and lists. A free lock may still
+ * have a queue. Waiting clients are in the order of their requests.
  */
 import { unreachable } from "../../../../raft/index.ts";
 import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
 import type { LeaseRequest } from "../../../../server/kv/2-commands/command/lease-request.ts";
 import type { LockGuard } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_11 } from "../../../../server/kv/testing/levels.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import type { Versions } from "./versions.ts";
 
@@ -34,7 +35,7 @@ interface Waiter {
 }
 
 interface Lock {
-  readonly holder: Holder;
+  readonly holder: Holder | undefined;
   readonly waiters: readonly Waiter[];
 }
 
@@ -43,6 +44,10 @@ type Release = Extract<Coordination, { readonly kind: "lock-release" | "lock-lea
 
 /** The time in which a waiting client must confirm that it takes the lock. */
 const CLAIM_MS = 5_000;
+/** The last part of a client's time in the queue, in which the client no longer waits. */
+const KEPT_PLACE_MS = 2_000;
+/** From this feature level on, a lease that ends without keys uses no revision. */
+const QUIET_LEASES_FROM_LEVEL = 4;
 const NOT_HELD: KvResult = { kind: "refused", reason: "lock-lost", at: 0 };
 const LEASE_EXISTS: KvResult = { kind: "refused", reason: "lease-exists", at: 0 };
 const NO_LEASE: KvResult = { kind: "refused", reason: "no-such-lease", at: 0 };
@@ -52,6 +57,8 @@ export class PlainCoordinator {
   readonly #leases = new Map<Int64, Lease>();
   readonly #locks = new Map<string, Lock>();
   #handOvers = 0;
+  /** The feature level of the current entry. */
+  #level = 0;
 
   constructor(versions: Versions) {
     this.#versions = versions;
@@ -67,15 +74,16 @@ export class PlainCoordinator {
   }
 
   isHeld({ name, token }: LockGuard<string>): boolean {
-    return this.#locks.get(name)?.holder.token === token;
+    return this.#locks.get(name)?.holder?.token === token;
   }
 
   /** Begins an entry with this stamp. The leases and locks that are due by `dueBy` expire. */
-  expire(time: number, dueBy: number, revision: number, isQuiet: boolean): void {
+  expire(time: number, dueBy: number, revision: number, level: number): void {
+    this.#level = level;
     for (const [id, { expiresAt }] of this.#leases) {
       if (expiresAt > dueBy) continue;
       this.#endLease(id, revision);
-      if (!isQuiet) this.#versions.advance(revision);
+      if (level < QUIET_LEASES_FROM_LEVEL) this.#versions.advance(revision);
     }
     for (const [name, { holder, waiters }] of this.#locks) {
       const left = waiters.filter(({ expiresAt }) => expiresAt > dueBy);
@@ -83,7 +91,7 @@ export class PlainCoordinator {
         this.#locks.set(name, { holder, waiters: left });
         this.#versions.advance(revision);
       }
-      if (holder.expiresAt <= dueBy) this.#passOn(name, revision, time);
+      if (holder !== undefined && holder.expiresAt <= dueBy) this.#passOn(name, revision, time);
     }
   }
 
@@ -109,7 +117,7 @@ export class PlainCoordinator {
       case "lock-renew": {
         const { name, token } = request;
         const lock = this.#locks.get(name);
-        if (lock?.holder.token !== token) return NOT_HELD;
+        if (lock?.holder?.token !== token) return NOT_HELD;
         // A TTL of 0 keeps the current one.
         const ttlMs = request.ttlMs === 0 ? lock.holder.ttlMs : request.ttlMs;
         return this.#hold(name, lock, { ...lock.holder, revision, expiresAt: time + ttlMs, ttlMs });
@@ -154,7 +162,7 @@ export class PlainCoordinator {
   #acquire({ name, owner, ttlMs, waitMs }: Acquire, revision: number, time: number): KvResult {
     const lock = this.#locks.get(name);
     const holder = { owner, token: revision, revision, expiresAt: time + ttlMs, ttlMs };
-    if (lock === undefined) return this.#hold(name, undefined, holder);
+    if (lock?.holder === undefined) return this.#hold(name, lock, holder);
     if (lock.holder.owner === owner) {
       return this.#hold(name, lock, { ...holder, token: lock.holder.token });
     }
@@ -171,7 +179,8 @@ export class PlainCoordinator {
   }
 
   #hold(name: string, lock: Lock | undefined, holder: Holder): KvResult {
-    this.#locks.set(name, { holder, waiters: lock?.waiters ?? [] });
+    const waiters = lock?.waiters.filter(({ owner }) => owner !== holder.owner) ?? [];
+    this.#locks.set(name, { holder, waiters });
     this.#versions.advance(holder.revision);
     return { kind: "lock", state: "held", ...withoutOwner(holder) };
   }
@@ -180,7 +189,7 @@ export class PlainCoordinator {
     const { name } = request;
     const lock = this.#locks.get(name);
     if (request.kind === "lock-release") {
-      if (lock?.holder.token !== request.token) return NOT_HELD;
+      if (lock?.holder?.token !== request.token) return NOT_HELD;
       this.#passOn(name, revision, time);
     } else {
       const { place } = request;
@@ -196,10 +205,15 @@ export class PlainCoordinator {
 
   /** Passes the lock to the first client that is still waiting, which must confirm it soon. */
   #passOn(name: string, revision: number, time: number): void {
-    const [first, ...waiters] = this.#locks.get(name)?.waiters ?? [];
+    const queue = this.#locks.get(name)?.waiters ?? [];
+    const first =
+      this.#level < LEVEL_11
+        ? queue[0]
+        : queue.find(({ expiresAt }) => time < expiresAt - KEPT_PLACE_MS);
+    const waiters = queue.filter((waiter) => waiter !== first);
     this.#versions.advance(revision);
     if (first === undefined) {
-      this.#locks.delete(name);
+      this.#locks.set(name, { holder: undefined, waiters });
       return;
     }
     this.#handOvers += 1;

@@ -52,8 +52,6 @@ export interface Moment extends Stamp {
 const BOUNDED_FROM_LEVEL = 2;
 /** From this feature level on, overwritten versions can still be read. */
 const HISTORY_FROM_LEVEL = 3;
-/** From this feature level on, a lease that ends without keys uses no revision. */
-const QUIET_LEASES_FROM_LEVEL = 4;
 /** From this level on, a session remembers only the ids of the jobs that a claim has taken. */
 const CLAIMS_FROM_LEVEL = 9;
 const UNUSED_MS_MAX = 10_000;
@@ -195,7 +193,7 @@ export class Specification {
     const revision = this.revision + 1;
     const records = this.#versions.expire(time, revision);
     const expired = records + this.#collections.expire(time, revision);
-    this.#coordinator.expire(time, leasesEndBy, revision, level >= QUIET_LEASES_FROM_LEVEL);
+    this.#coordinator.expire(time, leasesEndBy, revision, level);
     this.#system.expire(time, revision);
     this.#forget(level);
     return expired;

@@ -7,7 +7,7 @@
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
 import type { LockGuard } from "../../../../server/kv/2-commands/command/operation.ts";
-import type { KvResult } from "../../../../server/kv/index.ts";
+import { COORDINATION_LIMITS, type KvResult } from "../../../../server/kv/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick } from "../environment/chance.ts";
 import { BareCalls } from "./bare-calls.ts";
@@ -63,7 +63,8 @@ export class Rival implements Client {
 
   /** A client that is already waiting keeps its place when it repeats the request. */
   #acquire(): void {
-    const waitMs = pick(this.#random, [1_000, 4_000]);
+    // The short wait often ends between two requests.
+    const waitMs = pick(this.#random, [THINK_MS, 2_000]) + COORDINATION_LIMITS.keptPlaceMs;
     const owner = `rival ${this.id}`;
     const request = {
       kind: "lock-acquire",

@@ -244,7 +244,7 @@ export class StoreWishes {
       name: state === "waiting" ? name : `lock ${random.below(LOCKS)}`,
       owner: `${this.#client}`,
       ttlMs,
-      waitMs: pick(random, [0, 500, 2_000, 8_000]),
+      waitMs: pick(random, [0, 500, 2_500, 8_000]),
     };
     if (state === "waiting" && chance(random, 0.7)) return acquire;
     return pick<Coordination>(random, [
