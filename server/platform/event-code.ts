@@ -115,5 +115,6 @@ export type EventCode =
   | "etcd-problem"
   | "quota-warned"
   | "quota-fits"
+  | "lease-limit"
   // Lines without a code of their own.
   | "other";

@@ -11,7 +11,7 @@ import {
   type ReadRefusal,
   type WriteOutcome,
 } from "../../replica/outcome.ts";
-import type { Failure } from "../insight/index.ts";
+import { type Failure, LEASE_LIMIT_REACHED } from "../insight/index.ts";
 
 /** The numbers of gRPC. */
 export const CODES = {
@@ -225,7 +225,11 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
 
 export function statusOfRefusal(reason: ReadRefusal): Status {
   if (!isOverload(reason)) return REFUSALS[reason];
-  return new Status(TOO_MANY_REQUESTS.code, TOO_MANY_REQUESTS.text, false, OVERLOAD_ADVICE[reason]);
+  return tooManyRequests(OVERLOAD_ADVICE[reason]);
+}
+
+function tooManyRequests(advice: string): Status {
+  return new Status(TOO_MANY_REQUESTS.code, TOO_MANY_REQUESTS.text, false, advice);
 }
 
 type Unapplied = Exclude<WriteOutcome, { kind: "applied" }>;
@@ -254,7 +258,8 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "no-such-lease": LEASE_NOT_FOUND,
   compacted: COMPACTED,
   "lease-full": invalid("raft-kv: the lease has the maximum number of keys"),
-  "no-room": TOO_MANY_REQUESTS,
+  // Among the commands of etcd, only the grant of a lease has this refusal.
+  "no-room": tooManyRequests(LEASE_LIMIT_REACHED),
   "no-such-key": KEY_NOT_FOUND,
   "no-token": INVALID_TOKEN,
   "over-quota": NO_SPACE,

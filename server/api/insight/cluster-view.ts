@@ -13,6 +13,7 @@ import type { BackupNote } from "../access/backup-notes.ts";
 import type { ReplicaStatus } from "../gateway.ts";
 import { adviceOf } from "./advice.ts";
 import { findingsOf, LATE_REPORT } from "./findings.ts";
+import { adviceOnLeases } from "./lease-limit.ts";
 import { readReport } from "./report.ts";
 
 /** Viewers within this time get the same reports. */
@@ -180,7 +181,8 @@ export class ClusterWatch {
     };
     // A node that waits to join is not among the members, and its advice may say why.
     const unlisted = members.some(({ id }) => id === nodeId) ? [] : (own.advice ?? []);
-    return { ...view, findings: findingsOf(view, known), advice: [...unlisted, ...adviceOf(view)] };
+    const advice = [...unlisted, ...adviceOf(view), ...adviceOnLeases(now.holdings?.leases ?? 0)];
+    return { ...view, findings: findingsOf(view, known), advice };
   }
 
   #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {

@@ -298,3 +298,32 @@ test("advice about a certificate's files fits into a header, whatever their name
     ],
   );
 });
+
+test("The limit of leases is named in the advice, and once in the log", async (t) => {
+  const clock = new ManualClock();
+  const gateway = new FakeGateway();
+  const insight = newInsight(SILENT, clock);
+  const { mock } = t.mock.method(SILENT, "warn");
+  insight.start({ ...NOTHING, gateway });
+  t.after(() => insight.stop());
+  const others = { keys: 0, locks: 0, sessions: 0, memoryBytes: 0, stateBytes: 0 };
+  for (const [leases, isAdvised, lines] of [
+    [79_999, false, 0],
+    [80_000, true, 0],
+    [99_990, true, 1],
+    [90_000, true, 1],
+    [100_000, true, 1],
+    [10, false, 1],
+    [100_000, true, 2],
+  ] as const) {
+    const holdings = { ...others, leases, stateBytesMax: undefined };
+    gateway.statusOverrides = { holdings, members: [] };
+    clock.advance(2_000);
+    const view = await insight.cluster();
+    const advice = JSON.stringify(view?.advice);
+    assert.equal(advice.includes(`${leases} of at most 100000 leases`), isAdvised, advice);
+    assert.doesNotMatch(JSON.stringify(view?.findings), /lease/u);
+    const logged = mock.calls.filter((call) => call.arguments[0]?.event === "lease-limit");
+    assert.equal(logged.length, lines, `at ${leases} leases`);
+  }
+});

@@ -20,6 +20,7 @@ import { Causes } from "./causes.ts";
 import { adviceOnCertificate } from "./certificate-advice.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
+import { LeaseLimitWatch } from "./lease-limit.ts";
 import { Pulse } from "./pulse.ts";
 import { QueueCensus } from "./queue-figures.ts";
 import { QuotaWatch } from "./quota-watch.ts";
@@ -97,10 +98,12 @@ export class Insight {
     this.activity = new Activity(clock, { slowMs, audit: this.audit });
     this.refusals = new Refusals(clock, this.log);
     this.#quotas = new QuotaWatch(this.log);
+    const leaseLimit = new LeaseLimitWatch(this.log);
     const onSecond = (nowMs: number, lateMs: number): void => {
       this.#trend?.sample(nowMs, lateMs);
       const { disk } = this.#surroundings;
       if (disk !== undefined) this.#runway.see(disk.freeBytes, nowMs);
+      leaseLimit.look(this.#served?.gateway.status().holdings?.leases ?? 0);
       if (nowMs - this.#lookedMs < LOOK_MS) return;
       this.#lookedMs = nowMs;
       if (this.#served !== undefined) this.#quotas.look(this.#served.gateway.reader.quotas);

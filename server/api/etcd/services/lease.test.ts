@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LeaseTable } from "../../../kv/3-execution/coordination/lease-table.ts";
 import { RecordExecutor } from "../../../kv/3-execution/transaction/executor.ts";
 import { withPort } from "../testing/etcd-port.ts";
 import { HEADER_ONLY, PUT_REQUEST, PUT_RESPONSE } from "../wire/kv-messages.ts";
@@ -79,5 +80,20 @@ test("a follower that lags answers a revocation with the revision that deleted t
     };
     const answer = await client.call("Lease/LeaseRevoke", [LEASE, HEADER_ONLY], { ID: 1 });
     assert.equal("header" in answer && answer.header?.revision, 77);
+  });
+});
+
+test("At the limit of leases, the error keeps etcd's text, and the advice names the limit", async (t) => {
+  await withPort(async ({ client, url, gateway }) => {
+    t.mock.getter(LeaseTable.prototype, "size", () => 100_000);
+    const refused = await client.call("Lease/LeaseGrant", GRANT, { TTL: 60 });
+    assert.deepEqual(refused, { code: 8, text: "etcdserver: too many requests" });
+    const post = async (path: string, body: string): Promise<string> =>
+      await (await fetch(`${url}/v3/${path}`, { method: "POST", body })).text();
+    const named = /too many requests","advice":".*limit of 100000 leases/u;
+    assert.match(await post("lease/grant", '{"TTL":60}'), named);
+    assert.match(await post("lock/lock", '{"name":"YQ=="}'), named);
+    gateway.writeOutcome = { kind: "not-applied", reason: "overloaded", leader: undefined };
+    assert.match(await post("lease/grant", '{"TTL":60}'), /too many requests"\}/u);
   });
 });
