@@ -121,6 +121,7 @@ export type {
   ValuePart,
 } from "./2-commands/command/operation.ts";
 export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
+export { isRenewal } from "./2-commands/command/renewal.ts";
 export { withRequestFingerprint } from "./2-commands/command/request-fingerprint.ts";
 export type { RequestKey } from "./2-commands/command/request-key.ts";
 export { mayHaveLongKeys, withShortEnds } from "./2-commands/command/short-ends.ts";

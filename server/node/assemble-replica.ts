@@ -8,6 +8,7 @@ import {
   type ByteString,
   type Clocks,
   DryRunRules,
+  isRenewal,
   isSupportedCommand,
   type KvReader,
   type KvResult,
@@ -19,6 +20,7 @@ import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../re
 
 type Rule =
   | "acceptsCommand"
+  | "isRenewal"
   | "quota"
   | "dryRuns"
   | "longRules"
@@ -74,6 +76,7 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
   const newHost = (): ScriptHost => new ScriptHost({ ...scripts, reader, mustWait, clocks });
   return {
     acceptsCommand: isSupportedCommand,
+    isRenewal,
     quota,
     dryRuns: new DryRunRules(reader, clocks),
     longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),

@@ -216,6 +216,8 @@ export interface ReplicaOptions<Result> {
    * it would stop that member, so it is refused before.
    */
   readonly acceptsCommand: (command: Uint8Array, featureLevel: number) => boolean;
+  /** Whether an accepted command only renews a lease, a lock or the claims of jobs. */
+  readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
   /** The highest feature level that this version supports. */
   readonly featureLevelMax: number;
   /** Runs the commands of which the log gets only the effects. */

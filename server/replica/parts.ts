@@ -261,6 +261,7 @@ function buildRequests<Result>(
     calls: options.calls,
     dryRuns: options.dryRuns,
     longRules: options.longRules,
+    isRenewal: options.isRenewal,
     eviction: options.eviction,
     tell,
     longWork,

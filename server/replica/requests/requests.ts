@@ -32,6 +32,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly hasLease: boolean;
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
+  readonly isRenewal: ((command: Uint8Array) => boolean) | undefined;
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
   readonly dryRuns: DryRunner | undefined;

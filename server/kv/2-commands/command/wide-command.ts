@@ -458,6 +458,15 @@ export function mayChangeStreamInSteps(command: Uint8Array): boolean {
   return ((contentOf(command)[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
 }
 
+/** Whether the header fits a command for leases, locks or jobs (renewal.ts). */
+export function mayRenew(command: Uint8Array): boolean {
+  const code = codeOf(command);
+  if (code === BODIES.transaction.code) return mayChangeStreamInSteps(command);
+  if (code === BODIES.lease.code || code === BODIES.coordination.code) return true;
+  if (code !== BODIES.operation.code) return false;
+  return (flagsOf(contentOf(command)[1] ?? 0, 0) & LEVEL_FLAGS[7]) !== 0;
+}
+
 /**
  * Whether a command is a run that begins with a block. Only asked below level 6, where a run has no
  * other fields than a request id and an author.
