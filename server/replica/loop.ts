@@ -377,7 +377,7 @@ export class Loop<Result> {
    */
   adoptIfUseful({ metadata }: SnapshotDescription): void {
     const { node, snapshotter, lag } = this.#parts;
-    if (this.#isClosed || !lag.isLagging || !node.maySkipTo(metadata)) return;
+    if (this.#isClosed || !lag.isLaggingFollower || !node.maySkipTo(metadata)) return;
     this.#restoring();
     this.#committed.skipThrough(metadata.index);
     snapshotter.adopt(snapshotter.claim(metadata.index), () => {

@@ -151,9 +151,9 @@ function buildCatchingUp<Result>(
     electionTimeoutMs,
     isKept: checkpointer !== undefined,
   });
-  const hasServed = (): boolean => parts.requests.reads.isCaughtUp;
+  const isCaughtUp = (): boolean => parts.requests.reads.isCaughtUp;
   const appliedIndex = restored.snapshot?.index ?? 0;
-  const lag = new LagWatch({ node, longWork, timing, log, hasServed }, appliedIndex);
+  const lag = new LagWatch({ node, longWork, timing, log, isCaughtUp }, appliedIndex);
   const self = storage.identity.nodeId;
   const wantSnapshot = (): void => snapshotter.want();
   const requests = new CatchUpRequests({ node, self, lag, requestTimeoutMs, tell, askTurn });

@@ -234,8 +234,8 @@ export class Replica<Result> implements MembershipView {
     // Most commands are refused without a feature level.
     if (featureLevels.isRising) return false;
     if (checkpoints?.isFailing === true && checkpoints.isFull) return false;
-    if (node.role === "leader") return this.#options.storage.hasRoom(0);
     if (lag.isLagging || lag.isInDoubt) return false;
+    if (node.role === "leader") return this.#options.storage.hasRoom(0);
     // A node that hears the leader may still be unable to reach it. A leader receives answers.
     return this.#loop.transport.reaches(node.leaderId);
   }

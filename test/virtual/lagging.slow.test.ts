@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
-import { LEVEL_7 } from "../../server/kv/testing/levels.ts";
 import type { GuardedCluster, GuardedNode } from "./divergence/guarded-cluster.ts";
 import { GENERATIONS, LONG_SCRIPT, PUSH_MANY } from "./limits/long-work.ts";
 import { RedisCluster } from "./limits/redis-cluster.ts";
@@ -30,7 +29,7 @@ class Scene {
   answered = 0;
   #written = 0;
 
-  constructor(cluster: GuardedCluster = new LongLogCluster(1, LEVEL_7)) {
+  constructor(cluster: GuardedCluster = new LongLogCluster(1)) {
     const [slow, healthy] = cluster.followers;
     assert(slow !== undefined && healthy !== undefined);
     this.cluster = cluster;
@@ -103,6 +102,23 @@ class Scene {
     };
   }
 
+  /** Returns as soon as the slow node leads. */
+  transfer(): void {
+    const { cluster, leader, slow } = this;
+    const wish = { kind: "transfer", to: slow.id } as const;
+    leader.replica.askMembers({ wish, isDryRun: false }, () => {});
+    cluster.until("the slow node leads", () => slow.replica.raft.role === "leader");
+  }
+
+  /** Returns how long the slow node stays unready after it has applied all entries. */
+  msFromLevelToReady(): number {
+    const { cluster, slow } = this;
+    cluster.until("the follower is level", () => this.entriesBehind === 0);
+    const levelMs = cluster.scheduler.nowMs;
+    cluster.until("the follower is ready", () => slow.replica.isReady);
+    return cluster.scheduler.nowMs - levelMs;
+  }
+
   assertReadiness(ofSlow: readonly boolean[]): void {
     const seen = [this.leader, this.healthy, this.slow].map((node) => this.readiness.get(node));
     assert.deepEqual(seen, [[true], [true], ofSlow]);
@@ -153,6 +169,62 @@ test("A follower that returns from a partition is unready until it has caught up
   cluster.switchLinks(slow, "mend");
   scene.run(8_000, () => assert.ok(!slow.replica.isReady || scene.entriesBehind === 0));
   scene.assertReadiness([true, false, true]);
+});
+
+test("Only a node that has been ready since its start must keep up for a while", () => {
+  const cluster = new LongLogCluster(1);
+  const scene = new Scene(cluster);
+  const { slow } = scene;
+  cluster.switchLinks(slow, "cut");
+  scene.write(2 * TIMEOUT_MS, Number.POSITIVE_INFINITY, 1_000);
+  const former = slow.replica;
+  slow.keepCopy();
+  slow.startFromCopy();
+  cluster.until("the follower has started", () => slow.replica !== former);
+  cluster.network.conduct = (message) => {
+    if (message.kind !== "raft" || message.envelope.to !== slow.id) return undefined;
+    const isAppend = message.envelope.message.kind === "append-entries";
+    return isAppend ? { isLost: false, delayMs: 1.2 * TIMEOUT_MS } : undefined;
+  };
+  cluster.switchLinks(slow, "mend");
+  scene.write(8 * TIMEOUT_MS, Number.POSITIVE_INFINITY, 1_000);
+  const { caughtUp, isLagging } = slow.replica.condition;
+  assert.deepEqual({ caughtUp, isLagging }, { caughtUp: true, isLagging: true });
+  assert.ok(scene.msFromLevelToReady() <= LOOK_MS);
+
+  scene.write(TIMEOUT_MS, Number.POSITIVE_INFINITY, 1_000);
+  assert.ok(scene.msFromLevelToReady() > 1.5 * TIMEOUT_MS);
+});
+
+test("A lagging node that wins a transfer is ready once it has applied the log that it had", () => {
+  const scene = new Scene();
+  const { cluster, slow } = scene;
+  scene.slowDown(40);
+  while (slow.replica.isReady && scene.answered < 500) scene.write(LOOK_MS, 10);
+  scene.transfer();
+  const { lastIndex, appliedIndex } = slow.replica.raft;
+  assert.ok(lastIndex - appliedIndex > 10);
+  const command = encodePut({ key: "later", value: "v", type: "text" });
+  scene.run(4 * TIMEOUT_MS, () =>
+    slow.clock.deliver(() => {
+      slow.replica.submit(command, true, () => {});
+      assert.ok(!slow.replica.isReady || slow.replica.raft.appliedIndex >= lastIndex);
+      assert.ok(slow.replica.isReady || slow.replica.raft.appliedIndex < lastIndex + 5);
+    }),
+  );
+  assert.deepEqual([cluster.leader.id, scene.snapshots], [slow.id, 0]);
+  assert.deepEqual(scene.readiness.get(slow), [true, false, true]);
+});
+
+test("A ready node that wins a transfer stays ready, however long it applies its log", () => {
+  const scene = new Scene();
+  const { slow } = scene;
+  scene.slowDown(40);
+  scene.write(0.8 * TIMEOUT_MS, 10);
+  scene.transfer();
+  scene.slowDown(100);
+  scene.run(TIMEOUT_MS, () => assert.ok(slow.replica.isReady));
+  assert.ok(slow.replica.raft.appliedIndex < slow.replica.raft.commitIndex);
 });
 
 test("A follower that applies slowly gets snapshots with pauses, stays unready and votes", () => {
@@ -223,7 +295,7 @@ for (const [generation, level, buildLevel] of GENERATIONS) {
 }
 
 test("A follower that needs much longer for each long command lags, and gets a snapshot", () => {
-  const cluster = new LongLogCluster(1, LEVEL_7);
+  const cluster = new LongLogCluster(1);
   const scene = new Scene(cluster);
   cluster.longWorkMs = 100;
   scene.slow.machine.onLongWork = () => scene.slow.clock.workLong(1_500);

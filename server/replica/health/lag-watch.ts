@@ -6,6 +6,8 @@
  *
  * Time that all nodes lose alike is no lag: the wait for the long work of peers, and one hold by
  * the follower's own work, which the leader has had, too.
+ *
+ * A leader never begins to lag. A node that was elected while it lagged must first apply its log.
  */
 import type { Heartbeat, LogIndex, MonotonicMs, RaftNode, Ready } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work/long-work.ts";
@@ -24,11 +26,11 @@ const CLOSE_FOR_TIMEOUTS = 2;
 const MERGED_PART = 0.02;
 
 interface Deps {
-  readonly node: Pick<RaftNode, "role" | "commitIndex" | "readIndex">;
+  readonly node: Pick<RaftNode, "role" | "commitIndex" | "lastIndex" | "readIndex">;
   readonly longWork: Pick<LongWork, "requestClock" | "heldMs">;
   readonly timing: Pick<ReplicaTiming, "requestTimeoutMs" | "electionTimeoutMs">;
   /** Whether the node has caught up once since its start. */
-  readonly hasServed: () => boolean;
+  readonly isCaughtUp: () => boolean;
   readonly log: ReplicaLog;
 }
 
@@ -53,6 +55,8 @@ export class LagWatch {
   #levelMs: MonotonicMs;
   #heldMsAtTick = 0;
   #lagMs = 0;
+  #wasReady = false;
+  #ledAtTick = false;
   /** Set while the node lags. It stops lagging at this time, unless it falls back before. */
   #lagsUntilMs: MonotonicMs | undefined;
 
@@ -68,7 +72,12 @@ export class LagWatch {
   }
 
   get isLagging(): boolean {
-    return this.#lagsUntilMs !== undefined && this.#deps.node.role !== "leader";
+    return this.#lagsUntilMs !== undefined;
+  }
+
+  /** Only a follower can get a snapshot in place of its backlog. */
+  get isLaggingFollower(): boolean {
+    return this.isLagging && this.#deps.node.role !== "leader";
   }
 
   /** Whether the node may lag without knowing it, as after a partition, until its next sample. */
@@ -112,12 +121,14 @@ export class LagWatch {
   tick(nowMs: MonotonicMs, requestMs: MonotonicMs): void {
     const { node, timing } = this.#deps;
     if (node.role === "leader") {
-      this.#samples = [];
+      if (!this.isLagging) this.#samples = [];
+      else if (!this.#ledAtTick) this.#add(node.lastIndex);
       this.#levelMs = requestMs;
     } else {
       this.#askAtMs ??= nowMs + SAMPLE_TIMEOUTS * timing.requestTimeoutMs;
       if (nowMs >= this.#askAtMs) this.#ask(nowMs);
     }
+    this.#ledAtTick = node.role === "leader";
     this.#measure(requestMs);
     this.#judge(nowMs);
   }
@@ -157,16 +168,17 @@ export class LagWatch {
   }
 
   #judge(nowMs: MonotonicMs): void {
-    const { node, timing, hasServed, log } = this.#deps;
+    const { node, timing, isCaughtUp, log } = this.#deps;
     const { requestTimeoutMs } = timing;
-    const wasLagging = this.#lagsUntilMs !== undefined;
+    const wasLagging = this.isLagging;
     const limitMs = (wasLagging ? CLOSE_TIMEOUTS : LAGGING_TIMEOUTS) * requestTimeoutMs;
     if (this.#lagMs > limitMs) {
       // A node that was never ready cannot flap, and a rolling restart waits for it.
-      this.#lagsUntilMs = nowMs + (hasServed() ? CLOSE_FOR_TIMEOUTS * requestTimeoutMs : 0);
-    } else if (node.role === "leader" || nowMs >= (this.#lagsUntilMs ?? nowMs)) {
-      this.#lagsUntilMs = undefined;
-    }
+      this.#lagsUntilMs = nowMs + (this.#wasReady ? CLOSE_FOR_TIMEOUTS * requestTimeoutMs : 0);
+    } else if (node.role === "leader") {
+      if (this.#samples.length === 0) this.#lagsUntilMs = undefined;
+    } else if (nowMs >= (this.#lagsUntilMs ?? nowMs)) this.#lagsUntilMs = undefined;
+    this.#wasReady ||= isCaughtUp() && !this.isLagging && !this.isInDoubt;
     if (this.isLagging === wasLagging) return;
     const lagMs = Math.round(this.#lagMs);
     if (wasLagging) {

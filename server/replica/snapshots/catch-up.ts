@@ -34,7 +34,7 @@ const PAUSE_PER_WORK = 4;
 interface RequestDeps {
   readonly node: Pick<RaftNode, "leaderId" | "commitIndex">;
   readonly self: NodeId;
-  readonly lag: Pick<LagWatch, "isLagging" | "knownIndex">;
+  readonly lag: Pick<LagWatch, "isLaggingFollower" | "knownIndex">;
   readonly requestTimeoutMs: number;
   readonly tell: (message: LeaderQuestion) => void;
   readonly askTurn: () => void;
@@ -89,11 +89,18 @@ export class CatchUpRequests {
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
     const { lag, requestTimeoutMs, askTurn } = this.#deps;
-    if (this.#awaitsUntilMs !== undefined && (nowMs >= this.#awaitsUntilMs || !lag.isLagging)) {
+    if (
+      this.#awaitsUntilMs !== undefined &&
+      (nowMs >= this.#awaitsUntilMs || !lag.isLaggingFollower)
+    ) {
       this.#awaitsUntilMs = undefined;
       askTurn();
     }
-    if (!lag.isLagging || lag.knownIndex <= appliedIndex || this.#installsSinceMs !== undefined) {
+    if (
+      !lag.isLaggingFollower ||
+      lag.knownIndex <= appliedIndex ||
+      this.#installsSinceMs !== undefined
+    ) {
       this.#backlog = undefined;
       return;
     }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLease } from "../../../server/kv/index.ts";
-import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
+import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import type { Checkpointer } from "../../../server/replica/index.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, PUSH_MANY, resultOf } from "./long-work.ts";
@@ -69,7 +69,7 @@ for (const [disks, leaderMs, followerMs] of [
   ["only the followers' disks are slow", 1, 6_000],
 ] as const) {
   test(`unsaved changes of long commands do not pile up if ${disks}`, () => {
-    const cluster = new DiskCluster(1, LEVEL_7);
+    const cluster = new DiskCluster(1);
     const { leader, follower, nodes } = cluster;
     for (const node of nodes) {
       cluster.checkpointerFor(node).msPerEntry = node === leader ? leaderMs : followerMs;
@@ -97,14 +97,14 @@ function lagAfter(cluster: DiskCluster, late: GuardedNode, commands: number): nu
 }
 
 test("a follower with a slower disk keeps up with a steady load of long commands", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { follower } = cluster;
   cluster.checkpointerFor(follower).msPerEntry = 12_000;
   assert.equal(lagAfter(cluster, follower, 10), 0);
 });
 
 test("a follower that has fallen behind catches up under a steady load of long commands", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { follower, nodes } = cluster;
   for (const node of nodes)
     cluster.checkpointerFor(node).msPerEntry = node === follower ? 14_000 : 1;
@@ -114,7 +114,7 @@ test("a follower that has fallen behind catches up under a steady load of long c
 });
 
 test("a follower's disk slows long commands to half of the leader's pace at most", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { follower, nodes, scheduler } = cluster;
   for (const node of nodes)
     cluster.checkpointerFor(node).msPerEntry = node === follower ? 1e9 : 1_000;
@@ -124,7 +124,7 @@ test("a follower's disk slows long commands to half of the leader's pace at most
 });
 
 test("small writes go on while a long command waits for a checkpoint", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   cluster.ask(cluster.follower, PUSH_MANY);
   const waiting = cluster.send(cluster.follower, [PUSH_MANY]);
   cluster.run(1_000);
@@ -133,7 +133,7 @@ test("small writes go on while a long command waits for a checkpoint", () => {
 });
 
 test("a checkpoint that never ends delays a long command only up to the bound", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   for (const node of cluster.nodes) cluster.checkpointerFor(node).msPerEntry = 1e9;
   cluster.ask(cluster.follower, PUSH_MANY);
   const reply = cluster.send(cluster.follower, [PUSH_MANY]);
@@ -145,7 +145,7 @@ test("a checkpoint that never ends delays a long command only up to the bound", 
 });
 
 test("a checkpoint on a hanging disk is not waited for up to the bound", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   Object.assign(cluster.checkpointerFor(cluster.leader), { msPerEntry: 1e9, hangs: true });
   for (const node of cluster.followers) cluster.checkpointerFor(node).msPerEntry = 1;
   cluster.ask(cluster.follower, PUSH_MANY);
@@ -155,7 +155,7 @@ test("a checkpoint on a hanging disk is not waited for up to the bound", () => {
 });
 
 test("followers elect a leader before they begin a long entry that has waited", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { leader, follower, followers } = cluster;
   cluster.checkpointerFor(leader).msPerEntry = 1;
   cluster.ask(follower, PUSH_MANY);
@@ -168,7 +168,7 @@ test("followers elect a leader before they begin a long entry that has waited", 
 });
 
 test("followers with several long entries left elect a leader after the current one", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { leader, followers, nodes } = cluster;
   cluster.checkpointerFor(leader).msPerEntry = 1;
   cluster.ask(leader, PUSH_MANY);
@@ -204,7 +204,7 @@ test("a follower stays announced to members of 0.3.0 until its checkpoint has en
 });
 
 test("a follower's checkpoint does not delay the end of a lease", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { leader, follower, nodes } = cluster;
   for (const node of nodes)
     cluster.checkpointerFor(node).msPerEntry = node === follower ? 12_000 : 1;
@@ -217,7 +217,7 @@ test("a follower's checkpoint does not delay the end of a lease", () => {
 });
 
 test("a queue of long commands through the slowest follower has no unknown outcome", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const { follower } = cluster;
   cluster.checkpointerFor(follower).msPerEntry = 12_000;
   const replies = Array.from({ length: 30 }, () => cluster.send(follower, [PUSH_MANY]));
@@ -230,7 +230,7 @@ test("a queue of long commands through the slowest follower has no unknown outco
 });
 
 test("without a leader, another follower's checkpoint does not delay a refusal", () => {
-  const cluster = new DiskCluster(1, LEVEL_7);
+  const cluster = new DiskCluster(1);
   const [slow, fast = assert.fail()] = cluster.followers;
   for (const node of cluster.nodes)
     cluster.checkpointerFor(node).msPerEntry = node === slow ? 1e9 : 1;
