@@ -82,9 +82,8 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     checkpointer &&
     new Checkpoints({ checkpointer, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const isHolding = (): boolean => wallTime?.holdsRequests() === true;
   const forRequests = { node, restored, longWork, linked, checkpoints };
-  const requests = buildRequests(options, forRequests, owner, isHolding);
+  const requests: Requests<Result> = buildRequests(options, forRequests, owner, () => wallTime);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
@@ -241,7 +240,7 @@ function buildRequests<Result>(
   options: ReplicaOptions<Result>,
   parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints">,
   { askTurn, tell }: Owner,
-  isHolding: () => boolean,
+  wallTime: () => WallTime | undefined,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
   const { node, restored, longWork, linked, checkpoints } = parts;
@@ -267,7 +266,8 @@ function buildRequests<Result>(
     longWork,
     checkpoints,
     isLinked: (id) => linked.has(id),
-    isHolding,
+    isHolding: () => wallTime()?.holdsRequests() === true,
+    outageHold: wallTime,
     askTurn,
   });
 }

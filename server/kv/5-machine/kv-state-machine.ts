@@ -43,6 +43,7 @@ import {
 } from "../3-execution/collections/all-stores.ts";
 import type { HandOver } from "../3-execution/coordination/coordinator.ts";
 import { type CommandLimits, FIXED_LIMITS } from "../3-execution/limits/limits.ts";
+import { WORK } from "../3-execution/limits/work.ts";
 import { KeyedAnswers, noKeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import { SESSION_LIMITS, type SessionLimits, Sessions } from "../3-execution/sessions/sessions.ts";
 import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
@@ -279,7 +280,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (isTimeAlone) this.#state.keyedAnswers.removeDue(entry);
     const { time, index } = entry;
     const moment = { time, wallMs: wallClockOf(entry), index, author: 0 };
-    this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
+    const expiredCount = this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
     switch (entry.type) {
       case "command":
         this.#state.executor.records.entryData = entry.data;
@@ -302,7 +303,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         unreachable(entry);
     }
     this.#executor.end(isLong);
-    return this.#commands.endEntry();
+    return this.#commands.endEntry() + expiredCount * WORK.change;
   }
 
   #seeHistory(): void {

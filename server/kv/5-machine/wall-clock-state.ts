@@ -1,7 +1,9 @@
 /** The state machine's side of server/replica/wall-clock/wall-clock-rules.ts. */
 import type { ClusterTime } from "../../../raft/index.ts";
+import { textOf } from "../1-store/bytes/byte-range.ts";
 import { withAuthor } from "../2-commands/command/author.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import { decodeRenewal, type Renewed } from "../2-commands/command/renewal.ts";
 import { encodeSystemWrite, isSystemWrite } from "../2-commands/command/wide-command.ts";
 import { NODE_AUTHOR, WALL_OFFSET } from "../3-execution/system/system-space.ts";
 import type { KvState } from "./present-state.ts";
@@ -20,6 +22,30 @@ export class WallClockState {
   /** Sessions and remembered answers count as removed as soon as they are due. */
   get nextExpiry(): ClusterTime {
     return this.#state.executor.nextExpiry;
+  }
+
+  isTimelyRenewal(command: Uint8Array, now: ClusterTime): boolean {
+    const renewal = decodeRenewal(command);
+    if (renewal === undefined) return false;
+    const { renewed, author, lock } = renewal;
+    const token = this.#state.executor.system.tokenWithNumber(author);
+    const needed = [this.#find(renewed)];
+    if (token !== undefined) needed.push(token);
+    if (lock !== undefined) needed.push(this.#find({ kind: "lock", name: textOf(lock.name) }));
+    return needed.every((one) => one !== undefined && (one.expiresAt === 0 || one.expiresAt > now));
+  }
+
+  #find(renewed: Renewed): { readonly expiresAt: ClusterTime } | undefined {
+    const { leases, book, collections } = this.#state.executor;
+    switch (renewed.kind) {
+      case "lease":
+        return leases.find(renewed.lease);
+      case "lock":
+        return book.find({ kind: "holder", name: renewed.name });
+      // No entry removes a claim that is due, so a wait would not change its renewal.
+      case "queue":
+        return collections.find(renewed.key);
+    }
   }
 
   get scriptTimeMs(): number {

@@ -77,7 +77,7 @@ export class LeaderDuties<Result> {
     if (node.role !== "leader") return;
     if (!hasRoom || !isServing()) node.stopTime(nowMs);
     if (hasRoom) {
-      this.carryTime(nowMs, appliedIndex);
+      this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
     } else this.#transferOnce(nowMs);
   }
@@ -145,9 +145,9 @@ export class LeaderDuties<Result> {
   /**
    * Proposes one entry at a time, if a deadline is due or the log is far behind the time. An empty
    * list of commands also contains the wall-clock time; a time entry, which older members support,
-   * does not. `leasesEndBy` overrides the grace for leases.
+   * does not.
    */
-  carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex, leasesEndBy?: ClusterTime): void {
+  #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
     const { node, machine } = this.#deps;
     const time = node.clusterTime(nowMs);
     const passiveDeadline = this.#passiveDeadline(time, appliedIndex);
@@ -156,12 +156,12 @@ export class LeaderDuties<Result> {
     if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
     const proposed = featuresAt(machine.featureLevel).hasCommandLists
-      ? this.proposeAtOnce([], nowMs, leasesEndBy)
+      ? this.proposeAtOnce([], nowMs)
       : node.proposeTime(nowMs);
     if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
   }
 
-  /** Proposes an entry ahead of all writes that wait. */
+  /** Proposes an entry ahead of all writes that wait. `leasesEndBy` overrides the grace. */
   proposeAtOnce(
     commands: readonly Uint8Array[],
     nowMs: MonotonicMs,

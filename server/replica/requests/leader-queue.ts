@@ -2,7 +2,8 @@
  * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
  * once. The others wait in one of five lists (waiting-list.ts):
  *
- * - after an outage, until everything that has expired is removed (../wall-clock/);
+ * - after an outage, until everything that has expired is removed (../wall-clock/), unless the
+ *   command is a renewal that comes in time;
  * - with the calls (calls.ts), if the leader must run or check the command on the newest state;
  * - with the long commands (long-commands.ts), which take turns;
  * - for evictions (evictions.ts), if the command adds to a quota that is far beyond its limit,
@@ -15,6 +16,7 @@ import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Transport } from "../peer/index.ts";
+import type { OutageHold } from "../wall-clock/wall-time.ts";
 import { type CallRunner, Calls } from "./calls.ts";
 import type { DryRuns } from "./dry-runs.ts";
 import type { EvictionRules } from "./eviction-rules.ts";
@@ -37,6 +39,7 @@ export interface LeaderQueueDeps<Result>
   readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
   readonly isHolding?: () => boolean;
+  readonly outageHold?: () => OutageHold | undefined;
 }
 
 interface Parts<Result> extends WaitingDeps<Result> {
@@ -64,6 +67,8 @@ export class LeaderQueue<Result> {
   readonly #behindCalls: WaitingList<Result>;
   /** A write may have to wait for evictions repeatedly, and keeps its first deadline. */
   readonly #heldUntilMs = new WeakMap<Waiter<Result>, MonotonicMs>();
+  /** Whether writes came before the length of an outage was known. Some may be renewals. */
+  #hasEarlyWrites = false;
 
   constructor(deps: LeaderQueueDeps<Result>, parts: Parts<Result>) {
     this.#deps = deps;
@@ -125,8 +130,8 @@ export class LeaderQueue<Result> {
     const { node, longRules, eviction, isHolding } = this.#deps;
     const { dryRuns, proposer } = this.#parts;
     const isHeld = this.#afterOutage.size > 0 || isHolding?.() === true;
-    if (isHeld) this.#afterOutage.add(command, waiter);
-    else if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
+    if (isHeld && this.#holdsAfterOutage(command, waiter)) return;
+    if (longRules?.isLarge(command) === true) this.longList.add(command, waiter);
     else if (this.#calls.isCall(command)) this.#withCalls.add(command, waiter);
     else if (eviction?.isOn === true && this.#holds(command, waiter)) return;
     else if (dryRuns.isNeeded(command, node.term)) this.#withCalls.add(command, waiter, "dry-run");
@@ -137,7 +142,10 @@ export class LeaderQueue<Result> {
   /** Called in each turn in which this node may propose. */
   advance(appliedIndex: LogIndex, transport: Pick<Transport<Result>, "isBehindWithResults">): void {
     const { eviction, isHolding } = this.#deps;
-    if (isHolding?.() === true) return;
+    if (isHolding?.() === true) {
+      if (this.#hasEarlyWrites) this.#releaseRenewals();
+      return;
+    }
     if (this.#afterOutage.size > 0) {
       for (const { command, waiter } of this.#afterOutage.take()) this.add(command, waiter);
     }
@@ -150,6 +158,23 @@ export class LeaderQueue<Result> {
       this.#runCalls(appliedIndex);
     }
     if (isEvicting) this.#evict(eviction);
+  }
+
+  /** Takes the command, and returns true, unless it may pass. */
+  #holdsAfterOutage(command: Uint8Array, waiter: Waiter<Result>): boolean {
+    const hold = this.#deps.outageHold?.();
+    if (hold?.letsPass(command) === true) return false;
+    this.#hasEarlyWrites ||= hold?.isMeasuring === true;
+    this.#afterOutage.add(command, waiter);
+    return true;
+  }
+
+  #releaseRenewals(): void {
+    const hold = this.#deps.outageHold?.();
+    if (hold === undefined || hold.isMeasuring) return;
+    this.#hasEarlyWrites = false;
+    const renewals = this.#afterOutage.take(({ command }) => hold.letsPass(command));
+    for (const { command, waiter } of renewals) this.add(command, waiter);
   }
 
   /** Like any write, an eviction waits while a call needs a state that nothing changes. */

@@ -10,6 +10,7 @@ import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
+import type { OutageHold } from "../wall-clock/wall-time.ts";
 import type { CallRunner } from "./calls.ts";
 import type { DryRunner } from "./dry-runs.ts";
 import type { EvictionsDeps } from "./evictions.ts";
@@ -43,6 +44,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly isLinked: (id: number) => boolean;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
   readonly isHolding: () => boolean;
+  readonly outageHold: () => OutageHold | undefined;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }

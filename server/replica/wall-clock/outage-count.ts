@@ -2,6 +2,7 @@
  * Makes outages count in the cluster time, for one term of a leader (docs/design/clock.md). After
  * an outage, the leader holds all requests. It learns the wall-clock time from a majority, lets the
  * cluster time jump, and logs the removal of everything that has expired. Then it serves.
+ * Renewals pass during the removal, unless they come too late.
  *
  * Invariant: when a write gets its stamp, the offset in the log is at least the true one, apart
  * from `PRECISION_MS`. So no later jump includes time that had passed before the write.
@@ -19,6 +20,7 @@ import type { CommitWatch } from "../health/commit-watch.ts";
 import type { LeaderDuties } from "../health/leader-duties.ts";
 import type { ReplicaLog } from "../options.ts";
 import { type Interval, SKEW_MS_MAX } from "./clock-poll.ts";
+import { Removal } from "./removal.ts";
 import type { WallClockRules } from "./wall-clock-rules.ts";
 
 /** Smaller differences between two clocks are noise. */
@@ -35,7 +37,7 @@ export interface OutageDeps {
   readonly rules: WallClockRules;
   readonly clock: Pick<Clock, "now">;
   readonly wallClock: () => number;
-  readonly duties: Pick<LeaderDuties<unknown>, "hasRoom" | "carryTime" | "proposeAtOnce">;
+  readonly duties: Pick<LeaderDuties<unknown>, "hasRoom" | "proposeAtOnce">;
   readonly commits: Pick<CommitWatch, "isStandingStill">;
   readonly log: ReplicaLog;
   /** How long a leader with a full disk waits for a successor. */
@@ -46,7 +48,7 @@ type Phase =
   | { readonly kind: "serving" }
   /** Time may have passed that the cluster time lacks. */
   | { readonly kind: "measuring" }
-  | { readonly kind: "expiring"; readonly through: ClusterTime };
+  | { readonly kind: "expiring"; readonly through: ClusterTime; readonly removal: Removal };
 
 const SERVING: Phase = { kind: "serving" };
 const MEASURING: Phase = { kind: "measuring" };
@@ -141,7 +143,7 @@ export class OutageCount {
     if (this.isMeasuring || !duties.hasRoom || commits.isStandingStill) this.#expire(nowMs);
     if (this.#phase.kind !== "expiring") return;
     if (rules.nextExpiry > this.#phase.through) this.#phase = SERVING;
-    else if (duties.hasRoom) duties.carryTime(nowMs, appliedIndex, this.#phase.through);
+    else if (duties.hasRoom) this.#phase.removal.advance(nowMs, appliedIndex, this.#phase.through);
   }
 
   #measure(): void {
@@ -150,7 +152,9 @@ export class OutageCount {
   }
 
   #expire(nowMs: MonotonicMs): void {
-    this.#phase = { kind: "expiring", through: this.#deps.node.clusterTime(nowMs) };
+    const { node, duties } = this.#deps;
+    const removal = this.#phase.kind === "expiring" ? this.#phase.removal : new Removal(duties);
+    this.#phase = { kind: "expiring", through: node.clusterTime(nowMs), removal };
   }
 
   #jump(ms: number, nowMs: MonotonicMs): void {

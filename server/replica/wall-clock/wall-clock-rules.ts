@@ -9,6 +9,8 @@ export interface WallClockRules {
   readonly offsetMs: number | undefined;
   /** The first deadline of anything that is served until an entry removes it, or Infinity. */
   readonly nextExpiry: ClusterTime;
+  /** Whether the command is a renewal, and depends on nothing that has expired by now. */
+  isTimelyRenewal(command: Uint8Array, now: ClusterTime): boolean;
   /** No script sees an earlier wall-clock time than this. */
   readonly scriptTimeMs: number;
   turnScriptTimeBack(wallMs: number): void;

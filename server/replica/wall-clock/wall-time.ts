@@ -19,6 +19,9 @@ interface Deps extends OutageDeps, Pick<PollDeps, "self"> {
   readonly askTurn: () => void;
 }
 
+/** Tells which writes are exempt while a leader holds requests. */
+export type OutageHold = Pick<WallTime, "isMeasuring" | "letsPass">;
+
 export class WallTime {
   readonly #deps: Deps;
   #appliedIndex: LogIndex;
@@ -52,6 +55,17 @@ export class WallTime {
     if (isHolding !== this.#wasHolding) this.#deps.askTurn();
     this.#wasHolding = isHolding;
     return isHolding;
+  }
+
+  /** Whether the cluster time may still jump, so that nobody knows yet what has expired. */
+  get isMeasuring(): boolean {
+    return this.#outages?.isMeasuring === true;
+  }
+
+  /** Whether this command may be proposed although requests are held. */
+  letsPass(command: Uint8Array): boolean {
+    const { rules, node, clock } = this.#deps;
+    return !this.isMeasuring && rules.isTimelyRenewal(command, node.clusterTime(clock.now()));
   }
 
   /** Returns true if the message is a follower's read, which Raft gets later. */

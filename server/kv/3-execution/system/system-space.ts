@@ -93,7 +93,8 @@ export class SystemSpace implements SystemReader {
   readonly #store: MemoryStore;
   /** The names of the records of tokens, by their hashes. */
   readonly #tokens = new Map<ByteString, ByteString>();
-  readonly #numbers = new Set<number>();
+  /** The same names, by the numbers of the tokens. */
+  readonly #numbers = new Map<number, ByteString>();
   #needsTokens = false;
   #version = 0;
   readonly #settings = new Map<ByteString, number>();
@@ -124,6 +125,11 @@ export class SystemSpace implements SystemReader {
 
   hasToken(number: number): boolean {
     return this.#numbers.has(number) || number === NODE_AUTHOR;
+  }
+
+  tokenWithNumber(number: number): SystemRecord | undefined {
+    const name = this.#numbers.get(number);
+    return name === undefined ? undefined : this.find(name);
   }
 
   find(name: ByteString): SystemRecord | undefined {
@@ -227,7 +233,7 @@ export class SystemSpace implements SystemReader {
     const [, number, hash = ""] = TOKEN.exec(name) ?? [];
     if (number === undefined) return;
     if (isThere) {
-      this.#numbers.add(Number(number));
+      this.#numbers.set(Number(number), name);
       this.#tokens.set(hash, name);
     } else {
       this.#numbers.delete(Number(number));

@@ -187,8 +187,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
       this.system.keepLegacyErrors(this.revision);
   }
 
-  /** Begins an entry. Expired records are removed before anything else happens. */
-  begin(moment: Moment, leasesEndBy = moment.time): void {
+  /** Begins an entry, which first removes expired records. Returns their number. */
+  begin(moment: Moment, leasesEndBy = moment.time): number {
     this.#moment = moment;
     this.spentBytes = 0;
     const revision = this.revision + 1;
@@ -208,6 +208,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     );
     const ended = this.system.expire(moment.time, revision, left);
     if (ended.length > 0) this.#changedSystem(ended, revision);
+    return EXPIRED_PER_ENTRY - left + ended.length;
   }
 
   end(isLong = false): void {
