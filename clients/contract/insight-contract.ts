@@ -43,6 +43,8 @@ const reportFields = {
   reaches: listOf(amount),
   /** How far it is behind the others, only while that makes it unready. */
   lagMs: optional(amount),
+  /** Set while it receives a snapshot from the leader. */
+  snapshotProgress: optional(object({ from: amount, receivedBytes: amount, fileBytes: amount })),
   keys: optional(amount),
   stateBytes: optional(amount),
   stateBytesMax: optional(amount),

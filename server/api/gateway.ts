@@ -16,6 +16,7 @@ import type {
   WaitingUpgrade,
   WriteOutcome,
 } from "../replica/outcome.ts";
+import type { SnapshotProgress } from "../replica/peer/index.ts";
 import type { Need } from "./access/principal.ts";
 
 /**
@@ -80,6 +81,8 @@ export interface ReplicaStatus {
   readonly unmet?: readonly number[] | undefined;
   /** Why a node with an empty disk does not vote yet. */
   readonly startDoubt?: StartDoubt | undefined;
+  /** Set while the leader sends this node a snapshot. */
+  readonly snapshotProgress?: SnapshotProgress | undefined;
   /** What the newer of two versions brings, and is not used yet. */
   readonly upgrade?: WaitingUpgrade | undefined;
   readonly progress: readonly {

@@ -2,7 +2,7 @@
 import type { Storage } from "../../storage/index.ts";
 import type { Holdings, ReplicaStatus, ServiceState } from "../api/gateway.ts";
 import type { KvResult, KvStateMachine } from "../kv/index.ts";
-import type { Replica, Trust } from "../replica/index.ts";
+import { type Replica, type Trust, withProgress } from "../replica/index.ts";
 import type { NodeContext } from "./mode.ts";
 
 interface Member {
@@ -30,6 +30,7 @@ export function memberStatus(member: Member): ReplicaStatus {
   const { raft } = replica;
   const { logLimitHits, ...condition } = replica.condition;
   const waiting = member.discovery?.doubt();
+  const doubt = waiting ?? condition.startDoubt;
   const { identity, statistics, snapshot } = storage;
   return {
     nodeId: identity.nodeId,
@@ -49,7 +50,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     clusterTime: replica.clusterTime,
     members: replica.members,
     ...condition,
-    startDoubt: waiting ?? condition.startDoubt,
+    startDoubt: doubt && withProgress(doubt, condition.snapshotProgress),
     // The numbers of rounds mean nothing outside the leader.
     progress: raft.progress.map(({ ackedRound: _, ...shown }) => shown),
     holdings: holdingsOf(member),

@@ -107,6 +107,14 @@ export class PeerPort {
 }
 
 function logNotice(log: Logger, notice: TransportNotice): void {
+  if (notice.kind === "receiving") {
+    const { from, receivedBytes, fileBytes } = notice;
+    log.info(
+      { event: "snapshot-progress", from, receivedBytes, fileBytes },
+      "receiving a snapshot",
+    );
+    return;
+  }
   const { kind, id, reason } = notice;
   if (kind === "refused") {
     log.warn({ event: "call-refused", peer: id, reason }, "a member refuses the connection");

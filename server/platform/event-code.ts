@@ -31,6 +31,7 @@ export type EventCode =
   | "founders-missing"
   | "disk-empty"
   | "uncalled"
+  | "catching-up"
   | "recalled"
   | "unproven-claim"
   // Clocks.
@@ -65,6 +66,7 @@ export type EventCode =
   | "snapshot-saved"
   | "snapshot-failed"
   | "snapshot-sent"
+  | "snapshot-progress"
   | "snapshot-installed"
   | "snapshot-damaged"
   | "follower-behind"

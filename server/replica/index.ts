@@ -6,7 +6,7 @@ export { AcceptedCallers } from "./members/accepted-callers.ts";
 export { formatInvitation } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export type { CalledBack } from "./members/recall.ts";
-export type { StartDoubt } from "./members/start-doubt.ts";
+export { progressText, type StartDoubt, withProgress } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export { GENERAL_REFUSALS } from "./members/talk.ts";
 export type {

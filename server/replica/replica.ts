@@ -171,9 +171,12 @@ export class Replica<Result> implements MembershipView {
   get condition() {
     const { featureLevels, bootstrap, lag, checkpoints, requests, snapshotter } = this.#parts;
     const trouble = checkpoints?.isFull === true ? "full" : "failing";
+    const progress = this.#loop.transport.snapshotProgress;
     return {
       unmet: this.isCaughtUp ? featureLevels.unmet : [],
       startDoubt: bootstrap.startDoubt,
+      // The part that a former leader has sent is kept for a while, but does not grow.
+      snapshotProgress: progress?.from === this.#parts.node.leaderId ? progress : undefined,
       upgrade: this.isCaughtUp ? featureLevels.waiting : undefined,
       logLimitHits: snapshotter.limitHits,
       uptimeMs: this.#options.clock.now() - this.#startedAtMs,

@@ -181,7 +181,7 @@ const CONSENSUS: readonly Figure[] = [
   {
     name: "raft_kv_lag_seconds",
     type: "gauge",
-    help: "How long a linearizable read would wait for this node to catch up; 0 on the leader.",
+    help: "How long a linearizable read would wait for this node to catch up; 0 on a ready leader.",
     read: (_sources, { lagMs = 0 }) => lagMs / 1000,
   },
   {

@@ -47,7 +47,7 @@ function member(
   };
 }
 
-function codes(
+function findings(
   changed: Partial<MemberView>,
   said: Partial<Report> = {},
   of = {},
@@ -55,7 +55,7 @@ function codes(
   quotasWarned = 0,
   sessionCrowdedness = 0.79,
   historyFullness = 0.79,
-): string[] {
+): ClusterView["findings"] {
   const members = [member(1), member(2), member(3, changed, said)];
   const cluster: Omit<ClusterView, "findings"> = {
     nodeId: 1,
@@ -70,7 +70,11 @@ function codes(
     ...of,
   };
   const known = { backups, quotasWarned, sessionCrowdedness, historyFullness, wallMs: 1e12 };
-  return findingsOf(cluster, known).map(({ code, nodeId }) =>
+  return findingsOf(cluster, known);
+}
+
+function codes(...given: Parameters<typeof findings>): string[] {
+  return findings(...given).map(({ code, nodeId }) =>
     nodeId === null ? code : `${code} ${nodeId}`,
   );
 }
@@ -235,4 +239,15 @@ test("docs/monitoring.md names every finding", () => {
     found.filter((code) => !documented.includes(`\`${code}\``)),
     [],
   );
+});
+
+test("A new member that receives its snapshot shows the progress, and no broken link", () => {
+  const empty = { lastLogIndex: 0, reaches: [], lagMs: 9_000 };
+  const snapshotProgress = { from: 1, receivedBytes: 1 << 20, fileBytes: 8 << 20 };
+  const [only, ...others] = findings({}, { ...empty, snapshotProgress });
+  assert.match(only?.text ?? "", /has received 1\.0 of 8\.0 MiB/u);
+  assert.deepEqual(others, []);
+  const broken = ["lagging 3", "link 3", "link 3"];
+  assert.deepEqual(codes({}, empty), broken);
+  assert.deepEqual(codes({}, { ...empty, lastLogIndex: 5, snapshotProgress }), broken);
 });

@@ -3,7 +3,7 @@
  * /v1/cluster.
  */
 import type { Finding, MemberView, Report } from "../../../clients/contract.ts";
-import type { StartDoubt } from "../../replica/index.ts";
+import { progressText, type StartDoubt } from "../../replica/index.ts";
 import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK, OTHER_SECRET } from "../../replica/peer/index.ts";
 import { type BackupNote, isMissed } from "../access/backup-notes.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -65,8 +65,18 @@ const RULES: readonly Rule[] = [
       text: `The disk of node ${id} needs ${flushP99Ms} ms to make a write durable; after ${electionTimeoutMs} ms without a leader, elections begin.`,
       advice: `raft-kv server … --election-timeout-ms ${roundUp(4 * flushP99Ms)}`,
     },
-  ({ id }, { lagMs }) =>
-    lagMs !== undefined && {
+  ({ id }, { lagMs, snapshotProgress }) =>
+    lagMs !== undefined &&
+    snapshotProgress !== undefined && {
+      level: "warning",
+      code: "lagging",
+      text: `Node ${id} is not ready: it ${lagText(lagMs)}, and ${progressText(snapshotProgress)}.`,
+      advice:
+        "Wait. If the transfer is slow, check the node's disk and the network to it. Do not restart the other nodes meanwhile.",
+    },
+  ({ id }, { lagMs, snapshotProgress }) =>
+    lagMs !== undefined &&
+    snapshotProgress === undefined && {
       level: "warning",
       code: "lagging",
       text: `Node ${id} is not ready: it ${lagText(lagMs)}.`,
@@ -369,7 +379,11 @@ function linksOf(members: readonly MemberView[]): readonly Finding[] {
   const heard = members.filter(
     ({ isHeard, reason, report }) => isHeard && reason === null && report !== null,
   );
-  return heard.flatMap(({ id, report }) =>
+  // A new member learns of the others only from its snapshot, so it names none before.
+  const informed = heard.filter(
+    ({ report }) => report?.lastLogIndex !== 0 || report.snapshotProgress === undefined,
+  );
+  return informed.flatMap(({ id, report }) =>
     heard
       .filter((other) => other.id !== id && report?.reaches.includes(other.id) === false)
       .map((other): Finding => {

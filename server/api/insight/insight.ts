@@ -281,6 +281,7 @@ export class Insight {
       flushP99Ms: Math.max(0, ...flushes),
       reaches: others.map(({ id }) => id).filter((id) => this.#transport?.reaches(id) === true),
       lagMs: status.isLagging === true ? status.lagMs : undefined,
+      snapshotProgress: status.snapshotProgress,
       keys: holdings?.keys,
       stateBytes: holdings?.stateBytes,
       stateBytesMax: holdings?.stateBytesMax,

@@ -35,6 +35,7 @@ interface Asked {
   /** The last index of the backup from which the node was restored. */
   readonly foundingIndex?: number;
   readonly listenMs?: number;
+  readonly isRecalled?: boolean;
 }
 
 function restoredAt(index: number, configuration: Configuration): RestoredState {
@@ -47,6 +48,7 @@ function setUp({
   initialConfiguration = membersWith(0, 0, 0),
   foundingIndex = 0,
   listenMs = 0,
+  isRecalled = false,
 }: Asked = {}) {
   const restored = foundingIndex === 0 ? EMPTY : restoredAt(foundingIndex, initialConfiguration);
   const config = { ...DEFAULT_RAFT_CONFIG, id: SELF.id, initialTime: 0, canVote: false };
@@ -66,7 +68,7 @@ function setUp({
     absentFounders,
     listenMs,
     doubted: undefined,
-    isRecalled: false,
+    isRecalled,
     place: "1=10.0.0.1:9001/10.0.0.1:8001",
     isLinked: (id) => linked.has(id),
     isCaughtUp: () => leader.hasBroughtUp,
@@ -281,3 +283,34 @@ test("a single founder listens before it begins, and does not begin when it is k
       assert.match(lines.join(), /"members":\[4\].*member replace 1 1=node1:1\/node1:2$/u);
   }
 });
+
+const NO_MEMBERS = { initialConfiguration: membersWith() };
+
+for (const [who, asked, before, after] of [
+  ["A new member", NO_MEMBERS, /same peer secret/u, /members that are down/u],
+  ["A late founder", {}, /members that are down/u, /members that are down/u],
+  ["A recalled node", { ...NO_MEMBERS, isRecalled: true }, /member replace/u, /member replace/u],
+] as const) {
+  test(`${who} asks the operator to act only while it has no leader`, () => {
+    const { node, bootstrap, lines, makeDurable } = setUp(asked);
+    bootstrap.peerUp({ id: 2, incarnation: 72, fresh: false, featureLevel: 1 });
+    let nowMs = 0;
+    const adviceAfter = (ms: number): string => {
+      for (const untilMs = nowMs + ms; nowMs < untilMs; nowMs += 10) {
+        node.tick(nowMs);
+        bootstrap.tick(nowMs);
+      }
+      return bootstrap.startDoubt?.advice ?? "";
+    };
+    assert.match(adviceAfter(3_000), before);
+    const message = { kind: "heartbeat", commitIndex: 0, readRound: 0, time: 0 } as const;
+    node.step({ group: 0, from: 2, to: SELF.id, term: 1, isRecovering: false, message }, nowMs);
+    assert.match(adviceAfter(10), /^Wait/u);
+    assert.match(adviceAfter(1_500), /^Wait/u, "an election is no reason to act");
+    assert.deepEqual([node.leaderId, lines.length], [0, 2]);
+    assert.match(lines[1] ?? "", /catching-up/u);
+    assert.match(adviceAfter(3_000), after);
+    makeDurable();
+    assert.equal(votes(node), false);
+  });
+}

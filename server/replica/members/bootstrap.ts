@@ -25,7 +25,7 @@ import type { ReplicaLog } from "../options.ts";
 import type { Claim, PeerInfo } from "../peer/index.ts";
 import { type Doubt, eventOfDoubt, explainDoubt, type StartDoubt } from "./start-doubt.ts";
 
-/** Founders that start together connect within this time. */
+/** Founders that start together connect within this time, and an election ends within it. */
 const NOTICE_AFTER_MS = 2_000;
 const NOTICE_EVERY_MS = 60_000;
 /** Limited, because anybody can send a claim. */
@@ -34,7 +34,7 @@ const CLAIMANTS_MAX = 16;
 export interface BootstrapParts {
   readonly node: Pick<
     RaftNode,
-    "role" | "lastIndex" | "configuration" | "proposeConfChange" | "allowVoting"
+    "role" | "leaderId" | "lastIndex" | "configuration" | "proposeConfChange" | "allowVoting"
   >;
   readonly self: { readonly id: number; readonly incarnation: number };
   readonly mayVote: boolean;
@@ -72,6 +72,8 @@ export class Bootstrap {
   /** Callers that claim to know this node from another cluster, but cannot prove it. */
   readonly #claimants = new Set<number>();
   #noticeAtMs: MonotonicMs;
+  /** When this node last knew a leader. */
+  #followedAtMs: MonotonicMs | undefined;
   #noticed: string | undefined;
   #doubted: StartDoubt | undefined;
 
@@ -132,7 +134,8 @@ export class Bootstrap {
     const { node, isCaughtUp, remember } = this.#parts;
     const doubt = isCaughtUp() ? undefined : this.#doubt(nowMs);
     if (doubt !== undefined) {
-      if (this.#parts.isQuiet !== true) this.#notice(doubt, nowMs);
+      if (node.leaderId !== 0) this.#followedAtMs = nowMs;
+      if (this.#parts.isQuiet !== true) this.#notice(this.#shown(doubt, nowMs), nowMs);
       return;
     }
     this.#mayVote = true;
@@ -161,6 +164,15 @@ export class Bootstrap {
     return this.#isListening(nowMs) ? { kind: "listening", members: [] } : undefined;
   }
 
+  /** A node that a leader has reached waits only for its data, or for the next leader. */
+  #shown(doubt: Doubt, nowMs: MonotonicMs): Doubt {
+    const awaitsLeader =
+      doubt.kind === "uncalled" || doubt.kind === "past" || doubt.kind === "recalled";
+    if (!awaitsLeader || this.#followedAtMs === undefined) return doubt;
+    if (nowMs - this.#followedAtMs < NOTICE_AFTER_MS) return { kind: "following", members: [] };
+    return doubt.kind === "uncalled" ? { ...doubt, kind: "past" } : doubt;
+  }
+
   #isListening(nowMs: MonotonicMs): boolean {
     const { startedAtMs, listenMs, node } = this.#parts;
     return node.configuration.members.length === 1 && nowMs - startedAtMs < listenMs;
@@ -175,7 +187,8 @@ export class Bootstrap {
     this.#noticeAtMs = nowMs + NOTICE_EVERY_MS;
     this.#doubted = explainDoubt(doubt, this.#ownWords());
     const { text, advice } = this.#doubted;
-    this.#parts.log.warn({ event: eventOfDoubt(doubt), members }, `${text}. ${advice}`);
+    const level = kind === "following" ? "info" : "warn";
+    this.#parts.log[level]({ event: eventOfDoubt(doubt), members }, `${text}. ${advice}`);
   }
 
   /** The argument of the command: this member's id, and the same id with its addresses. */

@@ -1,6 +1,7 @@
 /** Explains why a node with an empty disk does not vote yet, and what to do about it. */
 import type { NodeId } from "../../../raft/index.ts";
 import type { EventCode } from "../../platform/event-code.ts";
+import type { SnapshotProgress } from "../peer/index.ts";
 
 export interface Doubt {
   readonly kind: keyof typeof WORDS;
@@ -30,6 +31,12 @@ const WORDS = {
     text: "this new member waits for the leader to connect",
     advice:
       "Check that it was added with this address (raft-kv member list) and has the same peer secret.",
+  },
+  /** The leader has reached the node, so its address and its secret are right. */
+  following: {
+    event: "catching-up",
+    text: "this new member gets its data from the leader",
+    advice: "Wait. If it makes no progress, run raft-kv doctor at the leader.",
   },
   wiped: {
     event: "disk-empty",
@@ -75,4 +82,18 @@ export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt 
 
 export function eventOfDoubt({ kind }: Doubt): EventCode {
   return WORDS[kind].event;
+}
+
+/** Completes a sentence about a node that receives a snapshot. */
+export function progressText({ receivedBytes, fileBytes }: SnapshotProgress): string {
+  const inMiB = (bytes: number): string => (bytes / 2 ** 20).toFixed(1);
+  return `has received ${inMiB(receivedBytes)} of ${inMiB(fileBytes)} MiB of a snapshot`;
+}
+
+export function withProgress(
+  doubt: StartDoubt,
+  progress: SnapshotProgress | undefined,
+): StartDoubt {
+  if (progress === undefined) return doubt;
+  return { ...doubt, text: `${doubt.text}; it ${progressText(progress)}` };
 }

@@ -25,5 +25,12 @@ export type {
 export { PeerTransport, type TransportNotice } from "./peer-transport.ts";
 export type { Membership } from "./security/handshake.ts";
 export type { SnapshotDestination } from "./snapshots/snapshot-receiver.ts";
-export type { Caller, Claim, PeerInfo, Transport, TransportEvents } from "./transport.ts";
+export type {
+  Caller,
+  Claim,
+  PeerInfo,
+  SnapshotProgress,
+  Transport,
+  TransportEvents,
+} from "./transport.ts";
 export { acceptsVouches, type Vouch, type Vouching } from "./vouching/vouch.ts";

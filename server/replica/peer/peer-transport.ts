@@ -33,12 +33,13 @@ import { MemberProcesses, processOf } from "./processes/member-processes.ts";
 import { HandshakeGate } from "./security/gate.ts";
 import type { ChannelName, LocalPeer, Membership } from "./security/handshake.ts";
 import { type SnapshotDestination, SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
-import type { Caller, Transport, TransportEvents } from "./transport.ts";
+import type { Caller, SnapshotProgress, Transport, TransportEvents } from "./transport.ts";
 import type { Vouching } from "./vouching/vouch.ts";
 import { Voucher } from "./vouching/voucher.ts";
 import type { ByteStream } from "./wire.ts";
 
 const TICK_MS = 1_000;
+const PROGRESS_EVERY_TICKS = 10;
 
 /** Reports for the log. Nothing else depends on them. */
 export type TransportNotice =
@@ -56,6 +57,8 @@ export type TransportNotice =
   | { readonly kind: "duplicate"; readonly id: number; readonly reason: string }
   /** The thread that vouches has ended, so long work may cost an election. */
   | { readonly kind: "cannot-vouch"; readonly id: number; readonly reason: string }
+  /** A snapshot is still arriving. */
+  | ({ readonly kind: "receiving" } & SnapshotProgress)
   /** A connection ended because the member broke the protocol. */
   | { readonly kind: "protocol-error"; readonly id: number; readonly reason: string };
 
@@ -228,6 +231,10 @@ export class PeerTransport implements Transport {
     }
   }
 
+  get snapshotProgress(): SnapshotProgress | undefined {
+    return this.#receiver.progress;
+  }
+
   reaches(id: number): boolean {
     return this.#links.get(id)?.isAnswering ?? false;
   }
@@ -343,6 +350,10 @@ export class PeerTransport implements Transport {
     for (const stream of this.#inbound) if (isDue(stream.handshake.from)) stream.tick();
     this.asides.tick(isDue);
     this.#receiver.tick();
+    const { progress } = this.#receiver;
+    if (progress !== undefined && this.#ticks % PROGRESS_EVERY_TICKS === 0) {
+      this.#options.notice({ kind: "receiving", ...progress });
+    }
     this.#voucher?.tick();
   }
 

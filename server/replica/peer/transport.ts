@@ -46,6 +46,13 @@ export interface Claim {
   readonly isProven: boolean;
 }
 
+/** How much of another member's snapshot has arrived. */
+export interface SnapshotProgress {
+  readonly from: number;
+  readonly receivedBytes: number;
+  readonly fileBytes: number;
+}
+
 /** The events that the transport reports to the main loop. Each call is one event for the inbox. */
 export interface TransportEvents<Result = KvResult> {
   message(message: PeerMessage<Result>): void;
@@ -89,5 +96,7 @@ export interface Transport<Result = KvResult> {
   vouch?(vouching: Vouching | undefined): void;
   /** Sends the snapshot separately from all other messages, and reports `snapshotSent`. */
   sendSnapshot(envelope: Envelope, source: SnapshotSource): void;
+  /** Set while this node receives a snapshot. */
+  readonly snapshotProgress?: SnapshotProgress | undefined;
   close(done: () => void): void;
 }

@@ -46,6 +46,9 @@ test("a node is live as long as it answers, and ready only when writes can commi
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*checkpoints/u);
   gateway.statusOverrides = { isLagging: true, lagMs: 61_200 };
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*lags 61 s behind/u);
+  const snapshotProgress = { from: 1, receivedBytes: 3 << 19, fileBytes: 20 << 20 };
+  gateway.statusOverrides = { isLagging: true, lagMs: 61_200, snapshotProgress };
+  assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.* 1\.5 of 20\.0 MiB/u);
   gateway.statusOverrides = { isLagUnknown: true };
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*may lag behind/u);
   gateway.statusOverrides = {};

@@ -2,8 +2,10 @@
  * The state of a node: for people (`/`), for programs (`/v1/status`), and for supervisors and load
  * balancers (`/livez`, `/readyz`). None of these asks other nodes.
  */
+
 import type { StatusResponse } from "../../../../clients/contract.ts";
 import { NO_NODE } from "../../../../raft/index.ts";
+import { progressText } from "../../../replica/index.ts";
 import type { WaitingUpgrade } from "../../../replica/outcome.ts";
 import type { Gateway, RepairStatus } from "../../gateway.ts";
 import { lagText } from "../../insight/findings.ts";
@@ -115,8 +117,10 @@ function notReady(gateway: Gateway): PlainResponse {
     return readRefusedResponse({ kind: "refused", reason: "no-leader", leader });
   }
   if (status.checkpointTrouble === "full") return errorResponse("OVERLOADED", UNSAVED);
+  const { snapshotProgress } = status;
+  const progress = snapshotProgress === undefined ? "" : ` It ${progressText(snapshotProgress)}.`;
   if (isLagging === true) {
-    return errorResponse("OVERLOADED", `This node ${lagText(lagMs)}. Use another node.`);
+    return errorResponse("OVERLOADED", `This node ${lagText(lagMs)}.${progress} Use another node.`);
   }
   if (!caughtUp) return readRefusedResponse({ kind: "refused", reason: "starting", leader });
   if (status.isLagUnknown === true) {

@@ -73,7 +73,7 @@ test("who does not encrypt is refused by who does, and each log says why", TIMEO
     const reasonAt = async (node: LoopbackNode): Promise<string> => {
       await node.until((event) => event.kind === "notice");
       const event = node.events.find(({ kind }) => kind === "notice");
-      return event?.kind === "notice" ? event.notice.reason : "";
+      return event?.kind === "notice" && "reason" in event.notice ? event.notice.reason : "";
     };
     assert.match(await reasonAt(first), /ENCRYPTED_ONLY/u);
     assert.match(await reasonAt(second), /does not encrypt/u);
@@ -101,7 +101,8 @@ test(
       });
       await caller.until((event) => event.kind === "notice");
       const [notice] = caller.events;
-      assert.match(notice?.kind === "notice" ? notice.notice.reason : "", /another peer secret/u);
+      assert(notice?.kind === "notice" && "reason" in notice.notice);
+      assert.match(notice.notice.reason, /another peer secret/u);
     } finally {
       await Promise.all([wiped.close(), caller.close()]);
     }

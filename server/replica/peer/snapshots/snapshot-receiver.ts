@@ -11,6 +11,7 @@ import { type Envelope, InvariantError, type SnapshotMetadata } from "../../../.
 import type { ReceivedSnapshot, SnapshotSink } from "../../../../storage/index.ts";
 import { PeerProtocolError } from "../errors.ts";
 import type { AcceptedCall, PeerRefusal } from "../inbound/peer-door.ts";
+import type { SnapshotProgress } from "../transport.ts";
 import { PIECE_BYTES_MAX, receivePiece, type SnapshotPiece, TAKEN } from "./snapshot-piece.ts";
 
 /** The space for a piece, its envelope with all members, and the seal. */
@@ -41,6 +42,10 @@ export class SnapshotReceiver {
   ) {
     this.#store = store;
     this.#received = received;
+  }
+
+  get progress(): SnapshotProgress | undefined {
+    return this.#intake?.progress;
   }
 
   async receive(incoming: IncomingMessage, call: AcceptedCall): Promise<SnapshotAnswer> {
@@ -143,6 +148,10 @@ class Intake {
   /** The number of bytes written so far. */
   get offset(): number {
     return this.#offset;
+  }
+
+  get progress(): SnapshotProgress {
+    return { from: this.envelope.from, receivedBytes: this.#offset, fileBytes: this.#fileBytes };
   }
 
   get isBusy(): boolean {

@@ -139,6 +139,22 @@ test("a transfer goes on where its connection was cut", TIMEOUT, async () => {
   assert.equal(second.snapshots.writtenBytes, file.length, "no byte was written twice");
 });
 
+test("The receiver reports its progress until the snapshot is whole", TIMEOUT, async () => {
+  const [first, second] = await pair();
+  const file = snapshotFile(20_000_000);
+  first.transport.sendSnapshot(ANNOUNCEMENT, new MemorySnapshotSource(file));
+  while ((second.transport.snapshotProgress?.receivedBytes ?? 0) < 5_000_000) await aMoment();
+  const progress = second.transport.snapshotProgress;
+  assert.deepEqual([progress?.from, progress?.fileBytes], [1, file.length]);
+  for (let ticks = 0; ticks < 10; ticks += 1) second.clock.tick();
+  const notices = second.events.flatMap((event) =>
+    event.kind === "notice" && event.notice.kind === "receiving" ? [event.notice] : [],
+  );
+  assert.deepEqual(notices, [{ kind: "receiving", ...progress }]);
+  await first.until((event) => event.kind === "snapshot-sent" && event.ok);
+  assert.equal(second.transport.snapshotProgress, undefined);
+});
+
 test("a transfer that a later term goes on with arrives in that term", TIMEOUT, async () => {
   const [first, second] = await pair();
   const file = snapshotFile(20_000_000);
