@@ -44,7 +44,13 @@ export function whyNotCompared(): string | undefined {
   return isNew ? undefined : `needs etcd 3.5.13 or later; found ${version}`;
 }
 
-export async function startEtcds(count: number): Promise<Nodes> {
+export interface Etcds extends Nodes {
+  /** `flags` apply to this process only. */
+  start(at: number, flags?: readonly string[]): void;
+  directoryOf(at: number): string;
+}
+
+export async function startEtcds(count: number, flags: readonly string[] = []): Promise<Etcds> {
   const file = findEtcd();
   if (file === undefined) throw new Error("there is no etcd");
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-etcd-"));
@@ -56,13 +62,14 @@ export async function startEtcds(count: number): Promise<Nodes> {
   }));
   const cluster = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
   const programs = new Map<number, Program>();
-  const start = (at: number): void => {
+  const directoryOf = (at: number): string => join(directory, `etcd${at + 1}`);
+  const start = (at: number, ownFlags: readonly string[] = []): void => {
     const { name, client, peer } = members[at] ?? { name: "", client: "", peer: "" };
     const args = [
       "--name",
       name,
       "--data-dir",
-      join(directory, name),
+      directoryOf(at),
       "--log-level",
       "error",
       "--listen-client-urls",
@@ -75,11 +82,14 @@ export async function startEtcds(count: number): Promise<Nodes> {
       peer,
       "--initial-cluster",
       cluster,
+      ...flags,
+      ...ownFlags,
     ];
     programs.set(at, new Program({ file, args, directory }));
   };
   for (const at of members.keys()) start(at);
-  const nodes: Nodes = {
+  const nodes: Etcds = {
+    directoryOf,
     endpoints: members.map(({ client }) => client),
     kill: (at) => {
       programs.get(at)?.end();

@@ -1,0 +1,76 @@
+/** The connections of a load to one node. A connection that has closed is replaced when needed. */
+import { type Connection, HttpConnection, RedisConnection, type Write } from "./connection.ts";
+import { GrpcConnection } from "./grpc-connection.ts";
+
+export const PROTOCOLS = ["grpc", "http", "redis"] as const;
+export type Protocol = (typeof PROTOCOLS)[number];
+
+/** Below a node's default limit, so that other clients still get a connection. */
+const HTTP_CONNECTIONS_MAX = 8_000;
+const EXPIRE_EVERY_MS = 100;
+const CONNECTIONS = { grpc: GrpcConnection, http: HttpConnection, redis: RedisConnection } as const;
+
+export class Pool {
+  readonly #protocol: Protocol;
+  readonly #address: string;
+  readonly #size: number;
+  readonly #open = new Set<Connection>();
+  /** The connections that may get the next write, in turn. */
+  readonly #available: Connection[] = [];
+  readonly #timer = setInterval(() => this.#expire(), EXPIRE_EVERY_MS);
+
+  /** Writes share `size` connections, except over HTTP, where each needs its own. */
+  constructor(protocol: Protocol, address: string, size: number) {
+    this.#protocol = protocol;
+    this.#address = address;
+    this.#size = size;
+  }
+
+  /** Returns false, and sends nothing, if the server has slowed the client down. */
+  write(write: Write): boolean {
+    return this.#protocol === "http" ? this.#writeAlone(write) : this.#writeShared(write);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    for (const connection of this.#open) connection.close();
+  }
+
+  #writeShared(write: Write): boolean {
+    const next = this.#available.length < this.#size ? undefined : this.#available.shift();
+    const connection = this.#reuseOrConnect(next);
+    this.#available.push(connection);
+    if (!connection.takesMore) return false;
+    connection.write(write);
+    return true;
+  }
+
+  #writeAlone(write: Write): boolean {
+    const idle = this.#available.pop();
+    if (idle === undefined && this.#open.size >= HTTP_CONNECTIONS_MAX) return false;
+    const connection = this.#reuseOrConnect(idle);
+    connection.write({
+      ...write,
+      end: (outcome) => {
+        if (!connection.isClosed) this.#available.push(connection);
+        write.end(outcome);
+      },
+    });
+    return true;
+  }
+
+  #reuseOrConnect(used: Connection | undefined): Connection {
+    if (used?.isClosed === false) return used;
+    const connection = new CONNECTIONS[this.#protocol](this.#address);
+    this.#open.add(connection);
+    return connection;
+  }
+
+  #expire(): void {
+    const nowMs = performance.now();
+    for (const connection of this.#open) {
+      if (connection.isClosed) this.#open.delete(connection);
+      else connection.expire(nowMs);
+    }
+  }
+}
