@@ -11,7 +11,7 @@ import {
   type ValuesOf,
 } from "../../../loadtest/options.ts";
 import { serverScript } from "../support/cluster-process.ts";
-import { whyNotCompared } from "../support/etcd/nodes.ts";
+import { etcdVersion } from "../support/etcd/nodes.ts";
 import { type Column, type Findings, tryColumn } from "./busy/column.ts";
 import { startEtcdStore } from "./busy/etcd-store.ts";
 import { startOurStore } from "./busy/our-store.ts";
@@ -87,16 +87,14 @@ export const RUN = program({
     const columns = new Map<string, Findings>();
     const failures: string[] = [];
     for (const name of options.parts ?? PART_NAMES) {
-      const obstacle = name === "etcd" ? whyNotCompared() : undefined;
       const column = columnOf(name, options, endMs - performance.now());
       const { keys, valueBytes } = column.data;
-      console.log(`${name}: ${obstacle ?? `${keys} values of ${valueBytes} bytes`}`);
-      if (obstacle !== undefined) continue;
+      console.log(`${name}: ${keys} values of ${valueBytes} bytes`);
       const findings = await tryColumn(column);
       columns.set(PARTS[name].title, findings);
       if (name !== "etcd") failures.push(...failuresOf(name, findings));
     }
-    console.log(`\n${tableOf(columns)}\n\n${machineLine()}`);
+    console.log(`\n${tableOf(columns)}\n\n${machineLine()}; etcd: ${etcdVersion() ?? "none"}`);
     for (const failure of failures) console.error(`FAILED: ${failure}`);
     return failures.length === 0 ? 0 : 1;
   },

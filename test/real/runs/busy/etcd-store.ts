@@ -22,6 +22,7 @@ export async function startEtcdStore(): Promise<Store> {
   const address = (node: number): string => etcds.endpoints[node] ?? "";
   return {
     kind: "etcd",
+    connectionsMax: Number.POSITIVE_INFINITY,
     address,
     leader: () => leaderOf(etcds),
     fill: async ({ keys, valueBytes }) =>

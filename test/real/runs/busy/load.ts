@@ -14,6 +14,7 @@ export interface Target {
   readonly protocol: Protocol;
   readonly address: string;
   readonly data: Data;
+  readonly httpConnectionsMax: number;
 }
 
 type Result = Outcome | "unsent";
@@ -34,9 +35,13 @@ export class Load {
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
 
-  constructor({ protocol, address, data }: Target, connections: number) {
+  constructor({ protocol, address, data, httpConnectionsMax }: Target, connections: number) {
     this.#data = data;
-    this.#pool = new Pool(protocol, address, connections);
+    this.#pool = new Pool(
+      protocol,
+      address,
+      protocol === "http" ? httpConnectionsMax : connections,
+    );
   }
 
   /** Enough clients to keep a cluster busy, each of which waits for its answer. */

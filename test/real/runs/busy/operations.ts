@@ -28,7 +28,7 @@ function underLoad(trial: Trial, { prepare, run, limitSeconds }: Operation): Pro
     );
     const figure = `${faults.length === 0 ? "" : "not in "}${seconds.toFixed(0)} s`;
     const { succeeded, refused, unanswered } = load.counts;
-    if (seconds > limitSeconds) faults.push(`more than ${limitSeconds} s`);
+    if (faults.length === 0 && seconds > limitSeconds) faults.push(`more than ${limitSeconds} s`);
     if (succeeded === before) faults.push("no write has succeeded meanwhile");
     const rate = Math.round((succeeded - before) / seconds);
     const details = [`${rate} writes a second, ${refused} refused, ${unanswered} unanswered`];

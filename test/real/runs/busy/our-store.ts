@@ -14,6 +14,8 @@ export interface OurOptions {
 }
 
 const PORTS = { grpc: "etcd", http: "client", redis: "redis" } as const;
+/** Leaves the open files to the connections of the load. */
+const FEW_WATCHES = "--max-watches=100";
 const SETTINGS_SECONDS = 30;
 
 export async function startOurStore({ script, flags, logFile }: OurOptions): Promise<Store> {
@@ -22,9 +24,17 @@ export async function startOurStore({ script, flags, logFile }: OurOptions): Pro
     lines.push(line);
     if (logFile !== undefined) appendFileSync(logFile, `${line}\n`);
   };
-  const cluster = await createCluster({ script, flags, onLine, nodes: 3, etcd: true });
+  const cluster = await createCluster({
+    script,
+    flags: [FEW_WATCHES, ...flags],
+    onLine,
+    nodes: 3,
+    etcd: true,
+  });
   cluster.startAll();
   await cluster.settled();
+  const [, connections] = /"connections":(\d+)/u.exec(lines.join()) ?? [];
+  if (connections === undefined) throw new Error("no node has logged its limit on connections");
   const address: Store["address"] = (node, protocol) => cluster.node(node + 1)[PORTS[protocol]];
   const leader = async (): Promise<number> => (await cluster.leader()).nodeId - 1;
   const command = async (
@@ -37,6 +47,7 @@ export async function startOurStore({ script, flags, logFile }: OurOptions): Pro
   };
   return {
     kind: "raft-kv",
+    connectionsMax: Number(connections),
     address,
     leader,
     fill: async ({ keys, valueBytes }) => {

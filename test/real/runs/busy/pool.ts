@@ -5,8 +5,6 @@ import { GrpcConnection } from "./grpc-connection.ts";
 export const PROTOCOLS = ["grpc", "http", "redis"] as const;
 export type Protocol = (typeof PROTOCOLS)[number];
 
-/** Below a node's default limit, so that other clients still get a connection. */
-const HTTP_CONNECTIONS_MAX = 8_000;
 const EXPIRE_EVERY_MS = 100;
 const CONNECTIONS = { grpc: GrpcConnection, http: HttpConnection, redis: RedisConnection } as const;
 
@@ -19,7 +17,7 @@ export class Pool {
   readonly #available: Connection[] = [];
   readonly #timer = setInterval(() => this.#expire(), EXPIRE_EVERY_MS);
 
-  /** Writes share `size` connections, except over HTTP, where each needs its own. */
+  /** Has up to `size` connections. Over HTTP, each write needs one to itself. */
   constructor(protocol: Protocol, address: string, size: number) {
     this.#protocol = protocol;
     this.#address = address;
@@ -47,7 +45,7 @@ export class Pool {
 
   #writeAlone(write: Write): boolean {
     const idle = this.#available.pop();
-    if (idle === undefined && this.#open.size >= HTTP_CONNECTIONS_MAX) return false;
+    if (idle === undefined && this.#open.size >= this.#size) return false;
     const connection = this.#reuseOrConnect(idle);
     connection.write({
       ...write,

@@ -17,6 +17,8 @@ export interface Data {
 
 export interface Store {
   readonly kind: "raft-kv" | "etcd";
+  /** How many connections a port accepts. */
+  readonly connectionsMax: number;
   address(node: number, protocol: Protocol): string;
   leader(): Promise<number>;
   fill(data: Data): Promise<void>;
@@ -34,7 +36,8 @@ export interface Store {
 }
 
 export async function untilReady(store: Store, node: number, limitSeconds: number): Promise<void> {
-  const url = `http://${store.address(node, "http")}/readyz`;
+  // Older versions of etcd have no /readyz.
+  const url = `http://${store.address(node, "http")}/${store.kind === "etcd" ? "health" : "readyz"}`;
   const limitMs = 1_000 * limitSeconds;
   await until({ what: `node ${node + 1} is ready`, limitMs, everyMs: POLL_MS }, async () => {
     store.assertAlive();

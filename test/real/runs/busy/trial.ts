@@ -64,8 +64,12 @@ export interface Finding {
   readonly faults: readonly string[];
 }
 
+/** A node at its limit would close the idle connections of other clients. */
+const SPARE_CONNECTIONS = 100;
+
 export function targetOf({ store, protocol, data, loaded }: Trial): Target {
-  return { protocol, data, address: store.address(loaded, protocol) };
+  const httpConnectionsMax = store.connectionsMax - SPARE_CONNECTIONS;
+  return { protocol, data, httpConnectionsMax, address: store.address(loaded, protocol) };
 }
 
 export async function secondsOf(work: () => Promise<unknown>): Promise<number> {

@@ -34,11 +34,16 @@ function findEtcd(): string | undefined {
   return named === undefined ? findProgram("etcd") : findProgram(basename(named), dirname(named));
 }
 
-/** Returns why random calls cannot be compared with etcd here, or undefined if they can. */
-export function whyNotCompared(): string | undefined {
+/** Undefined if there is no etcd. */
+export function etcdVersion(): string | undefined {
   const file = findEtcd();
   const text = file === undefined ? "" : spawnSync(file, ["--version"]).stdout.toString();
-  const [, version = "none"] = /Version: ([\d.]+)/u.exec(text) ?? [];
+  return /Version: ([\d.]+)/u.exec(text)?.[1];
+}
+
+/** Returns why random calls cannot be compared with etcd here, or undefined if they can. */
+export function whyNotCompared(): string | undefined {
+  const version = etcdVersion() ?? "none";
   const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
   const isNew = major === 3 && (minor > 5 || (minor === 5 && patch >= 13));
   return isNew ? undefined : `needs etcd 3.5.13 or later; found ${version}`;
