@@ -52,6 +52,12 @@ stage_queues() {
   long one-attempt --faults 4 --seed 1
 }
 
+stage_busy() {
+  # A node with less memory keeps less history, so its backups are in danger with less data.
+  long busy --parts main --rows restart,replace,backup,overload --mib 100 --seconds 4 \
+    --flags=--memory-bytes=1GiB --minutes 5 --any-speed
+}
+
 stage_steady() {
   local options=(--minutes 0.2 --faults 2 --seed 1 --any-speed)
   long steady "${options[@]}"
