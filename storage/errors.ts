@@ -38,6 +38,14 @@ export class CorruptionError extends Error {
   }
 }
 
+/** The writer of a file could not finish it, and has said why. No byte is wrong. */
+export class BrokenOffError extends CorruptionError {
+  constructor(file: string, offset: number, cause: string) {
+    super(file, offset, `its writer broke off: ${cause}`);
+    this.message = `${file} is incomplete, because ${this.reason}`;
+  }
+}
+
 /** A newer version of this program, or another program, wrote the data. */
 export class UnsupportedFormatError extends Error {
   override readonly name = "UnsupportedFormatError";

@@ -1,29 +1,22 @@
 /**
  * A backup that a node sends, on any port: the whole state of one revision as a file
  * (kv/5-machine/snapshot/archive.ts). The state is pinned, without a copy, and encoded piece by
- * piece.
- *
- * - While others write, a backup takes a twentieth of a leader's time, and a tenth of a follower's.
- * - It is abandoned after an hour for each 16 GiB, or if the history that it needs exceeds its
- *   limit.
+ * piece, at the pace of backup-pace.ts. It is abandoned after an hour for each 16 GiB, or if the
+ * history that it needs exceeds its limit.
  */
 import type { Clock } from "../../raft/index.ts";
 import { archiveOf, decodeSummary, describeArchive, type KvReader } from "../kv/index.ts";
+import { BackupPace } from "./backup-pace.ts";
 import type { Gateway } from "./gateway.ts";
 
 /** How many backups a port sends at once. Each keeps overwritten data in memory. */
 export const BACKUPS_MAX = 2;
-/**
- * The pause after each piece depends on the time to create it. Sending takes about half as long.
- */
-const PAUSES_OF_LEADER = 30;
-const PAUSES = 15;
 const HOUR_MS = 60 * 60 * 1000;
 const BYTES_PER_HOUR = 16 * 1024 ** 3;
 
 export interface BackupSource {
   readonly gateway: Gateway;
-  readonly clock: Pick<Clock, "after">;
+  readonly clock: Pick<Clock, "after" | "now">;
   /** The version of this software. */
   readonly version: string;
 }
@@ -31,8 +24,9 @@ export interface BackupSource {
 export interface Backup {
   readonly revision: number;
   readonly pieces: Generator<Buffer, "cut" | undefined>;
-  /** Returns the pause after a piece that took this long. */
-  pauseMs(tookMs: number): number;
+  readonly pace: BackupPace;
+  /** Returns why the pieces were cut. */
+  failure(): string | undefined;
   /** Must be called when the backup was sent or abandoned. */
   release(): void;
 }
@@ -61,17 +55,16 @@ export function beginBackup(source: BackupSource, reader: KvReader, consistency:
     software,
     consistency,
   });
-  let revisionBefore = revision;
   return {
     revision,
     pieces: archiveOf(held, description),
-    pauseMs: (tookMs) => {
-      const now = gateway.reader.revision;
-      const isQuiet = now === revisionBefore;
-      revisionBefore = now;
-      if (isQuiet) return 0;
-      return tookMs * (gateway.leader()?.id === node ? PAUSES_OF_LEADER : PAUSES);
-    },
+    pace: new BackupPace({
+      clock,
+      isBehind: () => held.isBehind,
+      isLeader: () => gateway.leader()?.id === node,
+      revision: () => gateway.reader.revision,
+    }),
+    failure: () => held.givenUpFor,
     release: () => {
       timer.cancel();
       held.release();

@@ -5,7 +5,7 @@
  */
 import { asBuffer, getUint32 } from "../encoding/bytes.ts";
 import { checksum, checksumOfFirst } from "../encoding/checksum.ts";
-import { CorruptionError, MalformedError } from "../errors.ts";
+import { BrokenOffError, CorruptionError, MalformedError } from "../errors.ts";
 import {
   checksumWithFrame,
   decodeFooter,
@@ -161,7 +161,7 @@ export class FrameParser<Description> {
         this.#footer(payload, offset);
         return;
       case FRAME_BROKEN_OFF:
-        throw this.#corrupt(offset, `its writer broke off: ${payload.toString("utf8")}`);
+        throw new BrokenOffError(this.#file, offset, payload.toString("utf8"));
       default:
         throw this.#corrupt(offset, `frame kind ${kind} is unknown`);
     }

@@ -28,14 +28,7 @@ for (const ageMs of [5 * MINUTE_MS, KEPT]) {
 test("readers and snapshots of a small node may pin as much as those of a default node", () => {
   const usual = new HistoryWindow(historyLimits(64 * MIB));
   const small = new HistoryWindow(historyLimits(64 * MIB, 1 / 8));
-  const isOverrunAt = (mib: number): boolean =>
-    small.isOverrun({
-      historyBytes: mib * MIB,
-      revision: 1,
-      compactedRevision: 0,
-      revisionBefore: () => 0,
-    });
-  assert.deepEqual([127, 129].map(isOverrunAt), [false, true]);
+  assert.equal(small.pinnedBytesMax(), 128 * MIB);
   assert.equal(small.roomOfSnapshot(0), usual.roomOfSnapshot(0));
 });
 
@@ -61,11 +54,10 @@ test("Kept history has the limits of release 0.4.0, also on a small node", () =>
       const values = { revision: 2, compactedRevision: 0, recordBytes: 0, replacedPieces };
       return window.dueToDrop(values, KEPT) !== undefined;
     };
-    const isOverrun = (bytes: number): boolean => window.isOverrun(historyOf(bytes), KEPT);
     const bytes = keptMib * MIB;
     assert.deepEqual([isCompacted(bytes), isCompacted(bytes + 1)], [false, true]);
     assert.deepEqual([isCompacted(0, 1_680_000), isCompacted(0, 1_680_001)], [false, true]);
     assert.deepEqual([isDropped(bytes), isDropped(bytes + 1)], [false, true]);
-    assert.deepEqual([isOverrun(4 * bytes), isOverrun(4 * bytes + 1)], [false, true]);
+    assert.equal(window.pinnedBytesMax(KEPT), 4 * bytes);
   }
 });

@@ -95,9 +95,9 @@ export class HistoryWindow {
     this.#limits = limits;
   }
 
-  /** Whether so much history is kept that readers of compacted revisions must be aborted. */
-  isOverrun(records: History, ageMsMax = this.#limits.ageMsMax): boolean {
-    return records.historyBytes > heldBytesMax(this.#sizesFor(ageMsMax));
+  /** Returns how much history a reader of a compacted revision may pin before it is aborted. */
+  pinnedBytesMax(ageMsMax = this.#limits.ageMsMax): number {
+    return heldBytesMax(this.#sizesFor(ageMsMax));
   }
 
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */

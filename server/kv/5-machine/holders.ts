@@ -5,21 +5,29 @@
 
 import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
 import type { RecordStore } from "../1-store/records/record-store.ts";
-import { type History, historyOf } from "../3-execution/collections/all-stores.ts";
+import { historyOf } from "../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../3-execution/collections/collections.ts";
 import { visitAllChanges } from "../3-execution/collections/merged-keys.ts";
 import type { Hold } from "../4-read-only/reader/key-view.ts";
 import type { HistoryWindow } from "./history-window.ts";
+import { BackupCapture } from "./snapshot/backup-capture.ts";
 import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
+import type { KvStateCapture } from "./snapshot/state-capture.ts";
 
 export class Holders {
-  /** Backups, exports and large reads that are being written. */
+  /** Exports and large reads that are being written. */
   readonly captures = new Set<Hold>();
   readonly snapshots = new Set<SnapshotCapture>();
+  readonly #backups = new Set<BackupCapture>();
   /** Changes that are about to be read. */
   readonly #changes = new Set<ChangeHolder>();
   /** The most history that one long entry has added, capped by the history that is still kept. */
   #longBytes = 0;
+  readonly #window: HistoryWindow;
+
+  constructor(window: HistoryWindow) {
+    this.#window = window;
+  }
 
   get isSnapshotBehind(): boolean {
     for (const snapshot of this.snapshots) if (snapshot.isBehind) return true;
@@ -59,26 +67,57 @@ export class Holders {
     for (const held of this.#changes) held.release();
   }
 
+  /** `capture` pins the state, and calls its argument when the state is released. */
+  holdBackup(
+    stores: KeyStores,
+    pinnedBytesMax: number,
+    capture: (onRelease: () => void) => KvStateCapture,
+  ): BackupCapture {
+    const held = capture(() => this.#backups.delete(backup));
+    const { heldRevision } = held;
+    const { records, collections } = stores;
+    const oldBytes = historyOf(stores).historyBytes + (records.replacedPieces?.total ?? 0);
+    const backup: BackupCapture = new BackupCapture(held, {
+      stateBytes: records.recordBytes + collections.recordBytes + oldBytes,
+      pinnedBytesMax,
+      pinsMoreThan: (bytes) =>
+        this.#backups.has(backup) && heldRevision < this.#oldestStateWithin(stores, bytes),
+    });
+    this.#backups.add(backup);
+    return backup;
+  }
+
   /** Aborts the readers of compacted revisions or dropped values that overrun the limits. */
-  tick(stores: KeyStores, isOverrun: (history: History) => boolean, window: HistoryWindow): void {
+  tick(stores: KeyStores, pinnedBytesMax: () => number): void {
     for (const snapshot of this.snapshots) snapshot.tick();
+    const readers = this.captures.size + this.#backups.size + this.#changes.size;
     // While a snapshot pins the old versions, aborting other readers would free nothing.
-    if (this.snapshots.size > 0 || this.captures.size + this.#changes.size === 0) return;
-    // One revision may exceed the limit on history by itself, and must still be readable.
-    const history = historyOf(stores);
-    this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
-    const historyBytes = history.historyBytes - this.#longBytes;
-    const isKeysOverrun = isOverrun({ ...history, historyBytes });
-    const { records } = stores;
-    const isValuesOverrun = isOverrun({ ...history, historyBytes: window.oldValueBytes(records) });
-    const oldest = Math.max(
-      isKeysOverrun || isValuesOverrun ? history.compactedRevision : 0,
-      isValuesOverrun ? (records.droppedRevision ?? 0) : 0,
-    );
+    if (this.snapshots.size > 0 || readers === 0) return;
+    this.#longBytes = Math.min(this.#longBytes, historyOf(stores).historyBytes);
+    const oldest = this.#oldestWithin(stores, pinnedBytesMax());
     for (const held of this.#changes) if (held.heldRevision < oldest) held.release();
-    const isElementsOverrun = isOverrun(stores.collections.elements);
-    for (const capture of this.captures) {
-      if (capture.heldRevision < oldest || isElementsOverrun) capture.giveUp();
+    const oldestState = this.#oldestStateWithin(stores, pinnedBytesMax());
+    for (const capture of this.captures) if (capture.heldRevision < oldestState) capture.giveUp();
+    for (const backup of this.#backups) backup.giveUpIfOverrun();
+  }
+
+  /** Returns the oldest revision that can be held without pinning more than `bytes`. */
+  #oldestWithin(stores: KeyStores, bytes: number): number {
+    const { records } = stores;
+    const { compactedRevision, historyBytes, revisionBefore } = historyOf(stores);
+    if (this.#window.oldValueBytes(records) > bytes) {
+      return Math.max(compactedRevision, records.droppedRevision ?? 0);
     }
+    // One revision may exceed the limit on history by itself, and must still be readable.
+    const allowedBytes = bytes + this.#longBytes;
+    if (historyBytes <= allowedBytes) return 0;
+    // The excess may be what an earlier holder has left, which is only trimmed gradually.
+    return Math.min(compactedRevision, revisionBefore(allowedBytes));
+  }
+
+  /** The same for a holder of elements, too, whose old versions belong to no revision. */
+  #oldestStateWithin(stores: KeyStores, bytes: number): number {
+    const isOverrun = stores.collections.elements.historyBytes > bytes;
+    return isOverrun ? Number.POSITIVE_INFINITY : this.#oldestWithin(stores, bytes);
   }
 }

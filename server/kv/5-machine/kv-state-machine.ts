@@ -34,7 +34,6 @@ import type { KvResult } from "../2-commands/results/result.ts";
 import {
   closeAll,
   compactAll,
-  type History,
   historyOf,
   holdAll,
   keepAll,
@@ -52,7 +51,7 @@ import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts
 import { emptyRecords } from "../3-execution/transaction/record-state.ts";
 import { nextJobDeadline } from "../4-read-only/reader/job-deadlines.ts";
 import { HeldKeys } from "../4-read-only/reader/key-view.ts";
-import type { HeldState, KvReader } from "../4-read-only/reader/reader.ts";
+import type { HeldBackup, HeldState, KvReader } from "../4-read-only/reader/reader.ts";
 import { Commands } from "./commands.ts";
 import { CacheUse } from "./eviction/cache-use.ts";
 import { Evictor } from "./eviction/evictor.ts";
@@ -99,7 +98,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #featureLevelMax: number;
   readonly #window: HistoryWindow;
   readonly #openStore: OpenStore;
-  readonly #holders = new Holders();
+  readonly #holders: Holders;
   #sum = new HashSum();
   readonly #state: KvState;
   readonly #commands: Commands;
@@ -117,6 +116,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }: MachineOptions = {}) {
     this.#openStore = openStore;
     this.#window = new HistoryWindow(history);
+    this.#holders = new Holders(this.#window);
     this.#sessionLimits = sessionLimits;
     this.#featureLevelMax = featureLevelMax;
     this.#state = {
@@ -336,7 +336,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
     records.tick?.();
     this.#window.seeValues(records);
-    this.#holders.tick(this.#executor, this.#isOverrun, this.#window);
+    this.#holders.tick(this.#executor, this.#pinnedBytesMax);
   }
 
   /** See `ReplicatedMachine`. */
@@ -383,10 +383,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return snapshot;
   }
 
-  #captureForReader(): HeldState {
-    const capture: KvStateCapture = this.#captureAll(() => this.#holders.captures.delete(capture));
-    this.#holders.captures.add(capture);
-    return capture;
+  #captureForReader(): HeldBackup {
+    const bytesMax = Math.max(this.#pinnedBytesMax(), this.#window.roomOfSnapshot(this.stateBytes));
+    return this.#holders.holdBackup(this.#executor, bytesMax, (ended) => this.#captureAll(ended));
   }
 
   #captureAll(onRelease: () => void): KvStateCapture {
@@ -460,8 +459,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return featuresAt(this.#state.featureLevel).hasHistory;
   }
 
-  readonly #isOverrun = (history: History): boolean =>
-    this.#window.isOverrun(history, this.#system.setting(HISTORY_MS));
+  readonly #pinnedBytesMax = (): number =>
+    this.#window.pinnedBytesMax(this.#system.setting(HISTORY_MS));
 
   get #numbers(): StateNumbers {
     return {

@@ -14,6 +14,9 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { writeByRedis } from "../../../loadtest/loads/redis-writes.ts";
+import { ArchiveParser } from "../../../server/kv/5-machine/snapshot/archive.ts";
 import {
   ask,
   type Cluster,
@@ -241,5 +244,26 @@ test("the lines about backups in docs/backup.md do what they are for", async () 
         assert.equal(code, 0, `${line}\n${complaint}`);
       }
     }
+  });
+});
+
+test("a client that reads too slowly for the writes receives that cause", async () => {
+  // No backup is given up while a snapshot is taken.
+  const flags = ["--state-bytes-max=128MiB", "--snapshot-every-bytes=1GiB"];
+  await withCluster({ nodes: 1, flags }, async (cluster) => {
+    const writes = { address: cluster.node(1).redis, count: 500, valueBytes: 60_000 };
+    await writeByRedis(writes);
+    const kv = clientOf(cluster);
+    const parser = new ArchiveParser("the backup");
+    const read = async (): Promise<void> => {
+      let rounds = 5;
+      for await (const bytes of kv.backup()) {
+        parser.feed(bytes);
+        for (; rounds > 0; rounds -= 1) await writeByRedis(writes);
+        await sleep(20);
+      }
+    };
+    await assert.rejects(read(), /the backup is incomplete, .* clients wrote too much/u);
+    await kv.close();
   });
 });

@@ -49,6 +49,16 @@ test("a snapshot is a backup that ends with the checksum that etcdctl demands", 
     }
   }));
 
+test("a snapshot that is given up ends with the cause", (t) =>
+  withPort(async ({ client, gateway }) => {
+    const held = gateway.reader.capture();
+    t.mock.method(gateway.reader, "capture", () => held);
+    held.giveUp("clients wrote too much");
+    const { code, text } = await ask(client).ended;
+    assert.equal(code, 4);
+    assert.equal(text, "raft-kv: the backup took too long; clients wrote too much");
+  }));
+
 test("a node sends two snapshots at once, and a client that leaves makes room", () =>
   withPort(async ({ client }) => {
     await fill(client, 3);

@@ -29,10 +29,13 @@ const BUSY = new Status(
   CODES.resourceExhausted,
   "raft-kv: this node is making the maximum number of backups; ask another node",
 );
-const GIVEN_UP = new Status(
-  CODES.deadlineExceeded,
-  "raft-kv: the backup took too long; use a closer node, or a quieter time",
-);
+
+function givenUp(backup: Backup): Status {
+  return new Status(
+    CODES.deadlineExceeded,
+    `raft-kv: the backup took too long; ${backup.failure()}`,
+  );
+}
 
 export function snapshotMethod(parts: SnapshotParts): StreamMethod {
   const underWay = new Set<Backup>();
@@ -99,23 +102,15 @@ class Sending implements Inlet {
   }
 
   #sendNext(backup: Backup, pieces: Backup["pieces"]): void {
-    const { identity, clock, work, form, outlet } = this.#call;
-    work.add(() => {
-      if (this.#isClosed) return true;
-      const startMs = clock.now();
+    const { identity, work, form, outlet } = this.#call;
+    backup.pace.schedule(work, () => {
+      if (this.#isClosed) return;
       const { done, value } = pieces.next();
-      if (done === true) {
-        outlet.end(value === "cut" ? GIVEN_UP : OK);
-        return true;
-      }
+      if (done === true) return outlet.end(value === "cut" ? givenUp(backup) : OK);
       const piece = { header: identity.header(backup.revision), blob: value.toString("latin1") };
-      const takesMore = outlet.send(form.encode(SNAPSHOT_RESPONSE, piece));
-      const pauseMs = backup.pauseMs(clock.now() - startMs);
       const next = (): void => this.#sendNext(backup, pieces);
-      const goOn = pauseMs === 0 ? next : () => void clock.after(pauseMs, next);
-      if (takesMore) goOn();
-      else this.#resume = goOn;
-      return true;
+      if (outlet.send(form.encode(SNAPSHOT_RESPONSE, piece))) next();
+      else this.#resume = next;
     });
   }
 }

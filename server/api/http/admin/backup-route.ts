@@ -40,7 +40,7 @@ function answer({ deps, request }: RouteCall, reader: KvReader, used: Used): Pla
   let begun: Backup | undefined;
   const place = deps.answers.begin(request, "backup", 0, {
     ended: () => begun?.release(),
-    pauseMs: (tookMs) => begun?.pauseMs(tookMs) ?? 0,
+    schedule: (work, create) => begun?.pace.schedule(work, create),
   });
   if (place instanceof RequestRefusal) return refuse(request, place);
   begun = beginBackup(deps, reader, used);

@@ -49,8 +49,8 @@ const NO_ROOM_PAUSE_MS = 20;
 interface Habits {
   /** Called when the answer was sent or abandoned. */
   readonly ended?: (() => void) | undefined;
-  /** Returns the pause after a piece that took this long, in which other work is done. */
-  readonly pauseMs?: ((tookMs: number) => number) | undefined;
+  /** Decides when the next piece is created. By default, that is the next step of `work`. */
+  readonly schedule?: ((work: SlicedWork, create: () => void) => void) | undefined;
 }
 
 interface AnswerParts {
@@ -89,12 +89,12 @@ export class LargeAnswers {
 
   /** For an answer that cannot be refused, which may use the reserve. */
   beginUnasked(request: RequestView, kind: Kind, bytes: number, habits: Habits = {}): LargeAnswer {
-    const { ended, pauseMs } = habits;
+    const { ended, schedule } = habits;
     const over = (): void => {
       this.#underWay.delete(answer);
       ended?.();
     };
-    const answer = new LargeAnswer(request, kind, bytes, this.#parts, { ended: over, pauseMs });
+    const answer = new LargeAnswer(request, kind, bytes, this.#parts, { ended: over, schedule });
     this.#underWay.add(answer);
     return answer;
   }
@@ -140,7 +140,6 @@ export class LargeAnswer {
   readonly #holding: Holding;
   readonly #habits: Habits;
   #isOver = false;
-  #pauseMs = 0;
   /** When the answer began to wait for its client to read the next piece. */
   #readySinceMs: number | undefined;
   #waitedMs = 0;
@@ -245,18 +244,15 @@ export class LargeAnswer {
         resolve();
         return true;
       };
-      if (this.#pauseMs === 0) work.add(step);
-      else clock.after(this.#pauseMs, () => work.add(step));
+      if (this.#habits.schedule === undefined) work.add(step);
+      else this.#habits.schedule(work, step);
     });
   }
 
   /** Returns false if the next piece has to wait for room. */
   #give(controller: Controller, pieces: Pieces): boolean {
     const { clock } = this.#parts;
-    const { pauseMs } = this.#habits;
-    const startMs = pauseMs === undefined ? 0 : clock.now();
     const { done, value } = pieces.next();
-    if (pauseMs !== undefined) this.#pauseMs = pauseMs(clock.now() - startMs);
     if (done !== true) {
       if (value === "no-room") return false;
       this.#readySinceMs = clock.now();

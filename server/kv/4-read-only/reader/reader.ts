@@ -100,10 +100,17 @@ export interface LeaseView {
   readonly expiresAt: number;
 }
 
-/** The whole state, pinned. It is abandoned if it exceeds the limit of history. */
+/** The whole state, pinned. */
 export interface HeldState extends StateCapture {
   /** Releases the state. Further requests for chunks fail with this reason. */
   giveUp(reason: string): void;
+}
+
+/** A state that is given up if it pins too many old versions. */
+export interface HeldBackup extends HeldState {
+  /** Whether old versions pile up too fast for the pace at which the chunks have been read. */
+  readonly isBehind: boolean;
+  readonly givenUpFor: string | undefined;
 }
 
 /** What happened to keys in quotas that evict, since this node started. */
@@ -159,7 +166,7 @@ export interface KvReader extends RevisionReader {
   readonly expiredCount: number;
   readonly withCollections: KeyReader;
   /** Pins the state for a backup. It must be released. */
-  capture(): HeldState;
+  capture(): HeldBackup;
   /** Pins all keys with their elements for an export. They must be released. */
   holdKeys(): HeldKeys;
   /** The number of keys in all databases. */

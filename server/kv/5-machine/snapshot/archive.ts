@@ -19,6 +19,11 @@ import type { HeldState } from "../../4-read-only/reader/reader.ts";
 
 export const ARCHIVE_TYPE = "application/vnd.raft-kv.backup";
 const FORMAT_VERSION = 1;
+/**
+ * Zeros follow the reason of a backup that was given up. The connection is cut next, and `fetch`
+ * then discards what it has received for a slow reader.
+ */
+const PADDING_BYTES = 1024 * 1024;
 
 const descriptionSchema = z.object({
   /** The version of this format. */
@@ -72,7 +77,7 @@ export function* archiveOf(
     for (const chunk of held.chunks()) yield frames.chunk(chunk);
   } catch (error) {
     if (!(error instanceof StateGivenUpError)) throw error;
-    yield frames.brokenOff(error.message);
+    yield Buffer.concat([frames.brokenOff(error.message), Buffer.alloc(PADDING_BYTES)]);
     return "cut";
   }
   yield frames.footer();

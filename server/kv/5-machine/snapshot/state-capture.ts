@@ -110,7 +110,7 @@ export class KvStateCapture implements HeldState {
   }
 
   /** Abandons the state. Its writer must begin again. */
-  giveUp(reason = "too many old versions were kept for a snapshot"): void {
+  giveUp(reason: string): void {
     this.#givenUpFor = reason;
     this.release();
   }

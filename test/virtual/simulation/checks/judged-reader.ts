@@ -3,7 +3,7 @@ import type { RequestFate } from "../../../../server/kv/2-commands/results/resul
 import type { ListedLock, LockView } from "../../../../server/kv/3-execution/coordination/views.ts";
 import type {
   Counted,
-  HeldState,
+  HeldBackup,
   ListedLease,
   WalkQuery,
 } from "../../../../server/kv/4-read-only/reader/reader.ts";
@@ -131,7 +131,7 @@ export class JudgedReader implements KvReader {
     return this.#reader.holdKeys();
   }
 
-  capture(): HeldState {
+  capture(): HeldBackup {
     return this.#reader.capture();
   }
 
