@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { keyName } from "../../../../loadtest/loads/key-space.ts";
+import { keyName, seededRandom } from "../../../../loadtest/loads/key-space.ts";
 import type { Outcome } from "./connection.ts";
 import { Pool, type Protocol } from "./pool.ts";
 import type { Data } from "./store.ts";
@@ -21,6 +21,7 @@ type Result = Outcome | "unsent";
 export type Counts = Readonly<Record<Result | "offered", number>>;
 
 const TEXT = Buffer.from(randomBytes(3 * 1024 * 1024).toString("base64"));
+const random = seededRandom(1);
 const SATURATING_CONNECTIONS = 4;
 const OFFERING_CONNECTIONS = 100;
 const TICK_MS = 5;
@@ -90,8 +91,8 @@ export class Load {
   /** Makes a single attempt. */
   write(ended: (result: Result) => void): void {
     const { keys, valueBytes } = this.#data;
-    const key = keyName(Math.floor(Math.random() * keys));
-    const from = Math.floor(Math.random() * (TEXT.length - valueBytes));
+    const key = keyName(Math.floor(random() * keys));
+    const from = Math.floor(random() * (TEXT.length - valueBytes));
     const value = TEXT.subarray(from, from + valueBytes);
     const end = (result: Result): void => {
       this.#counts[result] += 1;
