@@ -1,5 +1,6 @@
 /** The rows in which an operator does something while clients saturate the cluster. */
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { rmSync } from "node:fs";
+import { mkdtemp, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -89,6 +90,8 @@ export async function backUp(trial: Trial, node: number, by: "own" | "etcdctl"):
   const { store, data } = trial;
   const limitSeconds = trial.limits.backupSeconds;
   const directory = await mkdtemp(join(tmpdir(), "raft-kv-busy-"));
+  const remove = (): void => rmSync(directory, { recursive: true, maxRetries: 5 });
+  process.once("exit", remove);
   const file = join(directory, "backup");
   const run = async (): Promise<void> => {
     if (by === "own") await store.backUp(node, file, limitSeconds);
@@ -99,6 +102,7 @@ export async function backUp(trial: Trial, node: number, by: "own" | "etcdctl"):
   try {
     return await underLoad(trial, { run, limitSeconds });
   } finally {
-    await rm(directory, { recursive: true });
+    process.removeListener("exit", remove);
+    remove();
   }
 }
