@@ -186,10 +186,14 @@ export function replicate(state: NodeState, leader: LeaderRole): void {
   }
 }
 
-/** Whether the next entries for this peer are only on disk, and no read is in progress. */
+/**
+ * Whether the next entries for this peer are only on disk, and no read is in progress. The read
+ * does not wait for room in the window, so that both nodes work at the same time.
+ */
 function isLogReadDue({ log }: NodeState, { logReads }: LeaderRole, peer: Progress): boolean {
   const { nextIndex } = peer;
-  if (nextIndex >= log.tailIndex || nextIndex < log.firstIndex || !peer.canSend) return false;
+  if (nextIndex >= log.tailIndex || nextIndex < log.firstIndex) return false;
+  if (peer.state !== "replicate" && !peer.canSend) return false;
   return !logReads.has(peer.id, nextIndex) && !logReads.isUnderWay(peer.id, nextIndex);
 }
 

@@ -95,8 +95,9 @@ export interface Storage {
   /**
    * Reads some entries from `from` on, which must be durable and not replaced since. Returns none
    * if compaction removed them. Damage ends the process, and the next start repairs it.
+   * `bytesMax` asks for a longer read than the shortest one.
    */
-  readEntries(from: LogIndex, done: (entries: readonly Entry[]) => void): void;
+  readEntries(from: LogIndex, done: (entries: readonly Entry[]) => void, bytesMax?: number): void;
 
   /**
    * False if the next batch of `bytes` may not fit, because the prepared segment is used and could

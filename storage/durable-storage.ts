@@ -211,26 +211,29 @@ export class DurableStorage implements Storage {
     this.#wal.append({ kind: "write", ...write });
   }
 
-  readEntries(from: LogIndex, tell: (entries: readonly Entry[]) => void): void {
+  readEntries(from: LogIndex, tell: (entries: readonly Entry[]) => void, bytesMax?: number): void {
     if (this.#failed || this.#isClosing) return;
-    const place = this.#wal.placeOf(from);
+    const place = this.#wal.placeOf(from, bytesMax);
     if (place === undefined) {
       this.#options.clock.soon(() => tell([]));
       return;
     }
     const { fileSystem, directory, clock } = this.#options;
     const path = `${directory}/${segmentName(place.segment)}`;
-    const done = this.#jobs.begin((error: Error | undefined, entries: readonly Entry[]) => {
+    const done = (error: Error | undefined, entries: readonly Entry[]): void => {
       if (this.#failed || this.#isClosing) return;
       // The segment was removed during the read, so its bytes do not prove damage.
       if (place.segment < this.#wal.oldestSegment) tell([]);
       else if (error === undefined) tell(entries);
       // The cause is a lack of file descriptors or memory, not damage.
       else if (isAllocationFailure(error))
-        clock.after(RETRY_MS, () => this.readEntries(from, tell));
+        clock.after(RETRY_MS, () => this.readEntries(from, tell, bytesMax));
       else this.#fail("the log", error);
+    };
+    const closed = this.#jobs.begin((error: Error | undefined) => {
+      if (error !== undefined && !this.#isClosing) this.#fail("the log", error);
     });
-    readEntries(fileSystem, path, place, from, done);
+    readEntries(fileSystem, path, place, from, done, closed);
   }
 
   hasRoom(bytes: number): boolean {

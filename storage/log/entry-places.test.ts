@@ -44,3 +44,11 @@ test("entries of dropped segments, and those before a restart, have no place", (
   places.clear();
   assert.equal(places.find(6), undefined);
 });
+
+test("A long read joins places up to its size, and not beyond entries that were replaced", () => {
+  const places = new EntryPlaces();
+  for (let index = 1; index <= 300; index += 1) places.add(place(1, index, index, index * 4));
+  assert.deepEqual(places.find(70, 512 * KIB), { ...place(1, 65, 192, 260), end: 772 * KIB });
+  places.add(place(1, 250, 250, 1_204));
+  assert.equal(places.find(70, 4_096 * KIB)?.lastIndex, 249);
+});

@@ -9,6 +9,8 @@ import type { LogIndex } from "../../raft/index.ts";
 import type { LogRecord } from "./record-codec.ts";
 
 const PLACE_BYTES = 256 * 1024;
+/** Small entries take longer to decode than their bytes, so a long read is limited in both. */
+const JOINED_ENTRIES_MAX = 2_048;
 
 export interface EntryPlace {
   readonly segment: number;
@@ -26,8 +28,7 @@ export class EntryPlaces {
   add(added: EntryPlace): void {
     while ((this.#places.at(-1)?.firstIndex ?? 0) >= added.firstIndex) this.#places.pop();
     const last = this.#places.at(-1);
-    const goesOn = last?.segment === added.segment && last.lastIndex + 1 === added.firstIndex;
-    if (last === undefined || !goesOn || added.end - last.offset > PLACE_BYTES) {
+    if (last === undefined || !canJoin(last, added, PLACE_BYTES)) {
       this.#places.push(added);
       return;
     }
@@ -47,14 +48,27 @@ export class EntryPlaces {
     this.#places = this.#places.filter(({ segment }) => segment >= oldest && segment <= newest);
   }
 
-  /** Returns the place of entry `index`, without the part that later entries replaced. */
-  find(index: LogIndex): EntryPlace | undefined {
-    const at = this.#places.findLastIndex(({ firstIndex }) => firstIndex <= index);
-    const place = this.#places[at];
+  /**
+   * Returns the place of entry `index`, without the part that later entries replaced. The following
+   * places are joined to it, up to `bytesMax` in all.
+   */
+  find(index: LogIndex, bytesMax = 0): EntryPlace | undefined {
+    let at = this.#places.findLastIndex(({ firstIndex }) => firstIndex <= index);
+    let place = this.#places[at];
     if (place === undefined || place.lastIndex < index) return undefined;
+    for (const later of this.#places.slice(at + 1)) {
+      if (!canJoin(place, later, bytesMax) || later.lastIndex - index >= JOINED_ENTRIES_MAX) break;
+      place = { ...place, lastIndex: later.lastIndex, end: later.end };
+      at += 1;
+    }
     const next = this.#places[at + 1]?.firstIndex ?? Number.POSITIVE_INFINITY;
     return { ...place, lastIndex: Math.min(place.lastIndex, next - 1) };
   }
+}
+
+function canJoin(place: EntryPlace, next: EntryPlace, bytesMax: number): boolean {
+  const goesOn = place.segment === next.segment && place.lastIndex + 1 === next.firstIndex;
+  return goesOn && next.end - place.offset <= bytesMax;
 }
 
 /** Returns the place of a batch with these records, or undefined if it has no entries. */

@@ -1,7 +1,7 @@
 /** Reads old entries from a segment, with the same checks as a start. */
 import type { Entry, LogIndex } from "../../raft/index.ts";
-import { CorruptionError, type FileSystemError, MalformedError } from "../errors.ts";
-import type { File, FileSystem } from "../file-system/file-system.ts";
+import { CorruptionError, MalformedError } from "../errors.ts";
+import type { Done, FileSystem } from "../file-system/file-system.ts";
 import { decodeBatch } from "./batch-codec.ts";
 import type { EntryPlace } from "./entry-places.ts";
 import { decodeRecords } from "./record-codec.ts";
@@ -9,56 +9,46 @@ import { classifySector, PAGE_BYTES, pagesFor, SECTOR_BYTES } from "./sector.ts"
 
 type Read = (error: Error | undefined, entries: readonly Entry[]) => void;
 
-/** Returns the entries from `from` to the end of the place. */
+/**
+ * Returns the entries from `from` to the end of the place. They do not wait until the file is
+ * `closed`, which takes another pass of the event loop.
+ */
 export function readEntries(
   fileSystem: FileSystem,
   path: string,
   place: EntryPlace,
   from: LogIndex,
   done: Read,
+  closed: Done,
 ): void {
   fileSystem.open(path, { access: "read" }, (openError, file) => {
     if (file === undefined) {
       done(openError, []);
+      closed(undefined);
       return;
     }
     const bytes = Buffer.allocUnsafeSlow(place.end - place.offset);
     file.read(bytes, place.offset, (readError, bytesRead) => {
-      closeAndTell(
-        file,
-        readError,
-        () => {
-          const entries = entriesIn(bytes.subarray(0, bytesRead), path, place);
-          return entries.slice(from - place.firstIndex, place.lastIndex - place.firstIndex + 1);
-        },
-        done,
-      );
+      file.close(closed);
+      const read = readError ?? entriesOrDamage(bytes.subarray(0, bytesRead), path, place);
+      const { firstIndex, lastIndex } = place;
+      if (read instanceof Error) done(read, []);
+      else done(undefined, read.slice(from - firstIndex, lastIndex - firstIndex + 1));
     });
   });
 }
 
-function closeAndTell(
-  file: File,
-  readError: FileSystemError | undefined,
-  decode: () => readonly Entry[],
-  done: Read,
-): void {
-  file.close((closeError) => {
-    const error = readError ?? closeError;
-    if (error !== undefined) {
-      done(error, []);
-      return;
-    }
-    let entries: readonly Entry[];
-    try {
-      entries = decode();
-    } catch (damage) {
-      if (!(damage instanceof CorruptionError)) throw damage;
-      done(damage, []);
-      return;
-    }
-    done(undefined, entries);
-  });
+function entriesOrDamage(
+  bytes: Buffer,
+  path: string,
+  place: EntryPlace,
+): readonly Entry[] | CorruptionError {
+  try {
+    return entriesIn(bytes, path, place);
+  } catch (damage) {
+    if (damage instanceof CorruptionError) return damage;
+    throw damage;
+  }
 }
 
 /**

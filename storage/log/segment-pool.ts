@@ -29,6 +29,11 @@ const SYNC_STEP_BYTES = 4 * 1024 * 1024;
  * leave no thread of the pool to the log.
  */
 const FILL_STEP_BYTES = 512 * 1024;
+/**
+ * After a step that took this long, the next one reaches the next sync: a busy event loop has few
+ * passes, and the log would soon wait for the segment.
+ */
+const SLOW_STEP_MS = 4;
 const RETRY_MS = 1000;
 /** The longest log between two snapshots of a small state. */
 const SPARE_BYTES_MAX = 256 * 1024 * 1024;
@@ -261,17 +266,21 @@ export class SegmentPool {
     segmentBytes: number,
     at: number,
     done: (error: FileSystemError | undefined) => void,
+    stepBytes = FILL_STEP_BYTES,
   ): void {
     if (at >= segmentBytes) {
       file.sync(done);
       return;
     }
-    const next = Math.min(segmentBytes, at + FILL_STEP_BYTES);
-    const goOn: Done = (error) => {
-      if (error !== undefined) done(error);
-      else this.#fill(file, segmentBytes, next, done);
-    };
+    const { clock } = this.#options;
+    const next = Math.min(segmentBytes, at - (at % stepBytes) + stepBytes);
+    const fromMs = clock.now();
     writeZeros(file, at, next, (error) => {
+      const isSlow = clock.now() - fromMs >= SLOW_STEP_MS;
+      const goOn: Done = (failure) => {
+        if (failure !== undefined) done(failure);
+        else this.#fill(file, segmentBytes, next, done, isSlow ? SYNC_STEP_BYTES : FILL_STEP_BYTES);
+      };
       const isSyncDue = error === undefined && next < segmentBytes && next % SYNC_STEP_BYTES === 0;
       if (isSyncDue) file.sync(goOn);
       else goOn(error);

@@ -150,8 +150,8 @@ export class Wal {
   }
 
   /** Returns the place of an entry, if it is durable and was not removed. */
-  placeOf(index: LogIndex): EntryPlace | undefined {
-    return this.#places.find(index);
+  placeOf(index: LogIndex, bytesMax?: number): EntryPlace | undefined {
+    return this.#places.find(index, bytesMax);
   }
 
   get logBytes(): number {

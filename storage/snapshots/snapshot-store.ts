@@ -36,7 +36,8 @@ import {
 } from "./snapshot-writer.ts";
 
 const KEPT = 2;
-const SEND_BYTES = 256 * 1024;
+/** Each read waits for a pass of the event loop, so one read fills a piece of a transfer. */
+const SEND_BYTES = 1024 * 1024;
 
 export interface StoredSnapshot {
   readonly file: SnapshotFile;

@@ -17,8 +17,8 @@ const SYNC_STEP_BYTES = 8 * 1024 * 1024;
 const READ_BYTES = 64 * 1024;
 /** A start reads more at once, so that few frames are cut and have to be copied. */
 const START_READ_BYTES = 1024 * 1024;
-/** What is read back in one step. Its checksums take less time than writing one chunk. */
-const READ_BACK_BYTES = 512 * 1024;
+/** What is read back in one step. Its checksums take about as long as a step of writing. */
+const READ_BACK_BYTES = 2 * 1024 * 1024;
 /**
  * Each step waits for a pass of the event loop, and a busy loop has few of them. The state keeps
  * all versions until its snapshot is written, and the next start replays what was logged meanwhile.

@@ -8,6 +8,7 @@ import type { SnapshotSource } from "../../../../storage/index.ts";
 import type { CallOutcome, Conversation, PeerCaller } from "../outbound/member-calls.ts";
 import { BODY_TAG_BYTES } from "../security/seal.ts";
 import type { OutgoingBody } from "../wire.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import {
   encodePieceHead,
   PIECE_BYTES_MAX,
@@ -30,6 +31,7 @@ export class SnapshotSender {
   readonly #member: Member;
   readonly #envelope: Envelope;
   readonly #source: SnapshotSource;
+  readonly #reader: ReadAhead;
   readonly #done: (ok: boolean) => void;
   readonly #timer: Timer;
   /** Undefined after a failed connection, until the next tick. */
@@ -50,6 +52,7 @@ export class SnapshotSender {
     this.#member = member;
     this.#envelope = envelope;
     this.#source = source;
+    this.#reader = new ReadAhead(source);
     this.#done = done;
     this.#timer = context.clock.every(TICK_MS, () => this.#tick());
     this.#connect();
@@ -88,7 +91,7 @@ export class SnapshotSender {
       return;
     }
     this.#isReading = true;
-    this.#source.read(at, (error, bytes) => {
+    this.#reader.read(at, (error, bytes) => {
       this.#isReading = false;
       if (conversation !== this.#conversation) return;
       if (error !== undefined || bytes === undefined) {
