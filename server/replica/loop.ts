@@ -56,6 +56,8 @@ const LONE_BATCHES = 8;
 const SLOW_FLUSH_MS = 2;
 
 const ROOM_LOOK_MS = 2;
+/** A read takes several passes of the event loop, and must gain on the writes of those passes. */
+const READ_BACK_BYTES = 4 * 1024 * 1024;
 
 export class Loop<Result> {
   readonly transport: Transport<Result>;
@@ -96,7 +98,7 @@ export class Loop<Result> {
     this.#now = () => options.clock.now();
     const { node, restored } = parts;
     const { clock, timing } = options;
-    const turn = (): void => this.turn();
+    const turn = (untilMs?: MonotonicMs): void => this.turn(untilMs);
     this.#timing = new TurnTiming(clock, turn);
     this.#commitNotice = new CommitNotice({ node, clock, tickMs: timing.tickMs, turn });
     this.#appliedIndex = restored.snapshot?.index ?? 0;
@@ -169,6 +171,10 @@ export class Loop<Result> {
     this.#timing.ask(isLast);
   }
 
+  connectionAccepted(): void {
+    this.#timing.accepted();
+  }
+
   get #hasLoneWrites(): boolean {
     return this.#smallBatches >= LONE_BATCHES;
   }
@@ -188,15 +194,19 @@ export class Loop<Result> {
     this.turn();
   }
 
-  turn(): void {
-    if (this.#isClosed || this.#options.machine.isPaused === true) return;
+  get #mayWork(): boolean {
+    return !this.#isClosed && this.#options.machine.isPaused !== true;
+  }
+
+  /** Handles one Ready, and further ones until `untilMs` (turn-timing.ts). */
+  turn(untilMs: MonotonicMs = Number.NEGATIVE_INFINITY): void {
+    if (!this.#mayWork) return;
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
     this.#parts.wallTime?.startTurn(this.#ticker.isResting);
     requests.startTurn(this.transport);
-    if (node.hasReady()) this.#handle(node.ready());
-    else this.#applySome();
+    this.#workUntil(untilMs);
     longWork.endTurn();
     if (acceptedCallers.haveChanged) this.transport.setMembers(acceptedCallers.members);
     requests.endTurn(this.transport);
@@ -208,6 +218,19 @@ export class Loop<Result> {
     else if (!this.#isBusy) this.#commitNotice.update();
     if (this.#ticker.isResting && !this.#inbox.isAtRest) this.#ticker.wake();
     this.#isTurning = false;
+  }
+
+  #workUntil(untilMs: MonotonicMs): void {
+    const { node } = this.#parts;
+    let hasReady = node.hasReady();
+    do {
+      const appliedBefore = this.#appliedIndex;
+      if (hasReady) this.#handle(node.ready());
+      else this.#applySome();
+      if (this.#now() >= untilMs || this.#isApplyPostponed) return;
+      hasReady = node.hasReady();
+      if (!hasReady && this.#appliedIndex === appliedBefore) return;
+    } while (this.#mayWork);
   }
 
   /** Begins a snapshot or a checkpoint if one is due, but never saves a state that may be wrong. */
@@ -344,11 +367,12 @@ export class Loop<Result> {
 
   /** Reads entries from the disk, because a follower needs some that are no longer in memory. */
   #readBack(read: LogRead): void {
-    this.#options.storage.readEntries(read.from, (entries) => {
+    const done = (entries: readonly Entry[]): void => {
       if (this.#isClosed) return;
       this.#parts.node.entriesRead(read, entries);
       this.askTurn();
-    });
+    };
+    this.#options.storage.readEntries(read.from, done, READ_BACK_BYTES);
   }
 
   /**

@@ -34,3 +34,17 @@ test("a read does not wait because the second follower confirms it, too", () => 
   assert.equal(state.turns, 1);
   assert.equal(clock.runSoon(), false);
 });
+
+test("A turn waits while each pass accepts a connection, but not for long", () => {
+  const clock = new ManualClock();
+  let passes = 0;
+  const turnsAt: number[] = [];
+  const passing = { soon: (run: () => void) => clock.soon(run), now: () => passes };
+  const timing = new TurnTiming(passing, () => turnsAt.push(passes));
+  timing.ask(false);
+  for (; passes < 100; passes += 1) {
+    timing.accepted();
+    clock.runSoon();
+  }
+  assert.deepEqual(turnsAt, [48]);
+});

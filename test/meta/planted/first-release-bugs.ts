@@ -50,8 +50,8 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/loop.ts",
-        find: "if (node.hasReady()) this.#handle(node.ready());",
-        replace: "if (node.hasReady()) while (node.hasReady()) this.#handle(node.ready());",
+        find: "if (hasReady) this.#handle(node.ready());",
+        replace: "if (hasReady) while (node.hasReady()) this.#handle(node.ready());",
       },
     ],
     finders: [testFile("test/virtual/turns.slow.test.ts")],

@@ -197,8 +197,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/loop.ts",
-        find: " || this.#options.machine.isPaused === true) return;",
-        replace: ") return;",
+        find: " && this.#options.machine.isPaused !== true;",
+        replace: ";",
       },
     ],
     finders: [testFile("test/virtual/paused-machine.test.ts")],

@@ -66,6 +66,11 @@ class FallibleMachine extends KvStateMachine {
   }
 }
 
+export interface OwnSettings {
+  readonly timing?: Partial<ReplicaParts["timing"]>;
+  readonly snapshots?: Partial<ReplicaParts["snapshots"]>;
+}
+
 export class GuardedNode {
   readonly id: number;
   readonly divergences: Divergence[] = [];
@@ -77,7 +82,7 @@ export class GuardedNode {
   replica: Replica<KvResult>;
   #storage: Storage | undefined;
   readonly #cluster: GuardedCluster;
-  readonly #drive: Drive;
+  readonly drive: Drive;
   readonly #founders: readonly Member[];
   #clock: SimulatedClock | undefined;
   readonly #random: SeededRandom;
@@ -93,7 +98,7 @@ export class GuardedNode {
     this.#founders = founders;
     this.#cluster = cluster;
     this.#random = random;
-    this.#drive = new Drive(cluster.scheduler, random, 1);
+    this.drive = new Drive(cluster.scheduler, random, 1);
     this.replica = this.#start();
   }
 
@@ -129,21 +134,21 @@ export class GuardedNode {
 
   /** Saves a copy of the disk for `startFromCopy`. */
   keepCopy(): void {
-    this.#drive.keepCopy();
+    this.drive.keepCopy();
   }
 
   /** Stops the node and starts it with the copy of its disk. */
   startFromCopy(): void {
     this.replica.close(0, () => {
       this.#clock?.end();
-      this.#drive.undoDamage();
+      this.drive.undoDamage();
       this.replica = this.#start();
     });
   }
 
   /** The files that the node keeps to show what happened. */
   get evidence(): readonly string[] {
-    const names = [...this.#drive.directory(DIRECTORY).names.keys()];
+    const names = [...this.drive.directory(DIRECTORY).names.keys()];
     return names.filter((name) => name.startsWith("diverged-"));
   }
 
@@ -162,7 +167,7 @@ export class GuardedNode {
     this.#clock = clock;
     const options: StorageOptions = {
       directory: DIRECTORY,
-      fileSystem: this.#drive.mount(clock),
+      fileSystem: this.drive.mount(clock),
       clock,
       clusterId: "guarded",
       nodeId: this.id,
@@ -189,6 +194,7 @@ export class GuardedNode {
         electionTimeoutMs: 200,
         requestTimeoutMs: 1_000,
         leaseDriftBound: undefined,
+        ...this.#cluster.ownSettings.timing,
       },
       snapshots: {
         everyEntries: this.#cluster.logSizes.snapshotEntries,
@@ -197,6 +203,7 @@ export class GuardedNode {
         retainedEntries: 5,
         heldBytesMax: 1e9,
         memoryBytesMax: 0,
+        ...this.#cluster.ownSettings.snapshots,
       },
       clock,
       random: this.#random,
@@ -283,6 +290,12 @@ export class GuardedNode {
     if (port !== undefined) this.#cluster.network.closePort(port);
   }
 
+  /** Starts the node after `kill`. */
+  restart(): void {
+    this.drive.crash("everything");
+    this.replica = this.#start();
+  }
+
   #note(message: string): void {
     this.lines.push(message);
     this.#cluster.lines.push(`${this.id}: ${message}`);
@@ -339,6 +352,10 @@ export class GuardedCluster {
   /** Small, so that short tests have snapshots and several segments. */
   get logSizes(): { readonly snapshotEntries: number; readonly segmentBytes: number } {
     return { snapshotEntries: 40, segmentBytes: 64 * 1024 };
+  }
+
+  get ownSettings(): OwnSettings {
+    return {};
   }
 
   /** Without a checkpointer, a node takes no checkpoints. */
