@@ -196,7 +196,9 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         return;
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
-        if (!isGuest) this.#parts.catchUp.requests.answered(message, this.#clock.now());
+        if (isGuest) return;
+        this.#parts.catchUp.requests.answered(message, this.#clock.now());
+        this.#parts.snapshotter.compactor.needs.told(message);
         return;
       case "busy":
         if (!isGuest) this.#parts.longWork.withOlderPeer().announced(message);

@@ -144,6 +144,10 @@ export interface SnapshotPolicy {
   readonly retainedEntries: number;
   /** The maximum size of the log on the disk that is kept for connected slow followers. */
   readonly heldBytesMax: number;
+  /** Beside a snapshot of at least this size, more log is kept, also for members that are away. */
+  readonly largeSnapshotBytes?: number | undefined;
+  /** While this node catches up, its own snapshot waits for at most so much log. */
+  readonly replayedBytesMax?: number | undefined;
   /** The maximum size of applied entries in memory. Slower followers get them from the disk. */
   readonly memoryBytesMax: number;
 }

@@ -147,6 +147,7 @@ function buildCatchingUp<Result>(
     log,
     now: () => clock.now(),
     askTurn,
+    tell,
     electionTimeoutMs,
     isKept: checkpointer !== undefined,
   });

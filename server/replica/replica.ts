@@ -178,7 +178,7 @@ export class Replica<Result> implements MembershipView {
       // The part that a former leader has sent is kept for a while, but does not grow.
       snapshotProgress: progress?.from === this.#parts.node.leaderId ? progress : undefined,
       upgrade: this.isCaughtUp ? featureLevels.waiting : undefined,
-      logLimitHits: snapshotter.limitHits,
+      logLimitHits: snapshotter.compactor.limitHits,
       uptimeMs: this.#options.clock.now() - this.#startedAtMs,
       caughtUp: this.isCaughtUp,
       lagMs: Math.round(lag.lagMs),

@@ -1,6 +1,6 @@
 /** Derives from a node's settings when it takes snapshots, and how much log it keeps. */
 import { DEFAULT_RAFT_CONFIG } from "../../../raft/index.ts";
-import { scaled } from "../../platform/memory.ts";
+import { MEMORY_BYTES, scaled } from "../../platform/memory.ts";
 import type { SnapshotPolicy } from "../../replica/options.ts";
 import { floorShareFor } from "../memory-share.ts";
 
@@ -12,6 +12,8 @@ const EVERY_LARGE_BYTES = scaled(4 * SNAPSHOT_EVERY_BYTES);
 const SMALL_SEGMENTS_MAX = 32;
 /** The log that is held for followers that catch up, beyond its usual tail. */
 const HELD_BYTES_MAX = 256 * MIB;
+/** A smaller snapshot reaches a member within moments. */
+const LARGE_SNAPSHOT_BYTES = 8 * MIB;
 
 interface SnapshotOptions {
   readonly snapshotEveryEntries: number;
@@ -29,6 +31,9 @@ export function snapshotPolicyOf(options: SnapshotOptions): SnapshotPolicy {
     smallSegmentsMax: SMALL_SEGMENTS_MAX,
     retainedEntries: options.logTailEntries,
     heldBytesMax: HELD_BYTES_MAX,
+    largeSnapshotBytes: LARGE_SNAPSHOT_BYTES,
+    // A start reads the log after the snapshot into memory.
+    replayedBytesMax: MEMORY_BYTES / 8,
     memoryBytesMax: DEFAULT_RAFT_CONFIG.tailBytesMax * floorShareFor(options.stateBytesMax),
   };
 }

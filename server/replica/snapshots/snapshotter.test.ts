@@ -95,7 +95,12 @@ function setUp(
   const time = { ms: 0 };
   const now = () => time.ms;
   const parts = { node, storage, machine: { ...machine, capture }, policy, log, now, askTurn };
-  const snapshotter = new Snapshotter({ ...parts, isKept: false, electionTimeoutMs: 250 });
+  const snapshotter = new Snapshotter({
+    ...parts,
+    tell: () => {},
+    isKept: false,
+    electionTimeoutMs: 250,
+  });
   return { fileSystem, storage, node, snapshotter, turns, time, state };
 }
 

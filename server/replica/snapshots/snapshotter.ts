@@ -9,7 +9,6 @@ import {
   type Entry,
   type LogIndex,
   type MonotonicMs,
-  type RaftNode,
   type SnapshotMetadata,
 } from "../../../raft/index.ts";
 import {
@@ -18,8 +17,8 @@ import {
   type Storage,
   type StorageStatistics,
 } from "../../../storage/index.ts";
-import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
-import { retention } from "./log-retention.ts";
+import type { ReplicatedMachine, SnapshotPolicy } from "../options.ts";
+import { Compactor, type CompactorDeps } from "./compactor.ts";
 import { RetryPause } from "./retry-pause.ts";
 import {
   areLarge,
@@ -31,13 +30,8 @@ import {
 } from "./snapshot-due.ts";
 import { WritePace } from "./write-pace.ts";
 
-interface Deps<Result> {
-  readonly node: RaftNode;
-  readonly storage: Storage;
+interface Deps<Result> extends CompactorDeps {
   readonly machine: ReplicatedMachine<Result>;
-  readonly policy: SnapshotPolicy;
-  readonly log: ReplicaLog;
-  readonly now: () => MonotonicMs;
   readonly electionTimeoutMs: number;
   /** See snapshot-due.ts. */
   readonly isKept: boolean;
@@ -73,6 +67,7 @@ interface Restoring {
 export class Snapshotter<Result> {
   /** Every write to the log goes through it. */
   readonly pace: WritePace;
+  readonly compactor: Compactor;
   readonly #deps: Deps<Result>;
   #since: Since;
   #lastBeganMs: MonotonicMs;
@@ -81,9 +76,6 @@ export class Snapshotter<Result> {
   #lastTookMs = 0;
   /** Only a start adds a small segment, so this is checked once. It holds until a snapshot. */
   #beganScattered: boolean;
-  /** The newest snapshot, while more than the tail of the log is kept after it. */
-  #held: { readonly metadata: SnapshotMetadata; readonly entriesBefore: number } | undefined;
-  #limitHits = 0;
   #isWanted = false;
   #taking: Taking | undefined;
   #workMs = 0;
@@ -96,6 +88,7 @@ export class Snapshotter<Result> {
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
     this.pace = new WritePace({ ...deps, isBehind: () => this.#isBehind() });
+    this.compactor = new Compactor(deps);
     this.#lastBeganMs = deps.now();
     const { statistics } = deps.storage;
     this.#beganScattered = isScattered(statistics, deps.policy);
@@ -124,20 +117,12 @@ export class Snapshotter<Result> {
     return this.#workMs;
   }
 
-  /** How often the log was truncated although a connected follower still needed it. */
-  get limitHits(): number {
-    return this.#limitHits;
-  }
-
   /** Starts writes that have waited, and removes the kept log once no follower needs it. */
   tick(): void {
     this.pace.tick();
     // A node without writes has no turns in which it would begin the snapshot.
     if (this.#deps.storage.needsSnapshot && this.mayTake) this.#deps.askTurn();
-    const held = this.#held;
-    if (held === undefined || this.#isInstalling) return;
-    const { node } = this.#deps;
-    if (node.neededFrom > held.metadata.index) this.#compact(held.metadata, held.entriesBefore);
+    if (!this.#isInstalling) this.compactor.tick();
   }
 
   /**
@@ -192,7 +177,17 @@ export class Snapshotter<Result> {
     // Clients wait for a node that has not caught up since its start, so its snapshot can wait. The
     // log that it replays is long already, and only what it receives makes the next start longer.
     if (!isCaughtUp && storage.statistics.bytesWritten < policy.everyBytes) return undefined;
-    return snapshotReason(this.#growthOf(this.#since), policy);
+    const growth = this.#growthOf(this.#since);
+    const reason = snapshotReason(growth, policy);
+    return reason === undefined || this.#catchesUpFirst(growth) ? undefined : reason;
+  }
+
+  /** A snapshot would take much of the time of a member that is behind. */
+  #catchesUpFirst({ logBytes }: Growth): boolean {
+    const { needs, extraBytes } = this.compactor;
+    const { storage, policy } = this.#deps;
+    if (extraBytes === 0 || !needs.isBehind(storage.identity.nodeId)) return false;
+    return logBytes < Math.min(2 * extraBytes, policy.replayedBytesMax ?? 0);
   }
 
   get mayTake(): boolean {
@@ -288,7 +283,7 @@ export class Snapshotter<Result> {
     const isIt = received?.description.metadata.index === index;
     assert(isIt && received !== undefined, `a received snapshot stands for index ${index}`);
     this.#received = undefined;
-    this.#held = undefined;
+    this.compactor.forget();
     this.#isInstalling = true;
     return received;
   }
@@ -357,27 +352,15 @@ export class Snapshotter<Result> {
    * it.
    */
   #compact(metadata: SnapshotMetadata, entriesBefore: number): void {
-    const { node, storage, policy, log } = this.#deps;
-    const { from, isHeld, isCutShort } = retention({
-      snapshotIndex: metadata.index,
+    const { storage, policy } = this.#deps;
+    this.compactor.compact({
+      metadata,
       tailEntries: isScattered(storage.statistics, policy)
         ? 0
         : Math.min(policy.retainedEntries, entriesBefore),
-      neededFrom: node.neededFrom,
-      firstWithin: (bytes) => storage.firstWithin(bytes),
       // The snapshot that a follower receives is older by as much as the log is longer.
       heldBytesMax: policy.heldBytesMax + extraLogBytes(this.#growthOf(this.#since), policy),
     });
-    this.#held = isHeld ? { metadata, entriesBefore } : undefined;
-    if (isCutShort) {
-      this.#limitHits += 1;
-      log.warn(
-        { event: "follower-behind", from },
-        "a follower is too far behind; the log no longer waits for it",
-      );
-    }
-    node.compact(metadata, from);
-    storage.compact(from - 1);
   }
 }
 

@@ -83,7 +83,10 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const hasImages = chance(fork(seed, "images"), 0.5);
   const hasAmpleDisk = sizes.hasLargeValues || chance(fork(seed, "ample disk"), 0.4);
   const machines = { hasImages, hasAmpleDisk, hasSetClocks: faults.includes("counted-outages") };
-  const shape = { ...drawn, ...sizes, ...machines, nodes, mixesEngines, long };
+  // An ample disk then keeps the log of members that are away.
+  const largeSnapshotBytes = chance(fork(seed, "kept log"), 0.5) ? 0 : undefined;
+  const snapshots = { ...drawn.snapshots, largeSnapshotBytes };
+  const shape = { ...drawn, ...sizes, ...machines, snapshots, nodes, mixesEngines, long };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)
