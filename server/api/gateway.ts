@@ -13,7 +13,9 @@ import type {
   OverloadCounts,
   ReadOutcome,
   ReadRequest,
+  SharedConnection,
   WaitingUpgrade,
+  WriteCaller,
   WriteOutcome,
 } from "../replica/outcome.ts";
 import type { SnapshotProgress } from "../replica/peer/index.ts";
@@ -118,6 +120,10 @@ export interface ReplicaStatus {
   /** A file that the start has skipped is damaged, and no snapshot has replaced it yet. */
   readonly hasDamagedFiles?: boolean;
   readonly stopping: boolean;
+  /** The writes that wait because the cluster is saturated. */
+  readonly waitingWrites?: number;
+  /** For how long the cluster was saturated for this node's clients, since its start. */
+  readonly saturatedMs?: number;
   /** The member's own counters, to which a protocol adds the refusals that it makes itself. */
   readonly overloads?: OverloadCounts;
 }
@@ -149,12 +155,14 @@ export interface Gateway {
    * `command` is one encoded command (server/kv/2-commands/command/); the gateway owns the bytes
    * from here. With `forward` false a node that does not lead refuses instead of forwarding. `done`
    * may be called before `submit` returns (a refusal) or later. `milestones` are filled in by then.
+   * A write whose `caller` has given up is neither proposed nor forwarded.
    */
   submit(
     command: Uint8Array,
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones?: Milestones,
+    caller?: WriteCaller,
   ): void;
 
   /** `done` may be called before `read` returns (stale reads, leases). */
@@ -190,6 +198,9 @@ export interface NodeGateway extends Gateway {
 
   /** How long this node's requests have waited for long work, its own or a peer's, in total. */
   readonly longWorkMs?: number | undefined;
+
+  /** Returns true, and counts a refusal, if the connection's next write would join a backlog. */
+  shedWrite?(connection: SharedConnection): boolean;
 
   /** True when a write sent now can be expected to commit. */
   isReady(): boolean;

@@ -184,11 +184,12 @@ export class ClientPorts {
   }
 
   #limitsOf(protocol: Protocol): PortLimits {
-    const { config, insight } = this.#parts;
+    const { config, insight, modes } = this.#parts;
     return {
       connectionsMax: this.#shares.connections,
       connectionsPerAddressMax: config.maxConnectionsPerAddress,
       watchesMax: config.maxWatches,
+      accepted: () => modes.gateway.connectionAccepted(),
       refused: (reason) => insight.refusals.add(protocol, reason),
     };
   }

@@ -6,7 +6,14 @@ import type { Member } from "../../raft/index.ts";
 import type { HandOverListener, NodeGateway, ReadLog, ReplicaStatus } from "../api/gateway.ts";
 import type { Clocks, KvReader } from "../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../replica/index.ts";
-import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../replica/outcome.ts";
+import type {
+  Milestones,
+  ReadOutcome,
+  ReadRequest,
+  SharedConnection,
+  WriteCaller,
+  WriteOutcome,
+} from "../replica/outcome.ts";
 import type { Mode } from "./mode.ts";
 
 export class ModeGateway implements NodeGateway {
@@ -33,8 +40,17 @@ export class ModeGateway implements NodeGateway {
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones?: Milestones,
+    caller?: WriteCaller,
   ): void {
-    this.#mode.replica.submit(command, forward || this.#alwaysForwards, done, milestones);
+    this.#mode.replica.submit(command, forward || this.#alwaysForwards, done, milestones, caller);
+  }
+
+  shedWrite(connection: SharedConnection): boolean {
+    return this.#mode.replica.shedWrite?.(connection) === true;
+  }
+
+  connectionAccepted(): void {
+    this.#mode.replica.connectionAccepted?.();
   }
 
   read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {

@@ -67,7 +67,12 @@ export type Answering = Pick<
   Replica<KvResult>,
   "submit" | "read" | "askMembers" | "onAdvance" | "leader" | "isReady"
 > &
-  Partial<Pick<Replica<KvResult>, "doLongWork" | "longWorkMs" | "admit" | "stopPausedMs">>;
+  Partial<
+    Pick<
+      Replica<KvResult>,
+      "shedWrite" | "connectionAccepted" | "doLongWork" | "longWorkMs" | "admit" | "stopPausedMs"
+    >
+  >;
 
 /** A mode, to which the gateway of the node passes requests. */
 export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "onHandOver"> {

@@ -6,6 +6,8 @@
 import { isLoopback } from "./address.ts";
 
 export interface PortLimits {
+  /** Called for each new connection, also for one that is refused. */
+  readonly accepted?: (() => void) | undefined;
   readonly connectionsMax: number;
   /** These two are undefined for no limit. */
   readonly connectionsPerAddressMax?: number | undefined;

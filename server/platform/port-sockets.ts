@@ -34,8 +34,12 @@ export class PortSockets {
     const perAddress = spare + watchesPerAddress(streamsMax);
     const places = connectionPlaces(limits, { inAll: Number.POSITIVE_INFINITY, perAddress });
     server.maxConnections = limits.connectionsMax + spare + streamsMax;
-    server.on("drop", () => places.refuse("inAll"));
+    server.on("drop", () => {
+      limits.accepted?.();
+      places.refuse("inAll");
+    });
     server.on("connection", (socket) => {
+      limits.accepted?.();
       const free = places.take(socket.remoteAddress ?? "");
       if (typeof free === "string") {
         socket.destroy();

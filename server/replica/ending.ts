@@ -16,6 +16,8 @@ export const LEAVING_ELECTION_TIMEOUTS = 2;
 const PAUSE_MS_MAX = 20_000;
 /** How long a stop saves the state at most, as a part of its grace period. */
 const SAVING_MS_MAX = 3_000;
+/** How long a stop lets the writes that wait for their turn go on. */
+const DRAIN_MS_MAX = 3_000;
 const STOPPING_DAMAGED =
   "stopping with damaged files: keep the data directory as it is, and start the same version again";
 
@@ -28,6 +30,7 @@ export class Ending<Result> {
   #skippedBeforeMs: number | undefined;
   /** How long the stop has waited for the replacement of damaged files. */
   #replacingMs = 0;
+  #drainingMs = 0;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, loop: Loop<Result>) {
     this.#options = options;
@@ -39,15 +42,16 @@ export class Ending<Result> {
     return this.#parts.requests.service.isLeaving || this.#loop.isClosed;
   }
 
-  /** How long the deadlines of the stop have paused, for long work and for damaged files. */
+  /** How long the deadlines of the stop have paused: for long work, a backlog and damaged files. */
   get pausedMs(): number {
     const { skippedMs } = this.#parts.longWork;
-    return skippedMs - (this.#skippedBeforeMs ?? skippedMs) + this.#replacingMs;
+    return skippedMs - (this.#skippedBeforeMs ?? skippedMs) + this.#replacingMs + this.#drainingMs;
   }
 
   /**
    * Transfers leadership, if this member leads. It serves its clients until then, and afterwards
    * names the new leader to them. Calls `done` after the transfer, or if no member can take over.
+   * A backlog of writes gets a little longer.
    */
   leave(done: () => void): void {
     const { clock, timing } = this.#options;
@@ -55,7 +59,14 @@ export class Ending<Result> {
     this.#skippedBeforeMs ??= longWork.skippedMs;
     requests.service.leave();
     const endsMs = clock.now() + LEAVING_ELECTION_TIMEOUTS * timing.electionTimeoutMs;
-    const isUnderWay = (): boolean => {
+    const begunMs = clock.now();
+    const isDraining = (): boolean => {
+      if (requests.throttle.size === 0) return false;
+      this.#drainingMs = clock.now() - begunMs;
+      return this.#drainingMs < DRAIN_MS_MAX;
+    };
+    const isUnderWay = (): boolean => isHandingOver() || isDraining();
+    const isHandingOver = (): boolean => {
       const nowMs = clock.now();
       if (this.#loop.isClosed || nowMs >= endsMs) return false;
       leaderDuties.handOver(nowMs);

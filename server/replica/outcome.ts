@@ -16,6 +16,7 @@ export const OVERLOAD_ADVICE = {
     "the command waited too long behind large commands; send fewer or smaller ones",
   "calls-slow": "the command waited too long behind scripts or earlier writes; send fewer at once",
   "evictions-slow": "the write waited too long for evictions; write less into the cache",
+  saturated: "the cluster is saturated; send fewer writes at once, or run raft-kv doctor",
   contended: "other changes of the same settings or tokens came first; make one at a time",
 };
 
@@ -82,6 +83,31 @@ export type WriteOutcome<Result = KvResult> =
     }
   /** The write may have been applied, or may be later. It is never reported as a failure. */
   | { readonly kind: "unknown"; readonly reason: "timeout" | "leadership-lost" | "link-lost" };
+
+/** The client of a call that can be cancelled, or has a deadline. */
+export interface WriteCaller {
+  readonly connection: SharedConnection;
+  /** Infinite for a call without a deadline. */
+  readonly timeoutMs: number;
+  /** How long the client will still wait; 0 or less once the client has given up. */
+  leftMs(): number;
+}
+
+/** A connection with many calls at a time. */
+export interface SharedConnection {
+  /** Reads no more input until `release`. */
+  holdBack(): void;
+  release(): void;
+  /** A write with this timeout has waited in vain, or is going to. */
+  missed(timeoutMs: number): void;
+}
+
+export function hasGivenUp(caller: WriteCaller | undefined): boolean {
+  return caller !== undefined && caller.leftMs() <= 0;
+}
+
+/** The outcome for a caller that has given up, and so does not read the reason. */
+export const WITHDRAWN = { kind: "not-applied", reason: "overloaded", leader: undefined } as const;
 
 /**
  * "beyond": the cluster has not reached `minRevision`. "behind": it could have reached it shortly,

@@ -10,7 +10,14 @@ import { Loop } from "./loop.ts";
 import type { MembershipOutcome } from "./members/membership-changes.ts";
 import type { MemberAnswer, MemberQuestion } from "./members/talk.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
-import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "./outcome.ts";
+import type {
+  Milestones,
+  ReadOutcome,
+  ReadRequest,
+  SharedConnection,
+  WriteCaller,
+  WriteOutcome,
+} from "./outcome.ts";
 import { buildParts, type Parts } from "./parts.ts";
 import type { Caller, Membership } from "./peer/index.ts";
 import { type AppliedEntries, appliedEntries } from "./requests/applied-entries.ts";
@@ -50,10 +57,21 @@ export class Replica<Result> implements MembershipView {
     forward: boolean,
     done: (outcome: WriteOutcome<Result>) => void,
     milestones?: Milestones,
+    caller?: WriteCaller,
   ): void {
-    const { writes, service } = this.#parts.requests;
+    const { throttle, service } = this.#parts.requests;
     if (this.#loop.isClosed) done(service.writeRefusal(this.#endReason));
-    else writes.submit(command, forward, done, milestones);
+    else throttle.submit({ command, forward, done, milestones, caller });
+  }
+
+  /** See NodeGateway. */
+  shedWrite(connection: SharedConnection): boolean {
+    return this.#parts.requests.throttle.shed(connection);
+  }
+
+  /** A port for clients has accepted a connection (turn-timing.ts). */
+  connectionAccepted(): void {
+    this.#loop.connectionAccepted();
   }
 
   /** Grants a read of the state machine, at once if that is allowed. */
@@ -185,6 +203,8 @@ export class Replica<Result> implements MembershipView {
       isLagging: lag.isLagging,
       isLagUnknown: lag.isInDoubt,
       checkpointTrouble: checkpoints?.isFailing === true ? trouble : undefined,
+      waitingWrites: requests.throttle.size,
+      saturatedMs: Math.round(requests.throttle.saturatedMs),
       overloads: requests.service.overloads,
     } as const;
   }

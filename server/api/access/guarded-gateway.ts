@@ -23,7 +23,13 @@ import {
 } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
-import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
+import type {
+  Milestones,
+  ReadOutcome,
+  ReadRequest,
+  WriteCaller,
+  WriteOutcome,
+} from "../../replica/outcome.ts";
 import type { Gateway, Guard, ReadLog, ReplicaStatus } from "../gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 import { unmetNeed } from "./needs.ts";
@@ -62,6 +68,7 @@ export class GuardedGateway implements Gateway {
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones?: Milestones,
+    call?: WriteCaller,
   ): void {
     const { caller } = this;
     // The leader checks what a call does.
@@ -74,9 +81,9 @@ export class GuardedGateway implements Gateway {
       }
     }
     if (mayHaveLongKeys(command) && !featuresAt(this.reader.featureLevel).hasLongKeys) {
-      this.#submitWithShortEnds(command, forward, done, milestones);
-    } else if (caller === EVERYBODY) this.#gateway.submit(command, forward, done, milestones);
-    else this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones);
+      this.#submitWithShortEnds(command, forward, done, milestones, call);
+    } else if (caller === EVERYBODY) this.#gateway.submit(command, forward, done, milestones, call);
+    else this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones, call);
   }
 
   /** If the guard of short-ends.ts fails, this node catches up and submits the command again. */
@@ -85,10 +92,11 @@ export class GuardedGateway implements Gateway {
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones: Milestones | undefined,
+    call: WriteCaller | undefined,
   ): void {
     const { command, isGuarded } = withShortEnds(given, this.reader.revision);
     const again = (read: ReadOutcome): void => {
-      if (read.kind === "granted") this.submit(given, forward, done, milestones);
+      if (read.kind === "granted") this.submit(given, forward, done, milestones, call);
       else done({ kind: "not-applied", reason: "upgrading", leader: undefined });
     };
     const unwrap = (outcome: WriteOutcome): void => {
@@ -101,7 +109,7 @@ export class GuardedGateway implements Gateway {
       else this.#gateway.read({ consistency: "linearizable", minRevision: 0, forward }, again);
     };
     const signed = this.caller === EVERYBODY ? command : withAuthor(command, this.caller.number);
-    this.#gateway.submit(signed, forward, isGuarded ? unwrap : done, milestones);
+    this.#gateway.submit(signed, forward, isGuarded ? unwrap : done, milestones, call);
   }
 
   #unmet(principal: Principal, data: Uint8Array): Need | undefined {

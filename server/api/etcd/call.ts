@@ -5,15 +5,17 @@
 
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { ownCopyOf } from "../../kv/index.ts";
+import type { WriteCaller } from "../../replica/outcome.ts";
 import type { SiteCheck } from "../http/index.ts";
 import type { Activity, Meter, Client as Sender } from "../insight/index.ts";
 import { checkBrowser } from "./browsers.ts";
-import { deadlineMs } from "./grpc/deadline.ts";
+import { deadlineMs, LATER_MS } from "./grpc/deadline.ts";
+import type { Inflow } from "./inflow.ts";
 import type { LeaderWatch } from "./leadership.ts";
 import type { Caller, Done, Encoded, Inlet, Method, StreamMethod, UnaryMethod } from "./method.ts";
 import type { Methods } from "./methods.ts";
 import type { Keys } from "./services/keys.ts";
-import { CODES, failureOf, NO_LEADER, OK, Status } from "./status.ts";
+import { CODES, DEADLINE_EXCEEDED, failureOf, NO_LEADER, OK, Status } from "./status.ts";
 import type { Client, Visitor, Visitors } from "./visitors.ts";
 import type { Form } from "./wire/form.ts";
 
@@ -26,7 +28,9 @@ export interface CallParts {
   readonly sender: Sender;
   readonly sites: SiteCheck;
   readonly leadership: LeaderWatch;
-  readonly clock: Pick<Clock, "after" | "soon">;
+  readonly clock: Pick<Clock, "after" | "now" | "soon">;
+  /** Undefined for HTTP/1.1. */
+  readonly connection?: Inflow | undefined;
   /** Called once, when the call causes no more work. */
   readonly released: () => void;
 }
@@ -71,12 +75,18 @@ export interface Responder {
 
 /** Messages of a stream that arrive before its caller is known. */
 const WAITING_MAX = 1_000;
+/** The other writes are rare, or free something for which clients wait. */
+const SHED_METHODS: ReadonlySet<string> = new Set([
+  "KV/Put",
+  "KV/DeleteRange",
+  "KV/Txn",
+  "Lease/LeaseGrant",
+]);
 const NO_KEYS: readonly Keys[] = [];
 const TOO_MANY_MESSAGES = new Status(
   CODES.internal,
   "raft-kv: the request has more messages than its method takes",
 );
-const DEADLINE_EXCEEDED = new Status(CODES.deadlineExceeded, "context deadline exceeded");
 const NO_TIMEOUT = new Status(CODES.internal, "malformed grpc-timeout");
 const NO_MESSAGE = new Status(CODES.internal, "raft-kv: the request has no message");
 
@@ -89,6 +99,8 @@ export class EtcdCall implements Caller {
   /** Undefined for a call that may wait for as long as its client likes. */
   #startedMs: number | undefined;
   #deadline: Timer | undefined;
+  #timeoutMs = Number.POSITIVE_INFINITY;
+  #clientWaitsUntilMs = Number.POSITIVE_INFINITY;
   #method: Method | undefined;
   #visitor: Visitor | undefined;
   /** Messages that no method has taken yet. */
@@ -149,6 +161,8 @@ export class EtcdCall implements Caller {
   #setDeadline(text: string): boolean {
     const delayMs = deadlineMs(text);
     if (delayMs === undefined) return false;
+    this.#timeoutMs = delayMs - LATER_MS;
+    this.#clientWaitsUntilMs = this.#parts.clock.now() + this.#timeoutMs;
     this.#deadline = this.#parts.clock.after(delayMs, () => this.end(DEADLINE_EXCEEDED));
     return true;
   }
@@ -204,6 +218,18 @@ export class EtcdCall implements Caller {
 
   get isWaiting(): boolean {
     return !this.#isOver;
+  }
+
+  get forWrites(): WriteCaller | undefined {
+    const { connection, clock } = this.#parts;
+    const leftMs = (): number => (this.#isOver ? 0 : this.#clientWaitsUntilMs - clock.now());
+    return connection && { connection, timeoutMs: this.#timeoutMs, leftMs };
+  }
+
+  /** Whether the call is refused for its connection's overload. Asked once, after `start`. */
+  isShed(): boolean {
+    const mayBeShed = this.#meter !== undefined && SHED_METHODS.has(this.#meter.command);
+    return mayBeShed && this.#parts.connection?.sheds(this.#timeoutMs) === true;
   }
 
   whenGivenUp(run: () => void): void {

@@ -3,6 +3,7 @@
  * gets one message and gives one answer; a stream gets and gives any number.
  */
 
+import type { WriteCaller } from "../../replica/outcome.ts";
 import { type Keys, keysIn } from "./services/keys.ts";
 import { Status } from "./status.ts";
 import type { Visitor } from "./visitors.ts";
@@ -24,6 +25,7 @@ export interface Caller {
   readonly isWaiting: boolean;
   /** The address of the client, without its port. */
   readonly address: string;
+  readonly forWrites?: WriteCaller | undefined;
   /** For a method that may wait for long. It must still answer. Replaces an earlier function. */
   whenGivenUp(run: () => void): void;
   /** The caller may keep these keys of its request instead of the request. */
@@ -31,7 +33,7 @@ export interface Caller {
 }
 
 /** A longer request would survive until a full collection, if it were kept until its answer. */
-const KEPT_REQUEST_BYTES_MAX = 64 * 1024;
+const KEPT_REQUEST_BYTES_MAX = 4 * 1024;
 
 export interface UnaryMethod {
   readonly kind: "unary";

@@ -9,6 +9,7 @@ import {
   OVERLOAD_ADVICE,
   type Overload,
   type ReadRefusal,
+  WITHDRAWN,
   type WriteOutcome,
 } from "../../replica/outcome.ts";
 import { type Failure, LEASE_LIMIT_REACHED } from "../insight/index.ts";
@@ -110,6 +111,7 @@ export const PERMISSION_DENIED = new Status(
   "etcdserver: permission denied",
 );
 export const INVALID_TOKEN = new Status(CODES.unauthenticated, "etcdserver: invalid auth token");
+export const DEADLINE_EXCEEDED = new Status(CODES.deadlineExceeded, "context deadline exceeded");
 export const TOO_MANY_REQUESTS = new Status(
   CODES.resourceExhausted,
   "etcdserver: too many requests",
@@ -236,6 +238,7 @@ type Unapplied = Exclude<WriteOutcome, { kind: "applied" }>;
 
 /** After an unknown outcome, no client repeats a write by itself. */
 export function statusOfWrite(outcome: Unapplied): Status {
+  if (outcome === WITHDRAWN) return DEADLINE_EXCEEDED;
   if (outcome.kind === "not-applied") return statusOfRefusal(outcome.reason);
   switch (outcome.reason) {
     case "timeout":

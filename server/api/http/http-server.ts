@@ -133,6 +133,7 @@ export class HttpServer {
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
       connectionsPerAddressMax: options.connectionsPerAddressMax ?? CONNECTIONS_PER_ADDRESS_MAX,
       watchesMax: options.watchesMax ?? WATCHES_MAX,
+      accepted: options.accepted,
       refused: options.refused,
     };
     this.#connections = new Connections(limits, options.clock);

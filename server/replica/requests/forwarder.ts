@@ -22,7 +22,7 @@ import type {
 } from "../../../raft/index.ts";
 import { GATHERED_BYTES_MAX } from "../../platform/limits.ts";
 import { scaled } from "../../platform/memory.ts";
-import type { WriteOutcome } from "../outcome.ts";
+import { hasGivenUp, WITHDRAWN, type WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults } from "../peer/index.ts";
 import type { ForwardRules } from "./forward-rules.ts";
 import { PassedEntries } from "./level-8/passed-entries.ts";
@@ -122,12 +122,13 @@ export class ForwardOrigin<Result> {
   }
 
   queue(write: Forwardable, patientUntilMs: MonotonicMs, done: Done<Result>): void {
-    const { command, place, deadlineMs } = write;
+    const { command, place, deadlineMs, caller } = write;
     this.#bytes += sizeOf(command);
     this.#wait({
       command,
       place,
       deadlineMs,
+      caller,
       patientUntilMs,
       done,
       isOrdered: !this.#rules.isUnordered(command),
@@ -387,12 +388,15 @@ export class ForwardOrigin<Result> {
 
   /**
    * Returns all writes that wait for a known leader. Refuses those that a later write may have
-   * overtaken.
+   * overtaken, and those whose callers have given up.
    */
   #takeInOrder(): readonly ClientWrite<Result>[] {
     this.#sortWaiting();
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting: ClientWrite<Result>[] = [];
+    for (const write of this.#waiting.splice(0)) {
+      if (hasGivenUp(write.caller)) this.#refuse([write], WITHDRAWN);
+      else waiting.push(write);
+    }
     const first = waiting[0];
     if (first === undefined || first.place > this.#newestSent) return waiting;
     let newestDone = this.#newestDone;

@@ -18,7 +18,7 @@ import { featuresAt } from "../../platform/features.ts";
 import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
-import type { Refusal, WriteOutcome } from "../outcome.ts";
+import { hasGivenUp, type Refusal, WITHDRAWN, type WriteOutcome } from "../outcome.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import { CommandBatch } from "./command-batch.ts";
 import type { DryRuns } from "./dry-runs.ts";
@@ -115,6 +115,10 @@ export class Proposer<Result> {
 
   /** Adds the command to the entry of this turn, or refuses the command. */
   add(command: Uint8Array, waiter: Waiter<Result>): void {
+    if (waiter.kind === "local" && hasGivenUp(waiter.write?.caller)) {
+      this.#parts.answer(waiter, WITHDRAWN);
+      return;
+    }
     const refusal = this.refusalOf(command, COMMAND_BYTES_MAX, replyBytesOf(waiter));
     if (refusal === undefined) this.addChecked(command, waiter);
     else this.#parts.answer(waiter, this.#deps.service.writeRefusal(refusal));

@@ -18,6 +18,7 @@ import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
 import { ResultRoom } from "./result-room.ts";
 import { Service } from "./service.ts";
+import { Throttle } from "./throttle.ts";
 import { Writes } from "./writes.ts";
 
 interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
@@ -64,6 +65,8 @@ export class Requests<Result> {
   readonly service: Service;
   readonly room: ResultRoom;
   readonly writes: Writes<Result>;
+  /** The way of clients to `writes`. */
+  readonly throttle: Throttle<Result>;
   readonly reads: Reads;
 
   constructor(deps: Deps<Result>) {
@@ -72,12 +75,15 @@ export class Requests<Result> {
     const shared = { ...deps, service: this.service, requestClock, grace };
     this.room = new ResultRoom(() => deps.node.configuration.members);
     this.writes = new Writes({ ...shared, room: this.room });
+    const isRenewal = (command: Uint8Array): boolean =>
+      deps.accepts(command, deps.machine.featureLevel) && deps.isRenewal?.(command) === true;
+    this.throttle = new Throttle({ ...shared, writes: this.writes, isRenewal });
     this.reads = new Reads(shared);
   }
 
   get backlog(): Backlog {
     return {
-      writes: this.writes.size,
+      writes: this.writes.size + this.throttle.size,
       reads: this.reads.size,
       remembered: this.writes.remembered,
     };
@@ -86,11 +92,13 @@ export class Requests<Result> {
   /** `nowMs` is a reading of the clock for requests, which stands still during long work. */
   tick(nowMs: MonotonicMs): void {
     this.writes.tick(nowMs);
+    this.throttle.advance();
     this.reads.tick(nowMs);
   }
 
   startTurn(transport: Transport<Result>): void {
     this.reads.startTurn();
+    this.throttle.advance();
     this.writes.startTurn(transport);
   }
 
@@ -112,6 +120,7 @@ export class Requests<Result> {
   stop(): void {
     this.service.stop();
     this.writes.stop();
+    this.throttle.refuseAll("stopping");
   }
 
   /** Withdraws answers that were computed from a state that the majority does not have. */
@@ -122,6 +131,7 @@ export class Requests<Result> {
 
   /** Answers all waiting requests, because the replica ends. */
   abandon(reason: "stopping" | "fenced"): void {
+    this.throttle.refuseAll(reason);
     this.writes.abandon();
     this.reads.abandon(reason);
   }

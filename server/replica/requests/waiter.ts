@@ -1,6 +1,6 @@
 /** The recipients of the answers to the commands that a leader has accepted. */
 import type { MonotonicMs, Term } from "../../../raft/index.ts";
-import type { Milestones, WriteOutcome } from "../outcome.ts";
+import type { Milestones, WriteCaller, WriteOutcome } from "../outcome.ts";
 import type { Sender } from "./forward-intake.ts";
 import type { Origin } from "./origins.ts";
 
@@ -12,6 +12,7 @@ export interface Forwardable {
   /** Increases in order of arrival. */
   readonly place: number;
   readonly deadlineMs: MonotonicMs;
+  readonly caller?: WriteCaller | undefined;
 }
 
 /** A client of this node. */

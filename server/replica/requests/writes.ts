@@ -1,5 +1,5 @@
 /**
- * Decides where a write goes, and answers it. A write waits in one of these places:
+ * Decides where a write goes, and answers it. After throttle.ts, it waits in one of these places:
  *
  * - on a leader, in the queue (leader-queue.ts), then in the entry of this turn (proposer.ts), and
  *   then for that entry to be applied (pending-proposals.ts);
@@ -22,7 +22,13 @@ import {
 } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import { scaled } from "../../platform/memory.ts";
-import { countOverload, type Milestones, type Refusal, type WriteOutcome } from "../outcome.ts";
+import {
+  countOverload,
+  type Milestones,
+  type Refusal,
+  type WriteCaller,
+  type WriteOutcome,
+} from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
 import { type DryRunner, DryRuns } from "./dry-runs.ts";
 import type { Evictions } from "./evictions.ts";
@@ -96,6 +102,13 @@ export class Writes<Result> {
     return this.#accepted.long.isPartDue;
   }
 
+  /** Whether new writes must wait for a change of the leader that is about to end. */
+  get isChangingOver(): boolean {
+    const { term, leaderId, isLeaderChanging } = this.#deps.node;
+    if (isLeaderChanging) return true;
+    return leaderId !== 0 && (this.#proposals.awaitsFate(term) || this.#origin.awaitsFate(term));
+  }
+
   /** The number of waiting entries and commands, here or at the leader. */
   get size(): number {
     const unproposed = this.#accepted.size + this.#proposer.batch.size + this.#held.size;
@@ -120,9 +133,15 @@ export class Writes<Result> {
 
   // ---- From clients and peers ------------------------------------------------------------------
 
-  submit(command: Uint8Array, forward: boolean, done: Done<Result>, milestones?: Milestones): void {
+  submit(
+    command: Uint8Array,
+    forward: boolean,
+    done: Done<Result>,
+    milestones?: Milestones,
+    caller?: WriteCaller,
+  ): void {
     if (milestones === undefined) {
-      this.#submit(command, forward, done, undefined);
+      this.#submit(command, forward, done, undefined, caller);
       return;
     }
     const { clock } = this.#deps;
@@ -131,7 +150,7 @@ export class Writes<Result> {
       milestones.endedMs = clock.now();
       done(outcome);
     };
-    this.#submit(command, forward, noted, milestones);
+    this.#submit(command, forward, noted, milestones, caller);
   }
 
   #submit(
@@ -139,6 +158,7 @@ export class Writes<Result> {
     forward: boolean,
     done: Done<Result>,
     milestones: Milestones | undefined,
+    caller?: WriteCaller,
   ): void {
     const { service, accepts, machine } = this.#deps;
     this.#giveBackStale();
@@ -149,18 +169,22 @@ export class Writes<Result> {
     else if (this.#mayPropose && !this.#isSettling) {
       this.#takeWaiting();
       this.#origin.overtake();
-      const write = forward ? this.#arrived(command) : undefined;
+      const write = forward ? this.#arrived(command, caller) : undefined;
       this.#accepted.add(command, { kind: "local", write, done, milestones });
     } else if (!forward)
       this.#holdOrRefuse(command, { kind: "local", write: undefined, done, milestones });
     else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("forwarding-full"));
-    else this.#queue(this.#arrived(command), done);
+    else this.#queue(this.#arrived(command, caller), done);
   }
 
-  #arrived(command: Uint8Array, place = this.#nextPlace++): Forwardable {
+  #arrived(
+    command: Uint8Array,
+    caller: WriteCaller | undefined,
+    place = this.#nextPlace++,
+  ): Forwardable {
     const { requestClock, requestTimeoutMs } = this.#deps;
     const timeoutMs = requestTimeoutMs + this.#accepted.long.stagingMsOf(command);
-    return { command, place, deadlineMs: requestClock.now() + timeoutMs };
+    return { command, place, deadlineMs: requestClock.now() + timeoutMs, caller };
   }
 
   /** A leader that stops, or is transferring leadership, appends nothing more. */
@@ -407,7 +431,7 @@ export class Writes<Result> {
   #return(command: Uint8Array, waiter: Waiter<Result>): void {
     if (waiter.kind !== "local" || this.#deps.service.isStopping) this.#turnAway(waiter);
     else if (waiter.write === undefined) this.#holdOrRefuse(command, waiter);
-    else this.#queue(this.#arrived(command, waiter.write.place), waiter.done);
+    else this.#queue(this.#arrived(command, waiter.write.caller, waiter.write.place), waiter.done);
   }
 
   /**

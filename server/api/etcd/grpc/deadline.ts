@@ -13,7 +13,7 @@ const FORM = /^(\d{1,8})([HMSmun])$/u;
  * The client must time out first: clientv3 retries a call that the server ends before its deadline,
  * even a write.
  */
-const LATER_MS = 100;
+export const LATER_MS = 100;
 /** Timers of Node.js can be no longer. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 

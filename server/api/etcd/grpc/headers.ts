@@ -14,6 +14,8 @@ export const HEAD = Buffer.concat([
   textOf("application/grpc"),
 ]);
 const DONE = trailersOf(OK);
+/** A saturated node gives the same refusal to most calls. */
+let last = { status: OK, headers: Buffer.concat([HEAD, DONE]) };
 
 /** The headers after the last message. */
 export function trailers(status: Status): Buffer {
@@ -22,7 +24,8 @@ export function trailers(status: Status): Buffer {
 
 /** The only headers of an answer without messages. */
 export function loneHeaders(status: Status): Buffer {
-  return Buffer.concat([HEAD, trailersOf(status)]);
+  if (status !== last.status) last = { status, headers: Buffer.concat([HEAD, trailersOf(status)]) };
+  return last.headers;
 }
 
 function trailersOf({ code, text, advice }: Status): Buffer {

@@ -3,13 +3,12 @@ import { encodeCompactBefore } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
 import type { Respond } from "../method.ts";
 import { COMPACTED, Status } from "../status.ts";
-import type { Visitor } from "../visitors.ts";
 import type { CompactionRequest, HeaderOnly } from "../wire/kv-messages.ts";
-import { submit } from "./submit.ts";
+import { submit, type Writer } from "./submit.ts";
 
 export function compact(
   identity: Identity,
-  visitor: Visitor,
+  writer: Writer,
   { revision }: CompactionRequest,
   answer: Respond<HeaderOnly>,
 ): void {
@@ -18,7 +17,7 @@ export function compact(
     answer(COMPACTED);
     return;
   }
-  submit(visitor, encodeCompactBefore(revision), (result) => {
+  submit(writer, encodeCompactBefore(revision), (result) => {
     answer(result instanceof Status ? result : { header: identity.header() });
   });
 }

@@ -143,3 +143,21 @@ test("observers of an election see each leader and its values", async () => {
     assert.equal("kv" in now && now.kv?.key, "e/a");
   });
 });
+
+test("The key of a waiter that gives up is removed after an overload has refused that", async () => {
+  await withLeases(async (port) => {
+    const { client, gateway, server } = port;
+    await lock(port, 12);
+    const waiter = client.open(LOCK);
+    waiter.send(LOCK_REQUEST, { name: "l", lease: 11 });
+    waiter.finish();
+    await until(() => server.watchCount === 1);
+    const { submitted } = gateway;
+    gateway.writeOutcome = { kind: "not-applied", reason: "saturated", leader: undefined };
+    waiter.cancel();
+    await until(() => gateway.submitted > submitted);
+    gateway.writeOutcome = undefined;
+    await unlock(port, "l/c");
+    assert.equal(await lock(port, 10), "l/a");
+  });
+});

@@ -1,4 +1,5 @@
 /** The services Lock and Election. A lock is an election without values (contenders.ts). */
+import type { Clock } from "../../../../raft/index.ts";
 import {
   type ByteString,
   encodeNested,
@@ -15,7 +16,7 @@ import {
   read,
   unary,
 } from "../method.ts";
-import { CODES, GIVEN_UP, Status } from "../status.ts";
+import { CODES, GIVEN_UP, Status, TOO_MANY_REQUESTS } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { WatchParts } from "../watch/watch-service.ts";
 import {
@@ -36,7 +37,7 @@ import { awaitChange, findContenders, rangeOfName } from "./contenders.ts";
 import { refusalOfKey } from "./keys.ts";
 import { grant } from "./lease.ts";
 import { deletionOf, putOf } from "./operations.ts";
-import { submit, unexpected } from "./submit.ts";
+import { submit, unexpected, type Writer, writerOf } from "./submit.ts";
 import { put } from "./writes.ts";
 
 const EXPIRED = new Status(CODES.unknown, "mutex: session is expired");
@@ -47,8 +48,13 @@ const NO_LEADER_KEY = new Status(CODES.unknown, '"leader" field must be provided
 const DEFAULT_LEASE = { TTL: 60, ID: 0 };
 const PLAIN = { prev_kv: false, ignore_value: false, ignore_lease: false };
 const NOPUT = 0;
+const AGAIN_MS = 100;
 
-export function lockMethods(parts: WatchParts): Record<string, Method> {
+interface Parts extends WatchParts {
+  readonly clock: Pick<Clock, "after">;
+}
+
+export function lockMethods(parts: Parts): Record<string, Method> {
   const { identity } = parts;
   return {
     Lock: unary(LOCK_REQUEST, LOCK_RESPONSE, (visitor, asked, answer, { caller }) => {
@@ -56,13 +62,13 @@ export function lockMethods(parts: WatchParts): Record<string, Method> {
         answer(own instanceof Status ? own : { header: identity.header(), key: own.key });
       });
     }),
-    Unlock: unary(UNLOCK_REQUEST, HEADER_ONLY, (visitor, { key }, answer) => {
-      change(parts, visitor, { key }, answer);
+    Unlock: unary(UNLOCK_REQUEST, HEADER_ONLY, (visitor, { key }, answer, { caller }) => {
+      change(parts, writerOf(visitor, caller), { key }, answer);
     }),
   };
 }
 
-export function electionMethods(parts: WatchParts): Record<string, Method> {
+export function electionMethods(parts: Parts): Record<string, Method> {
   const { identity } = parts;
   return {
     Campaign: unary(CAMPAIGN_REQUEST, CAMPAIGN_RESPONSE, (visitor, asked, answer, { caller }) => {
@@ -72,17 +78,31 @@ export function electionMethods(parts: WatchParts): Record<string, Method> {
         answer({ header: identity.header(), leader: { name: asked.name, key, rev, lease } });
       });
     }),
-    Proclaim: unary(PROCLAIM_REQUEST, HEADER_ONLY, (visitor, { leader, value }, answer) => {
+    Proclaim: unary(
+      PROCLAIM_REQUEST,
+      HEADER_ONLY,
+      (visitor, { leader, value }, answer, { caller }) => {
+        if (leader === undefined) return answer(NO_LEADER_KEY);
+        const { key, rev, lease } = leader;
+        // A key that does not exist has this revision.
+        if (rev === 0) return answer(NOT_LEADER);
+        const write = putOf({ ...PLAIN, key, value, lease });
+        change(
+          parts,
+          writerOf(visitor, caller),
+          { key, only: ["create-revision", rev], write },
+          answer,
+        );
+      },
+    ),
+    Resign: unary(RESIGN_REQUEST, HEADER_ONLY, (visitor, { leader }, answer, { caller }) => {
       if (leader === undefined) return answer(NO_LEADER_KEY);
-      const { key, rev, lease } = leader;
-      // A key that does not exist has this revision.
-      if (rev === 0) return answer(NOT_LEADER);
-      const write = putOf({ ...PLAIN, key, value, lease });
-      change(parts, visitor, { key, only: ["create-revision", rev], write }, answer);
-    }),
-    Resign: unary(RESIGN_REQUEST, HEADER_ONLY, (visitor, { leader }, answer) => {
-      if (leader === undefined) return answer(NO_LEADER_KEY);
-      change(parts, visitor, { key: leader.key, only: ["create-revision", leader.rev] }, answer);
+      change(
+        parts,
+        writerOf(visitor, caller),
+        { key: leader.key, only: ["create-revision", leader.rev] },
+        answer,
+      );
     }),
     Leader: unary(LEADER_REQUEST, LEADER_RESPONSE, (visitor, { name }, answer) => {
       findContenders(visitor, name, (found) => {
@@ -107,7 +127,7 @@ interface Change {
 
 function change(
   { identity }: WatchParts,
-  visitor: Visitor,
+  writer: Writer,
   { key, only, write }: Change,
   answer: Respond<HeaderOnly>,
 ): void {
@@ -120,11 +140,20 @@ function change(
   const compares: NestedCompare[] =
     only === undefined ? [] : [{ target: only[0], operator: "=", keys, operand: only[1] }];
   const whenMet = [write ?? deletionOf({ key, range_end: "", prev_kv: false })];
-  submit(visitor, encodeNested({ compares, whenMet, otherwise: [] }), (result) => {
+  submit(writer, encodeNested({ compares, whenMet, otherwise: [] }), (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "nested") throw unexpected(result);
     const isLost = write !== undefined && !result.succeeded;
     answer(isLost ? NOT_LEADER : { header: identity.header(result.revision) });
+  });
+}
+
+/** A key that an overload left behind would get the lock, and keep it as long as its lease. */
+function withdraw(parts: Parts, writer: Writer, deletion: Change, done: () => void): void {
+  change(parts, writer, deletion, (answer) => {
+    const isRefused = answer instanceof Status && answer.text === TOO_MANY_REQUESTS.text;
+    if (isRefused) parts.clock.after(AGAIN_MS, () => withdraw(parts, writer, deletion, done));
+    else done();
   });
 }
 
@@ -134,28 +163,29 @@ function change(
  * another node, and hold the lock by now.
  */
 function contend(
-  parts: WatchParts,
+  parts: Parts,
   visitor: Visitor,
   caller: Caller,
   { name, lease, value }: CampaignRequest,
   done: (own: KeyValue | Status) => void,
 ): void {
+  const writer = writerOf(visitor, caller);
   if (lease === 0) {
-    grant(parts.identity, visitor, DEFAULT_LEASE, (granted) => {
+    grant(parts.identity, writer, DEFAULT_LEASE, (granted) => {
       if (granted instanceof Status) done(granted);
       else contend(parts, visitor, caller, { name, value, lease: granted.ID ?? 0 }, done);
     });
     return;
   }
   const key = `${name}/${lease.toString(16)}`;
-  put(parts.identity, visitor, { ...PLAIN, key, value, lease, prev_kv: true }, (written) => {
+  put(parts.identity, writer, { ...PLAIN, key, value, lease, prev_kv: true }, (written) => {
     if (written instanceof Status) return done(written);
     // The key of an earlier call may hold the lock, which this call must not take from it.
     let mayHold = written.prev_kv !== undefined;
     const fail = (status: Status): void => {
       const only = ["revision", written.header?.revision ?? 0] as const;
       if (mayHold) done(status);
-      else change(parts, visitor, { key, only }, () => done(status));
+      else withdraw(parts, visitor, { key, only }, () => done(status));
     };
     const look = (): void =>
       findContenders(visitor, name, (found) => {
@@ -174,7 +204,7 @@ function contend(
 }
 
 /** Sends the leader whenever it or its value has changed. A slow client gets the newest one. */
-function observe(parts: WatchParts, visitor: Visitor, form: Form, outlet: Outlet): Inlet {
+function observe(parts: Parts, visitor: Visitor, form: Form, outlet: Outlet): Inlet {
   let toldRevision = 0;
   let hasBegun = false;
   let isOver = false;

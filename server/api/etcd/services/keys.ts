@@ -39,10 +39,13 @@ export function refusalOfKey({ key }: Pick<Named, "key">): Status | undefined {
 export function keysIn(type: MessageType<unknown>, message: unknown): readonly Keys[] {
   // A message that was read has exactly the fields of its type.
   const values = message as Readonly<Record<string, unknown>>;
-  const inner = type.fields.flatMap(({ name, part }) => {
-    const parts: readonly unknown[] = [values[name] ?? []].flat();
-    return part === undefined ? [] : parts.flatMap((each) => keysIn(part(), each));
-  });
+  const inner: Keys[] = [];
+  for (const { name, part } of type.fields) {
+    if (part === undefined) continue;
+    for (const each of [values[name] ?? []].flat()) {
+      for (const keys of keysIn(part(), each)) inner.push(keys);
+    }
+  }
   const field = type.byName("key") ?? type.byName("name");
   if (field?.kind !== "bytes") return inner;
   const named = { key: String(values[field.name]), range_end: String(values["range_end"] ?? "") };

@@ -14,6 +14,7 @@ import {
 } from "../wire/kv-messages.ts";
 import { compact } from "./compaction.ts";
 import { type RangeParts, range } from "./range.ts";
+import { writerOf } from "./submit.ts";
 import { transact } from "./transaction.ts";
 import { deleteRange, put } from "./writes.ts";
 
@@ -23,17 +24,17 @@ export function kvMethods(parts: RangeParts): Record<string, Method> {
     Range: unary(RANGE_REQUEST, RANGE_RESPONSE, (visitor, asked, answer, long) =>
       range(parts, visitor, asked, answer, long),
     ),
-    Put: unary(PUT_REQUEST, PUT_RESPONSE, (visitor, asked, answer) =>
-      put(identity, visitor, asked, answer),
+    Put: unary(PUT_REQUEST, PUT_RESPONSE, (visitor, asked, answer, { caller }) =>
+      put(identity, writerOf(visitor, caller), asked, answer),
     ),
-    DeleteRange: unary(DELETE_REQUEST, DELETE_RESPONSE, (visitor, asked, answer) =>
-      deleteRange(parts, visitor, asked, answer),
+    DeleteRange: unary(DELETE_REQUEST, DELETE_RESPONSE, (visitor, asked, answer, { caller }) =>
+      deleteRange(parts, writerOf(visitor, caller), asked, answer),
     ),
-    Txn: unary(TRANSACTION_REQUEST, TRANSACTION_RESPONSE, (visitor, asked, answer) =>
-      transact(parts, visitor, asked, answer),
+    Txn: unary(TRANSACTION_REQUEST, TRANSACTION_RESPONSE, (visitor, asked, answer, { caller }) =>
+      transact(parts, writerOf(visitor, caller), asked, answer),
     ),
-    Compact: unary(COMPACTION_REQUEST, HEADER_ONLY, (visitor, asked, answer) =>
-      compact(identity, visitor, asked, answer),
+    Compact: unary(COMPACTION_REQUEST, HEADER_ONLY, (visitor, asked, answer, { caller }) =>
+      compact(identity, writerOf(visitor, caller), asked, answer),
     ),
   };
 }

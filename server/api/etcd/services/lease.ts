@@ -33,7 +33,7 @@ import {
   type TimeToLiveResponse,
 } from "../wire/lease-messages.ts";
 import type { RangeParts } from "./range.ts";
-import { submit, unexpected } from "./submit.ts";
+import { submit, unexpected, type Writer, writerOf } from "./submit.ts";
 
 const SECOND_MS = 1_000;
 /** The minimum of etcd with its default timeouts. A shorter TTL is raised to this one. */
@@ -46,11 +46,11 @@ const DRAWN_MAX = 2 ** 48 - 1;
 export function leaseMethods(parts: RangeParts): Record<string, Method> {
   const { identity } = parts;
   return {
-    LeaseGrant: unary(GRANT_REQUEST, GRANT_RESPONSE, (visitor, asked, answer) =>
-      grant(identity, visitor, asked, answer),
+    LeaseGrant: unary(GRANT_REQUEST, GRANT_RESPONSE, (visitor, asked, answer, { caller }) =>
+      grant(identity, writerOf(visitor, caller), asked, answer),
     ),
-    LeaseRevoke: unary(LEASE, HEADER_ONLY, (visitor, { ID: lease }, answer) => {
-      submit(visitor, encodeLease({ kind: "revoke", lease }), (result) => {
+    LeaseRevoke: unary(LEASE, HEADER_ONLY, (visitor, { ID: lease }, answer, { caller }) => {
+      submit(writerOf(visitor, caller), encodeLease({ kind: "revoke", lease }), (result) => {
         if (result instanceof Status) return answer(result);
         if (result.kind !== "deleted") throw unexpected(result);
         // A follower answers before it has applied the command itself.
@@ -75,7 +75,7 @@ export function leaseMethods(parts: RangeParts): Record<string, Method> {
 
 export function grant(
   identity: Identity,
-  visitor: Visitor,
+  writer: Writer,
   { TTL: seconds, ID: lease }: GrantRequest,
   answer: Respond<GrantResponse>,
 ): void {
@@ -85,9 +85,9 @@ export function grant(
   }
   const ttlMs = Math.max(TTL_MIN, seconds) * SECOND_MS;
   const wanted = lease === 0 ? randomInt(1, DRAWN_MAX) : lease;
-  submit(visitor, encodeLease({ kind: "grant", lease: wanted, ttlMs }), (result) => {
+  submit(writer, encodeLease({ kind: "grant", lease: wanted, ttlMs }), (result) => {
     const isTaken = lease === 0 && result === LEASE_EXISTS;
-    if (isTaken) return grant(identity, visitor, { TTL: seconds, ID: lease }, answer);
+    if (isTaken) return grant(identity, writer, { TTL: seconds, ID: lease }, answer);
     if (result instanceof Status) return answer(result);
     if (result.kind !== "lease") throw unexpected(result);
     answer({ header: identity.header(), ID: result.lease, TTL: result.ttlMs / SECOND_MS });

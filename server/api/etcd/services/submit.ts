@@ -3,7 +3,9 @@
 import type { KvResult } from "../../../kv/index.ts";
 import type { Use } from "../../../platform/memory-account.ts";
 import type { Turns } from "../../../platform/memory-turns.ts";
+import type { WriteCaller, WriteOutcome } from "../../../replica/outcome.ts";
 import { ETCD_LIMITS } from "../limits.ts";
+import type { Caller } from "../method.ts";
 import {
   REQUEST_TOO_LARGE,
   type Status,
@@ -14,11 +16,19 @@ import {
 import type { Visitor } from "../visitors.ts";
 
 type Applied = Exclude<KvResult, { kind: "refused" }>;
-type Writer = Pick<Visitor, "gateway" | "limits">;
+
+export interface Writer extends Pick<Visitor, "gateway" | "limits"> {
+  readonly caller?: WriteCaller | undefined;
+}
+
+/** A write of this writer is withdrawn if its client gives up while the write waits. */
+export function writerOf({ gateway, limits }: Visitor, { forWrites }: Caller): Writer {
+  return { gateway, limits, caller: forWrites };
+}
 
 /** `done` is called once, now or later. */
 export function submit(
-  { gateway, limits }: Writer,
+  { gateway, limits, caller }: Writer,
   command: Buffer,
   done: (result: Applied | Status) => void,
 ): void {
@@ -26,11 +36,12 @@ export function submit(
     done(REQUEST_TOO_LARGE);
     return;
   }
-  gateway.submit(command, true, (outcome) => {
+  const ended = (outcome: WriteOutcome): void => {
     if (outcome.kind !== "applied") done(statusOfWrite(outcome));
     else if (outcome.result.kind === "refused") done(statusOfFailure(outcome.result));
     else done(outcome.result);
-  });
+  };
+  gateway.submit(command, true, ended, undefined, caller);
 }
 
 /** The store answers each command with the result of its kind. */

@@ -23,21 +23,20 @@ import {
   statusOfRefusal,
   TOO_MANY_REQUESTS,
 } from "../status.ts";
-import type { Visitor } from "../visitors.ts";
 import type { TransactionRequest, TransactionResponse } from "../wire/kv-messages.ts";
 import { isSerializable, refusalOf, transactionOf } from "./operations.ts";
 import type { RangeParts } from "./range.ts";
 import { bytesOfResult, responseOf } from "./results.ts";
-import { submitInTurn, unexpected } from "./submit.ts";
+import { submitInTurn, unexpected, type Writer } from "./submit.ts";
 import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
   { identity, memory }: RangeParts,
-  visitor: Visitor,
+  writer: Writer,
   request: TransactionRequest,
   answer: Respond<TransactionResponse>,
 ): void {
-  const { gateway, limits } = visitor;
+  const { gateway, limits } = writer;
   const transaction = refusalOf(request, limits.operationsMax) ?? transactionOf(request);
   if (transaction instanceof Status) {
     answer(transaction);
@@ -62,7 +61,7 @@ export function transact(
     answer({ ...responseOf(request, result), header: identity.header(result.revision) });
   };
   if (!readsOnly(transaction)) {
-    submitInTurn(memory.turns, visitor, encodeNested(transaction), (result) => {
+    submitInTurn(memory.turns, writer, encodeNested(transaction), (result) => {
       if (!(result instanceof Status) && result.kind !== "nested") throw unexpected(result);
       done(result);
     });

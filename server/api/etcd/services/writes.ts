@@ -10,7 +10,6 @@ import {
 import type { Identity } from "../identity.ts";
 import type { Respond } from "../method.ts";
 import { KEY_NOT_FOUND, LEASE_NOT_FOUND, Status } from "../status.ts";
-import type { Visitor } from "../visitors.ts";
 import type {
   DeleteRequest,
   DeleteResponse,
@@ -21,11 +20,11 @@ import type {
 import { keyValueOf, refusalOfKey } from "./keys.ts";
 import { deletionOf, putOf, refusalOfPut } from "./operations.ts";
 import type { RangeParts } from "./range.ts";
-import { submit, submitInTurn, unexpected } from "./submit.ts";
+import { submit, submitInTurn, unexpected, type Writer } from "./submit.ts";
 
 export function put(
   identity: Identity,
-  visitor: Visitor,
+  writer: Writer,
   request: PutRequest,
   answer: Respond<PutResponse>,
 ): void {
@@ -39,9 +38,9 @@ export function put(
     answer({ header: identity.header(revision), prev_kv: previousOf(key, previous) });
   const { value, lease, prev_kv: wantPrevious, ignore_value, ignore_lease } = request;
   if (ignore_value || ignore_lease || lease !== 0) {
-    submitAlone(visitor, putOf(request), undefined, (result) => {
+    submitAlone(writer, putOf(request), undefined, (result) => {
       // Outside of a transaction, etcd looks for the lease first.
-      const lacksLease = lease !== 0 && visitor.gateway.reader.lease(lease) === undefined;
+      const lacksLease = lease !== 0 && writer.gateway.reader.lease(lease) === undefined;
       if (result === KEY_NOT_FOUND && lacksLease) return answer(LEASE_NOT_FOUND);
       if (result instanceof Status) return answer(result);
       if (result.kind !== "put") throw unexpected(result);
@@ -50,7 +49,7 @@ export function put(
     return;
   }
   const type = typeOfBytes(value);
-  submit(visitor, encodePut({ key, value, type, wantPrevious }), (result) => {
+  submit(writer, encodePut({ key, value, type, wantPrevious }), (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "put") throw unexpected(result);
     done(result.revision, result.previous);
@@ -63,7 +62,7 @@ function previousOf(key: string, previous: AnsweredRecord): KeyValue | undefined
 
 export function deleteRange(
   { identity, memory }: RangeParts,
-  visitor: Visitor,
+  writer: Writer,
   request: DeleteRequest,
   answer: Respond<DeleteResponse>,
 ): void {
@@ -72,7 +71,7 @@ export function deleteRange(
     answer(refusal);
     return;
   }
-  submitAlone(visitor, deletionOf(request), request.prev_kv ? memory : undefined, (result) => {
+  submitAlone(writer, deletionOf(request), request.prev_kv ? memory : undefined, (result) => {
     if (result instanceof Status) return answer(result);
     if (result.kind !== "deleted") throw unexpected(result);
     const { revision, deleted, previous } = result;
@@ -86,7 +85,7 @@ export function deleteRange(
  * may return many records.
  */
 function submitAlone(
-  visitor: Visitor,
+  writer: Writer,
   operation: NestedOperation,
   memory: RangeParts["memory"] | undefined,
   done: (result: NestedResult | Status) => void,
@@ -98,6 +97,6 @@ function submitAlone(
     if (only === undefined) throw unexpected(result);
     done(only);
   };
-  if (memory === undefined) submit(visitor, command, ended);
-  else submitInTurn(memory.turns, visitor, command, ended);
+  if (memory === undefined) submit(writer, command, ended);
+  else submitInTurn(memory.turns, writer, command, ended);
 }

@@ -1,0 +1,277 @@
+/**
+ * Lets the writes of this node's clients wait while its window is full (write-window.ts), so that
+ * an overload slows clients down instead of filling the log (docs/design/load.md).
+ *
+ * - Connections take turns. So a write waits behind the earlier writes of its own connection for as
+ *   long as it likes, but behind only one turn of each other connection.
+ * - A write is refused when it would miss its deadline, or has had no turn within the timeout.
+ * - Renewals do not wait. Nor do large commands, which have their own queue at the leader.
+ *
+ * Invariant: a waiting write has done nothing, so its refusal is certain.
+ */
+import { assert, type Clock, type MonotonicMs, type RaftNode } from "../../../raft/index.ts";
+import { Fifo } from "../../platform/fifo.ts";
+import { KIB, MIB } from "../../platform/limits.ts";
+import { ACCOUNT_BYTES } from "../../platform/memory.ts";
+import {
+  countOverload,
+  hasGivenUp,
+  type Milestones,
+  type Refusal,
+  type SharedConnection,
+  WITHDRAWN,
+  type WriteCaller,
+  type WriteOutcome,
+} from "../outcome.ts";
+import type { LongRules } from "./long-commands.ts";
+import type { Service } from "./service.ts";
+import type { Done } from "./waiter.ts";
+import { WriteWindow, weightOf } from "./write-window.ts";
+import type { Writes } from "./writes.ts";
+
+/** Fewer waiting writes only keep the window full. */
+const BACKLOG_BYTES = 4 * MIB;
+/** Above this size of the waiting writes, shared connections keep further ones in their clients. */
+export const WAITING_BYTES_MAX = ACCOUNT_BYTES / 4;
+/** Other connections have one write each, and cannot be slowed any more. They get more room. */
+const RESERVE_BYTES = 64 * MIB;
+/** A turn ends after so much, so that small writes get as large a share as others. */
+const TURN_BYTES = 16 * KIB;
+/** The objects of a waiting request. */
+const REQUEST_BYTES = 2 * KIB;
+/**
+ * Latencies vary by this factor. A write gets the benefit of the doubt, unless not all can succeed:
+ * then a write that is applied too late has used the place of another one.
+ */
+const SPREAD = 2;
+/** A wait of less than this part of a timeout is too short for a forecast. */
+const FORECAST_PART = 1 / 5;
+/** However slow the cluster is, a write may wait for this part of the timeout. */
+const PATIENCE_PART = 3 / 4;
+
+interface Deps<Result> {
+  readonly writes: Pick<Writes<Result>, "isChangingOver" | "submit">;
+  readonly node: Pick<RaftNode, "leaderId">;
+  readonly service: Pick<Service, "isOpen" | "overloads" | "writeRefusal">;
+  readonly clock: Pick<Clock, "now">;
+  /** Stands still during long work, which is no backlog. */
+  readonly requestClock: Pick<Clock, "now">;
+  readonly requestTimeoutMs: number;
+  readonly isRenewal: (command: Uint8Array) => boolean;
+  readonly longRules: Pick<LongRules<Result>, "isLarge"> | undefined;
+  readonly askTurn: () => void;
+}
+
+export interface ClientWrite<Result> {
+  readonly command: Uint8Array;
+  readonly forward: boolean;
+  readonly done: Done<Result>;
+  readonly milestones?: Milestones | undefined;
+  readonly caller?: WriteCaller | undefined;
+}
+
+interface Waiting<Result> {
+  readonly write: ClientWrite<Result>;
+  readonly sinceMs: MonotonicMs;
+  /** The same by the window's clock. */
+  readonly sinceWorkingMs: number;
+  /** The write's position at that time, from 1: in its flow, and among all waiting writes. */
+  readonly position: number;
+  readonly overallPosition: number;
+}
+
+/** The waiting writes of one connection; at least one. */
+interface Flow<Result> {
+  readonly connection: SharedConnection | undefined;
+  readonly waiting: Fifo<Waiting<Result>>;
+  servedMs: MonotonicMs;
+  turnBytes: number;
+}
+
+export class Throttle<Result> {
+  readonly #deps: Deps<Result>;
+  readonly #window = new WriteWindow();
+  /** In the order of their turns. */
+  readonly #flows = new Fifo<Flow<Result>>();
+  readonly #byConnection = new Map<SharedConnection, Flow<Result>>();
+  #size = 0;
+  #bytes = 0;
+  /** Whether a write was refused since the queue was last empty. */
+  #isOverloaded = false;
+
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
+  }
+
+  /** The number of waiting writes. */
+  get size(): number {
+    return this.#size;
+  }
+
+  get saturatedMs(): number {
+    return this.#window.saturatedMs;
+  }
+
+  submit(write: ClientWrite<Result>): void {
+    const { longRules, isRenewal, service } = this.#deps;
+    // A cancellation may follow in the same input, so a write with a caller waits for the turn.
+    const mustWait = this.#size > 0 || !this.#window.hasRoom || write.caller !== undefined;
+    if (!service.isOpen || longRules?.isLarge(write.command) === true)
+      this.#pass(write, write.done);
+    else if (mustWait && !isRenewal(write.command)) this.#enqueue(write);
+    else this.#admit(write);
+  }
+
+  #enqueue(write: ClientWrite<Result>): void {
+    const { requestClock, askTurn } = this.#deps;
+    const connection = write.caller?.connection;
+    const known = connection && this.#byConnection.get(connection);
+    if (known === undefined && this.#bytes >= WAITING_BYTES_MAX + RESERVE_BYTES) {
+      this.#refuse(write);
+      return;
+    }
+    if (this.#bytes >= WAITING_BYTES_MAX) known?.connection?.holdBack();
+    const sinceMs = requestClock.now();
+    const flow: Flow<Result> = known ?? {
+      connection,
+      waiting: new Fifo(),
+      servedMs: sinceMs,
+      turnBytes: 0,
+    };
+    flow.waiting.push({
+      write,
+      sinceMs,
+      sinceWorkingMs: this.#window.workingMs,
+      position: flow.waiting.size + 1,
+      overallPosition: this.#size + 1,
+    });
+    if (known === undefined) {
+      this.#flows.push(flow);
+      if (connection !== undefined) this.#byConnection.set(connection, flow);
+    }
+    if (this.#size === 0) this.#isOverloaded = false;
+    this.#size += 1;
+    this.#bytes += write.command.length + REQUEST_BYTES;
+    askTurn();
+  }
+
+  /**
+   * For a connection whose writes miss their deadlines: returns true, and counts a refusal, if its
+   * next write would join a backlog.
+   */
+  shed(connection: SharedConnection): boolean {
+    if (this.#bytes < BACKLOG_BYTES || !this.#byConnection.has(connection)) return false;
+    countOverload(this.#deps.service.overloads, "saturated");
+    return true;
+  }
+
+  /** Passes writes on while the window has room, and refuses the late ones. */
+  advance(): void {
+    if (this.#size === 0) return;
+    const { requestClock, requestTimeoutMs } = this.#deps;
+    const nowMs = requestClock.now();
+    const { latencyMs } = this.#window;
+    const neededMs = this.#isOverloaded ? latencyMs * SPREAD : latencyMs / SPREAD;
+    const patienceMs = Math.max(requestTimeoutMs - neededMs, PATIENCE_PART * requestTimeoutMs);
+    // Behind the throttle, a write would wait only a second for that.
+    const { isChangingOver } = this.#deps.writes;
+    // A client that is answered here may add its next write, which belongs to the next turn.
+    for (let left = this.#size; left > 0; left -= 1) {
+      const flow = this.#flows.first;
+      const next = flow?.waiting.first;
+      if (flow === undefined || next === undefined) return;
+      const waitedMs = nowMs - next.sinceMs;
+      const { caller } = next.write;
+      // The latency is an estimate, and may be an old one. So it refuses no write that is fresh.
+      if (caller !== undefined && caller.leftMs() <= Math.min(neededMs, caller.timeoutMs / 2)) {
+        this.#missed(this.#take(flow), caller, waitedMs);
+      } else if (Math.min(waitedMs, nowMs - flow.servedMs) >= patienceMs) {
+        this.#refuse(this.#take(flow));
+      } else if (this.#window.hasRoom && !isChangingOver) {
+        this.#forecast(flow, next);
+        this.#serve(flow, waitedMs, nowMs);
+      } else return;
+    }
+  }
+
+  #missed(write: ClientWrite<Result>, caller: WriteCaller, waitedMs: number): void {
+    const isWithdrawn = hasGivenUp(caller);
+    // A client may also cancel a call for reasons of its own.
+    if (!isWithdrawn || waitedMs >= caller.timeoutMs / 2)
+      caller.connection.missed(caller.timeoutMs);
+    if (isWithdrawn) write.done(WITHDRAWN);
+    else this.#refuse(write);
+  }
+
+  /** Concludes from the wait of the first write whether the last one will miss its deadline. */
+  #forecast({ waiting }: Flow<Result>, first: Waiting<Result>): void {
+    const { write, sinceWorkingMs, position, overallPosition } = first;
+    if (write.caller === undefined) return;
+    const { connection, timeoutMs } = write.caller;
+    const waitedMs = this.#window.workingMs - sinceWorkingMs;
+    if (waitedMs < FORECAST_PART * timeoutMs) return;
+    // A flow also grows behind the burst of another client, which then comes to an end.
+    const growth = Math.min(waiting.size / position, this.#size / overallPosition);
+    if (waitedMs * growth > timeoutMs) connection.missed(timeoutMs);
+  }
+
+  #serve(flow: Flow<Result>, waitedMs: number, nowMs: MonotonicMs): void {
+    const write = this.#take(flow);
+    flow.servedMs = nowMs;
+    flow.turnBytes += weightOf(write.command.length);
+    if (this.#flows.first === flow && flow.turnBytes >= TURN_BYTES) {
+      flow.turnBytes = 0;
+      this.#flows.shift();
+      this.#flows.push(flow);
+    }
+    this.#admit(write);
+    if (write.milestones !== undefined) write.milestones.takenMs -= waitedMs;
+  }
+
+  refuseAll(reason: Refusal): void {
+    const writes: ClientWrite<Result>[] = [];
+    while (this.#flows.first !== undefined) writes.push(this.#take(this.#flows.first));
+    for (const { done } of writes) done(this.#deps.service.writeRefusal(reason));
+  }
+
+  /** Removes the next write of the first flow. */
+  #take({ connection, waiting }: Flow<Result>): ClientWrite<Result> {
+    const write = waiting.shift()?.write;
+    assert(write !== undefined, "a flow has a write");
+    this.#size -= 1;
+    this.#bytes -= write.command.length + REQUEST_BYTES;
+    const isLast = waiting.first === undefined;
+    if (isLast) this.#flows.shift();
+    if (isLast && connection !== undefined) this.#byConnection.delete(connection);
+    if (isLast || this.#bytes < WAITING_BYTES_MAX) connection?.release();
+    return write;
+  }
+
+  #admit(write: ClientWrite<Result>): void {
+    const { clock, askTurn } = this.#deps;
+    const fromMs = clock.now();
+    const window = this.#window;
+    const { done } = write;
+    const { length } = write.command;
+    const isLone = window.isEmpty;
+    window.enter(length);
+    this.#pass(write, (outcome: WriteOutcome<Result>) => {
+      window.leave(length);
+      if (outcome.kind !== "not-applied") {
+        window.measured(length, fromMs, clock.now(), isLone);
+      }
+      if (this.#size > 0) askTurn();
+      done(outcome);
+    });
+  }
+
+  #pass({ command, forward, milestones, caller }: ClientWrite<Result>, done: Done<Result>): void {
+    this.#deps.writes.submit(command, forward, done, milestones, caller);
+  }
+
+  #refuse({ done }: ClientWrite<Result>): void {
+    const { node, service } = this.#deps;
+    this.#isOverloaded = true;
+    done(service.writeRefusal(node.leaderId === 0 ? "no-leader" : "saturated"));
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Limits the writes that one node has under way: proposed or forwarded, and not answered yet.
+ * Nothing can overtake or withdraw these writes, so there should be just enough of them to keep the
+ * disks and links busy.
+ *
+ * The window shrinks while writes take much longer than a lone write. A slow disk or link delays a
+ * lone write as well, and so leaves the window open.
+ */
+import { KIB, MIB } from "../../platform/limits.ts";
+
+/** As much as a leader sends to a follower in one round trip. */
+const BYTES_MIN = 4 * MIB;
+/** A forwarded write takes two round trips. */
+const BYTES_MAX = 8 * MIB;
+/** A small write costs more than its bytes. */
+const WRITE_BYTES = 256;
+/** The delay that writes may add to each other without shrinking the window. */
+const QUEUEING_MS = 500;
+/** A longer wait for an answer is a stall, as in an election, and says nothing of the load. */
+const STALL_MS = 250;
+/** The cluster is saturated while so many writes are under way, and delay each other so long. */
+const SATURATED_BYTES = 256 * KIB;
+const SATURATED_MS = 200;
+
+export function weightOf(commandBytes: number): number {
+  return commandBytes + WRITE_BYTES;
+}
+
+export class WriteWindow {
+  #bytesMax = BYTES_MAX;
+  #bytes = 0;
+  #loneMs = Number.POSITIVE_INFINITY;
+  #latencyMs = 0;
+  #workingMs = 0;
+  #saturatedMs = 0;
+  #answeredMs = 0;
+
+  get isEmpty(): boolean {
+    return this.#bytes === 0;
+  }
+
+  get hasRoom(): boolean {
+    return this.#bytes < this.#bytesMax;
+  }
+
+  /** How long the slower ones of the recent writes were under way. */
+  get latencyMs(): number {
+    return this.#latencyMs;
+  }
+
+  /** A clock that runs only while writes are being answered. */
+  get workingMs(): number {
+    return this.#workingMs;
+  }
+
+  /** The part of `workingMs` in which the window was full, or its writes delayed each other. */
+  get saturatedMs(): number {
+    return this.#saturatedMs;
+  }
+
+  enter(commandBytes: number): void {
+    this.#bytes += weightOf(commandBytes);
+  }
+
+  leave(commandBytes: number): void {
+    this.#bytes -= weightOf(commandBytes);
+  }
+
+  /** Learns from a write that was not refused. `wasLone`: the write entered an empty window. */
+  measured(commandBytes: number, fromMs: number, nowMs: number, wasLone: boolean): void {
+    const tookMs = nowMs - fromMs;
+    const stepMs = Math.min(nowMs - this.#answeredMs, STALL_MS);
+    this.#workingMs += stepMs;
+    this.#answeredMs = nowMs;
+    const bytes = weightOf(commandBytes);
+    this.#loneMs = wasLone ? tookMs : Math.min(this.#loneMs, tookMs);
+    if (wasLone) this.#latencyMs = 0;
+    this.#latencyMs = Math.max(tookMs, this.#latencyMs * (1 - bytes / (2 * BYTES_MAX)));
+    // A write may have to wait for the flush before its own.
+    const queuedMs = tookMs - 2 * this.#loneMs;
+    const isDelayed = this.#bytes >= SATURATED_BYTES && queuedMs >= SATURATED_MS;
+    if (isDelayed || this.#bytes >= BYTES_MIN) this.#saturatedMs += stepMs;
+    const change = queuedMs > QUEUEING_MS ? -bytes / 2 : bytes;
+    this.#bytesMax = Math.max(BYTES_MIN, Math.min(this.#bytesMax + change, BYTES_MAX));
+  }
+}
