@@ -62,6 +62,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow: {{ $value }} s for a flush."
+      - alert: RaftKvSaturated
+        expr: rate(raft_kv_saturated_seconds_total[5m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster is saturated: the writes at {{ $labels.instance }} wait."
       - alert: RaftKvStalls
         expr: increase(raft_kv_stalls_total[10m]) > 10
         labels: { severity: warning }

@@ -111,6 +111,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     [`raft_kv_flush_duration_seconds_bucket{${AT},le="+Inf"}`, "0+60x60", "0+60x60"],
     [`raft_kv_election_timeout_seconds{${AT}}`, "0.25x60", "0.25x60"],
   ],
+  RaftKvSaturated: [[`raft_kv_saturated_seconds_total{${AT}}`, "0+1x60", "0+55x60"]],
   RaftKvStalls: [[`raft_kv_stalls_total{${AT}}`, "3x60", "0+2x60"]],
   RaftKvFollowerBehind: [[`raft_kv_peer_lag_entries{${AT},peer="2"}`, "90x60", "20000x60"]],
   RaftKvDiskFull: [

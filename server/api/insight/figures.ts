@@ -107,6 +107,18 @@ const REQUESTS: readonly Figure[] = [
     },
   },
   {
+    name: "raft_kv_writes_waiting",
+    type: "gauge",
+    help: "Writes that wait at this node because too many are under way.",
+    read: (_sources, { waitingWrites = 0 }) => waitingWrites,
+  },
+  {
+    name: "raft_kv_saturated_seconds_total",
+    type: "counter",
+    help: "Time in which the writes at this node waited for each other.",
+    read: (_sources, { saturatedMs = 0 }) => saturatedMs / 1000,
+  },
+  {
     name: "raft_kv_clients_refused_total",
     type: "counter",
     help: "Connections and watches that a limit of a port has turned away, by protocol.",

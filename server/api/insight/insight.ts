@@ -29,6 +29,7 @@ import { Recorder, recordingLogger } from "./recorder.ts";
 import { Refusals } from "./refusals.ts";
 import { readActivity, writeReport } from "./report.ts";
 import { Runway } from "./runway.ts";
+import { SaturationWatch } from "./saturation.ts";
 import type { Sources } from "./sources.ts";
 import { Surroundings } from "./surroundings.ts";
 import { Trend } from "./trend.ts";
@@ -99,11 +100,15 @@ export class Insight {
     this.refusals = new Refusals(clock, this.log);
     this.#quotas = new QuotaWatch(this.log);
     const leaseLimit = new LeaseLimitWatch(this.log);
+    const saturation = new SaturationWatch();
+    this.addAdviser((nodeId) => saturation.advice(nodeId));
     const onSecond = (nowMs: number, lateMs: number): void => {
       this.#trend?.sample(nowMs, lateMs);
       const { disk } = this.#surroundings;
       if (disk !== undefined) this.#runway.see(disk.freeBytes, nowMs);
-      leaseLimit.look(this.#served?.gateway.status().holdings?.leases ?? 0);
+      const status = this.#served?.gateway.status();
+      leaseLimit.look(status?.holdings?.leases ?? 0);
+      saturation.look(status?.saturatedMs ?? 0);
       if (nowMs - this.#lookedMs < LOOK_MS) return;
       this.#lookedMs = nowMs;
       if (this.#served !== undefined) this.#quotas.look(this.#served.gateway.reader.quotas);
