@@ -170,7 +170,7 @@ async function giveBack(caller: ClusterCaller, path: string): Promise<void> {
 
 /** Leaves enough time to ask the next node if the leader hangs. */
 function renewalOf(ttlMs: number) {
-  return { method: "POST", patienceMs: ttlMs / 6 } as const;
+  return { method: "POST", patienceMs: ttlMs / 6, isRenewal: true } as const;
 }
 
 function digits(random: () => number): string {

@@ -93,8 +93,9 @@ export async function useReceipts(
     pathOf(queue, use),
     receipts.map((receipt) => ["receipt", receipt]),
   );
+  const write = { method: "POST", path, headers: {}, isRenewal: use.action === "renew" } as const;
   try {
-    const { body } = await queue.caller.write({ method: "POST", path, headers: {} }, options);
+    const { body } = await queue.caller.write(write, options);
     return decode(receiptsUsedSchema, body, "unknown").lost ?? [];
   } catch (error) {
     // An earlier attempt that was applied would have left its answer in the session.

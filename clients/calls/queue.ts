@@ -240,7 +240,8 @@ export class Queue<Value = unknown> {
 
   async #change(action: string, id: string, options: CallOptions): Promise<number> {
     const path = withQuery(`${this.#queue.path}/${action}`, [["id", id]]);
-    const body = await this.#queue.caller.call({ method: "POST", path }, options);
+    const isRenewal = action === "renew";
+    const body = await this.#queue.caller.call({ method: "POST", path, isRenewal }, options);
     return decode(jobsCountedSchema, body, "unknown").count;
   }
 }

@@ -107,3 +107,17 @@ test("a client asks for a few lists at a time, and for all else meanwhile", asyn
   cluster.fault = ({ path }) => (path.startsWith("/v1/kv?") ? page : undefined);
   await clock.settle(ended);
 });
+
+test("Renewals do not wait behind the other calls of their client", async () => {
+  const { client, cluster, clock } = harness();
+  const body = { token: 7, id: 7, count: 1 };
+  cluster.fault = ({ method }) => (method === "GET" ? "hang" : { status: 200, body });
+  const lock = await clock.settle(client.elect("a", { ttl: "5s" }));
+  const lease = await clock.settle(client.lease({ ttl: "5s" }));
+  const busy = Array.from({ length: 100 }, () => rejection(client.get("a")));
+  assert.equal(await clock.settle(client.queue("q").renew("1-1")), true);
+  assert.equal(clock.now(), 0);
+  await clock.settle(Promise.all(busy));
+  assert.ok(clock.now() > 5_000);
+  assert.deepEqual([lock.signal.aborted, lease.signal.aborted], [false, false]);
+});

@@ -54,7 +54,12 @@ interface Doubting {
   readonly onDoubt?: ((lastFailure: KvClientError) => void) | undefined;
 }
 
-export interface Write extends Pick<Request, "hasFallback" | "repeatPath">, Doubting {
+interface Renewing {
+  /** A renewal does not wait behind the other calls of its client. */
+  readonly isRenewal?: boolean;
+}
+
+export interface Write extends Pick<Request, "hasFallback" | "repeatPath">, Doubting, Renewing {
   readonly method: "PUT" | "POST" | "DELETE";
   readonly path: string;
   readonly body?: Body;
@@ -64,7 +69,8 @@ export interface Write extends Pick<Request, "hasFallback" | "repeatPath">, Doub
 
 export interface ApiCall
   extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer">,
-    Doubting {}
+    Doubting,
+    Renewing {}
 
 function tellDoubt({ onDoubt }: Doubting, { isInDoubt, lastFailure }: Operation): void {
   if (isInDoubt && lastFailure !== undefined) onDoubt?.(lastFailure);
@@ -110,6 +116,7 @@ export class ClusterCaller {
    */
   readonly #anyNodeSlots = new CallSlots();
   readonly #waitingSlots = new CallSlots();
+  readonly #renewalSlots = new CallSlots();
   readonly #listSlots = new CallSlots(LISTS_MAX);
   readonly #contention: Contention;
   /** Cancels what no caller waits for any more when the client closes. */
@@ -238,7 +245,7 @@ export class ClusterCaller {
     const write = guard(unguarded, options);
     const operation = this.#begin(options);
     operation.allowFor(write.body?.length ?? 0);
-    const result = await this.#slots.run(operation, () =>
+    const result = await this.#slotsFor(write).run(operation, () =>
       this.#options.session === false
         ? this.#writeOnce(write, operation)
         : this.#writeInSession(write, operation),
@@ -262,13 +269,17 @@ export class ClusterCaller {
       isRepeatable: true,
     } as const;
     // Waiting calls must not block the calls of the client that they wait for.
-    const slots = waitMs > 0 ? this.#waitingSlots : this.#slots;
+    const slots = waitMs > 0 ? this.#waitingSlots : this.#slotsFor(call);
     const result = await slots.run(operation, () =>
       this.#requester.send(request, this.#leader, operation),
     );
     if (result.kind === "refusal") throw refusalError(result, operation);
     tellDoubt(call, operation);
     return result.body;
+  }
+
+  #slotsFor({ isRenewal }: Renewing): CallSlots {
+    return isRenewal === true ? this.#renewalSlots : this.#slots;
   }
 
   /** Repeats the update of a key until it returns a result, within the time limit of one call. */
