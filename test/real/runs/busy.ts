@@ -66,7 +66,7 @@ const OPTIONS = {
     oneOf(["leader", "follower"] as const),
   ),
   mib: amount("the size of all values together (488; small 95; disk 146)"),
-  seconds: amount("how long a rate is measured, and a follower is down", 10),
+  seconds: amount("how long a follower is down, and a rate is measured at least", 10),
   minutes: amount("the rows that have not ended by then fail", 20),
   build: path("FILE", "try this raft-kv.cjs"),
   flags: list("more flags for the nodes, such as --flags=--memory-bytes=512MiB", String),

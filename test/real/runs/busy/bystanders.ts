@@ -1,6 +1,6 @@
 /**
  * The clients that an overload must not harm: the holders of a lease, a lock and a claim, and a
- * health check. Each keeps a connection of its own to the node that has the load.
+ * health check. Each has a connection of its own to the node that has the load.
  */
 import { randomUUID } from "node:crypto";
 import { Agent, type IncomingMessage, request } from "node:http";
@@ -102,6 +102,8 @@ async function claim(caller: HttpCaller, ttlMs: number): Promise<Bystander> {
 async function healthCheck(caller: HttpCaller): Promise<Bystander> {
   const call = async (): Promise<"done"> => {
     for (const path of ["/livez", "/readyz"]) bodyOf(await caller.ask("GET", path));
+    // Like the probes of Kubernetes, the next check needs a new connection.
+    caller.close();
     return "done";
   };
   await call();

@@ -28,11 +28,13 @@ const TICK_MS = 5;
 /** After a longer stall of this process, the writes that were due are not made up for. */
 const BURST_MS_MAX = 500;
 const RETRY_MS = 100;
+const RETRIES_AT_ONCE = 500;
 
 export class Load {
   readonly #counts = { offered: 0, succeeded: 0, refused: 0, unanswered: 0, unsent: 0 };
   readonly #data: Data;
   readonly #pool: Pool;
+  readonly #retries: (() => void)[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
 
@@ -47,7 +49,9 @@ export class Load {
 
   /** Enough clients to keep a cluster busy, each of which waits for its answer. */
   static saturating(target: Target): Load {
-    const load = new Load(target, SATURATING_CONNECTIONS);
+    // A node executes one run of a Redis connection at a time, so a few cannot saturate it.
+    const isRedis = target.protocol === "redis";
+    const load = new Load(target, isRedis ? target.data.clients : SATURATING_CONNECTIONS);
     const next = (): void => load.#offer(Number.POSITIVE_INFINITY, next);
     for (let client = 0; client < target.data.clients; client += 1) next();
     return load;
@@ -117,12 +121,23 @@ export class Load {
     }
   }
 
+  /** Retries leave in portions, since a storm of them would hold this process for seconds. */
+  #retryLater(attempt: () => void): void {
+    if (this.#retries.push(attempt) === 1) setTimeout(this.#retrySome, RETRY_MS);
+  }
+
+  readonly #retrySome = (): void => {
+    const due = this.#retries.splice(0, RETRIES_AT_ONCE);
+    if (this.#retries.length > 0) setTimeout(this.#retrySome, RETRY_MS);
+    for (const attempt of due) attempt();
+  };
+
   #offer(retries: number, succeeded?: () => void): void {
     const attempt = (left: number): void => {
       if (this.#isStopped) return;
       this.write((result) => {
         if (result === "succeeded") succeeded?.();
-        else if (left > 0) setTimeout(attempt, RETRY_MS, left - 1);
+        else if (left > 0) this.#retryLater(() => attempt(left - 1));
       });
     };
     this.#counts.offered += 1;

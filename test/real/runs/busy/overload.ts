@@ -25,7 +25,8 @@ export async function overload(
   trial: Trial,
   { times, retries, share }: Overload,
 ): Promise<Finding> {
-  const { store, loaded, limits, seconds } = trial;
+  const { store, loaded, limits } = trial;
+  const seconds = measuredSeconds(trial, share);
   const capacity = await capacityOf(trial);
   const endBystanders = await startBystanders(store, loaded, limits.ttlSeconds);
   return await Load.offering(targetOf(trial), times * capacity, retries).during(async (load) => {
@@ -53,8 +54,14 @@ export async function overload(
   });
 }
 
+/** The rate swings threefold between two snapshots, so a narrow limit needs a longer look. */
+function measuredSeconds({ seconds }: Trial, share: number): number {
+  return share > WIDE.share ? 2 * seconds : seconds;
+}
+
 async function capacityOf(trial: Trial): Promise<number> {
-  const { capacities, protocol, seconds } = trial;
+  const { capacities, protocol, limits } = trial;
+  const seconds = measuredSeconds(trial, limits.share);
   const capacity =
     capacities.get(protocol) ??
     (await Load.saturating(targetOf(trial)).during(async (load) => {

@@ -6,6 +6,8 @@ export const PROTOCOLS = ["grpc", "http", "redis"] as const;
 export type Protocol = (typeof PROTOCOLS)[number];
 
 const EXPIRE_EVERY_MS = 100;
+/** In that time. Thousands at once would hold this process, with its bystanders, for seconds. */
+const CONNECTS_MAX = 50;
 const CONNECTIONS = { grpc: GrpcConnection, http: HttpConnection, redis: RedisConnection } as const;
 
 export class Pool {
@@ -15,6 +17,7 @@ export class Pool {
   readonly #open = new Set<Connection>();
   /** The connections that may get the next write, in turn. */
   readonly #available: Connection[] = [];
+  #connects = 0;
   readonly #timer = setInterval(() => this.#expire(), EXPIRE_EVERY_MS);
 
   /** Has up to `size` connections. Over HTTP, each write needs one to itself. */
@@ -45,7 +48,8 @@ export class Pool {
 
   #writeAlone(write: Write): boolean {
     const idle = this.#available.pop();
-    if (idle === undefined && this.#open.size >= this.#size) return false;
+    const mayConnect = this.#open.size < this.#size && this.#connects < CONNECTS_MAX;
+    if (idle === undefined && !mayConnect) return false;
     const connection = this.#reuseOrConnect(idle);
     connection.write({
       ...write,
@@ -61,11 +65,13 @@ export class Pool {
     if (used?.isClosed === false) return used;
     const connection = new CONNECTIONS[this.#protocol](this.#address);
     this.#open.add(connection);
+    this.#connects += 1;
     return connection;
   }
 
   #expire(): void {
     const nowMs = performance.now();
+    this.#connects = 0;
     for (const connection of this.#open) {
       if (connection.isClosed) this.#open.delete(connection);
       else connection.expire(nowMs);
