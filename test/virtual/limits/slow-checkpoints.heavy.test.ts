@@ -93,7 +93,8 @@ function lagAfter(cluster: DiskCluster, late: GuardedNode, commands: number): nu
     cluster.until("the next command is answered", () => reply.length > 0);
     assert.match(`${reply}`, /^:/u);
   }
-  return cluster.leader.machine.revision - late.machine.revision;
+  // The node that was asked may apply the last command before the leader does.
+  return Math.max(cluster.leader.machine.revision, other.machine.revision) - late.machine.revision;
 }
 
 test("a follower with a slower disk keeps up with a steady load of long commands", () => {
