@@ -104,6 +104,36 @@ test("a disk that is slow", async () => {
   });
 });
 
+test("clients that write more than the disk takes", async () => {
+  const slow = join(ROOT, "dist", "loadtest", "slow-disk.js");
+  const nodeFlags = ["--import", `file://${slow}?ms=100`];
+  const flags = ["--request-timeout-ms", "60000"];
+  await withCluster({ nodes: 1, nodeFlags, flags }, async (cluster) => {
+    const calm = await scrapeAll(cluster);
+    const [endpoint] = cluster.endpoints;
+    let isOver = false;
+    const writers = Array.from({ length: 40 }, async () => {
+      const write = { address: cluster.node(1).redis, count: 4, valueBytes: 200_000, inFlight: 4 };
+      while (!isOver) await writeByRedis(write);
+    });
+    try {
+      // The alert's test takes the time between two scrapes for a minute.
+      const patience = { what: "half a saturated minute", limitMs: 300_000, everyMs: 500 };
+      await until(patience, async () => {
+        const [text = ""] = await scrapeAll(cluster);
+        const [, seconds] = /^raft_kv_saturated_seconds_total (\S+)$/mu.exec(text) ?? [];
+        return Number(seconds) > 31 || undefined;
+      });
+    } finally {
+      isOver = true;
+      await Promise.all(writers);
+    }
+    const view = await fetch(`http://${endpoint}/v1/cluster`);
+    assert.match(await view.text(), /"code":"saturated"/u);
+    await alerts(cluster, calm, "RaftKvSaturated");
+  });
+});
+
 test("a disk that fills up", async (context) => {
   const directory = directoryFor(context);
   const home = join(directory, "node1");
