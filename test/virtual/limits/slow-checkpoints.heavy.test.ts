@@ -93,8 +93,9 @@ function lagAfter(cluster: DiskCluster, late: GuardedNode, commands: number): nu
     cluster.until("the next command is answered", () => reply.length > 0);
     assert.match(`${reply}`, /^:/u);
   }
-  // The node that was asked may apply the last command before the leader does.
-  return Math.max(cluster.leader.machine.revision, other.machine.revision) - late.machine.revision;
+  // Nodes that are level apply the last command in any order. A node that lags needs seconds.
+  cluster.run(20);
+  return cluster.leader.machine.revision - late.machine.revision;
 }
 
 test("a follower with a slower disk keeps up with a steady load of long commands", () => {
