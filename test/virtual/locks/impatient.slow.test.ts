@@ -45,12 +45,13 @@ for (const waitMs of [1_000, 3_000, 10_000]) {
   });
 }
 
-test("A wait ends with LOCK_HELD unless its last try may have taken the lock", async () => {
+test("A wait ends with LOCK_HELD in time to keep its place, whatever the cluster does", async () => {
   const unknown = { kind: "unknown", reason: "timeout" } as const;
-  for (const [hasLeader, lastTry, expected] of [
-    [false, unknown, /LOCK_HELD/u],
-    [true, { kind: "not-applied", reason: "log-full", leader: undefined }, /LOCK_HELD/u],
-    [true, unknown, /"outcome":"unknown"/u],
+  for (const [hasLeader, outcome] of [
+    [false, unknown],
+    [true, { kind: "not-applied", reason: "log-full", leader: undefined }],
+    [true, unknown],
+    [true, undefined],
   ] as const) {
     const world = new StallingWorld();
     const { clock, gateway } = world;
@@ -64,10 +65,13 @@ test("A wait ends with LOCK_HELD unless its last try may have taken the lock", a
     };
     await acquire("ana");
     clock.after(500, () => {
-      gateway.writeOutcome = lastTry;
+      gateway.writeOutcome = outcome;
+      gateway.isHolding = outcome === undefined;
       if (!hasLeader) gateway.currentLeader = undefined;
     });
-    assert.match(await acquire("ben"), expected);
+    const fromMs = clock.now();
+    assert.match(await acquire("ben"), /LOCK_HELD/u);
+    assert.ok(clock.now() - fromMs <= 2_000);
   }
 });
 

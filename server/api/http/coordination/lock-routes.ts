@@ -16,7 +16,6 @@ import {
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
-import { submit } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
 import { jsonFields } from "../request/json-fields.ts";
@@ -189,18 +188,16 @@ lockRoutes.add(
 
 function waitInQueue(
   { deps: { waits }, gateway, request }: RouteCall,
-  asked: Acquire,
+  { name, owner, ttlMs, waitMs }: Acquire,
   { token: place, revision }: LockResult,
 ): Promise<LockResult | PlainResponse> {
-  const { name, owner, ttlMs, waitMs } = asked;
   return new Promise((resolve) => {
     const claim = (token: number): void => {
       const command = encodeCoordination({ kind: "lock-renew", name, token, ttlMs });
       resolve(coordinate({ gateway, query: { forward: true } }, command, "lock"));
     };
     const giveUp = (): void => resolve(errorResponse("LOCK_HELD", NOT_FREED));
-    const timeOut = (): void => resolve(lastTry(gateway, asked));
-    const wait = { name, owner, place, revision, waitMs, claim, timeOut, giveUp };
+    const wait = { name, owner, place, revision, waitMs, claim, giveUp };
     waits.add(wait);
     request.whenGone?.((who) => {
       if (!waits.remove(wait)) return;
@@ -216,22 +213,6 @@ function waitInQueue(
       });
     });
   });
-}
-
-/**
- * Lets the log decide how a wait ends. The lock may have passed to this client in an entry that
- * this node has not applied yet, and would then stay unused until the claim expires. In a long
- * queue that is common, because the first waiter is the one whose wait is about to end.
- */
-async function lastTry(gateway: Gateway, asked: Acquire): Promise<LockResult | PlainResponse> {
-  // Without a leader, the command would only delay the response.
-  if (gateway.leader() !== undefined) {
-    const outcome = await submit(gateway, encodeCoordination({ ...asked, waitMs: 0 }), true);
-    if (outcome.kind === "unknown") return writeFailedResponse(outcome);
-    const result = outcome.kind === "applied" ? outcome.result : undefined;
-    if (result?.kind === "lock" && result.state === "held") return result;
-  }
-  return errorResponse("LOCK_HELD", NOT_FREED);
 }
 
 interface Holder extends Pick<LockResult, "token" | "expiresAt"> {

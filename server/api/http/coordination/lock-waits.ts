@@ -6,8 +6,19 @@
  * client after that. So a notified client always has the lock.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import type { ByteString, HandOver } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  COORDINATION_LIMITS,
+  encodeCoordination,
+  type HandOver,
+} from "../../../kv/index.ts";
+import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
+
+/** The rest of the time for which a client keeps its place is for its next request. */
+const LAST_LOOK_MS_MAX = COORDINATION_LIMITS.keptPlaceMs / 2;
+/** No request has this revision, so a command to leave with it changes nothing. */
+const NO_REVISION = 0;
 
 export interface Wait {
   readonly name: ByteString;
@@ -18,14 +29,12 @@ export interface Wait {
   readonly waitMs: number;
   /** The client has the lock for a short time, in which the node must claim it. */
   readonly claim: (token: number) => void;
-  /** `waitMs` has passed. */
-  readonly timeOut: () => void;
-  /** A newer request of the same owner waits instead. */
+  /** `waitMs` has passed, or a newer request of the same owner waits instead. */
   readonly giveUp: () => void;
 }
 
 interface Waiting extends Wait {
-  readonly timer: Timer;
+  timer: Timer;
 }
 
 export class LockWaits {
@@ -48,11 +57,8 @@ export class LockWaits {
     const before = this.#waiting.get(wait.place);
     // The same owner has asked again, possibly over another connection.
     if (before !== undefined) this.#end(before, before.giveUp);
-    const timer = this.#clock.after(wait.waitMs, () => {
-      const waiting = this.#waiting.get(wait.place);
-      if (waiting !== undefined) this.#end(waiting, waiting.timeOut);
-    });
-    const waiting = { ...wait, timer };
+    const timer = this.#clock.after(wait.waitMs, () => this.#timeOut(waiting));
+    const waiting: Waiting = { ...wait, timer };
     this.#waiting.set(wait.place, waiting);
     // The leader's answer may arrive before or after this node has applied the command.
     if (this.#gateway.reader.revision >= wait.revision) this.#look(waiting);
@@ -64,6 +70,28 @@ export class LockWaits {
     if (waiting?.revision !== revision) return false;
     this.#end(waiting, () => {});
     return true;
+  }
+
+  /**
+   * The lock may have passed to this client in an entry that is not applied yet, and would then
+   * stay unused until the claim expires. In a long queue that is common, because the first waiter
+   * is the one whose wait is about to end. So the wait ends behind a command that follows all such
+   * entries.
+   */
+  #timeOut(waiting: Waiting): void {
+    const giveUp = (): void => this.#end(waiting, waiting.giveUp);
+    // Without a leader, the command would only delay the response.
+    if (this.#gateway.leader() === undefined) {
+      giveUp();
+      return;
+    }
+    waiting.timer = this.#clock.after(LAST_LOOK_MS_MAX, giveUp);
+    const { name, place } = waiting;
+    const command = encodeCoordination({ kind: "lock-leave", name, place, revision: NO_REVISION });
+    // The leader's answer may arrive before this node has applied the command.
+    this.#gateway.submit(command, true, () => {
+      this.#gateway.read(LINEARIZABLE, () => this.#later(giveUp));
+    });
   }
 
   /** Called during `apply`, when no command can be sent. */
