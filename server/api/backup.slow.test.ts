@@ -55,8 +55,13 @@ class BusyNode {
   readonly #keys: number;
   #writes = 0;
 
-  constructor(openStore = openMemoryStore, encode = putOf(10_000), stateBytes = STATE_BYTES) {
-    const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
+  constructor(
+    openStore = openMemoryStore,
+    encode = putOf(10_000),
+    stateBytes = STATE_BYTES,
+    stateRoomBytes = 0,
+  ) {
+    const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES, stateRoomBytes };
     this.gateway = new FakeGateway(new KvStateMachine({ history, openStore }));
     this.gateway.isHolding = true;
     this.#encode = encode;
@@ -186,6 +191,22 @@ test("a backup of a large state may pin a quarter of that state", () => {
   assert.equal(held.givenUpFor, undefined);
   node.write(6 * MIB);
   assert.match(held.givenUpFor ?? "", /only 17 MiB of old versions/u);
+});
+
+test("a client that reads no faster than others write needs the memory that the state leaves free", async () => {
+  const pass = { passMs: 20, writtenBytes: MIB, piecesMax: 16 };
+  const backUp = async (roomBytes: number): Promise<Buffer> =>
+    (await new BusyNode(openMemoryStore, WRITES.values, STATE_BYTES, roomBytes).backUp(pass)).file;
+  hashOf(await backUp(3 * STATE_BYTES));
+  const cut = await backUp(STATE_BYTES);
+  assert.throws(() => hashOf(cut), { message: /only 8 MiB of old versions/u });
+});
+
+test("a backup that nobody reads pins at most twice the state besides its usual room", () => {
+  const node = new BusyNode(openMemoryStore, WRITES.values, STATE_BYTES, Number.POSITIVE_INFINITY);
+  const held = node.gateway.reader.capture();
+  node.write(3 * STATE_BYTES);
+  assert.match(held.givenUpFor ?? "", /only 41 MiB of old versions/u);
 });
 
 test("a slow client takes no more of the writers' time, and learns why its backup fails", async () => {

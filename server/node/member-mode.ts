@@ -7,12 +7,13 @@ import { FEATURE_LEVEL_MAX, historyLimits, type KvResult, KvStateMachine } from 
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
+import { MEMORY_BYTES } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import type { Checkpointer, ReplicatedMachine, StateImages } from "../replica/index.ts";
 import { assembleReplica, type KvParts, type ReplicaParts } from "./assemble-replica.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
-import { floorShareFor } from "./memory-share.ts";
+import { floorShareFor, STATE_SHARE } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
@@ -42,7 +43,12 @@ interface Served {
 
 export const serve: Serve = (context, storage, { openStore, engines, image }, ends) => {
   const { config, log, stateBytesMax } = context;
-  const history = historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax));
+  // The operator's limit on the state may exceed the memory.
+  const roomBytes = Math.min(stateBytesMax, STATE_SHARE * MEMORY_BYTES);
+  const history = {
+    ...historyLimits(stateBytesMax, floorShareFor(config.stateBytesMax)),
+    stateRoomBytes: config.engine === "memory" ? roomBytes : undefined,
+  };
   const machine = new KvStateMachine({ history, openStore });
   log.info(
     { event: "state-limit", bytes: stateBytesMax },

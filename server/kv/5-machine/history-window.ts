@@ -30,6 +30,8 @@ export interface HistoryLimits {
   readonly revisionsMax: number;
   /** The limits on the size while there is no maximum age. */
   readonly endless: SizeLimits;
+  /** The memory that the state may fill. Undefined if the state is not in memory. */
+  readonly stateRoomBytes?: number | undefined;
 }
 
 type SizeLimits = Pick<HistoryLimits, "bytesMax" | "loweredBytes" | "revisionsMax">;
@@ -68,6 +70,10 @@ const MOMENTS = 30;
 const STEP_PART = 1 / 8;
 /** A multiple of `bytesMax`. Beyond it, readers of old revisions are aborted to free memory. */
 const HELD_PART_MAX = 4;
+/**
+ * A multiple of the state. With that reserve, a client that reads as fast as others write succeeds.
+ */
+const RESERVE_TIMES_MAX = 2;
 
 interface Seen {
   readonly time: ClusterTime;
@@ -103,6 +109,12 @@ export class HistoryWindow {
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
   roomOfSnapshot(stateBytes: number): number {
     return Math.max(scaled(heldBytesMax(this.#limits)), stateBytes / 4);
+  }
+
+  /** Returns how much a backup may pin in addition, in the memory that the state leaves free. */
+  reserveOfBackup(stateBytes: number): number {
+    const freeBytes = (this.#limits.stateRoomBytes ?? 0) - stateBytes;
+    return Math.max(0, Math.min(freeBytes, RESERVE_TIMES_MAX * stateBytes));
   }
 
   /**

@@ -10,7 +10,7 @@ import type { KeyStores } from "../3-execution/collections/collections.ts";
 import { visitAllChanges } from "../3-execution/collections/merged-keys.ts";
 import type { Hold } from "../4-read-only/reader/key-view.ts";
 import type { HistoryWindow } from "./history-window.ts";
-import { BackupCapture } from "./snapshot/backup-capture.ts";
+import { BackupCapture, type BackupRoom } from "./snapshot/backup-capture.ts";
 import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
 import type { KvStateCapture } from "./snapshot/state-capture.ts";
 
@@ -70,7 +70,7 @@ export class Holders {
   /** `capture` pins the state, and calls its argument when the state is released. */
   holdBackup(
     stores: KeyStores,
-    pinnedBytesMax: number,
+    room: BackupRoom,
     capture: (onRelease: () => void) => KvStateCapture,
   ): BackupCapture {
     const held = capture(() => this.#backups.delete(backup));
@@ -79,7 +79,7 @@ export class Holders {
     const oldBytes = historyOf(stores).historyBytes + (records.replacedPieces?.total ?? 0);
     const backup: BackupCapture = new BackupCapture(held, {
       stateBytes: records.recordBytes + collections.recordBytes + oldBytes,
-      pinnedBytesMax,
+      ...room,
       pinsMoreThan: (bytes) =>
         this.#backups.has(backup) && heldRevision < this.#oldestStateWithin(stores, bytes),
     });

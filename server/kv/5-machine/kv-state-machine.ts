@@ -384,8 +384,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   #captureForReader(): HeldBackup {
-    const bytesMax = Math.max(this.#pinnedBytesMax(), this.#window.roomOfSnapshot(this.stateBytes));
-    return this.#holders.holdBackup(this.#executor, bytesMax, (ended) => this.#captureAll(ended));
+    const room = {
+      usualBytes: Math.max(this.#pinnedBytesMax(), this.#window.roomOfSnapshot(this.stateBytes)),
+      reserveBytes: () => this.#window.reserveOfBackup(this.stateBytes),
+    };
+    return this.#holders.holdBackup(this.#executor, room, (ended) => this.#captureAll(ended));
   }
 
   #captureAll(onRelease: () => void): KvStateCapture {

@@ -6,17 +6,23 @@
 import type { HeldBackup, HeldState } from "../../4-read-only/reader/reader.ts";
 
 /**
- * The share of its limit that a backup may pin at its start and at its end without being behind.
- * The ordinary history takes up to a quarter, and the last part is a margin for stalls.
+ * The share of its usual room that a backup may pin at its start and at its end without being
+ * behind. The ordinary history takes up to a quarter, and the last part is a margin for stalls.
  */
 const FIRST_SHARE = 0.3;
 const LAST_SHARE = 0.75;
 const MIB = 1024 * 1024;
 
-export interface BackupSizes {
+/** The room for the old versions that a backup pins. */
+export interface BackupRoom {
+  readonly usualBytes: number;
+  /** For a backup that stays behind, because its client cannot read any faster. */
+  readonly reserveBytes: () => number;
+}
+
+export interface BackupSizes extends BackupRoom {
   /** About how much the backup has to write. */
   readonly stateBytes: number;
-  readonly pinnedBytesMax: number;
   readonly pinsMoreThan: (bytes: number) => boolean;
 }
 
@@ -34,9 +40,9 @@ export class BackupCapture implements HeldBackup {
   }
 
   get isBehind(): boolean {
-    const { stateBytes, pinnedBytesMax, pinsMoreThan } = this.#sizes;
+    const { stateBytes, usualBytes, pinsMoreThan } = this.#sizes;
     const progress = Math.min(1, this.#writtenBytes / Math.max(1, stateBytes));
-    return pinsMoreThan(pinnedBytesMax * (FIRST_SHARE + progress * (LAST_SHARE - FIRST_SHARE)));
+    return pinsMoreThan(usualBytes * (FIRST_SHARE + progress * (LAST_SHARE - FIRST_SHARE)));
   }
 
   *chunks(): IterableIterator<Uint8Array> {
@@ -47,7 +53,8 @@ export class BackupCapture implements HeldBackup {
   }
 
   giveUpIfOverrun(): void {
-    const { pinnedBytesMax, pinsMoreThan } = this.#sizes;
+    const { usualBytes, reserveBytes, pinsMoreThan } = this.#sizes;
+    const pinnedBytesMax = usualBytes + reserveBytes();
     if (!pinsMoreThan(pinnedBytesMax)) return;
     const limit = `${Math.ceil(pinnedBytesMax / MIB)} MiB`;
     this.giveUp(
