@@ -35,16 +35,31 @@ test("a read does not wait because the second follower confirms it, too", () => 
   assert.equal(clock.runSoon(), false);
 });
 
-test("A turn waits while each pass accepts a connection, but not for long", () => {
+/** Returns the times of the turns, each of which leaves work. */
+function turnsDuring(passesMs: readonly number[], accepts: boolean): readonly number[] {
   const clock = new ManualClock();
-  let passes = 0;
   const turnsAt: number[] = [];
-  const passing = { soon: (run: () => void) => clock.soon(run), now: () => passes };
-  const timing = new TurnTiming(passing, () => turnsAt.push(passes));
+  const timing: TurnTiming = new TurnTiming(clock, () => {
+    turnsAt.push(clock.now());
+    timing.ask(false);
+  });
   timing.ask(false);
-  for (; passes < 100; passes += 1) {
-    timing.accepted();
+  for (const passMs of passesMs) {
+    clock.advance(passMs);
+    if (accepts) timing.accepted();
     clock.runSoon();
   }
-  assert.deepEqual(turnsAt, [48]);
+  return turnsAt;
+}
+
+test("A turn waits while each pass accepts a connection, but not for long", () => {
+  assert.deepEqual(turnsDuring(new Array(100).fill(1), true), [49, 98]);
+});
+
+test("Connections get their time also after a long pass of input", () => {
+  assert.deepEqual(turnsDuring([100, ...new Array(50).fill(1)], true), [148]);
+});
+
+test("Without new connections, a long pass of input earns as much time for work", () => {
+  assert.deepEqual(turnsDuring([32, 0], false), [32, 32, 32, 32, 32]);
 });

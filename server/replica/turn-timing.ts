@@ -57,20 +57,26 @@ export class TurnTiming {
     this.#hasAccepted = this.#isAsked;
   }
 
-  #await(passesLeft: number): void {
+  #await(passesLeft: number, longestPassMs = 0): void {
     const seen = this.#inputs;
+    const fromMs = this.#clock.now();
     this.#clock.soon(() => {
-      const waitedMs = Math.floor(this.#clock.now() - this.#waitsSinceMs);
+      const nowMs = this.#clock.now();
+      const waitedMs = Math.floor(nowMs - this.#waitsSinceMs);
+      // The answers of a turn bring a long pass of input, which must leave time for connections.
+      const longestMs = Math.max(longestPassMs, nowMs - Math.max(fromMs, this.#waitsSinceMs));
       const expectsInput = this.#inputs !== seen && passesLeft > 1 && waitedMs < WAIT_MS_MAX;
-      const expectsConnection = this.#hasAccepted && waitedMs < SHARE_MS_MAX;
+      const hasAccepted = this.#hasAccepted;
       this.#hasAccepted = false;
-      if (expectsInput || expectsConnection) {
-        this.#await(passesLeft - 1);
+      if (expectsInput || (hasAccepted && waitedMs - longestMs < SHARE_MS_MAX)) {
+        this.#await(passesLeft - 1, longestMs);
         return;
       }
       this.#isAsked = false;
       this.#turn(Math.min(waitedMs, TURN_MS_MAX));
-      if (this.#isAsked) this.#grant(Math.min(waitedMs, SHARE_MS_MAX) - TURN_MS_MAX);
+      // A whole share would bring so much input that the waiting connections got little time.
+      if (this.#isAsked && !hasAccepted)
+        this.#grant(Math.min(waitedMs, SHARE_MS_MAX) - TURN_MS_MAX);
     });
   }
 
