@@ -87,6 +87,12 @@ export class HeaderTable {
   readonly #entries: HeaderField[] = [];
   #bytes = 0;
   #bytesMax = TABLE_BYTES;
+  #changes = 0;
+
+  /** How often an entry was added, or the size was set. */
+  get changes(): number {
+    return this.#changes;
+  }
 
   /** `index` begins at 1 with the given headers, followed by the newest entry. */
   at(index: number): HeaderField {
@@ -99,6 +105,7 @@ export class HeaderTable {
   }
 
   add(field: HeaderField): void {
+    this.#changes += 1;
     this.#entries.push(field);
     this.#bytes += sizeOf(field);
     this.#shrink();
@@ -106,6 +113,7 @@ export class HeaderTable {
 
   resize(bytesMax: number): void {
     if (bytesMax > TABLE_BYTES) throw new CompressionError("the table of headers is too large");
+    this.#changes += 1;
     this.#bytesMax = bytesMax;
     this.#shrink();
   }
