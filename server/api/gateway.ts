@@ -199,8 +199,11 @@ export interface NodeGateway extends Gateway {
   /** How long this node's requests have waited for long work, its own or a peer's, in total. */
   readonly longWorkMs?: number | undefined;
 
-  /** Returns true, and counts a refusal, if the connection's next write would join a backlog. */
-  shedWrite?(connection: SharedConnection): boolean;
+  /**
+   * Returns true, and counts a refusal, if the connection's next write is part of a backlog: in the
+   * replica, or in its socket (`isLate`).
+   */
+  shedWrite?(connection: SharedConnection, isLate: boolean): boolean;
 
   /** True when a write sent now can be expected to commit. */
   isReady(): boolean;

@@ -45,8 +45,8 @@ export class ModeGateway implements NodeGateway {
     this.#mode.replica.submit(command, forward || this.#alwaysForwards, done, milestones, caller);
   }
 
-  shedWrite(connection: SharedConnection): boolean {
-    return this.#mode.replica.shedWrite?.(connection) === true;
+  shedWrite(connection: SharedConnection, isLate: boolean): boolean {
+    return this.#mode.replica.shedWrite?.(connection, isLate) === true;
   }
 
   connectionAccepted(): void {

@@ -89,8 +89,9 @@ export interface WriteCaller {
   readonly connection: SharedConnection;
   /** Infinite for a call without a deadline. */
   readonly timeoutMs: number;
-  /** How long the client will still wait; 0 or less once the client has given up. */
+  /** The time until the deadline. */
   leftMs(): number;
+  isCancelled(): boolean;
 }
 
 /** A connection with many calls at a time. */
@@ -98,12 +99,14 @@ export interface SharedConnection {
   /** Reads no more input until `release`. */
   holdBack(): void;
   release(): void;
-  /** A write with this timeout has waited in vain, or is going to. */
+  /** A write with this timeout has waited in vain. */
   missed(timeoutMs: number): void;
+  /** Whether a write with this timeout is to be refused at once. Counts the refusal. */
+  sheds(timeoutMs: number): boolean;
 }
 
 export function hasGivenUp(caller: WriteCaller | undefined): boolean {
-  return caller !== undefined && caller.leftMs() <= 0;
+  return caller !== undefined && (caller.isCancelled() || caller.leftMs() <= 0);
 }
 
 /** The outcome for a caller that has given up, and so does not read the reason. */

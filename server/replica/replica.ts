@@ -65,8 +65,8 @@ export class Replica<Result> implements MembershipView {
   }
 
   /** See NodeGateway. */
-  shedWrite(connection: SharedConnection): boolean {
-    return this.#parts.requests.throttle.shed(connection);
+  shedWrite(connection: SharedConnection, isLate: boolean): boolean {
+    return this.#parts.requests.throttle.shed(connection, isLate);
   }
 
   /** A port for clients has accepted a connection (turn-timing.ts). */

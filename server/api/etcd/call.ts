@@ -15,7 +15,7 @@ import type { LeaderWatch } from "./leadership.ts";
 import type { Caller, Done, Encoded, Inlet, Method, StreamMethod, UnaryMethod } from "./method.ts";
 import type { Methods } from "./methods.ts";
 import type { Keys } from "./services/keys.ts";
-import { CODES, DEADLINE_EXCEEDED, failureOf, NO_LEADER, OK, Status } from "./status.ts";
+import { CODES, DEADLINE_EXCEEDED, failureOf, NO_LEADER, OK, SATURATED, Status } from "./status.ts";
 import type { Client, Visitor, Visitors } from "./visitors.ts";
 import type { Form } from "./wire/form.ts";
 
@@ -75,13 +75,10 @@ export interface Responder {
 
 /** Messages of a stream that arrive before its caller is known. */
 const WAITING_MAX = 1_000;
-/** The other writes are rare, or free something for which clients wait. */
-const SHED_METHODS: ReadonlySet<string> = new Set([
-  "KV/Put",
-  "KV/DeleteRange",
-  "KV/Txn",
-  "Lease/LeaseGrant",
-]);
+/**
+ * The other writes are rare, free something for which clients wait, or may turn out to be reads.
+ */
+const SHED_METHODS: ReadonlySet<string> = new Set(["KV/Put", "KV/DeleteRange", "Lease/LeaseGrant"]);
 const NO_KEYS: readonly Keys[] = [];
 const TOO_MANY_MESSAGES = new Status(
   CODES.internal,
@@ -113,6 +110,7 @@ export class EtcdCall implements Caller {
   /** The caller is looked up, or a unary method is called. */
   #isBusy = false;
   #isOver = false;
+  #isShed = false;
   #giveUp: (() => void) | undefined;
   readonly #endings: (() => void)[] = [];
 
@@ -161,9 +159,13 @@ export class EtcdCall implements Caller {
   #setDeadline(text: string): boolean {
     const delayMs = deadlineMs(text);
     if (delayMs === undefined) return false;
+    const { clock, connection } = this.#parts;
     this.#timeoutMs = delayMs - LATER_MS;
-    this.#clientWaitsUntilMs = this.#parts.clock.now() + this.#timeoutMs;
-    this.#deadline = this.#parts.clock.after(delayMs, () => this.end(DEADLINE_EXCEEDED));
+    const mayBeShed = SHED_METHODS.has(this.#meter?.command ?? "");
+    this.#isShed = mayBeShed && connection?.sheds(this.#timeoutMs) === true;
+    if (this.#isShed) return true;
+    this.#clientWaitsUntilMs = clock.now() + this.#timeoutMs - (connection?.delay.ms ?? 0);
+    this.#deadline = clock.after(delayMs, () => this.end(DEADLINE_EXCEEDED));
     return true;
   }
 
@@ -204,7 +206,8 @@ export class EtcdCall implements Caller {
   }
 
   #finish(visitor: Visitor): void {
-    if (this.#method?.kind === "unary") this.#call(this.#method, visitor);
+    if (this.#isShed) this.end(SATURATED);
+    else if (this.#method?.kind === "unary") this.#call(this.#method, visitor);
     else this.#inlet?.finished();
   }
 
@@ -222,14 +225,14 @@ export class EtcdCall implements Caller {
 
   get forWrites(): WriteCaller | undefined {
     const { connection, clock } = this.#parts;
-    const leftMs = (): number => (this.#isOver ? 0 : this.#clientWaitsUntilMs - clock.now());
-    return connection && { connection, timeoutMs: this.#timeoutMs, leftMs };
+    const leftMs = (): number => this.#clientWaitsUntilMs - clock.now();
+    const isCancelled = (): boolean => this.#isOver;
+    return connection && { connection, timeoutMs: this.#timeoutMs, leftMs, isCancelled };
   }
 
-  /** Whether the call is refused for its connection's overload. Asked once, after `start`. */
-  isShed(): boolean {
-    const mayBeShed = this.#meter !== undefined && SHED_METHODS.has(this.#meter.command);
-    return mayBeShed && this.#parts.connection?.sheds(this.#timeoutMs) === true;
+  /** Whether the call will be refused for its connection's overload. Known after `start`. */
+  get isShed(): boolean {
+    return this.#isShed;
   }
 
   whenGivenUp(run: () => void): void {

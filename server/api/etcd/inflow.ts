@@ -5,6 +5,7 @@
  * - Busy connections take turns within a budget of time, so that a pass of the event loop stays
  *   short however many there are.
  * - While too many writes wait in the replica, further ones stay in their client.
+ * - The time that a call has waited to be read counts against its deadline (input-delay.ts).
  * - A client whose calls miss their deadlines does not slow down. Each further call would wait just
  *   as long, so the calls that find a backlog are refused at once.
  */
@@ -13,15 +14,17 @@ import type { SlicedWork } from "../../platform/sliced-work.ts";
 import type { SharedConnection } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import type { Port } from "./http2/connection.ts";
+import { InputDelay } from "./input-delay.ts";
 
 /** The time for the input of all busy connections in one pass of the event loop. */
 export const INPUT_BUDGET_MS = 20;
-/** The bytes that are read from one client before the others have their turn. */
+/**
+ * After so many bytes from one client, or so much time for small calls, the others have their turn.
+ */
 const TURN_BYTES = 64 * 1024;
-/** A client that is released for less than this is still held back. */
-const RELEASED_MS = 1_000;
-/** So many cancellations, without a second's pause, are no longer a matter of single calls. */
-const CANCELLATIONS = 16;
+const TURN_MS = 1;
+/** Unread input is a backlog once it has used this part of a call's timeout. */
+const BACKLOG_PART = 1 / 4;
 /** Shedding ends when no call has found a backlog for this long. */
 const CALM_MS = 2_000;
 /** Retries can keep shedding alive after its cause, so it needs another miss after this time. */
@@ -40,25 +43,31 @@ type Pause = "output" | "turn" | "writes";
 /** All connections of a port share these. */
 export interface InflowParts {
   readonly gateway: Pick<NodeGateway, "shedWrite">;
-  readonly clock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "every" | "now" | "soon">;
   readonly turns: SlicedWork;
 }
 
+export interface InflowSocket extends Pick<Port, "pause" | "resume"> {
+  /** The input that the socket has ready for the end of a pause. */
+  bufferedBytes(): number;
+  /** Sends a ping, whose acknowledgement goes to `delay`. */
+  ping(id: number): void;
+}
+
 export class Inflow implements SharedConnection {
-  readonly #socket: Pick<Port, "pause" | "resume">;
+  readonly delay: InputDelay;
+  readonly #socket: InflowSocket;
   readonly #gateway: InflowParts["gateway"];
-  readonly #clock: Pick<Clock, "now">;
+  readonly #clock: InflowParts["clock"];
   readonly #turns: SlicedWork;
   readonly #pauses: Record<Pause, boolean> = { output: false, turn: false, writes: false };
+  #pauseCount = 0;
   #turnBytes = 0;
   #turnMs = 0;
-  #releasedMs: MonotonicMs = Number.NEGATIVE_INFINITY;
-  #heldSinceMs: MonotonicMs = 0;
-  #cancelledMs: MonotonicMs = Number.NEGATIVE_INFINITY;
-  #cancellations = 0;
   #shedding: Shedding | undefined;
 
-  constructor(socket: Pick<Port, "pause" | "resume">, { gateway, clock, turns }: InflowParts) {
+  constructor(socket: InflowSocket, { gateway, clock, turns }: InflowParts) {
+    this.delay = new InputDelay(clock, (id) => socket.ping(id));
     this.#socket = socket;
     this.#gateway = gateway;
     this.#clock = clock;
@@ -69,32 +78,26 @@ export class Inflow implements SharedConnection {
   handled(bytes: number, tookMs: number): void {
     this.#turnBytes += bytes;
     this.#turnMs += tookMs;
-    if (this.#turnBytes < TURN_BYTES) return;
-    // The next turn is expected to take as long as this one.
-    const expectedMs = this.#turnMs;
+    if (this.#turnBytes < TURN_BYTES && tookMs < TURN_MS) return;
+    const lastMs = this.#turnMs;
+    const msPerByte = lastMs / this.#turnBytes;
     this.#turnBytes = 0;
     this.#turnMs = 0;
     this.pause("turn");
     this.#turns.add(() => {
-      this.#turns.charge(expectedMs);
+      // The next turn takes as long as the last one, or longer if more input has arrived.
+      this.#turns.charge(Math.max(lastMs, msPerByte * this.#socket.bufferedBytes()));
       this.resume("turn");
       return true;
     });
   }
 
-  get #isHeld(): boolean {
-    return this.#pauses.writes || this.#clock.now() - this.#releasedMs < RELEASED_MS;
-  }
-
   holdBack(): void {
-    if (!this.#isHeld) this.#heldSinceMs = this.#clock.now();
     this.pause("writes");
   }
 
   release(): void {
-    if (!this.#pauses.writes) return;
-    this.#releasedMs = this.#clock.now();
-    this.resume("writes");
+    if (this.#pauses.writes) this.resume("writes");
   }
 
   missed(timeoutMs: number): void {
@@ -104,11 +107,12 @@ export class Inflow implements SharedConnection {
     this.#shedding = { timeoutMsMax, sinceMs: nowMs, lastMs: nowMs };
   }
 
-  /** Whether a write with this timeout is to be refused unread. */
+  /** Whether a write with this timeout is to be refused at once. Counts the refusal. */
   sheds(timeoutMs: number): boolean {
     const shedding = this.#currentShedding();
     if (shedding === undefined || timeoutMs >= shedding.timeoutMsMax) return false;
-    if (this.#gateway.shedWrite?.(this) !== true) return false;
+    const isLate = this.delay.ms > BACKLOG_PART * timeoutMs;
+    if (this.#gateway.shedWrite?.(this, isLate) !== true) return false;
     shedding.lastMs = this.#clock.now();
     return true;
   }
@@ -120,23 +124,25 @@ export class Inflow implements SharedConnection {
     return this.#clock.now() > endsMs ? undefined : this.#shedding;
   }
 
-  /** Only cancellations show that calls grow too old while their client is held back. */
-  cancelled(): void {
-    if (!this.#isHeld) return;
-    const nowMs = this.#clock.now();
-    this.#cancellations = nowMs - this.#cancelledMs < RELEASED_MS ? this.#cancellations + 1 : 1;
-    this.#cancelledMs = nowMs;
-    if (this.#cancellations >= CANCELLATIONS) this.missed(nowMs - this.#heldSinceMs);
-  }
-
   pause(reason: Pause): void {
     this.#pauses[reason] = true;
+    this.#pauseCount += 1;
     this.#socket.pause();
+    // A client that does not read its answers does not see pings either.
+    if (this.#pauses.output) this.delay.caughtUp();
+    else this.delay.fellBehind();
   }
 
   resume(reason: Pause): void {
     this.#pauses[reason] = false;
     const { output, turn, writes } = this.#pauses;
-    if (!output && !turn && !writes) this.#socket.resume();
+    if (output || turn || writes) return;
+    this.#socket.resume();
+    // Input that waits would fill another turn within one whole pass of the event loop.
+    const count = this.#pauseCount;
+    const check = (): void => {
+      if (this.#pauseCount === count) this.delay.caughtUp();
+    };
+    this.#clock.soon(() => this.#clock.soon(check));
   }
 }

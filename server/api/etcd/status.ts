@@ -225,8 +225,12 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   behind: TIMED_OUT,
 };
 
+export const SATURATED = tooManyRequests(OVERLOAD_ADVICE.saturated);
+
 export function statusOfRefusal(reason: ReadRefusal): Status {
   if (!isOverload(reason)) return REFUSALS[reason];
+  // The headers of a status that repeats are encoded only once.
+  if (reason === "saturated") return SATURATED;
   return tooManyRequests(OVERLOAD_ADVICE[reason]);
 }
 

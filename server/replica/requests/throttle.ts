@@ -37,6 +37,8 @@ export const WAITING_BYTES_MAX = ACCOUNT_BYTES / 4;
 const RESERVE_BYTES = 64 * MIB;
 /** A turn ends after so much, so that small writes get as large a share as others. */
 const TURN_BYTES = 16 * KIB;
+/** So many writes are passed on or refused at a time, so that heartbeats need not wait for all. */
+const STEP_WRITES = 1_024;
 /** The objects of a waiting request. */
 const REQUEST_BYTES = 2 * KIB;
 /**
@@ -44,8 +46,6 @@ const REQUEST_BYTES = 2 * KIB;
  * then a write that is applied too late has used the place of another one.
  */
 const SPREAD = 2;
-/** A wait of less than this part of a timeout is too short for a forecast. */
-const FORECAST_PART = 1 / 5;
 /** However slow the cluster is, a write may wait for this part of the timeout. */
 const PATIENCE_PART = 3 / 4;
 
@@ -73,11 +73,6 @@ export interface ClientWrite<Result> {
 interface Waiting<Result> {
   readonly write: ClientWrite<Result>;
   readonly sinceMs: MonotonicMs;
-  /** The same by the window's clock. */
-  readonly sinceWorkingMs: number;
-  /** The write's position at that time, from 1: in its flow, and among all waiting writes. */
-  readonly position: number;
-  readonly overallPosition: number;
 }
 
 /** The waiting writes of one connection; at least one. */
@@ -138,13 +133,7 @@ export class Throttle<Result> {
       servedMs: sinceMs,
       turnBytes: 0,
     };
-    flow.waiting.push({
-      write,
-      sinceMs,
-      sinceWorkingMs: this.#window.workingMs,
-      position: flow.waiting.size + 1,
-      overallPosition: this.#size + 1,
-    });
+    flow.waiting.push({ write, sinceMs });
     if (known === undefined) {
       this.#flows.push(flow);
       if (connection !== undefined) this.#byConnection.set(connection, flow);
@@ -155,13 +144,13 @@ export class Throttle<Result> {
     askTurn();
   }
 
-  /**
-   * For a connection whose writes miss their deadlines: returns true, and counts a refusal, if its
-   * next write would join a backlog.
-   */
-  shed(connection: SharedConnection): boolean {
-    if (this.#bytes < BACKLOG_BYTES || !this.#byConnection.has(connection)) return false;
+  /** See NodeGateway. */
+  shed(connection: SharedConnection, isLate: boolean): boolean {
+    const isWaiting = this.#bytes >= BACKLOG_BYTES && this.#byConnection.has(connection);
+    // Some writes go on even if refusing the others takes all of the node's time.
+    if (!isWaiting && (!isLate || this.#window.isEmpty)) return false;
     countOverload(this.#deps.service.overloads, "saturated");
+    this.#window.shed();
     return true;
   }
 
@@ -176,43 +165,28 @@ export class Throttle<Result> {
     // Behind the throttle, a write would wait only a second for that.
     const { isChangingOver } = this.#deps.writes;
     // A client that is answered here may add its next write, which belongs to the next turn.
-    for (let left = this.#size; left > 0; left -= 1) {
+    for (let left = Math.min(this.#size, STEP_WRITES); left > 0; left -= 1) {
       const flow = this.#flows.first;
       const next = flow?.waiting.first;
       if (flow === undefined || next === undefined) return;
       const waitedMs = nowMs - next.sinceMs;
       const { caller } = next.write;
-      // The latency is an estimate, and may be an old one. So it refuses no write that is fresh.
-      if (caller !== undefined && caller.leftMs() <= Math.min(neededMs, caller.timeoutMs / 2)) {
-        this.#missed(this.#take(flow), caller, waitedMs);
+      if (caller !== undefined && isHopeless(caller, neededMs)) {
+        this.#missed(this.#take(flow), caller);
       } else if (Math.min(waitedMs, nowMs - flow.servedMs) >= patienceMs) {
         this.#refuse(this.#take(flow));
       } else if (this.#window.hasRoom && !isChangingOver) {
-        this.#forecast(flow, next);
         this.#serve(flow, waitedMs, nowMs);
       } else return;
     }
+    if (this.#size > 0) this.#deps.askTurn();
   }
 
-  #missed(write: ClientWrite<Result>, caller: WriteCaller, waitedMs: number): void {
-    const isWithdrawn = hasGivenUp(caller);
+  #missed(write: ClientWrite<Result>, caller: WriteCaller): void {
     // A client may also cancel a call for reasons of its own.
-    if (!isWithdrawn || waitedMs >= caller.timeoutMs / 2)
-      caller.connection.missed(caller.timeoutMs);
-    if (isWithdrawn) write.done(WITHDRAWN);
+    if (caller.leftMs() < caller.timeoutMs / 2) caller.connection.missed(caller.timeoutMs);
+    if (hasGivenUp(caller)) write.done(WITHDRAWN);
     else this.#refuse(write);
-  }
-
-  /** Concludes from the wait of the first write whether the last one will miss its deadline. */
-  #forecast({ waiting }: Flow<Result>, first: Waiting<Result>): void {
-    const { write, sinceWorkingMs, position, overallPosition } = first;
-    if (write.caller === undefined) return;
-    const { connection, timeoutMs } = write.caller;
-    const waitedMs = this.#window.workingMs - sinceWorkingMs;
-    if (waitedMs < FORECAST_PART * timeoutMs) return;
-    // A flow also grows behind the burst of another client, which then comes to an end.
-    const growth = Math.min(waiting.size / position, this.#size / overallPosition);
-    if (waitedMs * growth > timeoutMs) connection.missed(timeoutMs);
   }
 
   #serve(flow: Flow<Result>, waitedMs: number, nowMs: MonotonicMs): void {
@@ -274,4 +248,9 @@ export class Throttle<Result> {
     this.#isOverloaded = true;
     done(service.writeRefusal(node.leaderId === 0 ? "no-leader" : "saturated"));
   }
+}
+
+/** The latency is an estimate, and may be an old one. So it refuses no write that is fresh. */
+function isHopeless(caller: WriteCaller, neededMs: number): boolean {
+  return caller.isCancelled() || caller.leftMs() < Math.min(neededMs, caller.timeoutMs / 2);
 }

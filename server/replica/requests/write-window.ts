@@ -31,9 +31,9 @@ export class WriteWindow {
   #bytes = 0;
   #loneMs = Number.POSITIVE_INFINITY;
   #latencyMs = 0;
-  #workingMs = 0;
   #saturatedMs = 0;
   #answeredMs = 0;
+  #hasShed = false;
 
   get isEmpty(): boolean {
     return this.#bytes === 0;
@@ -48,14 +48,14 @@ export class WriteWindow {
     return this.#latencyMs;
   }
 
-  /** A clock that runs only while writes are being answered. */
-  get workingMs(): number {
-    return this.#workingMs;
-  }
-
-  /** The part of `workingMs` in which the window was full, or its writes delayed each other. */
+  /** How long the window was full, or its writes delayed each other, while writes were answered. */
   get saturatedMs(): number {
     return this.#saturatedMs;
+  }
+
+  /** The cluster is also saturated if its writes never reach the window. */
+  shed(): void {
+    this.#hasShed = true;
   }
 
   enter(commandBytes: number): void {
@@ -70,7 +70,6 @@ export class WriteWindow {
   measured(commandBytes: number, fromMs: number, nowMs: number, wasLone: boolean): void {
     const tookMs = nowMs - fromMs;
     const stepMs = Math.min(nowMs - this.#answeredMs, STALL_MS);
-    this.#workingMs += stepMs;
     this.#answeredMs = nowMs;
     const bytes = weightOf(commandBytes);
     this.#loneMs = wasLone ? tookMs : Math.min(this.#loneMs, tookMs);
@@ -79,7 +78,8 @@ export class WriteWindow {
     // A write may have to wait for the flush before its own.
     const queuedMs = tookMs - 2 * this.#loneMs;
     const isDelayed = this.#bytes >= SATURATED_BYTES && queuedMs >= SATURATED_MS;
-    if (isDelayed || this.#bytes >= BYTES_MIN) this.#saturatedMs += stepMs;
+    if (isDelayed || this.#hasShed || this.#bytes >= BYTES_MIN) this.#saturatedMs += stepMs;
+    this.#hasShed = false;
     const change = queuedMs > QUEUEING_MS ? -bytes / 2 : bytes;
     this.#bytesMax = Math.max(BYTES_MIN, Math.min(this.#bytesMax + change, BYTES_MAX));
   }

@@ -17,13 +17,14 @@ function limitedCluster(): BusyCluster {
 }
 
 function connectTo({ replica, clock }: GuardedNode): Inflow {
-  const socket = { pause: () => {}, resume: () => {} };
+  const socket = { pause: () => {}, resume: () => {}, bufferedBytes: () => 0, ping: () => {} };
   return new Inflow(socket, { gateway: replica, clock, turns: new SlicedWork(clock) });
 }
 
 function callAt(node: GuardedNode, timeoutMs: number, connection = connectTo(node)): WriteCaller {
   const untilMs = node.clock.now() + timeoutMs;
-  return { connection, timeoutMs, leftMs: () => untilMs - node.clock.now() };
+  const leftMs = (): number => untilMs - node.clock.now();
+  return { connection, timeoutMs, leftMs, isCancelled: () => false };
 }
 
 /** Returns how long the command takes while `meanwhile` is repeated. */
@@ -63,10 +64,10 @@ for (const role of ["leader", "follower"] as const) {
     const node = cluster[role];
     for (let sent = 0; sent < 400; sent += 1) cluster.put(node);
     cluster.putAll(10, node, callAt(node, 100));
-    let leftMs = 1_000;
+    let isCancelled = false;
     cluster.run(1_000);
-    cluster.put(node, { ...callAt(node, leftMs), leftMs: () => leftMs });
-    leftMs = 0;
+    cluster.put(node, { ...callAt(node, 1_000), isCancelled: () => isCancelled });
+    isCancelled = true;
     cluster.run(1_000);
     assert.deepEqual([cluster.applied, node.machine.revision], [400, 403]);
   });
@@ -99,7 +100,8 @@ test("A connection whose calls would miss their deadlines sheds, until its load 
     if (connection.sheds(TIMEOUT_MS)) shed += 1;
     else cluster.put(leader, caller, done);
   };
-  cluster.offer(3 * CAPACITY, 8, send);
+  // The first call misses after 7 s, and the calls behind that one wait for up to 5 s more.
+  cluster.offer(3 * CAPACITY, 12, send);
   leastLeftMs = TIMEOUT_MS;
   assert.ok(cluster.offer(3 * CAPACITY, 2, send) > 0.9 * CAPACITY);
   assert.ok(shed > 0 && leastLeftMs > TIMEOUT_MS / 2, `a call had only ${leastLeftMs} ms left`);
@@ -109,6 +111,26 @@ test("A connection whose calls would miss their deadlines sheds, until its load 
   cluster.offer(6_000, 0.1, send);
   cluster.untilAnswered();
   assert.equal(cluster.applied - before, 600, "a burst is slowed down again");
+});
+
+test("Calls that have aged in their socket begin shedding, which still lets writes through", () => {
+  const cluster = new BusyCluster();
+  const { leader } = cluster;
+  const connection = connectTo(leader);
+  connection.holdBack();
+  cluster.run(TIMEOUT_MS + 100);
+  const leftMs = (): number => TIMEOUT_MS - connection.delay.ms;
+  cluster.putAll(1, leader, { ...callAt(leader, TIMEOUT_MS, connection), leftMs });
+  assert.equal(cluster.applied, 0);
+  assert.equal(connection.sheds(TIMEOUT_MS), false, "no write is under way");
+  let isShedMeanwhile = false;
+  cluster.put(leader);
+  leader.clock.deliver(() => {
+    isShedMeanwhile = connection.sheds(TIMEOUT_MS);
+  });
+  cluster.untilAnswered();
+  assert.equal(isShedMeanwhile, true);
+  assert.ok(leader.replica.condition.saturatedMs > 0);
 });
 
 test("A bulk load may outlast the timeout, and other clients pass it", () => {

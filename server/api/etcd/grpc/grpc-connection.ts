@@ -48,6 +48,10 @@ export class GrpcConnection {
     return this.#connection.heldBytes;
   }
 
+  ping(id: number): void {
+    this.#connection.ping(id);
+  }
+
   drained(): void {
     this.#connection.drained();
   }

@@ -2,20 +2,16 @@
 import { type CallParts, EtcdCall, type RequestHead, type Responder } from "../call.ts";
 import type { Input, Stream } from "../http2/stream.ts";
 import type { Encoded } from "../method.ts";
-import { OK, REPEAT, type Status, statusOfRefusal } from "../status.ts";
+import { OK, REPEAT, type Status } from "../status.ts";
 import { PROTOBUF } from "../wire/form.ts";
 import { HEAD, loneHeaders, trailers } from "./headers.ts";
 import { MessageReader } from "./message-reader.ts";
-
-const SATURATED = statusOfRefusal("saturated");
 
 export class GrpcRequest implements Input, Responder {
   readonly form = PROTOBUF;
   readonly #stream: Stream;
   readonly #call: EtcdCall;
   readonly #messages: MessageReader;
-  /** Reading the message would cost a good part of what the write costs. */
-  readonly #isShed: boolean;
   #hasHead = false;
 
   constructor(parts: CallParts, head: RequestHead, stream: Stream) {
@@ -23,18 +19,17 @@ export class GrpcRequest implements Input, Responder {
     this.#messages = new MessageReader(parts.visitors.limits.messageBytesMax);
     this.#call = new EtcdCall(parts, this);
     this.#call.start(head);
-    this.#isShed = this.#call.isShed();
   }
 
   data(bytes: Buffer): void {
-    if (this.#isShed) return;
+    // Reading the message would cost a good part of what the write costs.
+    if (this.#call.isShed) return;
     const refusal = this.#messages.read(bytes, (message) => this.#call.receive(message));
     if (refusal !== undefined) this.#call.end(refusal);
   }
 
   finished(): void {
-    if (this.#isShed) this.#call.end(SATURATED);
-    else this.#call.finished();
+    this.#call.finished();
   }
 
   drained(): void {

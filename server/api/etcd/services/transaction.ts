@@ -18,6 +18,7 @@ import type { Respond } from "../method.ts";
 import {
   DUPLICATE_KEY,
   PERMISSION_DENIED,
+  SATURATED,
   Status,
   statusOfFailure,
   statusOfRefusal,
@@ -61,6 +62,11 @@ export function transact(
     answer({ ...responseOf(request, result), header: identity.header(result.revision) });
   };
   if (!readsOnly(transaction)) {
+    const { caller } = writer;
+    if (caller?.connection.sheds(caller.timeoutMs) === true) {
+      answer(SATURATED);
+      return;
+    }
     submitInTurn(memory.turns, writer, encodeNested(transaction), (result) => {
       if (!(result instanceof Status) && result.kind !== "nested") throw unexpected(result);
       done(result);
