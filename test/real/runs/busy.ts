@@ -25,8 +25,9 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const MINUTE_MS = 60_000;
 const VARIANT_MS = 5 * MINUTE_MS;
-/** etcd is last, so that it never takes the time of a part that is judged. */
-const PART_NAMES = ["main", "small", "large", "disk", "etcd"] as const;
+const PART_NAMES = ["main", "etcd", "small", "large", "disk"] as const;
+/** etcd is last, so that it never takes the time of the part that is judged. */
+const DEFAULT_PARTS = ["main", "etcd"] as const;
 type PartName = (typeof PART_NAMES)[number];
 
 interface Part {
@@ -54,7 +55,7 @@ const PARTS: Readonly<Record<PartName, Part>> = {
 };
 
 const OPTIONS = {
-  parts: list(`the columns: ${PART_NAMES.join()}`, oneOf(PART_NAMES)),
+  parts: list(`the columns: ${PART_NAMES.join()} (${DEFAULT_PARTS.join()})`, oneOf(PART_NAMES)),
   rows: list(`the rows: ${ROW_NAMES.join()}`, oneOf(ROW_NAMES)),
   protocols: list(
     `of the load: ${PROTOCOLS.join()}; only overloads try more than one`,
@@ -79,14 +80,14 @@ export const RUN = program({
     "The main part overwrites values of 10 KiB. It fails unless a restarted node is ready in 45 s, " +
     "a new member votes in 90 s after one snapshot, backups succeed, and 70 % of the capacity " +
     "succeed when twice as much is offered. Leases, a lock and a claim of 5 s must outlast each " +
-    "overload, and all must be normal 5 s later. The parts small, large and disk have five minutes " +
-    "each, and wide limits. The figures of etcd are only printed. Needs etcdctl and etcd in the PATH.",
+    "overload, and all must be normal 5 s later. The parts small, large and disk run only if " +
+    "they are named, and have five minutes each, and wide limits. The figures of etcd are only printed. Needs etcdctl and etcd in the PATH.",
   options: OPTIONS,
   run: async (options) => {
     const endMs = performance.now() + options.minutes * MINUTE_MS;
     const columns = new Map<string, Findings>();
     const failures: string[] = [];
-    for (const name of options.parts ?? PART_NAMES) {
+    for (const name of options.parts ?? DEFAULT_PARTS) {
       const column = columnOf(name, options, endMs - performance.now());
       const { keys, valueBytes } = column.data;
       console.log(`${name}: ${keys} values of ${valueBytes} bytes`);
@@ -114,7 +115,7 @@ function columnOf(name: PartName, options: ValuesOf<typeof OPTIONS>, leftMs: num
     rows: rowsOf(options.rows ?? rows, isEtcd ? ["grpc"] : protocols),
     data: mib === undefined ? data : { ...data, keys: Math.ceil((mib * MIB) / data.valueBytes) },
     limits: (isMain || isEtcd) && !anySpeed ? REQUIRED : WIDE,
-    limitMs: isMain ? leftMs : Math.min(leftMs, VARIANT_MS),
+    limitMs: isMain || isEtcd ? leftMs : Math.min(leftMs, VARIANT_MS),
     seconds,
     loadAt,
   };
