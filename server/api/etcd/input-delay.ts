@@ -6,7 +6,7 @@
  * that acknowledgement is about as old as the ping, or older.
  *
  * Only a delay at this node counts: the measurement ends whenever all input has been read. So a
- * slow link adds nothing, and neither does a client that ignores pings.
+ * slow link adds nothing.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../raft/index.ts";
 import { Fifo } from "../../platform/fifo.ts";
@@ -14,7 +14,7 @@ import { Fifo } from "../../platform/fifo.ts";
 export const PING_EVERY_MS = 50;
 /**
  * The pause between pings is at least this part of the delay. Go's gRPC stops reading while it
- * cannot send 50 acknowledgements.
+ * cannot send many acknowledgements.
  */
 const PAUSE_PART = 1 / 4;
 
