@@ -251,6 +251,16 @@ export class EtcdCall implements Caller {
     return this.#waitingBytes;
   }
 
+  /**
+   * The client has cancelled the call while further ones wait for a stream. Go's gRPC names the
+   * timeout from before that wait, so only the cancellation shows that a write came too late.
+   */
+  cancelledInCrowd(): void {
+    const isShortWrite = this.#meter?.effect === "write" && this.#startedMs !== undefined;
+    if (isShortWrite && this.#deadline !== undefined)
+      this.#parts.connection?.missed(this.#timeoutMs);
+  }
+
   /** The client has left before the answer was complete. */
   cancelled(): void {
     if (this.#isOver) return;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { WriteCaller } from "../../replica/outcome.ts";
 import type { Gateway } from "../gateway.ts";
-import { INPUT_BUDGET_MS, Inflow } from "./inflow.ts";
+import { Inflow } from "./inflow.ts";
 import { PING_EVERY_MS } from "./input-delay.ts";
+import { INPUT_BUDGET_MS, InputTurns } from "./input-turns.ts";
 import { withPort } from "./testing/etcd-port.ts";
 import {
   PUT_REQUEST,
@@ -24,7 +24,7 @@ const TXN = [TRANSACTION_REQUEST, TRANSACTION_RESPONSE] as const;
 function setUp(hasBacklog = true) {
   const shedWrite = (_connection: unknown, isLate: boolean): boolean => hasBacklog || isLate;
   const clock = new ManualClock();
-  const turns = new SlicedWork(clock, INPUT_BUDGET_MS);
+  const turns = new InputTurns(clock);
   const paused = new Set<object>();
   const pings: number[] = [];
   const connect = (): Inflow => {
@@ -46,17 +46,28 @@ test("A pass of the event loop reads as many busy connections as fit its budget"
   const { clock, paused, connect } = setUp();
   for (let count = 0; count < 100; count += 1) connect().handled(65_536, INPUT_BUDGET_MS / 4);
   connect().handled(100, 0.1);
-  assert.equal(paused.size, 100);
+  assert.equal(paused.size, 97);
   clock.runSoon();
-  assert.equal(paused.size, 96);
+  assert.equal(paused.size, 93);
+});
+
+test("A lone connection is read for the whole budget in each pass", () => {
+  const { clock, paused, connect } = setUp();
+  const inflow = connect();
+  for (let passes = 0; passes < 3; passes += 1) {
+    let chunks = 0;
+    for (; paused.size === 0; chunks += 1) inflow.handled(65_536, 1);
+    assert.equal(chunks, INPUT_BUDGET_MS);
+    clock.runSoon();
+  }
 });
 
 test("Many small calls end a turn, and the next turn counts with all that has arrived", () => {
   const { clock, paused, connect } = setUp();
   for (let count = 0; count < 100; count += 1) connect().handled(8_192, INPUT_BUDGET_MS / 16);
-  assert.equal(paused.size, 100);
+  assert.equal(paused.size, 85);
   clock.runSoon();
-  assert.equal(paused.size, 98);
+  assert.equal(paused.size, 83);
 });
 
 test("A connection is read again only when each reason for its pause has ended", () => {
@@ -64,7 +75,7 @@ test("A connection is read again only when each reason for its pause has ended",
   const inflow = connect();
   inflow.holdBack();
   inflow.pause("output");
-  inflow.handled(65_536, 1);
+  inflow.handled(65_536, INPUT_BUDGET_MS);
   clock.runSoon();
   inflow.resume("output");
   assert.equal(paused.size, 1);
@@ -86,12 +97,12 @@ test("Input is as old as the oldest ping that it precedes, and few pings are und
   assert.equal(inflow.delay.ms, 0);
 });
 
-test("The delay lasts while each pass fills a turn, and ends when all input is read", () => {
+test("The delay lasts while each pass uses up the budget, and ends when all input is read", () => {
   const { clock, pings, pass, connect } = setUp();
   const inflow = connect();
   for (let passes = 0; passes < 21; passes += 1) {
     clock.runSoon();
-    inflow.handled(65_536, 1);
+    inflow.handled(65_536, INPUT_BUDGET_MS);
     pass(PING_EVERY_MS);
   }
   assert.equal(inflow.delay.ms, 20 * PING_EVERY_MS);
@@ -108,7 +119,7 @@ test("A slow link, or a client that does not read, causes neither a delay nor a 
   deaf.pause("output");
   deaf.holdBack();
   for (let chunks = 0; chunks < 100; chunks += 1) {
-    slow.handled(16_384, 0.1);
+    slow.handled(65_536, INPUT_BUDGET_MS);
     while (clock.runSoon());
     pass(PING_EVERY_MS);
   }
@@ -163,6 +174,27 @@ test("The time that a call waits in its socket counts against its deadline", asy
     await held;
     const deadlineMs = performance.now() + (callers[1]?.leftMs() ?? Number.NaN);
     assert.ok(deadlineMs <= pingedMs + 60_000);
+  });
+});
+
+test("A cancelled write begins shedding only if its client may be waiting for streams", async () => {
+  await withPort(async ({ gateway, client }) => {
+    const callers = recordCallers(gateway);
+    const minute = { "grpc-timeout": "1M" };
+    await client.call("KV/Put", PUT, { key: "a" }, minute);
+    const shedsAfterCancelling = async (): Promise<boolean | undefined> => {
+      const stream = client.open("KV/Put", minute);
+      await client.call("KV/Range", RANGE, { key: "a" });
+      stream.reset();
+      await stream.ended;
+      await client.call("KV/Range", RANGE, { key: "a" });
+      return callers[0]?.connection.sheds(60_000);
+    };
+    assert.equal(await shedsAfterCancelling(), false);
+    const crowd = Array.from({ length: 2_048 }, () => client.open("KV/Put"));
+    assert.equal(await shedsAfterCancelling(), true);
+    for (const stream of crowd) stream.reset();
+    await Promise.all(crowd.map(({ ended }) => ended));
   });
 });
 

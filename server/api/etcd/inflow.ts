@@ -2,25 +2,20 @@
  * Decides when the input of a gRPC connection is read. Unlike the clients of the other protocols,
  * its client can send thousands of calls without waiting for an answer (docs/design/load.md).
  *
- * - Busy connections take turns within a budget of time, so that a pass of the event loop stays
- *   short however many there are.
+ * - Busy connections take turns within a budget of time (input-turns.ts).
  * - While too many writes wait in the replica, further ones stay in their client.
  * - The time that a call has waited to be read counts against its deadline (input-delay.ts).
  * - A client whose calls miss their deadlines does not slow down. Each further call would wait just
  *   as long, so the calls that find a backlog are refused at once.
  */
 import type { Clock, MonotonicMs } from "../../../raft/index.ts";
-import type { SlicedWork } from "../../platform/sliced-work.ts";
 import type { SharedConnection } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import type { Port } from "./http2/connection.ts";
 import { InputDelay } from "./input-delay.ts";
+import type { InputTurns } from "./input-turns.ts";
 
-/** The time for the input of all busy connections in one pass of the event loop. */
-export const INPUT_BUDGET_MS = 20;
-/**
- * After so many bytes from one client, or so much time for small calls, the others have their turn.
- */
+/** A turn ends after so many bytes, or after so much time for small calls. */
 const TURN_BYTES = 64 * 1024;
 const TURN_MS = 1;
 /** Unread input is a backlog once it has used this part of a call's timeout. */
@@ -44,7 +39,7 @@ type Pause = "output" | "turn" | "writes";
 export interface InflowParts {
   readonly gateway: Pick<NodeGateway, "shedWrite">;
   readonly clock: Pick<Clock, "every" | "now" | "soon">;
-  readonly turns: SlicedWork;
+  readonly turns: InputTurns;
 }
 
 export interface InflowSocket extends Pick<Port, "pause" | "resume"> {
@@ -59,7 +54,7 @@ export class Inflow implements SharedConnection {
   readonly #socket: InflowSocket;
   readonly #gateway: InflowParts["gateway"];
   readonly #clock: InflowParts["clock"];
-  readonly #turns: SlicedWork;
+  readonly #turns: InputTurns;
   readonly #pauses: Record<Pause, boolean> = { output: false, turn: false, writes: false };
   #pauseCount = 0;
   #turnBytes = 0;
@@ -83,12 +78,12 @@ export class Inflow implements SharedConnection {
     const msPerByte = lastMs / this.#turnBytes;
     this.#turnBytes = 0;
     this.#turnMs = 0;
+    if (this.#turns.spend(lastMs)) return;
     this.pause("turn");
-    this.#turns.add(() => {
-      // The next turn takes as long as the last one, or longer if more input has arrived.
-      this.#turns.charge(Math.max(lastMs, msPerByte * this.#socket.bufferedBytes()));
+    this.#turns.wait(() => {
       this.resume("turn");
-      return true;
+      // The next turn takes as long as the last one, or longer if more input has arrived.
+      return Math.max(lastMs, msPerByte * this.#socket.bufferedBytes());
     });
   }
 
@@ -138,7 +133,7 @@ export class Inflow implements SharedConnection {
     const { output, turn, writes } = this.#pauses;
     if (output || turn || writes) return;
     this.#socket.resume();
-    // Input that waits would fill another turn within one whole pass of the event loop.
+    // A backlog of input would cause another pause within one whole pass of the event loop.
     const count = this.#pauseCount;
     const check = (): void => {
       if (this.#pauseCount === count) this.delay.caughtUp();

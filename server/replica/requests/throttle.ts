@@ -31,10 +31,14 @@ import type { Writes } from "./writes.ts";
 
 /** Fewer waiting writes only keep the window full. */
 const BACKLOG_BYTES = 4 * MIB;
-/** Above this size of the waiting writes, shared connections keep further ones in their clients. */
-export const WAITING_BYTES_MAX = ACCOUNT_BYTES / 4;
+/**
+ * Above this size of the waiting writes, shared connections keep further ones in their clients.
+ * That also holds back their renewals, so even a small node has room for all 4,096 calls of a
+ * connection with values of 10 KiB.
+ */
+const WAITING_BYTES_MAX = ACCOUNT_BYTES / 4 + 48 * MIB;
 /** Other connections have one write each, and cannot be slowed any more. They get more room. */
-const RESERVE_BYTES = 64 * MIB;
+const RESERVE_BYTES = 16 * MIB;
 /** A turn ends after so much, so that small writes get as large a share as others. */
 const TURN_BYTES = 16 * KIB;
 /** So many writes are passed on or refused at a time, so that heartbeats need not wait for all. */

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Inflow } from "../../../server/api/etcd/inflow.ts";
+import { InputTurns } from "../../../server/api/etcd/input-turns.ts";
 import { encodeLease } from "../../../server/kv/index.ts";
-import { SlicedWork } from "../../../server/platform/sliced-work.ts";
 import type { WriteCaller } from "../../../server/replica/outcome.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { BusyCluster, TIMEOUT_MS } from "./busy-cluster.ts";
@@ -18,7 +18,7 @@ function limitedCluster(): BusyCluster {
 
 function connectTo({ replica, clock }: GuardedNode): Inflow {
   const socket = { pause: () => {}, resume: () => {}, bufferedBytes: () => 0, ping: () => {} };
-  return new Inflow(socket, { gateway: replica, clock, turns: new SlicedWork(clock) });
+  return new Inflow(socket, { gateway: replica, clock, turns: new InputTurns(clock) });
 }
 
 function callAt(node: GuardedNode, timeoutMs: number, connection = connectTo(node)): WriteCaller {

@@ -43,6 +43,8 @@ export interface Carrier {
   held(bytes: number): void;
   /** Whether the client reads too slowly for more. */
   readonly isFull: boolean;
+  /** Whether so many streams are open that the client may be waiting to open more. */
+  readonly isCrowded: boolean;
   /** The stream waits for the connection, and not only for its own window. */
   blocked(stream: Stream): void;
   /** Both sides have ended the stream. */
@@ -88,6 +90,10 @@ export class Stream {
 
   get isFinished(): boolean {
     return this.#isFinished;
+  }
+
+  get isCrowded(): boolean {
+    return this.#carrier.isCrowded;
   }
 
   get #sendWindow(): number {

@@ -100,6 +100,11 @@ export class GrpcStream {
     this.#stream.close();
   }
 
+  /** Unlike `cancel`, this does not finish the request first. */
+  reset(): void {
+    this.#stream.destroy();
+  }
+
   /** Resolves with the first messages once there are so many. */
   async take<Message>(type: MessageType<Message>, count: number): Promise<readonly Message[]> {
     while (this.messages.length < count) {
