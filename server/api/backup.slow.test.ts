@@ -209,6 +209,16 @@ test("a backup that nobody reads pins at most twice the state besides its usual 
   assert.match(held.givenUpFor ?? "", /only 41 MiB of old versions/u);
 });
 
+test("a backup that uses its reserve does not end the readers that came later", () => {
+  const node = new BusyNode(openMemoryStore, WRITES["large values"], STATE_BYTES, 3 * STATE_BYTES);
+  const { reader, machine } = node.gateway;
+  const backup = reader.capture();
+  node.write(STATE_BYTES);
+  const changes = reader.holdChanges(machine.revision);
+  node.write(2 * SIZES.bytesMax);
+  assert.deepEqual([backup.givenUpFor, changes.isReadable], [undefined, true]);
+});
+
 test("a slow client takes no more of the writers' time, and learns why its backup fails", async () => {
   const node = new BusyNode();
   const { file, share } = await node.backUp({ ...BUSY, piecesMax: 1 });

@@ -94,9 +94,12 @@ export class Holders {
     // While a snapshot pins the old versions, aborting other readers would free nothing.
     if (this.snapshots.size > 0 || readers === 0) return;
     this.#longBytes = Math.min(this.#longBytes, historyOf(stores).historyBytes);
-    const oldest = this.#oldestWithin(stores, pinnedBytesMax());
+    // The old versions that a backup pins must not count against the other readers.
+    let bytesMax = pinnedBytesMax();
+    for (const backup of this.#backups) bytesMax = Math.max(bytesMax, backup.pinnedBytesMax);
+    const oldest = this.#oldestWithin(stores, bytesMax);
     for (const held of this.#changes) if (held.heldRevision < oldest) held.release();
-    const oldestState = this.#oldestStateWithin(stores, pinnedBytesMax());
+    const oldestState = this.#oldestStateWithin(stores, bytesMax);
     for (const capture of this.captures) if (capture.heldRevision < oldestState) capture.giveUp();
     for (const backup of this.#backups) backup.giveUpIfOverrun();
   }

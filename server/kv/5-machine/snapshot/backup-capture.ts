@@ -39,6 +39,10 @@ export class BackupCapture implements HeldBackup {
     this.#sizes = sizes;
   }
 
+  get pinnedBytesMax(): number {
+    return this.#sizes.usualBytes + this.#sizes.reserveBytes();
+  }
+
   get isBehind(): boolean {
     const { stateBytes, usualBytes, pinsMoreThan } = this.#sizes;
     const progress = Math.min(1, this.#writtenBytes / Math.max(1, stateBytes));
@@ -53,9 +57,8 @@ export class BackupCapture implements HeldBackup {
   }
 
   giveUpIfOverrun(): void {
-    const { usualBytes, reserveBytes, pinsMoreThan } = this.#sizes;
-    const pinnedBytesMax = usualBytes + reserveBytes();
-    if (!pinsMoreThan(pinnedBytesMax)) return;
+    const { pinnedBytesMax } = this;
+    if (!this.#sizes.pinsMoreThan(pinnedBytesMax)) return;
     const limit = `${Math.ceil(pinnedBytesMax / MIB)} MiB`;
     this.giveUp(
       `clients wrote too much while the backup was read, and the node keeps only ${limit} of old versions for it; use a closer node, a faster destination or a quieter time`,
