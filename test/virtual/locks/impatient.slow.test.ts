@@ -71,7 +71,7 @@ test("A wait ends with LOCK_HELD in time to keep its place, whatever the cluster
     });
     const fromMs = clock.now();
     assert.match(await acquire("ben"), /LOCK_HELD/u);
-    assert.ok(clock.now() - fromMs <= 2_000);
+    assert.ok(clock.now() - fromMs <= 1_250);
   }
 });
 

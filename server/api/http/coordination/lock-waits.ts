@@ -6,17 +6,12 @@
  * client after that. So a notified client always has the lock.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import {
-  type ByteString,
-  COORDINATION_LIMITS,
-  encodeCoordination,
-  type HandOver,
-} from "../../../kv/index.ts";
+import { type ByteString, encodeCoordination, type HandOver } from "../../../kv/index.ts";
 import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 
-/** The rest of the time for which a client keeps its place is for its next request. */
-const LAST_LOOK_MS_MAX = COORDINATION_LIMITS.keptPlaceMs / 2;
+/** A client keeps its place for two seconds after its wait, and needs those to ask again. */
+const LAST_LOOK_MS_MAX = 250;
 /** No request has this revision, so a command to leave with it changes nothing. */
 const NO_REVISION = 0;
 
