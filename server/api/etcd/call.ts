@@ -252,13 +252,14 @@ export class EtcdCall implements Caller {
   }
 
   /**
-   * The client has cancelled the call while further ones wait for a stream. Go's gRPC names the
-   * timeout from before that wait, so only the cancellation shows that a write came too late.
+   * The client has cancelled the call, and may have kept it waiting for a stream for `waitedMs`.
+   * Go's gRPC names the timeout from before that wait, so nothing else shows that a write was late.
    */
-  cancelledInCrowd(): void {
+  cancelledAfter(waitedMs: number): void {
     const isShortWrite = this.#meter?.effect === "write" && this.#startedMs !== undefined;
-    if (isShortWrite && this.#deadline !== undefined)
+    if (isShortWrite && waitedMs > this.#timeoutMs / 2)
       this.#parts.connection?.missed(this.#timeoutMs);
+    this.cancelled();
   }
 
   /** The client has left before the answer was complete. */

@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
+import { SystemClock } from "../../platform/clock.ts";
 import type { WriteCaller } from "../../replica/outcome.ts";
 import type { Gateway } from "../gateway.ts";
 import { Inflow } from "./inflow.ts";
 import { PING_EVERY_MS } from "./input-delay.ts";
 import { INPUT_BUDGET_MS, InputTurns } from "./input-turns.ts";
-import { withPort } from "./testing/etcd-port.ts";
+import { type EtcdPort, withPort } from "./testing/etcd-port.ts";
 import {
   PUT_REQUEST,
   PUT_RESPONSE,
@@ -97,12 +98,12 @@ test("Input is as old as the oldest ping that it precedes, and few pings are und
   assert.equal(inflow.delay.ms, 0);
 });
 
-test("The delay lasts while each pass uses up the budget, and ends when all input is read", () => {
+test("The delay lasts while each pass has input, and ends when all input is read", () => {
   const { clock, pings, pass, connect } = setUp();
   const inflow = connect();
   for (let passes = 0; passes < 21; passes += 1) {
     clock.runSoon();
-    inflow.handled(65_536, INPUT_BUDGET_MS);
+    inflow.handled(65_536, passes === 0 ? INPUT_BUDGET_MS : 1);
     pass(PING_EVERY_MS);
   }
   assert.equal(inflow.delay.ms, 20 * PING_EVERY_MS);
@@ -177,25 +178,31 @@ test("The time that a call waits in its socket counts against its deadline", asy
   });
 });
 
-test("A cancelled write begins shedding only if its client may be waiting for streams", async () => {
-  await withPort(async ({ gateway, client }) => {
+test("A cancelled write begins shedding only if it may have waited long for its stream", async () => {
+  const clock = new SystemClock();
+  let skippedMs = 0;
+  clock.now = () => performance.now() + skippedMs;
+  const use = async ({ gateway, client }: EtcdPort): Promise<void> => {
     const callers = recordCallers(gateway);
-    const minute = { "grpc-timeout": "1M" };
-    await client.call("KV/Put", PUT, { key: "a" }, minute);
-    const shedsAfterCancelling = async (): Promise<boolean | undefined> => {
-      const stream = client.open("KV/Put", minute);
+    const hour = { "grpc-timeout": "1H" };
+    await client.call("KV/Put", PUT, { key: "a" }, hour);
+    const shedsAfterCancelling = async (minutesLater: number): Promise<boolean | undefined> => {
+      const stream = client.open("KV/Put", hour);
       await client.call("KV/Range", RANGE, { key: "a" });
+      skippedMs += minutesLater * 60_000;
       stream.reset();
       await stream.ended;
       await client.call("KV/Range", RANGE, { key: "a" });
-      return callers[0]?.connection.sheds(60_000);
+      return callers[0]?.connection.sheds(3_600_000);
     };
-    assert.equal(await shedsAfterCancelling(), false);
+    assert.equal(await shedsAfterCancelling(40), false);
     const crowd = Array.from({ length: 2_048 }, () => client.open("KV/Put"));
-    assert.equal(await shedsAfterCancelling(), true);
+    assert.equal(await shedsAfterCancelling(20), false);
+    assert.equal(await shedsAfterCancelling(20), true);
     for (const stream of crowd) stream.reset();
     await Promise.all(crowd.map(({ ended }) => ended));
-  });
+  };
+  await withPort(use, { clock });
 });
 
 test("After a miss, similar writes are refused, but reads and more patient writes are not", async () => {

@@ -57,6 +57,7 @@ export class Inflow implements SharedConnection {
   readonly #turns: InputTurns;
   readonly #pauses: Record<Pause, boolean> = { output: false, turn: false, writes: false };
   #pauseCount = 0;
+  #chunkCount = 0;
   #turnBytes = 0;
   #turnMs = 0;
   #shedding: Shedding | undefined;
@@ -71,6 +72,7 @@ export class Inflow implements SharedConnection {
 
   /** So many bytes were read, and handled in this time. */
   handled(bytes: number, tookMs: number): void {
+    this.#chunkCount += 1;
     this.#turnBytes += bytes;
     this.#turnMs += tookMs;
     if (this.#turnBytes < TURN_BYTES && tookMs < TURN_MS) return;
@@ -133,11 +135,18 @@ export class Inflow implements SharedConnection {
     const { output, turn, writes } = this.#pauses;
     if (output || turn || writes) return;
     this.#socket.resume();
-    // A backlog of input would cause another pause within one whole pass of the event loop.
-    const count = this.#pauseCount;
-    const check = (): void => {
-      if (this.#pauseCount === count) this.delay.caughtUp();
-    };
-    this.#clock.soon(() => this.#clock.soon(check));
+    // The socket may have been resumed after this pass had polled it.
+    const pauseCount = this.#pauseCount;
+    this.#clock.soon(() => this.#awaitQuietPass(pauseCount));
+  }
+
+  /** A pass of the event loop without input shows that all input was read. */
+  #awaitQuietPass(pauseCount: number): void {
+    const chunkCount = this.#chunkCount;
+    this.#clock.soon(() => {
+      if (this.#pauseCount !== pauseCount) return;
+      if (this.#chunkCount === chunkCount) this.delay.caughtUp();
+      else this.#awaitQuietPass(pauseCount);
+    });
   }
 }

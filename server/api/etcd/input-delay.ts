@@ -6,7 +6,7 @@
  * that acknowledgement is about as old as the ping, or older.
  *
  * Only a delay at this node counts: the measurement ends whenever all input has been read. So a
- * slow link adds nothing.
+ * slow link alone causes none.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../raft/index.ts";
 import { Fifo } from "../../platform/fifo.ts";

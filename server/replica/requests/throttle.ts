@@ -33,12 +33,11 @@ import type { Writes } from "./writes.ts";
 const BACKLOG_BYTES = 4 * MIB;
 /**
  * Above this size of the waiting writes, shared connections keep further ones in their clients.
- * That also holds back their renewals, so even a small node has room for all 4,096 calls of a
- * connection with values of 10 KiB.
+ * That also holds back their renewals, so even a small node has room for thousands of calls.
  */
-const WAITING_BYTES_MAX = ACCOUNT_BYTES / 4 + 48 * MIB;
+const WAITING_BYTES_MAX = Math.max(ACCOUNT_BYTES / 4, 32 * MIB);
 /** Other connections have one write each, and cannot be slowed any more. They get more room. */
-const RESERVE_BYTES = 16 * MIB;
+const ALL_BYTES_MAX = ACCOUNT_BYTES / 4 + 64 * MIB;
 /** A turn ends after so much, so that small writes get as large a share as others. */
 const TURN_BYTES = 16 * KIB;
 /** So many writes are passed on or refused at a time, so that heartbeats need not wait for all. */
@@ -125,7 +124,7 @@ export class Throttle<Result> {
     const { requestClock, askTurn } = this.#deps;
     const connection = write.caller?.connection;
     const known = connection && this.#byConnection.get(connection);
-    if (known === undefined && this.#bytes >= WAITING_BYTES_MAX + RESERVE_BYTES) {
+    if (known === undefined && this.#bytes >= ALL_BYTES_MAX) {
       this.#refuse(write);
       return;
     }

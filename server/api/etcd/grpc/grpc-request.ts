@@ -37,8 +37,7 @@ export class GrpcRequest implements Input, Responder {
   }
 
   cancelled(): void {
-    if (this.#stream.isCrowded) this.#call.cancelledInCrowd();
-    this.#call.cancelled();
+    this.#call.cancelledAfter(this.#stream.crowdedMs);
   }
 
   get heldBytes(): number {

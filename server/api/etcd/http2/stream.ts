@@ -43,8 +43,8 @@ export interface Carrier {
   held(bytes: number): void;
   /** Whether the client reads too slowly for more. */
   readonly isFull: boolean;
-  /** Whether so many streams are open that the client may be waiting to open more. */
-  readonly isCrowded: boolean;
+  /** For how long so many streams have been open that the client may be waiting to open more. */
+  readonly crowdedMs: number;
   /** The stream waits for the connection, and not only for its own window. */
   blocked(stream: Stream): void;
   /** Both sides have ended the stream. */
@@ -92,8 +92,8 @@ export class Stream {
     return this.#isFinished;
   }
 
-  get isCrowded(): boolean {
-    return this.#carrier.isCrowded;
+  get crowdedMs(): number {
+    return this.#carrier.crowdedMs;
   }
 
   get #sendWindow(): number {
