@@ -15,3 +15,9 @@ test("a delay beyond what a timer can take never ends, instead of at once", () =
   systemClock.after(Number.POSITIVE_INFINITY, () => {});
   assert.equal(timers(), before);
 });
+
+test("A deadline that has passed gives no timer a negative delay", (t) => {
+  const setTimer = t.mock.method(globalThis, "setTimeout");
+  systemClock.after(-200, () => {})();
+  assert.equal(setTimer.mock.calls[0]?.arguments[1], 0);
+});

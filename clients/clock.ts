@@ -22,7 +22,8 @@ export const systemClock: ClientClock = {
   now: () => performance.now(),
   after: (delayMs, run) => {
     if (delayMs > TIMER_MS_MAX) return () => {};
-    const timer = setTimeout(run, delayMs);
+    // A busy process can ask after a deadline has passed, and Node.js warns of a negative delay.
+    const timer = setTimeout(run, Math.max(0, delayMs));
     return () => clearTimeout(timer);
   },
 };

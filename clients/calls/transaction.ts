@@ -36,6 +36,7 @@ import {
 import { ENQUEUE } from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
+import { withoutAnswer } from "../encoding/passed-over.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
 import { inMs, leaseId } from "../encoding/request-options.ts";
 import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
@@ -191,7 +192,7 @@ export class Transaction<
 
   /** Replaces the value and its expiry. Conditions belong to the transaction, as in `ifAbsent`. */
   put(key: Key, value: Value, options: StepOptions = {}): Grown<Then, Else, At, Versions> {
-    warnOfIgnored("txn().put", options, ["type", "ttlMs", "ttl", "lease"], INSTEAD);
+    warnOfIgnored("txn().put", withoutAnswer(options), ["type", "ttlMs", "ttl", "lease"], INSTEAD);
     const { type } = options;
     if (type && !Object.hasOwn(CONTENT_TYPES, type)) {
       warnOfOption("txn().put", "type", 'use "text", "json" or "binary"');

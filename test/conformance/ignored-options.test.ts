@@ -184,6 +184,14 @@ test("Calls that are made of other calls do not warn of their own options", asyn
   assert.deepEqual(warnings, []);
 });
 
+test("A record as the options of a transaction's put gives its type and expiry", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("draft", "hello", { ttl: "1h" });
+  const record = (await kv.get("draft")) ?? assert.fail();
+  assert.deepEqual(await warningsOf(() => kv.txn().put("post", "hello", record).commit()), []);
+  assert.equal((await kv.get("post"))?.ttlMs, 3_600_000);
+});
+
 test("An update that deletes its key is refused after its lock was lost", async () => {
   const kv = openKv(":memory:");
   await kv.put("k", "kept");
