@@ -1,8 +1,9 @@
 /**
  * Converts the values of a collection to the text that is stored, and back.
  *
- * Invariant: before a value is written, it is read back here. If that fails or gives another value,
- * the write is refused; a collection without options only warns, because releases have accepted it.
+ * Invariant: before a value is written, it is read back here, unless that is sure to succeed. If it
+ * fails or gives another value, the write is refused; a collection without options only warns,
+ * because releases have accepted such values.
  */
 import { differenceOf, isPlainJson } from "../encoding/difference.ts";
 import { deserialize, serialize } from "../encoding/serializer.ts";
@@ -11,7 +12,7 @@ import { warnOnce } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import type { CollectionOptions } from "../options.ts";
-import type { StandardSchema } from "./standard-schema.ts";
+import type { Checked, StandardSchema } from "./standard-schema.ts";
 
 export interface ValueOptions extends CollectionOptions {
   /** The client returns JSON values as their text. */
@@ -56,14 +57,43 @@ export class CollectionValues<Input, Output> {
     throw new UnexpectedResponseError(`${key}: ${parsed}`, { outcome: "not_applied" });
   }
 
-  async encode(input: Input, method: "put" | "update"): Promise<string> {
-    const { isStrict } = this;
-    const parsed = await this.#parse(input);
+  /** Reads the input before it returns, unless the schema is asynchronous. */
+  encode(input: Input, method: "put" | "update"): Promise<string> {
+    return this.#withParsed(input, (output) => this.#encode(input, output, method));
+  }
+
+  /** Does all that `encode` does for a put, but spares the text if nothing needs it. */
+  check(input: Input): Promise<unknown> {
+    return this.#withParsed(input, (output) =>
+      this.#isSureToReadBack(input) ? undefined : this.#encode(input, output, "put"),
+    );
+  }
+
+  async #withParsed<Result>(
+    input: Input,
+    use: (output: Output) => Result | Promise<Result>,
+  ): Promise<Result> {
+    const parsing = this.#parse(input);
+    const parsed = parsing instanceof Promise ? await parsing : parsing;
     if (typeof parsed === "string") throw new InvalidArgumentError(parsed);
-    const stored = this.#options.storeParsed ? parsed.value : input;
+    return use(parsed.value);
+  }
+
+  /** The schema has just accepted the same data, and may have effects, such as a query. */
+  #isSureToReadBack(stored: unknown): boolean {
+    const { serializer, storeParsed, hasJsonText } = this.#options;
+    const hasSchema = this.#schema !== undefined;
+    if (serializer !== undefined || hasJsonText || (storeParsed && hasSchema)) return false;
+    return isPlainJson(stored, !hasSchema);
+  }
+
+  async #encode(input: Input, output: Output, method: "put" | "update"): Promise<string> {
+    const { isStrict } = this;
+    const stored = this.#options.storeParsed ? output : input;
     // Unlike `put`, `update` has always accepted a Map or a Set as the whole value.
     const text = isStrict || method === "put" ? this.#toText(stored) : JSON.stringify(stored);
-    const problem = await this.#readBack(text, stored, parsed.value);
+    if (this.#isSureToReadBack(stored)) return text;
+    const problem = await this.#readBack(text, stored, output);
     if (problem === undefined) return text;
     const subject = `the collection ${this.#name} cannot read a value back`;
     if (isStrict) throw new InvalidArgumentError(`${subject}; ${problem}`);
@@ -91,12 +121,12 @@ export class CollectionValues<Input, Output> {
     let cure = serializer === undefined ? USE_SERIALIZER : "use a serializer that keeps this type";
     try {
       const read: unknown = (serializer ?? JSON).parse(text);
-      const isKept = differenceOf(stored, read) === undefined;
-      // The schema has just accepted the same data, and may have effects, such as a query.
-      if (isKept && !this.isStrict && isPlainJson(stored)) return undefined;
+      const isPlain = serializer === undefined && isPlainJson(stored, true);
+      const isKept = isPlain || differenceOf(stored, read) === undefined;
       if (isKept && storeParsed)
         cure = "storeParsed needs a schema that leaves its output unchanged";
-      const parsed = await this.#parse(read);
+      const parsing = this.#parse(read);
+      const parsed = parsing instanceof Promise ? await parsing : parsing;
       if (typeof parsed === "string") return `${parsed}; ${cure}`;
       // A stored input gets new defaults at each read, as the manual says.
       if (isKept && !storeParsed) return undefined;
@@ -109,19 +139,24 @@ export class CollectionValues<Input, Output> {
     }
   }
 
-  /** Returns the output of the schema, or what is wrong, in words. */
-  async #parse(value: unknown): Promise<Parsed<Output> | string> {
+  /** Returns a promise only if the schema does, since a caller may change its value meanwhile. */
+  #parse(value: unknown): Parsed<Output> | string | Promise<Parsed<Output> | string> {
     if (this.#schema === undefined) return { value: value as Output };
     const standard = this.#schema["~standard"];
     if (standard === undefined) {
       throw new InvalidArgumentError("collection takes a name, a schema or undefined, and options");
     }
-    const result = await standard.validate(value);
-    if (result.issues === undefined) return { value: result.value };
-    const problems = result.issues.map(({ message, path = [] }) => {
-      const names = path.map((part) => String(typeof part === "object" ? part.key : part));
-      return names.length === 0 ? message : `${names.join(".")}: ${message}`;
-    });
-    return problems.join("; ");
+    const result = standard.validate(value);
+    return "then" in result ? Promise.resolve(result).then(outputOf) : outputOf(result);
   }
+}
+
+/** Returns the output of a schema, or what is wrong, in words. */
+function outputOf<Output>(result: Checked<Output>): Parsed<Output> | string {
+  if (result.issues === undefined) return { value: result.value };
+  const problems = result.issues.map(({ message, path = [] }) => {
+    const names = path.map((part) => String(typeof part === "object" ? part.key : part));
+    return names.length === 0 ? message : `${names.join(".")}: ${message}`;
+  });
+  return problems.join("; ");
 }

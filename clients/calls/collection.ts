@@ -83,9 +83,12 @@ export class Collection<Output, Input = Output> {
     options?: ItemOptions & AnyCondition,
   ): Promise<Written | ConditionFailed> {
     const key = this.#prefix + id;
+    if (!this.#values.isStrict) {
+      await this.#values.check(value);
+      // Subclasses and mocks of the client expect this call, which releases have made.
+      return this.#kv.putJson(key, value, options);
+    }
     const text = await this.#values.encode(value, "put");
-    // Subclasses and mocks of the client expect this call, which releases have made.
-    if (!this.#values.isStrict) return this.#kv.putJson(key, value, options);
     return this.#kv.put(key, text, withType("collection.put", options ?? {}, this.#values.type));
   }
 

@@ -11,7 +11,7 @@ export interface StandardSchema<Input, Output> {
   };
 }
 
-type Checked<Output> =
+export type Checked<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] };
 

@@ -29,15 +29,32 @@ export function differenceOf(
   return undefined;
 }
 
+/** A cyclic value reaches any depth. */
+const PLAIN_DEPTH_MAX = 100;
+
 /**
- * For a value whose data JSON keeps: whether it also has no class and no undefined field, whose
- * loss a schema could notice.
+ * Whether JSON is sure to return the value as it is, without the loss of a class. This costs a
+ * fraction of a comparison. `mayOmit` allows undefined fields, whose loss only a schema can notice.
  */
-export function isPlainJson(value: unknown): boolean {
-  if (!isObject(value)) return value !== undefined;
+export function isPlainJson(value: unknown, mayOmit: boolean, depth = 0): boolean {
+  if (!isObject(value)) {
+    return typeof value === "string" || typeof value === "boolean" || value === null
+      ? true
+      : Number.isFinite(value);
+  }
+  if (depth > PLAIN_DEPTH_MAX || "toJSON" in value) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
-  const isPlain = !prototype || Array.isArray(prototype) || !Object.getPrototypeOf(prototype);
-  return isPlain && !("toJSON" in value) && Object.values(value).every(isPlainJson);
+  if (Array.isArray(value)) {
+    // Unlike `every`, the loop visits the holes of a list.
+    for (const item of value) if (!isPlainJson(item, mayOmit, depth + 1)) return false;
+    return Array.isArray(prototype);
+  }
+  if (prototype !== Object.prototype && prototype && Object.getPrototypeOf(prototype)) return false;
+  for (const name in value) {
+    const field: unknown = (value as Record<string, unknown>)[name];
+    if (field === undefined ? !mayOmit : !isPlainJson(field, mayOmit, depth + 1)) return false;
+  }
+  return true;
 }
 
 /** Returns the contents of an object as a list, a record or a primitive value. */

@@ -184,3 +184,28 @@ test("A replaced putJson and put get a collection's write with all its options",
   assert.deepEqual(putJson.mock.calls[0]?.arguments, ["spied/a", [1], options]);
   assert.deepEqual(put.mock.calls[0]?.arguments, ["spied/a", "[1]", { ...options, type: "json" }]);
 });
+
+test("A collection writes plain JSON as text once, and does not parse that text", async () => {
+  const stringify = mock.method(JSON, "stringify");
+  const parse = mock.method(JSON, "parse");
+  mock.method(kv, "put", async () => ({ ok: true }));
+  const value = { list: [1, "a", null, { is: true }] };
+  await kv.collection("cheap").put("a", { ...value, optional: undefined });
+  await kv.collection("cheap", z.any()).put("a", value);
+  await kv.collection("cheap", undefined, { storeParsed: true }).put("a", value);
+  assert.deepEqual([stringify.mock.callCount(), parse.mock.callCount()], [3, 0]);
+});
+
+test("No value that JSON changes passes for plain JSON", async () => {
+  const items = kv.collection("changed");
+  const changed = [Number.NaN, Infinity, [undefined], Array(1), () => 1, Symbol(), Object(1)];
+  for (const field of changed) {
+    forgetWarnings();
+    await items.put("a", { list: [{ field }] });
+    assert.match(warnings.shift() ?? "", /list\.0\.field.* would change/u, String(field));
+  }
+  const cycle: unknown[] = [];
+  cycle.push(cycle, cycle);
+  for (const value of [cycle, [1n], undefined])
+    await assert.rejects(items.put("a", value), refusal(/cannot be represented/u));
+});
