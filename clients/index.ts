@@ -4,7 +4,9 @@
  */
 
 export type { Admin, TokenWanted } from "./calls/admin.ts";
-export type { Collection, Item } from "./calls/collection.ts";
+export type { Collection } from "./calls/collection.ts";
+export type { ItemChange, ItemEvent } from "./calls/collection-events.ts";
+export type { Item } from "./calls/collection-values.ts";
 export type { Counter } from "./calls/counter.ts";
 export type {
   Consumer,

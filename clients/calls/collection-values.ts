@@ -6,6 +6,7 @@
  * because releases have accepted such values.
  */
 import { differenceOf, isPlainJson } from "../encoding/difference.ts";
+import type { Key } from "../encoding/key.ts";
 import { deserialize, serialize } from "../encoding/serializer.ts";
 import { toJson } from "../encoding/value-body.ts";
 import { warnOnce } from "../encoding/warnings.ts";
@@ -19,6 +20,13 @@ export interface ValueOptions extends CollectionOptions {
   readonly hasJsonText?: boolean;
 }
 
+export interface Item<Value> {
+  /** The key without the prefix of the collection. */
+  readonly id: string;
+  readonly value: Value;
+  readonly revision: number;
+}
+
 interface Parsed<Output> {
   readonly value: Output;
 }
@@ -26,6 +34,8 @@ interface Parsed<Output> {
 const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
 
 export class CollectionValues<Input, Output> {
+  /** An item's key is this prefix, followed by its id. */
+  readonly prefix: string;
   /** The type of the values that this collection writes. */
   readonly type: "json" | "text";
   /** The collection has one of its options, and refuses what it could not read back. */
@@ -39,6 +49,7 @@ export class CollectionValues<Input, Output> {
     schema: StandardSchema<Input, Output> | undefined,
     options: ValueOptions,
   ) {
+    this.prefix = `${name}/`;
     this.type = options.serializer === undefined ? "json" : "text";
     this.isStrict = options.storeParsed === true || options.serializer !== undefined;
     this.#name = name;
@@ -46,14 +57,18 @@ export class CollectionValues<Input, Output> {
     this.#options = options;
   }
 
-  async decode({ key, type, value }: Entry): Promise<Parsed<Output>> {
+  idOf(key: Key): string {
+    return String(key).slice(this.prefix.length);
+  }
+
+  async decode({ key, type, value, revision }: Entry): Promise<Item<Output>> {
     const { serializer } = this.#options;
     let parsed: Parsed<Output> | string = "it is not JSON";
     if (type === "json") parsed = await this.#parse(value);
     else if (type === "text" && serializer !== undefined) {
       parsed = await this.#parse(deserialize(serializer, value, String(key)));
     }
-    if (typeof parsed !== "string") return parsed;
+    if (typeof parsed !== "string") return { id: this.idOf(key), value: parsed.value, revision };
     throw new UnexpectedResponseError(`${key}: ${parsed}`, { outcome: "not_applied" });
   }
 

@@ -21,19 +21,15 @@ import type {
   ReadOptions,
   ScanOptions,
   UpdateOptions,
+  WatchOptions,
   WriteOptions,
   Written,
 } from "../options.ts";
-import { CollectionValues, type ValueOptions } from "./collection-values.ts";
+import { type ItemEvent, toItemEvent } from "./collection-events.ts";
+import { CollectionValues, type Item, type ValueOptions } from "./collection-values.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import type { KeyCalls, Updating, ValueChanger } from "./update.ts";
-
-export interface Item<Value> {
-  /** The key without the prefix of the collection. */
-  readonly id: string;
-  readonly value: Value;
-  readonly revision: number;
-}
+import type { WatchEvent } from "./watch-message.ts";
 
 type ItemOptions = Omit<PutOptions, "type">;
 
@@ -44,12 +40,12 @@ interface Client extends KeyCalls, Updating {
     options?: ItemOptions & AnyCondition,
   ): Promise<Written | ConditionFailed>;
   entries(range: ScanOptions): AsyncIterable<Entry>;
+  watch(range: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
 /** `Input` is the type of written values, and `Output` what the schema returns for them. */
 export class Collection<Output, Input = Output> {
   readonly #kv: Client;
-  readonly #prefix: string;
   readonly #values: CollectionValues<Input, Output>;
 
   constructor(
@@ -60,14 +56,21 @@ export class Collection<Output, Input = Output> {
   ) {
     if (name === "") throw new InvalidArgumentError("a collection needs a name");
     this.#kv = kv;
-    this.#prefix = `${name}/`;
     this.#values = new CollectionValues(name, schema, options);
+  }
+
+  /** For transactions. */
+  static valuesOf<Output, Input>(
+    items: Collection<Output, Input>,
+  ): CollectionValues<Input, Output> {
+    if (#values in Object(items)) return items.#values;
+    throw new InvalidArgumentError("the first argument must be a result of kv.collection");
   }
 
   /** Returns undefined if the value does not exist. */
   async get(id: string, options?: ReadOptions): Promise<Item<Output> | undefined> {
-    const entry = await this.#kv.get(this.#prefix + id, options);
-    return entry === undefined ? undefined : this.#toItem(entry);
+    const entry = await this.#kv.get(this.#values.prefix + id, options);
+    return entry === undefined ? undefined : this.#values.decode(entry);
   }
 
   /** If you use a condition, check `ok` of the result. */
@@ -82,7 +85,7 @@ export class Collection<Output, Input = Output> {
     value: Input,
     options?: ItemOptions & AnyCondition,
   ): Promise<Written | ConditionFailed> {
-    const key = this.#prefix + id;
+    const key = this.#values.prefix + id;
     if (!this.#values.isStrict) {
       await this.#values.check(value);
       // Subclasses and mocks of the client expect this call, which releases have made.
@@ -95,7 +98,7 @@ export class Collection<Output, Input = Output> {
   delete(id: string, options: WriteOptions & Condition): Promise<Deleted | ConditionFailed>;
   delete(id: string, options?: WriteOptions & NoCondition): Promise<Deleted>;
   delete(id: string, options?: WriteOptions & AnyCondition): Promise<Deleted | ConditionFailed> {
-    return this.#kv.delete(this.#prefix + id, options);
+    return this.#kv.delete(this.#values.prefix + id, options);
   }
 
   /**
@@ -108,7 +111,7 @@ export class Collection<Output, Input = Output> {
     options: Omit<UpdateOptions, "type"> = {},
   ): Promise<void> {
     const next = async (entry: Entry | undefined) => {
-      const before = entry === undefined ? undefined : (await this.#toItem(entry)).value;
+      const before = entry === undefined ? undefined : (await this.#values.decode(entry)).value;
       const value = await change(before);
       return value === undefined ? undefined : this.#values.encode(value, "update");
     };
@@ -116,7 +119,7 @@ export class Collection<Output, Input = Output> {
     if ("previous" in typed && typed.previous) {
       warnOfOption("collection.update", "previous", "use the argument of change");
     }
-    await this.#kv.update(this.#prefix + id, next, typed);
+    await this.#kv.update(this.#values.prefix + id, next, typed);
   }
 
   /** Returns all values as they were at one moment, in byte order of their ids. */
@@ -125,13 +128,30 @@ export class Collection<Output, Input = Output> {
   ): AsyncGenerator<Item<Output>, void, undefined> {
     const range: ScanOptions = { ...options };
     if (range.prefix !== undefined) warnOfOption("collection.items", "prefix", "use kv.entries");
-    for await (const entry of this.#kv.entries({ ...range, prefix: this.#prefix })) {
-      yield await this.#toItem(entry);
+    for await (const entry of this.#kv.entries({ ...range, prefix: this.#values.prefix })) {
+      yield await this.#values.decode(entry);
     }
   }
 
-  async #toItem(entry: Entry): Promise<Item<Output>> {
-    const { value } = await this.#values.decode(entry);
-    return { id: String(entry.key).slice(this.#prefix.length), value, revision: entry.revision };
+  /**
+   * Like `kv.watch`, but with parsed items. A value that does not fit the schema ends the watch.
+   *
+   * @example
+   * for await (const event of users.watch({ snapshot: true })) {
+   *   if (event.kind === "snapshot") console.log(event.items);
+   *   if (event.kind === "change") console.log(event.changes);
+   * }
+   */
+  async *watch(
+    options: Omit<WatchOptions, "prefix" | "start" | "end" | "keys"> = {},
+  ): AsyncGenerator<ItemEvent<Output>, void, undefined> {
+    const { prefix, start, end, keys }: WatchOptions = options;
+    if ((prefix ?? start ?? end ?? keys) !== undefined)
+      throw new InvalidArgumentError(
+        "a collection watches all its items; for others, use kv.watch",
+      );
+    for await (const event of this.#kv.watch({ ...options, prefix: this.#values.prefix })) {
+      yield await toItemEvent(event, this.#values);
+    }
   }
 }

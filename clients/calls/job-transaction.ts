@@ -4,26 +4,23 @@ import type { ClusterCaller } from "../transport/caller.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
 export class JobTransaction {
-  readonly txn: Transaction;
-  #hasReceipt = false;
+  /** Without the receipt, each delivery of the job would have an effect. */
+  readonly txn: Transaction = new Transaction(() => {
+    throw new InvalidArgumentError("do not commit: the worker does, after the handler");
+  });
+  readonly #caller: ClusterCaller;
 
   constructor(caller: ClusterCaller) {
-    this.txn = new Transaction(async (json) => {
-      // Without the receipt, each delivery of the job would have an effect.
-      if (!this.#hasReceipt)
-        throw new InvalidArgumentError("do not commit: the worker does, after the handler");
-      this.#hasReceipt = false;
-      return (await caller.write(transactionWrite(json), {})).body;
-    });
+    this.#caller = caller;
   }
 
   /** Sends nothing if the handler has added no operation. */
   async commit(queue: string, receipt: string): Promise<"unused" | "acknowledged" | "lost"> {
-    this.#hasReceipt = Transaction.finishJob(this.txn, queue, receipt);
-    if (!this.#hasReceipt) return "unused";
+    const send = async (json: string) =>
+      (await this.#caller.write(transactionWrite(json), {})).body;
     try {
-      await this.txn.commit();
-      return "acknowledged";
+      const isSent = await Transaction.finishJob(this.txn, queue, receipt, send);
+      return isSent ? "acknowledged" : "unused";
     } catch (error) {
       if (error instanceof RefusedError && error.code === "CLAIM_LOST") return "lost";
       throw error;

@@ -13,7 +13,7 @@
  *     else console.log("taken by", sale.results[0]?.value);
  *
  * Each call changes the transaction and returns it, with the type of all results so far. Keys and
- * values are copied at the call.
+ * values are copied at the call; an item with an asynchronous schema when the schema has accepted it.
  */
 
 import {
@@ -42,9 +42,10 @@ import { inMs, leaseId } from "../encoding/request-options.ts";
 import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import { warnOfIgnored, warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
-import { UnexpectedResponseError } from "../errors.ts";
+import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import type { EnqueueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
 import type { Write } from "../transport/caller.ts";
+import { Collection } from "./collection.ts";
 import { encodeJob, jobMembers } from "./job-values.ts";
 
 export type Operator = "=" | "!=" | "<" | ">" | "<=" | ">=";
@@ -85,6 +86,12 @@ type Conditional<Then extends List, Else extends List, At extends Branch> = Tran
 
 type StepOptions = Pick<PutOptions, "type" | "ttlMs" | "ttl" | "lease">;
 
+type ExpiryOptions = Omit<StepOptions, "type">;
+
+/** Keeps an argument from widening `Type`, like `NoInfer`, which older compilers lack. */
+type Given<Type> = [Type][Type extends unknown ? 0 : never];
+
+const OF_EXPIRY = ["ttlMs", "ttl", "lease"];
 const OF_RANGE = ["prefix", "start", "end"];
 
 /**
@@ -104,7 +111,8 @@ const INSTEAD = {
 };
 
 interface Step {
-  readonly json: string;
+  /** A promise for an item, since a schema may be asynchronous. */
+  readonly json: string | Promise<string>;
   readonly read: (result: unknown) => unknown;
 }
 
@@ -132,13 +140,19 @@ export class Transaction<
   }
 
   /**
-   * For `queue.work`: acknowledges a job in both branches. Returns false, and adds nothing, if the
-   * transaction has no operation.
+   * For `queue.work`: acknowledges a job in both branches, and commits with `send`. Returns false,
+   * and sends nothing, if the transaction has no operation.
    */
-  static finishJob(txn: Transaction, queue: string, receipt: string): boolean {
+  static async finishJob(
+    txn: Transaction,
+    queue: string,
+    receipt: string,
+    send: Send,
+  ): Promise<boolean> {
     if (txn.#then.length + txn.#else.length === 0) return false;
     txn.#steps = txn.#then;
     txn.acknowledge(queue, receipt).else().acknowledge(queue, receipt);
+    await txn.#commit(send, {});
     return true;
   }
 
@@ -155,6 +169,18 @@ export class Transaction<
   /** The key's record must still have this revision. */
   ifRevision(key: Key, revision: number): Conditional<Then, Else, At> {
     return this.if(key, "revision", "=", revision);
+  }
+
+  /** The item must be as `collection.get` has returned it: unchanged, or absent if undefined. */
+  ifItem<Output, Input>(
+    collection: Collection<Output, Input>,
+    id: string,
+    item: { readonly revision: number } | undefined,
+  ): Conditional<Then, Else, At> {
+    const key = Collection.valuesOf(collection).prefix + id;
+    if (item === undefined) return this.ifAbsent(key);
+    if (typeof item?.revision === "number") return this.ifRevision(key, item.revision);
+    throw new InvalidArgumentError("ifItem takes what collection.get has returned");
   }
 
   /** Nothing in the range may have been written or deleted after this revision. */
@@ -192,13 +218,44 @@ export class Transaction<
 
   /** Replaces the value and its expiry. Conditions belong to the transaction, as in `ifAbsent`. */
   put(key: Key, value: Value, options: StepOptions = {}): Grown<Then, Else, At, Versions> {
-    warnOfIgnored("txn().put", withoutAnswer(options), ["type", "ttlMs", "ttl", "lease"], INSTEAD);
+    warnOfIgnored("txn().put", withoutAnswer(options), ["type", ...OF_EXPIRY], INSTEAD);
     const { type } = options;
     if (type && !Object.hasOwn(CONTENT_TYPES, type)) {
       warnOfOption("txn().put", "type", 'use "text", "json" or "binary"');
     }
     const members = `${keyMember(key)},${valueMembers(value, type)}${expiryMember(options)}`;
     return this.#add("put", members, readVersions);
+  }
+
+  /** Writes a value as JSON, and replaces its expiry. */
+  putJson(key: Key, value: unknown, options: ExpiryOptions = {}): Grown<Then, Else, At, Versions> {
+    const start = putMembers("txn().putJson", key, options);
+    return this.#add("put", `${start},${encodedMembers("json", toJson(value))}`, readVersions);
+  }
+
+  /** Writes like `collection.put`. If the collection refuses the value, `commit` rejects. */
+  putItem<Output, Input>(
+    collection: Collection<Output, Input>,
+    id: string,
+    value: Given<Input>,
+    options: ExpiryOptions = {},
+  ): Grown<Then, Else, At, Versions> {
+    const values = Collection.valuesOf(collection);
+    const start = putMembers("txn().putItem", values.prefix + id, options);
+    const members = values
+      .encode(value, "put")
+      .then((text) => `${start},${encodedMembers(values.type, text)}`);
+    return this.#add("put", members, readVersions);
+  }
+
+  /** Returns how many items were deleted, 0 or 1. */
+  deleteItem<Output, Input>(
+    collection: Collection<Output, Input>,
+    id: string,
+  ): Grown<Then, Else, At, number>;
+  deleteItem(collection: Collection<unknown>, id: string, options?: unknown): unknown {
+    warnOfIgnored("txn().deleteItem", options, [], INSTEAD);
+    return this.delete(Collection.valuesOf(collection).prefix + id);
   }
 
   /** Returns the record, or undefined if the key does not exist. */
@@ -264,13 +321,23 @@ export class Transaction<
   }
 
   /** Executes all operations atomically as one revision, exactly once, however often it is sent. */
-  async commit(options: GuardedOptions = {}): Promise<Committed<Then, Else>> {
-    const [done, others] = [this.#then, this.#else].map((steps) => steps.map(({ json }) => json));
-    const json = `{"compare":[${this.#conditions}],"then":[${done}],"else":[${others}]}`;
-    return this.#read(await this.#send(json, options));
+  commit(options: GuardedOptions = {}): Promise<Committed<Then, Else>> {
+    return this.#commit(this.#send, options);
   }
 
   // ---- Helpers; the first signature of each has the types of the calls above --------------------
+
+  async #commit(send: Send, options: GuardedOptions): Promise<Committed<Then, Else>> {
+    const compare = this.#conditions.join();
+    const thenCount = this.#then.length;
+    const given = [...this.#then, ...this.#else].map(({ json }) => json);
+    // Without items, the write begins at once, so a `close` that follows waits for it.
+    const steps = given.every((json) => typeof json === "string")
+      ? given
+      : await Promise.all(given);
+    const branches = `"then":[${steps.slice(0, thenCount)}],"else":[${steps.slice(thenCount)}]`;
+    return this.#read(await send(`{"compare":[${compare}],${branches}}`, options));
+  }
 
   #require(condition: string): Conditional<Then, Else, At>;
   #require(condition: string): unknown {
@@ -280,11 +347,15 @@ export class Transaction<
 
   #add<Result>(
     name: string,
-    members: string,
+    members: Step["json"],
     read: (result: unknown) => Result,
   ): Grown<Then, Else, At, Result>;
-  #add(name: string, members: string, read: Step["read"]): unknown {
-    this.#steps.push({ json: `{"op":"${name}",${members}}`, read });
+  #add(name: string, members: Step["json"], read: Step["read"]): unknown {
+    const enclose = (text: string) => `{"op":"${name}",${text}}`;
+    const json = typeof members === "string" ? enclose(members) : members.then(enclose);
+    // `commit` rejects with this error, but may be called much later, or never.
+    if (typeof json !== "string") json.catch(() => undefined);
+    this.#steps.push({ json, read });
     return this;
   }
 
@@ -309,6 +380,16 @@ export class Transaction<
       },
     };
   }
+}
+
+function putMembers(method: string, key: Key, options: ExpiryOptions): string {
+  warnOfIgnored(method, withoutAnswer(options), OF_EXPIRY, INSTEAD);
+  return keyMember(key) + expiryMember(options);
+}
+
+/** JSON that the client has written itself needs no check. */
+function encodedMembers(type: "json" | "text", text: string): string {
+  return type === "json" ? `"value":${text},"type":"json"` : valueMembers(text);
 }
 
 /** A node would refuse a ttl beside a lease, but releases of the client have accepted both. */

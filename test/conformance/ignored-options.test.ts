@@ -50,6 +50,7 @@ const OPTIONS = {
 };
 
 const RANGE = { prefix: "c/" };
+const ITEMS = openKv(":memory:").collection("c");
 const FILE = {
   async *[Symbol.asyncIterator]() {
     yield "key,value\na,1\n";
@@ -58,6 +59,8 @@ const FILE = {
 
 /** The arguments before the options, by the last part of a method's name; by default none. */
 const ARGUMENTS: readonly (readonly [RegExp, ...unknown[]])[] = [
+  [/\.putItem$/u, ITEMS, "k", 2],
+  [/\.deleteItem$/u, ITEMS, "k"],
   [/^collection\.(get|delete)$/u, "k"],
   [/^collection\.update$/u, "k", () => 2],
   [/^(kv|txn)\.(get|getBytes|delete|history|elements|elect|counter)$/u, "c/k"],
