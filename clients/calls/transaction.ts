@@ -13,7 +13,7 @@
  *     else console.log("taken by", sale.results[0]?.value);
  *
  * Each call changes the transaction and returns it, with the type of all results so far. Keys and
- * values are copied at the call; an item with an asynchronous schema when the schema has accepted it.
+ * values are copied at the call, except for an item whose schema is asynchronous.
  */
 
 import {

@@ -1,4 +1,5 @@
 /** Examines values whose type is unknown, as callers in plain JavaScript may pass them. */
+import { InvalidArgumentError } from "../errors.ts";
 
 /** Recognises arrays of another realm, too, such as a frame of a page or a test runner. */
 export function isBytes(value: unknown): value is Uint8Array {
@@ -12,4 +13,11 @@ export function shown(value: unknown): string {
   // The text of a function is its source, or whatever it converts itself to.
   if (typeof value === "function") return "a function";
   return String(value);
+}
+
+export function refuseValue(value: unknown): never {
+  const advice = 'for JSON, use putJson, or JSON.stringify and { type: "json" }';
+  throw new InvalidArgumentError(
+    `a value must be a string or a Uint8Array, not ${shown(value)}; ${advice}`,
+  );
 }

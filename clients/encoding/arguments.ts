@@ -435,10 +435,3 @@ export function pairsOf<Pair>(entries: Iterable<Pair>): readonly Pair[] {
     'batch takes pairs of a key and a value: [["a", "1"], ["b", null]], or Object.entries({ a: "1" })',
   );
 }
-
-export function refuseValue(value: unknown): never {
-  const advice = 'for JSON, use putJson, or JSON.stringify and { type: "json" }';
-  throw new InvalidArgumentError(
-    `a value must be a string or a Uint8Array, not ${shown(value)}; ${advice}`,
-  );
-}

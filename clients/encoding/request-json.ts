@@ -2,8 +2,7 @@
 
 import { InvalidArgumentError } from "../errors.ts";
 import type { PutOptions, Range, Value } from "../options.ts";
-import { isBytes } from "./any-value.ts";
-import { refuseValue } from "./arguments.ts";
+import { isBytes, refuseValue } from "./any-value.ts";
 import { type Key, keyBytes, wellFormed } from "./key.ts";
 
 export function keyMember(key: Key): string {

@@ -2,8 +2,7 @@
 
 import { InvalidArgumentError } from "../errors.ts";
 import type { Body } from "../transport/http-try.ts";
-import { isBytes, shown } from "./any-value.ts";
-import { refuseValue } from "./arguments.ts";
+import { isBytes, refuseValue, shown } from "./any-value.ts";
 import { wellFormed } from "./key.ts";
 
 export const CONTENT_TYPES = {
