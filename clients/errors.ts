@@ -131,6 +131,18 @@ export class InvalidArgumentError extends KvClientError {
   }
 }
 
+/** A schedule has given up a date, after `giveUpAfter`. `cause` is the date's last error. */
+export class MissedDateError extends KvClientError {
+  override readonly name = "MissedDateError";
+  readonly code = "MISSED_DATE";
+  readonly date: Date;
+
+  constructor(message: string, date: Date, cause: unknown) {
+    super(message, { outcome: "not_applied", cause });
+    this.date = date;
+  }
+}
+
 /**
  * A program that uses both `import` and `require` has each class twice. So `instanceof` looks for a
  * symbol that the copies share. The names are spelled out, because minifiers rename classes.
@@ -142,6 +154,7 @@ for (const [name, type] of Object.entries({
   ConnectionError,
   InvalidArgumentError,
   KvClientError,
+  MissedDateError,
   OutcomeUnknownError,
   RefusedError,
   TimeoutError,

@@ -20,7 +20,6 @@ export type {
   PendingEntry,
 } from "./calls/elements.ts";
 export type { ExportedLines } from "./calls/export-lines.ts";
-export type { Schedule } from "./calls/job-schedule.ts";
 export type { AddedOnce, ClaimedJob, Job, ListedJob } from "./calls/jobs.ts";
 export type { Lease, Lock } from "./calls/lock.ts";
 export type { MemberAddresses, MemberOptions, Members, NewMember } from "./calls/members.ts";
@@ -32,6 +31,13 @@ export type {
   TransactionHandler,
   WorkOptions,
 } from "./calls/queue-worker.ts";
+export {
+  type ListedSchedule,
+  type RunningSchedule,
+  type Schedule,
+  type ScheduleEnd,
+  SKIP,
+} from "./calls/schedule-types.ts";
 export type { StandardSchema } from "./calls/standard-schema.ts";
 export type { Committed, Done, DoneElse, Transaction } from "./calls/transaction.ts";
 export type { WatchEvent, WatchedChange } from "./calls/watch-message.ts";
@@ -77,6 +83,7 @@ export {
   type ErrorCode,
   InvalidArgumentError,
   KvClientError,
+  MissedDateError,
   OutcomeUnknownError,
   RefusedError,
   TimeoutError,

@@ -342,7 +342,10 @@ export interface QueueOptions {
    */
   readonly visibilityMs?: number | undefined;
   readonly visibility?: Duration | undefined;
-  /** After so many deliveries, a job moves to the dead-letter queue; never by default. */
+  /**
+   * After so many deliveries, a job moves to the dead-letter queue; never by default. Set it where
+   * jobs are claimed: it is not stored with a job, so it has no effect on a queue that only adds.
+   */
   readonly maxDeliveries?: number | undefined;
   /** The name of the dead-letter queue; by default that of the queue, followed by `:dead`. */
   readonly deadLetter?: string | undefined;
@@ -379,6 +382,12 @@ export interface ScheduleOptions {
   readonly every?: Duration | undefined;
   /** Returns the first date that is later than `after`, or nothing to end the schedule. */
   readonly next?: ((after: Date) => Date | number | null | undefined) | undefined;
+  /**
+   * A date whose job still fails this long after it is reported as a MissedDateError, and gets no
+   * job. By default the date is tried for ever, and blocks the later ones.
+   */
+  readonly giveUpAfterMs?: number | undefined;
+  readonly giveUpAfter?: Duration | undefined;
   /** Gets each error, after which the schedule tries again. By default each code warns once. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }

@@ -131,7 +131,7 @@ function described({ keyEncoding, ...rest }: JsonDescription): KeyDescription {
   return { ...rest, key: decodeKey({ key: rest.key, keyEncoding }) };
 }
 
-function pathOf(key: Key): string {
+export function collectionPath(key: Key): string {
   return withQuery(`${API_PREFIX}/collections/`, [["key", key]]);
 }
 
@@ -141,7 +141,10 @@ export async function readElements(
   options: ElementsOptions,
 ): Promise<ElementPage | undefined> {
   ELEMENTS.check(options, "elements");
-  const path = withQuery(pathOf(key), [["group", options.group], ...listParameters(options)]);
+  const path = withQuery(collectionPath(key), [
+    ["group", options.group],
+    ...listParameters(options),
+  ]);
   const answer = await caller.read({ path, isList: true }, options);
   if (answer === undefined) return undefined;
   const page = described(decode(collectionPageSchema, answer.body));
@@ -155,7 +158,7 @@ export async function changeElements(
   options: ChangeOptions & AnyCondition,
 ): Promise<ElementsChanged | ConditionFailed> {
   const wanted = CHANGE.take(options, "changeElements");
-  const path = withQuery(pathOf(key), putParameters(wanted));
+  const path = withQuery(collectionPath(key), putParameters(wanted));
   const write = { path, body: toJsonBytes(change), headers: conditionHeaders(wanted) };
   const result = await caller.write({ method: "POST", ...write }, wanted);
   if (result.kind === "refusal") return { ok: false, omitted: "current" };

@@ -29,10 +29,10 @@ import type {
 import type { ClusterCaller } from "../transport/caller.ts";
 import { AddBatches } from "./add-batches.ts";
 import { claimOrWait, keyOfQueue, queuePath } from "./claims.ts";
-import type { JobOfDate, Schedule } from "./job-schedule.ts";
 import { encodeJob, withCheckedValue } from "./job-values.ts";
 import type { AddedOnce, ClaimedJob, Job, ListedJob, QueueTarget } from "./jobs.ts";
 import type { QueueWorker, TransactionHandler, WorkOptions } from "./queue-worker.ts";
+import type { JobOfDate, ListedSchedule, RunningSchedule } from "./schedule-types.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
 const OF_CALLS = ["signal", "timeoutMs", "timeout"];
@@ -119,11 +119,16 @@ export class Queue<Value = unknown> {
    * const cron = new Cron("0 9 * * 1"); // from croner
    * await mails.schedule("weekly", { to: "team" }, { next: (after) => cron.nextRun(after) });
    */
-  schedule(name: string, job: JobOfDate<Value>, options: ScheduleOptions): Promise<Schedule>;
+  schedule(name: string, job: JobOfDate<Value>, options: ScheduleOptions): Promise<RunningSchedule>;
   /** Adds the same job at each date. */
-  schedule(name: string, job: Value, options: ScheduleOptions): Promise<Schedule>;
-  async schedule(name: string, job: unknown, options: ScheduleOptions): Promise<Schedule> {
+  schedule(name: string, job: Value, options: ScheduleOptions): Promise<RunningSchedule>;
+  async schedule(name: string, job: unknown, options: ScheduleOptions): Promise<RunningSchedule> {
     return (await import("./job-schedule.ts")).schedule(this.#queue, name, job, options);
+  }
+
+  /** Returns the schedules of all processes, by name, with their next dates. */
+  async schedules(options: CallOptions = {}): Promise<readonly ListedSchedule[]> {
+    return (await import("./job-schedule.ts")).listSchedules(this.#queue, options);
   }
 
   /** Ends a schedule in all processes, and keeps its jobs. Returns false if there was none. */

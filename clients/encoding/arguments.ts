@@ -356,6 +356,8 @@ export const SCHEDULE = new OptionCheck<ScheduleOptions>({
   everyMs: whole,
   every: duration,
   next: callable,
+  giveUpAfterMs: whole,
+  giveUpAfter: duration,
   onError: callable,
 });
 export const RELEASE = new OptionCheck<DelayOptions>({ ...guarded, ...delayed });

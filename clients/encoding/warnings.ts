@@ -11,7 +11,11 @@ const warned = new Set<string>();
 export function warnOnce(subject: string, advice: string): void {
   if (warned.has(subject) || warned.size >= WARNINGS_MAX) return;
   warned.add(subject);
-  console.warn(`raft-kv: ${subject}; ${advice}`);
+  warn(`${subject}; ${advice}`);
+}
+
+export function warn(text: string): void {
+  console.warn(`raft-kv: ${text}`);
 }
 
 /** For tests, which provoke more warnings than a program gets. */

@@ -3,7 +3,14 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import { Cron } from "croner";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import { type Fetch, KvClient, type ScheduleOptions, systemClock } from "../../clients/index.ts";
+import {
+  type Fetch,
+  KvClient,
+  MissedDateError,
+  type ScheduleOptions,
+  SKIP,
+  systemClock,
+} from "../../clients/index.ts";
 import { SeededRandom } from "../../raft/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 
@@ -126,7 +133,8 @@ test("A second call in one client replaces the first", async () => {
   assert.deepEqual(await jobsAfter(20), ["new", "new"]);
 });
 
-test("unschedule ends a schedule in all processes, even if its name is used again", async () => {
+test("unschedule ends a schedule in all processes, even if its name is used again", async (t) => {
+  t.mock.method(console, "warn", () => {});
   await start({ every: "10s" });
   await kv.advance(15_000);
   assert.equal(await kv.queue("q").unschedule("s"), true);
@@ -244,4 +252,232 @@ test("A token that cannot add jobs is refused at the start, not at the first dat
   const client = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch, token });
   const started = start({ every: "1d" }, client).finally(() => client.close());
   await assert.rejects(started, { code: "FORBIDDEN" });
+});
+
+test("A failing date blocks the later ones, and is tried less and less often", async () => {
+  let isFailing = true;
+  const triedAt: number[] = [];
+  let seconds = 0;
+  const job = (date: Date) => {
+    if (!isFailing) return (date.getTime() - beganMs) / 1_000;
+    triedAt.push(seconds);
+    throw new Error("no rates");
+  };
+  await kv.queue("q").schedule("s", job, { every: "100s", onError: () => {} });
+  for (seconds = 1; seconds <= 290; seconds += 1) await kv.advance(1_000);
+  assert.deepEqual(triedAt, [100, 101, 103, 107, 115, 131, 163, 223, 283]);
+  isFailing = false;
+  assert.deepEqual(await jobsAfter(60), [100, 300]);
+  isFailing = true;
+  triedAt.length = 0;
+  await kv.advance(53_000);
+  assert.equal(triedAt.length, 3);
+});
+
+const FAILURES: Readonly<Record<string, () => unknown>> = {
+  throws: () => assert.fail("no rates"),
+  rejects: () => Promise.reject(new Error("no rates")),
+  "returns nothing": () => undefined,
+  "returns more than a node accepts": () => "x".repeat(2_000),
+  "never settles": () => new Promise(() => {}),
+};
+
+for (const [name, fail] of Object.entries(FAILURES)) {
+  test(`giveUpAfter reports a date whose function ${name}, and goes on`, async () => {
+    await kv.admin.setQuota("q", { bytesMax: 1_500 });
+    const job = (date: Date) => (date.getTime() === beganMs + 100_000 ? fail() : "later");
+    const missed: unknown[] = [];
+    const onError = (error: unknown) => error instanceof MissedDateError && missed.push(error.date);
+    await kv.queue("q").schedule("s", job, { every: "100s", giveUpAfter: "70s", onError });
+    await kv.advance(169_000);
+    assert.deepEqual(missed, []);
+    await kv.advance(1_000);
+    assert.deepEqual(missed, [new Date(beganMs + 100_000)]);
+    assert.deepEqual(await jobsAfter(30), ["later"]);
+  });
+}
+
+test("giveUpAfter spares a date that is late, and one whose function is slow", async () => {
+  await (await start({ every: "100s" })).stop();
+  await kv.advance(150_000);
+  let finish = (_job: string): void => {};
+  const job = () => new Promise<string>((resolve) => (finish = resolve));
+  const onError = (error: unknown) => errors.push(error);
+  await kv.queue("q").schedule("s", job, { every: "100s", giveUpAfterMs: 0, onError });
+  await kv.advance(30_000);
+  finish("slow");
+  assert.deepEqual(await jobsAfter(0), ["slow"]);
+});
+
+test("giveUpAfter gives up no date because the cluster does not answer", async () => {
+  await (await start({ every: "1h" })).stop();
+  await kv.advance(3_600_000);
+  let isCut = false;
+  const fetch: Fetch = (url, init) =>
+    isCut && String(init.body).includes("enqueue")
+      ? Promise.reject(new Error("cut"))
+      : kv.fetch(url, init);
+  const client = new KvClient({
+    endpoints: kv.endpoints,
+    fetch,
+    retry: { delayMsMin: 1e6, delayMsMax: 1e6 },
+    random: () => 0.5,
+  });
+  const error = await new Promise((onError) => {
+    const job = () => (isCut = true);
+    void client.queue("q").schedule("s", job, { every: "1h", giveUpAfterMs: 0, onError });
+  });
+  await client.close();
+  assert.equal(Object(error).code, "TIMEOUT");
+  await start({ every: "1h" });
+  assert.deepEqual(await jobsAfter(0), [3_600]);
+});
+
+test("Without onError, each date that is given up is printed", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  await kv
+    .queue("q")
+    .schedule("s", () => assert.fail("no rates"), { every: "1s", giveUpAfterMs: 0 });
+  await kv.advance(2_000);
+  const printed = warn.mock.calls.map(({ arguments: [text] }) => text).join("\n");
+  assert.match(printed, /^.*s gives up .*T00:00:01.*no rates\n.*T00:00:02.*no rates$/u);
+});
+
+test("SKIP passes a date without a job, and takes no late date with it", async () => {
+  const job = async (date: Date) => {
+    const seconds = (date.getTime() - beganMs) / 1_000;
+    return seconds % 200 === 0 ? SKIP : seconds;
+  };
+  const first = await kv.queue<number>("q").schedule("s", job, { every: "100s" });
+  assert.deepEqual(await jobsAfter(300), [100, 300]);
+  await first.stop();
+  await kv.advance(470_000);
+  await kv.queue<number>("q").schedule("s", job, { every: "100s" });
+  assert.deepEqual(await jobsAfter(0), [100, 300, 500]);
+});
+
+test("A deleted key ends a schedule with one warning, and other ends have none", async (t) => {
+  forgetWarnings();
+  const warn = t.mock.method(console, "warn", () => {});
+  const every = { every: "1s" } as const;
+  const ends: readonly (readonly [string, (client: KvClient) => Promise<unknown>])[] = [
+    ["stopped", (client) => client.close()],
+    ["stopped", (client) => client.queue("q").unschedule("s")],
+    ["stopped", async (client) => (await start(every, client)).stop()],
+    ["deleted", () => kv.delete(KEY)],
+    ["deleted", () => kv.queue("q").unschedule("s")],
+  ];
+  assert.equal(await (await start({ next: () => null })).ended, "finished");
+  for (const [reason, end] of ends) {
+    const client = kv.another();
+    const { ended } = await start(every, client);
+    await kv.advance(0);
+    await end(client);
+    await kv.advance(1_000);
+    assert.equal(await ended, reason);
+    assert.equal(warn.mock.callCount(), reason === "deleted" ? 1 : 0);
+  }
+  assert.match(String(warn.mock.calls[0]?.arguments), /q:schedule\/s has ended.*deleted/u);
+});
+
+test("A schedule that notices its own client's unschedule first does not warn", async () => {
+  const client = kv.another();
+  const { ended } = await start({ every: "1s" }, client);
+  await client.put("session", "is open");
+  const unscheduled = client.queue("q").unschedule("s");
+  await client.stall(1_000);
+  assert.deepEqual([await unscheduled, await ended], [true, "stopped"]);
+});
+
+test("An unchanged schedule starts in a full store, and goes on once there is room", async () => {
+  const full = openKv(":memory:", { stateBytesMax: 20_000 });
+  const queue = full.queue("q");
+  const options = { every: "1h", onError: () => {} } as const;
+  await (await queue.schedule("s", "due", options)).stop();
+  for (const job of ["x".repeat(1_000), 1]) while (await queue.add(job).catch(() => false));
+  await assert.rejects(queue.schedule("new", "due", options), { code: "QUOTA_EXCEEDED" });
+  await queue.schedule("s", "due", options);
+  await queue.empty();
+  await full.advance(3_600_000);
+  assert.equal((await queue.claim())?.value, "due");
+  await full.close();
+});
+
+async function nextSeconds(): Promise<number> {
+  const [schedule] = await kv.queue("q").schedules();
+  return (Number(schedule?.next) - beganMs) / 1_000;
+}
+
+test("During and after a rolling change, the key names the next date of the running rules", async () => {
+  const old = await start({ every: "30s" });
+  await start({ every: "100s" });
+  await kv.advance(40_000);
+  assert.equal(await nextSeconds(), 60);
+  await old.stop();
+  await kv.advance(60_000);
+  assert.equal(await nextSeconds(), 200);
+  const again = await start({ every: "30s" });
+  await kv.advance(25_000);
+  await again.stop();
+  await kv.advance(80_000);
+  assert.equal(await nextSeconds(), 300);
+  assert.deepEqual(await jobsAfter(0), [30, 100, 120, 200]);
+});
+
+test("The date of a rule that has stopped gives way to that of the running rule", async () => {
+  await start({ every: "1d" });
+  const old = await start({ every: "1h" });
+  await kv.advance(3_700_000);
+  await old.stop();
+  assert.equal(await nextSeconds(), 7_200);
+  await kv.advance(3_505_000);
+  assert.equal(await nextSeconds(), 86_400);
+  assert.deepEqual(await jobsAfter(0), [3_600]);
+});
+
+test("A schedule starts in the hour that autumn repeats, if next returns its first pass", async () => {
+  // The clocks go back at 1:00. This rule answers as croner 10 does for "*/15 * * * *".
+  const next = (after: Date): number => {
+    const quarter = Math.floor((after.getTime() - beganMs) / 900_000) + 1;
+    const first = quarter > 4 && quarter < 8 ? quarter - 4 : quarter;
+    return beganMs + 900_000 * (quarter === 4 ? 8 : first);
+  };
+  await kv.advance(4_200_000);
+  await start({ next });
+  assert.deepEqual(await jobsAfter(4_000), [7_200, 8_100]);
+});
+
+test("A queue lists its schedules, and is listed before its first job", async () => {
+  const queue = kv.queue("q");
+  await queue.schedule("b/ä", "job", { every: "1h" });
+  await queue.schedule("a", "job", { next: () => null });
+  await kv.queue("q2").schedule("other", "job", { every: "1d" });
+  await kv.put("q:schedule/c", "something else");
+  assert.deepEqual(await queue.schedules(), [
+    { name: "a", next: undefined },
+    { name: "b/ä", next: new Date(beganMs + 3_600_000) },
+  ]);
+  const none = { waiting: 0, delayed: 0, claimed: 0, dead: 0, oldestMs: 0 };
+  assert.deepEqual(await kv.queues(), [
+    { key: "q", ...none },
+    { key: "q2", ...none },
+  ]);
+  await kv.advance(3_600_000);
+  assert.equal((await queue.receive())[0]?.value, "job");
+  await queue.schedule("b/ä", "job", { every: "1h" });
+  assert.deepEqual(await queue.counts(), { ...none, claimed: 1 });
+});
+
+test("A schedule starts although its token may only add, or its queue's key has a value", async () => {
+  await kv.put("value", "no queue");
+  await (await kv.queue("value").schedule("s", 1, { every: "1d" })).stop();
+  await kv.admin.createToken({ name: "admin", admin: true });
+  const roles = [
+    { prefix: KEY, may: ["read", "write"] },
+    { prefix: "q", may: ["add"] },
+  ] as const;
+  const { token } = await kv.admin.createToken({ name: "producer", roles });
+  await kv.admin.changeSettings({ tokensRequired: true });
+  const client = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch, token });
+  await start({ every: "1d" }, client).finally(() => client.close());
 });

@@ -17,7 +17,14 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * The intended changes since a release, by its version, as the test prints them. Only what
  * docs/upgrading.md permits belongs here, such as a new error code.
  */
-const ACCEPTED: Readonly<Record<string, readonly string[]>> = {};
+const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
+  // A result has a further field, and a callback may return `SKIP`, too.
+  "0.7.0": [
+    "raft-kv Queue.schedule(job)(): new member unique symbol",
+    "raft-kv Queue.schedule(): new required field ended",
+    "raft-kv Queue.schedule(job)(): Value became union",
+  ],
+};
 
 test("The published declarations have not changed since the last two releases", async (context) => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");

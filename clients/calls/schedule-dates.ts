@@ -1,0 +1,44 @@
+/** Converts the options of a schedule to the function that gives its dates. Loaded on demand. */
+import { inMs } from "../encoding/request-options.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import type { ScheduleOptions } from "../options.ts";
+
+/** Returns the first date after `afterMs`; undefined if there is none. */
+export type NextDate = (afterMs: number) => number | undefined;
+
+/** No time zone sets its clocks back by more than this, and each does so at a quarter hour. */
+const REPEATED_MS_MAX = 7_200_000;
+const QUARTER_HOUR_MS = 900_000;
+
+export function datesOf({ everyMs, every, next }: ScheduleOptions): NextDate {
+  const intervalMs = inMs(everyMs, every);
+  if (intervalMs && next === undefined)
+    return (afterMs) => afterMs - (afterMs % intervalMs) + intervalMs;
+  if (intervalMs !== undefined || next === undefined)
+    throw new InvalidArgumentError("a schedule needs either every, above 0, or next");
+  let known: { readonly afterMs: number; readonly dateMs: number | undefined } | undefined;
+  return (afterMs) => {
+    // A function that counts from the present would otherwise postpone its date for ever.
+    if (known?.afterMs !== afterMs) known = { afterMs, dateMs: dateAfter(next, afterMs) };
+    return known.dateMs;
+  };
+}
+
+/**
+ * In the hour that autumn repeats, croner 10 returns dates of the first pass. So after a date of
+ * the recent past, `next` is asked again at the last moment of each following quarter hour.
+ */
+function dateAfter(
+  next: NonNullable<ScheduleOptions["next"]>,
+  afterMs: number,
+): number | undefined {
+  for (let askedMs = afterMs; ; askedMs += QUARTER_HOUR_MS - ((askedMs + 1) % QUARTER_HOUR_MS)) {
+    const date = next(new Date(askedMs)) ?? undefined;
+    if (date === undefined) return undefined;
+    const dateMs = Number(date);
+    if (Number.isSafeInteger(dateMs) && dateMs > askedMs) return dateMs;
+    const mayBeRepeated = Math.max(askedMs - dateMs, askedMs - afterMs) < REPEATED_MS_MAX;
+    if (!mayBeRepeated)
+      throw new InvalidArgumentError(`next must return a date after ${new Date(askedMs)}: ${date}`);
+  }
+}

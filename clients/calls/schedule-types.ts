@@ -1,0 +1,30 @@
+/** What a program needs of schedules before their code is loaded. */
+
+/** A schedule's function returns this for a date that needs no job, such as a holiday. */
+export const SKIP: unique symbol = Symbol.for("raft-kv.SKIP");
+
+/** Makes the job of a date. Several processes may call it for one date, and one result is added. */
+export type JobOfDate<Value> = (date: Date) => Value | typeof SKIP | Promise<Value | typeof SKIP>;
+
+export interface Schedule {
+  /** Resolves when this process adds no more jobs. Other processes go on. */
+  stop(): Promise<void>;
+}
+
+/**
+ * - "stopped": this client has stopped, replaced or unscheduled the schedule, or was closed.
+ * - "deleted": somebody else has deleted its key, as `unschedule` does.
+ * - "finished": `next` has no further date.
+ */
+export type ScheduleEnd = "stopped" | "deleted" | "finished";
+
+export interface RunningSchedule extends Schedule {
+  /** Resolves with the reason when this process adds no more jobs. Never rejects. */
+  readonly ended: Promise<ScheduleEnd>;
+}
+
+export interface ListedSchedule {
+  readonly name: string;
+  /** Undefined after the last date. A past date means that no process has added its job yet. */
+  readonly next: Date | undefined;
+}

@@ -1,0 +1,254 @@
+/**
+ * Adds the jobs of one schedule (docs/design/queues.md#a-schedule-is-a-cursor). Loaded on demand.
+ *
+ * - A schedule's key holds a cursor, which never moves back. One transaction compares the cursor,
+ *   moves it past a date and adds that date's job, so no date gives two jobs.
+ * - The cursor passes a date without a job only for `SKIP`, after a report of `giveUpAfter`, or
+ *   together with the job into which that late date merges.
+ * - Only the leader's clock says that a date has come. The clock of this process times the waits.
+ *   The key is read by appending nothing, since a written record has the leader's time.
+ */
+import { type Cursor, parseCursor } from "../contract/schedule-contract.ts";
+import { inMs } from "../encoding/request-options.ts";
+import { warn, warnOnce } from "../encoding/warnings.ts";
+import type { Entry } from "../entry.ts";
+import {
+  ClientClosedError,
+  KvClientError,
+  MissedDateError,
+  RefusedError,
+  TimeoutError,
+  UnexpectedResponseError,
+} from "../errors.ts";
+import type { ScheduleOptions } from "../options.ts";
+import { unlessAborted } from "../transport/aborts.ts";
+import type { QueueTarget } from "./jobs.ts";
+import { errorText } from "./queue-calls.ts";
+import { datesOf, type NextDate } from "./schedule-dates.ts";
+import { type ScheduleEnd, SKIP } from "./schedule-types.ts";
+import { Transaction, transactionWrite } from "./transaction.ts";
+
+interface Stored {
+  /** The cursor as JSON; empty for a new key. */
+  readonly text: string;
+  /** Tells this schedule from one with the same name that began after an `unschedule`. */
+  readonly createRevision: number;
+  /** The leader's clock. */
+  readonly nowMs: number;
+}
+
+/** Dates that are later than this merge into one job. */
+const LATE_MS = 60_000;
+/** Timers drift from the leader's clock, and stand still on a suspended machine. */
+const WAIT_MS_MAX = 600_000;
+/** The usual duration of a round. Deducting it from the wait would end that too early. */
+const ROUND_MS = 100;
+const PAUSE_MS = 1_000;
+const BACKOFF_MS_MAX = 60_000;
+/** If the date of another rule has no job after this long, that rule seems to run no longer. */
+const OVERDUE_MS = 5_000;
+/** A short `giveUpAfter` must not cut off a function that is only slow. */
+const CALL_MS_MIN = 60_000;
+
+export class Scheduler {
+  readonly #queue: QueueTarget;
+  readonly #key: string;
+  readonly #job: unknown;
+  readonly #next: NextDate;
+  readonly #giveUpAfterMs: number;
+  readonly #onError: (error: unknown) => unknown;
+  /** The last date that has failed, and the pause that followed. */
+  #failed: { readonly dateMs: number; readonly pauseMs: number } | undefined;
+
+  constructor(queue: QueueTarget, key: string, job: unknown, options: ScheduleOptions) {
+    this.#queue = queue;
+    this.#key = key;
+    this.#job = job;
+    this.#next = datesOf(options);
+    this.#giveUpAfterMs = inMs(options.giveUpAfterMs, options.giveUpAfter) ?? Infinity;
+    this.#onError = options.onError ?? ((error) => this.#warn(error));
+  }
+
+  /** Creates the cursor, or adapts it to a changed rule. Returns the key's `createRevision`. */
+  async join(): Promise<number> {
+    for (;;) {
+      const stored = await this.#readFirst();
+      const { text, createRevision, nowMs } = stored;
+      const old = text === "" ? undefined : this.#parse(text);
+      if (old !== undefined && old.next === this.#next(old.after)) return createRevision;
+      // A new rule has no dates in the past, except since the first date that the old one missed.
+      const after = Math.max(old?.after ?? 0, Math.min(nowMs, (old?.next ?? Infinity) - 1));
+      if ((await this.#move(stored, after)) !== undefined) return createRevision;
+    }
+  }
+
+  async #readFirst(): Promise<Stored> {
+    const touch = () => this.#txn().append(this.#key, "");
+    const checked = touch();
+    // This branch never runs, but its permission is checked. The first date may be weeks away.
+    checked.else().enqueue(this.#queue.name, null);
+    const { results } = await checked.commit().catch((error: unknown) => {
+      // A full store refuses the branch after that check. The caller may be about to make room.
+      if (error instanceof RefusedError && error.code === "QUOTA_EXCEEDED") return touch().commit();
+      throw error;
+    });
+    return this.#stored(results);
+  }
+
+  /** Never rejects. */
+  async run(createRevision: number, signal: AbortSignal): Promise<ScheduleEnd> {
+    while (!signal.aborted) {
+      let waitMs: number | ScheduleEnd = PAUSE_MS;
+      try {
+        waitMs = await this.#addDue(createRevision, signal);
+      } catch (error) {
+        if (signal.aborted || error instanceof ClientClosedError) break;
+        void this.#report(error);
+      }
+      if (typeof waitMs === "string") return waitMs;
+      // The pause rejects only when the schedule stops.
+      await this.#queue.caller.pause(waitMs, { signal }).catch(() => undefined);
+    }
+    return "stopped";
+  }
+
+  /** Adds the jobs that are due. Returns how long to wait, or why the schedule has ended. */
+  async #addDue(createRevision: number, signal: AbortSignal): Promise<number | ScheduleEnd> {
+    const { clock } = this.#queue.caller;
+    const beganMs = clock.now();
+    const touched = await this.#txnOn(createRevision).append(this.#key, "").commit({ signal });
+    if (!touched.succeeded) return "deleted";
+    for (let stored = this.#stored(touched.results); !signal.aborted; ) {
+      const { nowMs } = stored;
+      const { after, next = Infinity } = this.#parse(stored.text);
+      if (after > nowMs + LATE_MS)
+        throw this.#error(`the leader's clock went back; no job is added until ${new Date(after)}`);
+      const dateMs = this.#next(after);
+      if (dateMs === undefined) return "finished";
+      // While several rules run, the key names the earliest of their dates.
+      const untilMs = Math.min(dateMs, next + OVERDUE_MS);
+      if (untilMs > nowMs && next <= dateMs) {
+        const passedMs = Math.max(0, clock.now() - beganMs - ROUND_MS);
+        return Math.min(Math.max(0, untilMs - nowMs - passedMs), WAIT_MS_MAX);
+      }
+      const isDue = dateMs <= nowMs;
+      const moved = await (isDue ? this.#pass(stored, dateMs, signal) : this.#move(stored, after));
+      if (typeof moved !== "object") return moved ?? 0;
+      stored = moved;
+    }
+    return "stopped";
+  }
+
+  /** Like `#move` past a date that is due. If that date fails, returns how long to wait. */
+  async #pass(
+    stored: Stored,
+    dateMs: number,
+    signal: AbortSignal,
+  ): Promise<Stored | number | undefined> {
+    const { caller, name, serializer } = this.#queue;
+    const beganMs = caller.clock.now();
+    const after = Math.max(dateMs, stored.nowMs - LATE_MS - 1);
+    let isSent = false;
+    try {
+      const job = await this.#jobAt(dateMs, signal);
+      const add = (txn: Transaction<[], []>) => txn.enqueue(name, job, { serializer });
+      // Without a job, the late dates have nothing to merge into.
+      const moving = job === SKIP ? this.#move(stored, dateMs) : this.#move(stored, after, add);
+      isSent = true;
+      return await moving;
+    } catch (error) {
+      // An outage is not the fault of this date, and its end must be noticed soon.
+      if (signal.aborted || (isSent && !(error instanceof RefusedError))) throw error;
+      const nowMs = stored.nowMs + Math.floor(caller.clock.now() - beganMs);
+      return this.#fail({ ...stored, nowMs }, dateMs, error);
+    }
+  }
+
+  #fail(stored: Stored, dateMs: number, cause: unknown): Promise<Stored | undefined> | number {
+    const leftMs = dateMs + this.#giveUpAfterMs - stored.nowMs;
+    if (leftMs <= 0) {
+      const date = new Date(dateMs);
+      const message = `${this.#key} gives up ${date.toISOString()}: ${errorText(cause)}`;
+      // The report comes first, since the response to the write may be lost.
+      void this.#report(new MissedDateError(message, date, cause));
+      return this.#move(stored, dateMs);
+    }
+    void this.#report(cause);
+    const doubledMs = this.#failed?.dateMs === dateMs ? 2 * this.#failed.pauseMs : PAUSE_MS;
+    this.#failed = { dateMs, pauseMs: Math.min(doubledMs, BACKOFF_MS_MAX) };
+    return Math.min(this.#failed.pauseMs, leftMs);
+  }
+
+  /** Rejects when the schedule stops, since the function may hang, or itself wait for `stop`. */
+  async #jobAt(dateMs: number, signal: AbortSignal): Promise<unknown> {
+    const job = this.#job;
+    if (typeof job !== "function") return job;
+    const limitMs = Math.max(this.#giveUpAfterMs, CALL_MS_MIN);
+    let cancel = (): void => {};
+    const make = () =>
+      new Promise((resolve, reject) => {
+        const message = `the function has not returned within ${limitMs} ms`;
+        const giveUp = () => reject(new TimeoutError(message, { outcome: "not_applied" }));
+        if (limitMs !== Infinity) cancel = this.#queue.caller.clock.after(limitMs, giveUp);
+        Promise.resolve(job(new Date(dateMs))).then(resolve, reject);
+      });
+    return unlessAborted(signal, make, () => signal.reason).finally(() => cancel());
+  }
+
+  #stored([{ value, createRevision, time }]: readonly [Entry]): Stored {
+    if (time === undefined) throw this.#error("the record has no time");
+    return { text: String(value), createRevision, nowMs: time };
+  }
+
+  /**
+   * Writes the cursor. Resolves with undefined if another process has changed the key first. Throws
+   * at once if the transaction cannot be built, and rejects if it fails.
+   */
+  #move(
+    stored: Stored,
+    after: number,
+    extend?: (txn: Transaction<[], []>) => unknown,
+  ): Promise<Stored | undefined> {
+    const text = JSON.stringify({ after, next: this.#next(after) });
+    const txn = this.#txnOn(stored.createRevision).if(this.#key, "value", "=", stored.text);
+    txn.put(this.#key, text);
+    extend?.(txn);
+    return txn.commit().then(({ succeeded }) => (succeeded ? { ...stored, text } : undefined));
+  }
+
+  #txnOn(createRevision: number): Transaction<[], []> {
+    return this.#txn().if(this.#key, "createRevision", "=", createRevision);
+  }
+
+  /** All these transactions can be repeated, so they need no session. */
+  #txn(): Transaction {
+    return new Transaction((json, options) =>
+      this.#queue.caller.call(transactionWrite(json), options),
+    );
+  }
+
+  #parse(text: string): Cursor {
+    const cursor = parseCursor(text);
+    if (cursor === undefined) throw this.#error("the key holds something other than a schedule");
+    return cursor;
+  }
+
+  #error(message: string): UnexpectedResponseError {
+    return new UnexpectedResponseError(`${this.#key}: ${message}`, { outcome: "not_applied" });
+  }
+
+  async #report(error: unknown): Promise<void> {
+    try {
+      await this.#onError(error);
+    } catch (thrown) {
+      this.#warn(thrown);
+    }
+  }
+
+  #warn(error: unknown): void {
+    // A transient error must not hide a later one that lasts.
+    const code = error instanceof KvClientError ? ` with ${error.code}` : "";
+    if (error instanceof MissedDateError) warn(error.message);
+    else warnOnce(`${this.#key} has failed${code}, and tries again`, errorText(error));
+  }
+}
