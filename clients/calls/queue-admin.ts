@@ -11,11 +11,11 @@ import { CALL, UNGUARDED } from "../encoding/arguments.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { type Key, type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal } from "../encoding/request-options.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError, KvClientError, RefusedError } from "../errors.ts";
 import type { CallOptions, GuardedOptions, ListJobsOptions, RedriveOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { jobsPath } from "./claims.ts";
-import { changeElements } from "./elements.ts";
+import { changeElements, readElements } from "./elements.ts";
 import { decodeJob } from "./job-values.ts";
 import type { ListedJob, QueueTarget } from "./jobs.ts";
 
@@ -92,32 +92,50 @@ export async function redrive(
   { ids, ...options }: RedriveOptions,
 ): Promise<number> {
   UNGUARDED.check(options, "queue.redrive");
-  if (ids === undefined) return redriveAll(queue, options);
+  if (ids === undefined) return sumOf(redriveAll(queue, options));
   if (!Array.isArray(ids)) throw new InvalidArgumentError("ids must be a list of ids");
-  let moved = 0;
+  return sumOf(redriveSome(queue, ids, options));
+}
+
+/** Each step of a call yields the number of jobs that it has changed. */
+type Steps = AsyncGenerator<number, void, undefined>;
+
+/** After the first change, an error must not say that the call had no effect. */
+async function sumOf(steps: Steps): Promise<number> {
+  let sum = 0;
+  try {
+    for await (const count of steps) sum += count;
+    return sum;
+  } catch (error) {
+    const isPartial = sum > 0 && error instanceof KvClientError;
+    throw isPartial ? Object.assign(error, { outcome: "unknown" }) : error;
+  }
+}
+
+async function* redriveSome(
+  queue: QueueTarget,
+  ids: readonly string[],
+  options: CallOptions,
+): Steps {
   for (let at = 0; at < ids.length; at += LIMITS.jobsMax) {
     const some = ids.slice(at, at + LIMITS.jobsMax).map((id) => ["id", id] as const);
     // One call moves only a few large jobs.
     for (let left = some.length; left > 0; ) {
       const count = await moveBack(queue, some, options);
-      moved += count;
+      yield count;
       left = count === 0 ? 0 : left - count;
     }
   }
-  return moved;
 }
 
 /** Stops at the number of dead letters that it found, since jobs may fail again meanwhile. */
-async function redriveAll(queue: QueueTarget, options: CallOptions): Promise<number> {
-  const { dead } = await readCounts(queue, options);
-  let moved = 0;
-  while (moved < dead) {
-    const limit = decimal(Math.min(dead - moved, LIMITS.jobsMax));
+async function* redriveAll(queue: QueueTarget, options: CallOptions): Steps {
+  for (let { dead: left } = await readCounts(queue, options); left > 0; ) {
+    const limit = decimal(Math.min(left, LIMITS.jobsMax));
     const count = await moveBack(queue, [["limit", limit]], options);
-    if (count === 0) break;
-    moved += count;
+    yield count;
+    left = count === 0 ? 0 : left - count;
   }
-  return moved;
 }
 
 async function moveBack(
@@ -141,28 +159,45 @@ export async function promote(
   return decode(jobsCountedSchema, body, "unknown").count > 0;
 }
 
+export async function empty(queue: QueueTarget, options: GuardedOptions): Promise<number> {
+  CALL.check(options, "queue.empty");
+  return sumOf(trimAll(queue, options));
+}
+
 /**
  * Trims the stream step by step, which keeps the queue listed. Stops at the number of jobs that it
  * found, since producers may add more meanwhile.
  */
-export async function empty(
-  { caller, name }: QueueTarget,
-  options: GuardedOptions,
-): Promise<number> {
-  CALL.check(options, "queue.empty");
+async function* trimAll(queue: QueueTarget, options: GuardedOptions): Steps {
+  const { caller, name } = queue;
   const ifExists = { ...options, ifExists: true } as const;
-  let found: number | undefined;
+  let left = Infinity;
   let maxLength: number | undefined;
-  for (let deleted = 0; ; ) {
+  for (;;) {
     // Without a `maxLength`, the call only learns the length.
-    const step = await changeElements(caller, name, { type: "stream", maxLength }, ifExists);
-    if (!step.ok) return deleted;
+    const trimming = changeElements(caller, name, { type: "stream", maxLength }, ifExists);
+    const step = await trimming.catch(async (error: unknown) => {
+      if (!(error instanceof RefusedError && error.code === "TOO_MANY_KEYS")) throw error;
+      // Producers have made the surplus too large for one call. Ids cost a read, but stay valid.
+      const remove = await oldestIds(queue, Math.min(left, DELETED_MAX), options);
+      return changeElements(caller, name, { type: "stream", remove }, ifExists);
+    });
+    if (!step.ok) return;
     // A retry may come too late for the figures.
     if (step.length === undefined) continue;
-    found ??= step.length;
-    deleted += step.changed ?? 0;
-    const left = Math.min(found - deleted, step.length);
-    if (left <= 0 || maxLength === 0) return deleted;
-    maxLength = step.length - Math.min(left, DELETED_MAX);
+    const { length, changed = 0 } = step;
+    yield changed;
+    left = Math.min(left - changed, length);
+    if (left <= 0) return;
+    maxLength = length - Math.min(left, DELETED_MAX);
   }
+}
+
+async function oldestIds(
+  { caller, name }: QueueTarget,
+  limit: number,
+  { lock: _lock, ...options }: GuardedOptions,
+): Promise<readonly { readonly id: string }[]> {
+  const page = await readElements(caller, name, { ...options, limit });
+  return page?.type === "stream" ? page.elements.map(({ id }) => ({ id })) : [];
 }

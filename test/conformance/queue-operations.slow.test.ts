@@ -353,6 +353,54 @@ test("empty ends although a producer is faster", async () => {
   await client.close();
 });
 
+test("empty deletes the jobs that it found, however many come between its steps", async () => {
+  const queue = kv.queue("q");
+  for (const delayMs of [0, 9]) await queue.addMany(Array(900).fill("old"), { delayMs });
+  const held = await next(queue);
+  let steps = 0;
+  const client = new KvClient({
+    endpoints: kv.endpoints,
+    fetch: async (url, init) => {
+      if (String(init.body).includes("maxLength")) {
+        steps += 1;
+        for (const _ of Array(5)) await queue.addMany(Array(1_000).fill("new"));
+      }
+      return kv.fetch(url, init);
+    },
+    clock: { now: () => 0, after: () => () => {} },
+  });
+  assert.equal(await client.queue("q").empty(), 1_800);
+  const counts = { waiting: 5_000 * steps, delayed: 0, claimed: 0, dead: 0, oldestMs: 0 };
+  assert.deepEqual(await queue.counts(), counts);
+  await assert.rejects(held.acknowledge(), { code: "CLAIM_LOST" });
+  await client.close();
+});
+
+test("empty and redrive say not_applied only if they have changed no job", async () => {
+  const queue = kv.queue("q");
+  for (const name of ["q", "q", "q:dead"]) await kv.queue(name).addMany(Array(900).fill(1));
+  const ids = (await queue.list("dead", { limit: 900 })).map(({ id }) => id).slice(-200);
+  const calls: readonly (readonly [number, (queue: Queue) => Promise<number>])[] = [
+    [2, (failing) => failing.empty()],
+    [1, (failing) => failing.redrive()],
+    [1, (failing) => failing.redrive({ ids })],
+  ];
+  for (const [firstChange, call] of calls) {
+    for (const outcome of ["not_applied", "unknown"]) {
+      let left = outcome === "unknown" ? firstChange : firstChange - 1;
+      const client = new KvClient({
+        endpoints: kv.endpoints,
+        fetch: (url, init) => {
+          const isRefused = /collections|redrive/u.test(url) && left-- <= 0;
+          return kv.fetch(isRefused ? new URL("/v1/nowhere", url) : url, init);
+        },
+      });
+      await assert.rejects(call(client.queue("q")), { code: "NO_SUCH_ROUTE", outcome });
+      await client.close();
+    }
+  }
+});
+
 test("The command line runs a delayed job now, and empties a queue", async () => {
   const queue = kv.queue("q");
   const [id] = (await queue.addMany(["now", "later"], { delay: "1h" })) ?? [];
