@@ -5,6 +5,11 @@
 export interface ClientClock {
   /** Only a test advances this clock. `update` then skips its back-off, which would never end. */
   readonly isManual?: boolean;
+  /**
+   * Only the store in memory has this, so that an idle worker needs no timers. Resolves once one of
+   * the queues may have a job, or the signal fires.
+   */
+  readonly untilJob?: (queues: readonly string[], signal: AbortSignal) => Promise<void>;
   /** Returns milliseconds that never decrease. Their origin has no meaning. */
   now(): number;
   /**

@@ -130,6 +130,14 @@ export async function waitForJob(
   }
 }
 
+/** Resolves at once, except on the store in memory. */
+export async function untilJob(
+  { caller, name, or = [] }: QueueTarget,
+  signal: AbortSignal,
+): Promise<void> {
+  await caller.clock.untilJob?.([name, ...or], signal);
+}
+
 /** Returns no jobs if none comes within the waiting time. */
 export async function claimOrWait<Value>(
   queue: QueueTarget,

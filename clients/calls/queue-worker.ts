@@ -16,7 +16,7 @@ import {
 } from "../errors.ts";
 import type { ReceiveOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
-import { claimNow, waitForJob } from "./claims.ts";
+import { claimNow, untilJob, waitForJob } from "./claims.ts";
 import { JobTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 import { claimLost, errorText, queueNamed, type ReceiptUse } from "./queue-calls.ts";
@@ -129,7 +129,8 @@ class Worker<Value> {
       try {
         if (this.#room === 0) await this.#progress();
         else if (mayHaveJobs) mayHaveJobs = await this.#claim();
-        else mayHaveJobs = await waitForJob(this.#queue, WAIT_MS, { signal });
+        else if (await waitForJob(this.#queue, WAIT_MS, { signal })) mayHaveJobs = true;
+        else await untilJob(this.#queue, signal);
       } catch (error) {
         const isStopped = signal.aborted && error instanceof AbortedError;
         if (isStopped || error instanceof ClientClosedError) break;

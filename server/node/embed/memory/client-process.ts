@@ -3,6 +3,7 @@
  * Afterwards, due timers run before received answers, as in Node.js.
  */
 import type { ClientClock } from "../../../../clients/index.ts";
+import type { IdleWorkers } from "./idle-workers.ts";
 import type { MovedClock } from "./moved-clock.ts";
 
 export class ClientProcess {
@@ -10,9 +11,10 @@ export class ClientProcess {
   /** Work that waits for the end of the suspension; undefined while the process runs. */
   #waiting: (() => void)[] | undefined;
 
-  constructor(clock: MovedClock) {
+  constructor(clock: MovedClock, idle: IdleWorkers) {
     this.clock = {
       isManual: true,
+      untilJob: (queues, signal) => this.receive(idle.untilJob(queues, signal)),
       now: () => clock.now(),
       after: (delayMs, run) => {
         let isCancelled = false;

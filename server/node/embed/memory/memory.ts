@@ -31,6 +31,7 @@ import {
 import { wallTimeMs } from "../../../platform/clock.ts";
 import { readVersion } from "../../version.ts";
 import { ClientProcess } from "./client-process.ts";
+import { IdleWorkers } from "./idle-workers.ts";
 import { MEMBER, MemoryGateway } from "./memory-gateway.ts";
 import { memoryRedis } from "./memory-redis.ts";
 import { MovedClock } from "./moved-clock.ts";
@@ -71,6 +72,7 @@ interface Process {
 class MemoryStore implements Store {
   readonly #clock = new MovedClock();
   readonly #gateway: MemoryGateway;
+  readonly #idle: IdleWorkers;
   readonly #app: App;
   readonly #node: NodeHeaders;
 
@@ -83,6 +85,7 @@ class MemoryStore implements Store {
     this.#app = createApp({ ...parts, logger, redis: memoryRedis(parts), fastPath: "off" });
     this.#node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
     this.#gateway = gateway;
+    this.#idle = new IdleWorkers(gateway, clock);
   }
 
   readonly fetch: AskHttp = (input, init) =>
@@ -106,7 +109,7 @@ class MemoryStore implements Store {
 
   readonly settled = (): Promise<void> => this.#clock.settled();
 
-  readonly newProcess = (): Process => new ClientProcess(this.#clock);
+  readonly newProcess = (): Process => new ClientProcess(this.#clock, this.#idle);
 
   /** An error in this package, which no test may ignore. */
   readonly #failed = (fields: object, message: string): void => {
