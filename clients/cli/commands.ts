@@ -319,6 +319,8 @@ export const COMMANDS = {
       promote: "run the delayed jobs named by --id now, and print their number",
       id: "a job for --redrive or --promote; can be repeated",
       empty: "delete all waiting, delayed and claimed jobs; for dead letters, name KEY:dead",
+      schedules: "show the recurring jobs with their next dates",
+      unschedule: "end this recurring job in all processes",
       "dead-letter": "the dead-letter queue (default: KEY:dead)",
       ...DATABASE,
     },

@@ -64,6 +64,8 @@ export const OPTIONS = {
   redrive: { type: "boolean" },
   promote: { type: "boolean" },
   empty: { type: "boolean" },
+  schedules: { type: "boolean" },
+  unschedule: { type: "string", value: "NAME" },
   id: { type: "string", multiple: true, value: "ID" },
   jobs: { type: "string", value: "STATE", choices: ["waiting", "delayed", "claimed", "dead"] },
   "dead-letter": { type: "string", value: "NAME" },

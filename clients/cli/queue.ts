@@ -1,6 +1,7 @@
-/** The command that lists queues, and counts, shows, moves and deletes their jobs. */
+/** The command that lists queues, and shows and changes their jobs and schedules. */
 import type { ListedJob } from "../calls/jobs.ts";
 import type { Queue } from "../calls/queue.ts";
+import type { ListedSchedule } from "../calls/schedule-types.ts";
 import { JOB_STATES, type JobState } from "../contract.ts";
 import { toBase64 } from "../encoding/request-json.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
@@ -9,7 +10,7 @@ import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
 import { shownJson } from "./text.ts";
 
-const ACTIONS = ["jobs", "redrive", "promote", "empty"] as const;
+const ACTIONS = ["jobs", "redrive", "promote", "empty", "schedules", "unschedule"] as const;
 const OF_ONE_QUEUE = [...ACTIONS, "id", "limit", "dead-letter"] as const;
 const TIME_HEADS: Readonly<Record<JobState, readonly string[]>> = {
   waiting: [],
@@ -32,7 +33,7 @@ export async function queue(
   if (values.empty && values["dead-letter"] !== undefined)
     throw new UsageError("to delete dead letters, give their queue as KEY, without --dead-letter");
   if (values.limit !== undefined && !values.jobs) throw new UsageError("--limit needs --jobs");
-  const [action, other] = ACTIONS.filter((option) => values[option]);
+  const [action, other] = ACTIONS.filter((option) => (values[option] ?? false) !== false);
   if (other !== undefined) throw new UsageError(`give either --${action} or --${other}`);
   const text = await (name === undefined ? allQueues(context) : oneQueue(context, name, values));
   await write(context.io.stdout, text);
@@ -61,6 +62,7 @@ async function oneQueue(
     const listed = await jobs.list(state, { limit: wholeNumber("limit", values.limit), signal });
     return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state);
   }
+  if (values.schedules) return schedulesText(await jobs.schedules({ signal }), isJson);
   const figures = await changeOrCount(jobs, values, signal);
   const pairs = Object.entries(figures).map((pair) => pair.join("\t"));
   return linesOf(isJson ? [jsonLine(figures)] : pairs);
@@ -73,10 +75,19 @@ async function changeOrCount(
 ): Promise<object> {
   if (values.redrive) return { moved: await jobs.redrive({ ids: values.id, signal }) };
   if (values.empty) return { deleted: await jobs.empty({ signal }) };
+  if (values.unschedule !== undefined)
+    return { ended: Number(await jobs.unschedule(values.unschedule, { signal })) };
   if (!values.promote) return jobs.counts({ signal });
   let promoted = 0;
   for (const id of values.id ?? []) if (await jobs.promote(id, { signal })) promoted += 1;
   return { promoted };
+}
+
+function schedulesText(schedules: readonly ListedSchedule[], isJson: boolean): string {
+  if (isJson)
+    return linesOf(schedules.map(({ name, next }) => jsonLine({ name, next: next?.getTime() })));
+  const rows = schedules.map(({ name, next }) => [name, next?.toJSON() ?? "-"]);
+  return tableOf([["SCHEDULE", "NEXT"], ...rows]);
 }
 
 /** `keepingJsonText` has replaced a JSON value with its text. */

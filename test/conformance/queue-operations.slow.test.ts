@@ -413,3 +413,28 @@ test("The command line runs a delayed job now, and empties a queue", async () =>
   assert.match(await type("queue q --promote"), /^2 .*needs --id/u);
   assert.equal(await type("queue q --empty -o json"), '0 {"deleted":2}\n');
 });
+
+test("The command line lists a queue that has only schedules, shows them and ends one", async () => {
+  const next = () => new Date("2099-01-31T09:00Z");
+  await kv.queue("q").schedule("red\u001b[31m", 1, { next });
+  await kv.queue("q").schedule("over", 1, { next: () => null });
+  assert.match(await type("queue"), /^q +0 +0 +0 +0 +-$/mu);
+  assert.match(
+    await type("queue q --schedules"),
+    /^0 SCHEDULE +NEXT\nover +-\nred\\x1B\[31m +2099-01-31T09:00:00.000Z\n$/u,
+  );
+  assert.equal(
+    await type("queue q --schedules -o json"),
+    `0 {"name":"over"}\n{"name":"red\\u001b[31m","next":${next().getTime()}}\n`,
+  );
+  assert.equal(await type("queue q --unschedule over"), "0 ended\t1\n");
+  assert.equal(await type("queue q --unschedule over -o json"), '0 {"ended":0}\n');
+  for (const wrong of [
+    "--schedules",
+    "--unschedule s",
+    "q --unschedule= --empty",
+    "q --unschedule=",
+  ])
+    assert.match(await type(`queue ${wrong}`), /^2 /u);
+  assert.equal((await kv.queue("q").schedules()).length, 1);
+});
