@@ -1,4 +1,4 @@
-/** The key of a schedule, which processes of all releases and the dashboard share. */
+/** The key of a schedule, which the processes of all releases share. */
 import { type Infer, object, optional, whole } from "./schema.ts";
 
 const cursorFields = {

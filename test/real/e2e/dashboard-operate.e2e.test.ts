@@ -146,6 +146,51 @@ async function mendsQueues(page: Page): Promise<void> {
   assert.deepEqual(await counts(), [0, 0, 0, 0]);
 }
 
+async function outrunsProducers(page: Page): Promise<void> {
+  const queue = kv.queue("flooded");
+  await queue.addMany(["old", "old"]);
+  await page.route(/v1\/collections/u, async (route) => {
+    if (route.request().postData()?.includes("maxLength"))
+      for (const _ of Array(5)) await queue.addMany(Array(1_000).fill("new"));
+    await route.continue();
+  });
+  await open(page, "queues/flooded");
+  await button(page, "Empty the queue…").click();
+  await page.getByLabel("Type flooded to delete them").fill("flooded");
+  await button(page, "Delete them all").click();
+  await button(page, "Empty the queue…").waitFor();
+  assert.equal((await queue.counts()).waiting, 5_000);
+}
+
+async function endsSchedules(page: Page): Promise<void> {
+  const queue = kv.database(2).queue("reports");
+  const dateMs = Date.now() + 5 * 3_600_000;
+  const name = "<b>sales</b> of Köln";
+  await queue.schedule(name, 1, { next: () => dateMs });
+  await queue.schedule("over", 1, { next: () => null });
+  const missed = JSON.stringify({ after: 0, next: Date.now() - 3 * 3_600_000 });
+  await kv.database(2).batch([
+    ["reports:schedule/forgotten", missed],
+    ["reports:schedule/other", "null"],
+  ]);
+  await open(page, "queues");
+  await page.getByLabel("Database").selectOption("2");
+  await page.getByRole("link", { name: "reports" }).click();
+  await page.getByRole("row", { name: /^<b>sales<\/b> of Köln in 5 h/u }).waitFor();
+  await page.getByRole("row", { name: /^forgotten due 3 h ago/u }).waitFor();
+  await page.getByRole("row", { name: /^over no further date/u }).waitFor();
+  assert.equal(await page.locator(".schedules tbody tr").count(), 3);
+  await assertFits(page, "schedules");
+  await assertAccessible(page);
+  await button(page, `End: ${name}`).click();
+  await button(page, `Yes, do it: ${name}`).click();
+  await page.getByRole("rowheader", { name }).waitFor({ state: "detached" });
+  assert.deepEqual(
+    (await queue.schedules()).map((each) => each.name),
+    ["forgotten", "over"],
+  );
+}
+
 async function showsExactly(page: Page): Promise<void> {
   const headers = { "Content-Type": "application/json" };
   await fetch(`${cluster.urlOf(1)}/v1/queues/billing`, { method: "POST", headers, body: ORDER });
@@ -247,6 +292,8 @@ describe("the dashboard", { skip }, () => {
   test("keeps, shows and sets the expiry of a value", () => browse(keepsExpiries));
   test("finds a hash by a pattern, and adds and edits its fields", () => browse(editsHashes));
   test("pages through jobs, runs a delayed one, and empties a queue", () => browse(mendsQueues));
+  test("empties a queue beside a fast producer", () => browse(outrunsProducers));
+  test("shows a queue that has only schedules, and ends one", () => browse(endsSchedules));
   test("takes a double click or a held key for one press", () => browse(pressesOnce));
   test("asks before a new field or quota replaces one", () => browse(asksBeforeReplacing));
   test("shows stored text exactly, and all its tabs on a phone", () => browse(showsExactly));

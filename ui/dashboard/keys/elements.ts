@@ -9,7 +9,7 @@ import type {
   JsonElement,
   QueueCounts,
 } from "../../../clients/contract.ts";
-import { call, idempotencyKey, look, type Refused } from "../api.ts";
+import { type Answered, call, idempotencyKey, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { inDatabase } from "../route.ts";
 
@@ -95,8 +95,9 @@ export function setExpiry(
 }
 
 /**
- * Deletes the entries of a stream, and keeps its groups. A node refuses to delete many in one call,
- * so the stream is trimmed to ever shorter lengths. The first call only learns the length.
+ * Deletes as many entries of a stream as it finds, and keeps its groups. A node refuses to delete
+ * many in one call, so the stream is trimmed to ever shorter lengths. The first call only learns
+ * the length.
  */
 export async function emptyStream(
   key: ByteString,
@@ -105,18 +106,34 @@ export async function emptyStream(
   // The user may open another database meanwhile.
   const path = pathOf(key);
   let deleted = 0;
+  let left = Infinity;
   let maxLength: number | undefined;
   for (;;) {
-    const body = JSON.stringify({ type: "stream", maxLength });
-    const answer = await call(path, { method: "POST", headers: { "If-Match": "*" }, body });
+    let answer = await changeStream(path, { maxLength });
+    if (answer.kind === "refused" && answer.code === "TOO_MANY_KEYS")
+      answer = await removeOldest(path, Math.min(left, TRIMMED_MAX));
     if (answer.kind === "refused") return answer.status === 412 ? undefined : answer;
     const step: { readonly changed: number; readonly length: number } =
       await answer.response.json();
-    if (step.length === 0) return undefined;
+    left = Math.min(left - step.changed, step.length);
+    if (left <= 0) return undefined;
     deleted += step.changed;
     tell(deleted);
-    maxLength = Math.max(0, step.length - TRIMMED_MAX);
+    maxLength = step.length - Math.min(left, TRIMMED_MAX);
   }
+}
+
+/** Unlike a length, ids stay valid however many entries are added meanwhile. */
+async function removeOldest(path: string, limit: number): Promise<Answered | Refused> {
+  const answer = await call(`${path}&limit=${limit}`);
+  if (answer.kind === "refused") return answer;
+  const { elements = [] }: CollectionPage = await answer.response.json();
+  return changeStream(path, { remove: elements.map(({ id }) => ({ id })) });
+}
+
+function changeStream(path: string, fields: Omit<JsonChange, "type">): Promise<Answered | Refused> {
+  const body = JSON.stringify({ type: "stream", ...fields });
+  return call(path, { method: "POST", headers: { "If-Match": "*" }, body });
 }
 
 async function change(

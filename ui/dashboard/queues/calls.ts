@@ -1,14 +1,19 @@
 /** The calls for queues, and a hook that repeats a read while its view is open. */
 import { useEffect, useState } from "preact/hooks";
-import type { JobListPage, JobState, QueueListPage } from "../../../clients/contract.ts";
+import type { JobListPage, JobState, KeyRecord, QueueListPage } from "../../../clients/contract.ts";
 import { call, idempotencyKey, look, parseExactly, type Refused } from "../api.ts";
-import { type ByteString, escaped } from "../bytes.ts";
+import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { shownDatabase } from "../route.ts";
 import { everySeen } from "../seen.ts";
 
 export interface Queue {
   readonly name: ByteString;
   readonly deadLetter: ByteString;
+}
+
+interface SchedulePage {
+  readonly schedules: readonly { readonly name: ByteString; readonly next: number | undefined }[];
+  readonly cursor: string | undefined;
 }
 
 const EVERY_MS = 2_000;
@@ -56,6 +61,48 @@ export function readJobs(
 ): Promise<JobListPage | Refused> {
   const limit = String(JOBS_PER_PAGE);
   return read(pathOf(`v1/jobs/${escaped(name)}/list`, { state, deadLetter, cursor, limit }));
+}
+
+export async function readSchedules(
+  queue: ByteString,
+  cursor: string | undefined,
+): Promise<SchedulePage | Refused> {
+  const prefix = scheduleKey(queue, "");
+  const page = await read<{ readonly items: readonly KeyRecord[]; readonly cursor?: string }>(
+    pathOf("v1/kv", { prefix, cursor }),
+  );
+  if ("kind" in page) return page;
+  const schedules = page.items.flatMap((record) => {
+    const dates = cursorIn(record);
+    return dates === undefined
+      ? []
+      : [{ name: keyOf(record).slice(prefix.length), next: dates.next }];
+  });
+  return { schedules, cursor: page.cursor };
+}
+
+/** Returns undefined if the key holds something other than a schedule. */
+function cursorIn({ value }: KeyRecord): { readonly next?: number } | undefined {
+  try {
+    const cursor = JSON.parse(String(value));
+    return [cursor.after, cursor.next ?? 0].every(Number.isSafeInteger) ? cursor : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function endSchedule(
+  queue: ByteString,
+  name: ByteString,
+): Promise<Refused | undefined> {
+  const answer = await call(pathOf("v1/kv", { key: scheduleKey(queue, name) }), {
+    method: "DELETE",
+  });
+  return answer.kind === "refused" ? answer : undefined;
+}
+
+function scheduleKey(queue: ByteString, name: ByteString): ByteString {
+  return `${queue}:schedule/${name}`;
 }
 
 export async function addJob(

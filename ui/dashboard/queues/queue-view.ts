@@ -1,4 +1,4 @@
-/** Shows one queue: its counts, its jobs by state, and a form for a new job. */
+/** Shows one queue: its counts, its schedules, its jobs by state, and a form for a new job. */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobState } from "../../../clients/contract.ts";
@@ -13,6 +13,7 @@ import { grouped } from "../words.ts";
 import { addJob, type Queue, retry, useLive } from "./calls.ts";
 import { countsView } from "./counts.ts";
 import { jobsView, type Write } from "./jobs.ts";
+import { schedulesView } from "./schedules.ts";
 
 const STATES = [
   ["waiting", "Waiting"],
@@ -54,6 +55,7 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
       ("kind" in counts
         ? h("p", { class: "banner", role: "alert" }, counts.message)
         : h("section", { class: "card", "aria-label": "Counts" }, h(countsView, { counts }))),
+    h(schedulesView, { queue: name, version, write }),
     h(
       "section",
       { class: "card", "aria-label": "Jobs" },

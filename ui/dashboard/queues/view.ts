@@ -59,7 +59,12 @@ function listOf(
     "section",
     { class: "card", "aria-label": "All queues" },
     rows.length === 0
-      ? h("p", { class: "empty" }, "No queues here. The first job creates a queue. ", start)
+      ? h(
+          "p",
+          { class: "empty" },
+          "No queues here. The first job or schedule creates a queue. ",
+          start,
+        )
       : h("ul", { class: "queues" }, rows),
     pager(after, more && last !== undefined ? keyOf(last) : undefined, setAfter),
   );
