@@ -41,6 +41,8 @@ interface Stored {
 const LATE_MS = 60_000;
 /** Timers drift from the leader's clock, and stand still on a suspended machine. */
 const WAIT_MS_MAX = 600_000;
+/** A manual clock does neither, and each round costs a test about 2 ms. */
+const MANUAL_WAIT_MS_MAX = 3_600_000;
 /** The usual duration of a round. Deducting it from the wait would end that too early. */
 const ROUND_MS = 100;
 const PAUSE_MS = 1_000;
@@ -125,11 +127,12 @@ export class Scheduler {
         throw this.#error(`the leader's clock went back; no job is added until ${new Date(after)}`);
       const dateMs = this.#next(after);
       if (dateMs === undefined) return "finished";
-      // While several rules run, the key names the earliest of their dates.
+      // The key may name an earlier date of another rule, until that date is overdue.
       const untilMs = Math.min(dateMs, next + OVERDUE_MS);
       if (untilMs > nowMs && next <= dateMs) {
         const passedMs = Math.max(0, clock.now() - beganMs - ROUND_MS);
-        return Math.min(Math.max(0, untilMs - nowMs - passedMs), WAIT_MS_MAX);
+        const waitMsMax = clock.isManual ? MANUAL_WAIT_MS_MAX : WAIT_MS_MAX;
+        return Math.min(Math.max(0, untilMs - nowMs - passedMs), waitMsMax);
       }
       const isDue = dateMs <= nowMs;
       const moved = await (isDue ? this.#pass(stored, dateMs, signal) : this.#move(stored, after));

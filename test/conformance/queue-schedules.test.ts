@@ -426,13 +426,13 @@ test("During and after a rolling change, the key names the next date of the runn
 
 test("The date of a rule that has stopped gives way to that of the running rule", async () => {
   await start({ every: "1d" });
-  const old = await start({ every: "1h" });
+  const old = await start({ every: "50m" });
   await kv.advance(3_700_000);
   await old.stop();
-  assert.equal(await nextSeconds(), 7_200);
-  await kv.advance(3_505_000);
+  assert.equal(await nextSeconds(), 6_000);
+  await kv.advance(2_305_000);
   assert.equal(await nextSeconds(), 86_400);
-  assert.deepEqual(await jobsAfter(0), [3_600]);
+  assert.deepEqual(await jobsAfter(0), [3_000]);
 });
 
 test("A schedule starts in the hour that autumn repeats, if next returns its first pass", async () => {
