@@ -3,7 +3,7 @@
  *
  * - A schedule's key holds a cursor, which never moves back. One transaction compares the cursor,
  *   moves it past a date and adds that date's job, so no date gives two jobs.
- * - The cursor passes a date without a job only for `SKIP`, after a report of `giveUpAfter`, or
+ * - The cursor passes a date without a job only for `SKIP`, with a report of `giveUpAfter`, or
  *   together with the job into which that late date merges.
  * - Only the leader's clock says that a date has come. The clock of this process times the waits.
  *   The key is read by appending nothing, since a written record has the leader's time.
@@ -172,9 +172,10 @@ export class Scheduler {
     if (leftMs <= 0) {
       const date = new Date(dateMs);
       const message = `${this.#key} gives up ${date.toISOString()}: ${errorText(cause)}`;
-      // The report comes first, since the response to the write may be lost.
+      const moving = this.#move(stored, dateMs);
+      // The report does not wait for the response, which may be lost.
       void this.#report(new MissedDateError(message, date, cause));
-      return this.#move(stored, dateMs);
+      return moving;
     }
     void this.#report(cause);
     const doubledMs = this.#failed?.dateMs === dateMs ? 2 * this.#failed.pauseMs : PAUSE_MS;

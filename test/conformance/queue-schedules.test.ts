@@ -333,6 +333,17 @@ test("giveUpAfter gives up no date because the cluster does not answer", async (
   assert.deepEqual(await jobsAfter(0), [3_600]);
 });
 
+test("No date is reported as missed while a failing next keeps the cursor before it", async () => {
+  const next = (after: Date) =>
+    after.getTime() > beganMs ? assert.fail("no rule") : beganMs + 1_000;
+  await start({ next, giveUpAfterMs: 0 });
+  await kv.advance(1_000);
+  assert.deepEqual(
+    errors.splice(0).map((error) => Object(error).message),
+    ["no rule"],
+  );
+});
+
 test("Without onError, each date that is given up is printed", async (t) => {
   const warn = t.mock.method(console, "warn", () => {});
   await kv
