@@ -155,7 +155,7 @@ test("client.md: each program has the effect that the page describes", { skip },
   const connect = `${CLIENT}const kv = new KvClient({ endpoints: "${url}" });`;
   const printed = await runProgram(`${connect}
     while ((await kv.put("stock/apples", "5")).revision < 7);
-    ${block(".txn()")}
+    ${block(".ifRevision(")}
     console.log(succeeded, (await kv.get("stock/apples")).value);
     ${block("importLines")}
     await kv.put("chat", '{"id":106242075399214372653}', { type: "json" });
@@ -174,6 +174,12 @@ test("client.md: each program has the effect that the page describes", { skip },
     await kv.close();
     ${block("catch")}`);
   assert.equal(values, "[ 'lamp', 'desk' ] Set(1) { 'admin' } true\nnot counted: CLIENT_CLOSED\n");
+  const sold = await runProgram(`${connect}
+    await kv.putJson("stock/pears", { count: 3 });
+    ${block(".putItem(")}
+    console.log((await stock.get("pears")).value, (await orders.get("2")).value);
+    await kv.close();`);
+  assert.equal(sold, "{ count: 2 } { fruit: 'pears' }\n");
   write("watch.mjs", connect + block("kv.watch"));
   start(1, `'${process.execPath}' watch.mjs > changes`);
   await machines.runUntil(`curl -s -X PUT -d blue ${url}/v1/kv/config/a; cat changes`, /'blue'/u);
