@@ -127,7 +127,7 @@ export class KvClient {
     const wanted = Check.CLIENT.take(options, "KvClient");
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
     this.#caller = new ClusterCaller({ ...wanted, retry: Check.RETRY.take(retry, "retry") });
-    // Who brings dice wants each run to be the same.
+    // A caller that passes `random` expects repeatable runs.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
     this.#hasJsonText = wanted.json === "text";
@@ -593,7 +593,8 @@ export class KvClient {
   }
 
   /**
-   * Refuses further calls, waits for the writes in progress, and closes the session. Never rejects.
+   * Refuses further calls, ends the waits for locks and jobs, and fires the signals of locks, leases
+   * and handlers. Then waits for the writes in progress, and closes the session. Never rejects.
    * Further calls wait for the same end.
    */
   close(): Promise<void> {

@@ -8,7 +8,12 @@ import { API_PREFIX, jobsSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { type QueryParameters, wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { InvalidArgumentError, OutcomeUnknownError, RefusedError } from "../errors.ts";
+import {
+  ClientClosedError,
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  RefusedError,
+} from "../errors.ts";
 import type { CallOptions, ClaimOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import { type DecodedValue, decodeJob } from "./job-values.ts";
@@ -138,17 +143,25 @@ export async function untilJob(
   await caller.clock.untilJob?.([name, ...or], signal);
 }
 
-/** Returns no jobs if none comes within the waiting time. */
+/** Returns no jobs if none comes within the waiting time, or before the client closes. */
 export async function claimOrWait<Value>(
   queue: QueueTarget,
   claim: Claim,
   options: ClaimOptions,
 ): Promise<Claimed<Value>> {
-  const { clock } = queue.caller;
+  const { clock, shutdown } = queue.caller;
   const untilMs = clock.now() + (inMs(options.waitMs, options.wait) ?? 0);
   for (;;) {
     const jobs = await claimNow<Value>(queue, claim, options);
     const leftMs = Math.ceil(untilMs - clock.now());
-    if (jobs.length > 0 || leftMs <= 0 || !(await waitForJob(queue, leftMs, options))) return jobs;
+    if (jobs.length > 0 || leftMs <= 0) return jobs;
+    const wait = (signal: AbortSignal) => waitForJob(queue, leftMs, { ...options, signal });
+    try {
+      if (!(await shutdown.endAtClose(options.signal, wait))) return jobs;
+    } catch (error) {
+      // A loop that ends at its next round must not fail because its program closes the client.
+      if (error instanceof ClientClosedError) return jobs;
+      throw error;
+    }
   }
 }

@@ -12,15 +12,10 @@ import type { ClientClock } from "../clock.ts";
 import { TimeoutError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
 import { CallSlots } from "../transport/call-slots.ts";
+import type { Heartbeats } from "../transport/heartbeats.ts";
 import type { Operation } from "../transport/operation.ts";
 
 type Attempt<Result> = (rest: CallOptions) => Promise<Result | undefined>;
-
-/** The updates of one key that wait for their turn, and the one whose turn it is. */
-interface Line {
-  readonly slots: CallSlots;
-  length: number;
-}
 
 /** The longest pause, in attempts. */
 const ATTEMPTS_MAX = 32;
@@ -30,9 +25,12 @@ const PAUSE_MS_MIN = 5;
 export class Contention {
   readonly #clock: ClientClock;
   readonly #random: () => number;
-  readonly #lines = new Map<string, Line>();
+  readonly #heartbeats: Heartbeats;
+  /** By key: the updates that wait for their turn, and the one whose turn it is. */
+  readonly #lines = new Map<string, CallSlots>();
 
-  constructor(clock: ClientClock, random: () => number) {
+  constructor(clock: ClientClock, random: () => number, heartbeats: Heartbeats) {
+    this.#heartbeats = heartbeats;
     this.#clock = clock;
     this.#random = random;
   }
@@ -80,14 +78,21 @@ export class Contention {
     operation: Operation,
     run: () => Promise<Result>,
   ): Promise<Result> {
-    const line = this.#lines.get(key) ?? { slots: new CallSlots(1), length: 0 };
+    const line = this.#lines.get(key) ?? new CallSlots(this.#heartbeats, 1);
     this.#lines.set(key, line);
-    line.length += 1;
+    let running: Promise<Result> | undefined;
     try {
-      return await line.slots.run(operation, run);
+      // The turn ends with the time limit, since the caller's function may never settle.
+      return await line.run(operation, () => {
+        running = run();
+        return operation.wait(running);
+      });
+    } catch (error) {
+      // Only the attempt itself knows its outcome.
+      if (running !== undefined) return running;
+      throw error;
     } finally {
-      line.length -= 1;
-      if (line.length === 0) this.#lines.delete(key);
+      if (line.isIdle && this.#lines.get(key) === line) this.#lines.delete(key);
     }
   }
 }

@@ -4,16 +4,19 @@
  * servers. A suspended process does not notice the loss, so its writes must name the lock.
  */
 import type { ClientClock } from "../clock.ts";
-import { KvClientError, RefusedError } from "../errors.ts";
+import { ClientClosedError, KvClientError, RefusedError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
+import { onAbort } from "../transport/aborts.ts";
 
 /** The lock or lease no longer exists, and no renewal restores it. */
-const LOSSES: ReadonlySet<string> = new Set(["LOCK_LOST", "NO_SUCH_LEASE", "CLIENT_CLOSED"]);
+const LOSSES: ReadonlySet<string> = new Set(["LOCK_LOST", "NO_SUCH_LEASE"]);
 
 export interface Keeping {
   /** The error code when it is lost. */
   readonly loss: "LOCK_LOST" | "NO_SUCH_LEASE";
   readonly clock: ClientClock;
+  /** Fires when the client closes, which counts as a loss. */
+  readonly closing: AbortSignal;
   readonly ttlMs: number;
   readonly renew: (options: CallOptions) => Promise<unknown>;
 }
@@ -24,6 +27,7 @@ export class Held {
   #lostAtMs = Number.POSITIVE_INFINITY;
   #cancelRenewal = (): void => {};
   #cancelLoss = (): void => {};
+  #ignoreClose = (): void => {};
   #isOver = false;
 
   constructor(keeping: Keeping) {
@@ -40,10 +44,10 @@ export class Held {
   /**
    * `sentMs` is the time of the call that acquired it. If the call waited for longer than the lock
    * is held, it is renewed first, with the options of that call. Returns false if it is lost
-   * already.
+   * already, and rejects if the client has closed.
    */
   async begin(sentMs: number, options: CallOptions): Promise<boolean> {
-    const { clock, ttlMs, renew } = this.#keeping;
+    const { clock, closing, ttlMs, renew } = this.#keeping;
     let renewedMs = sentMs;
     if (clock.now() - sentMs > ttlMs / 3) {
       renewedMs = clock.now();
@@ -54,6 +58,8 @@ export class Held {
         throw error;
       }
     }
+    if (closing.aborted) throw new ClientClosedError();
+    this.#ignoreClose = onAbort(closing, () => this.#lose(new ClientClosedError()));
     this.#renewedAt(renewedMs);
     return !this.signal.aborted;
   }
@@ -63,6 +69,7 @@ export class Held {
     this.#isOver = true;
     this.#cancelRenewal();
     this.#cancelLoss();
+    this.#ignoreClose();
   }
 
   #renewedAt(sentMs: number): void {
@@ -71,7 +78,7 @@ export class Held {
     this.#lostAtMs = sentMs + ttlMs;
     this.#cancelLoss();
     this.#awaitLoss();
-    this.#renewAfter(sentMs + ttlMs / 3 - clock.now());
+    if (!this.#isOver) this.#renewAfter(sentMs + ttlMs / 3 - clock.now());
   }
 
   /** A timer may fire slightly too early, so the time is checked again. */
@@ -89,10 +96,10 @@ export class Held {
 
   /** Renews repeatedly as long as it is held. */
   async #renew(): Promise<void> {
-    const { clock, ttlMs, renew } = this.#keeping;
+    const { clock, closing, ttlMs, renew } = this.#keeping;
     const sentMs = clock.now();
     try {
-      await renew({ timeoutMs: Math.max(0, this.#lostAtMs - sentMs) });
+      await renew({ timeoutMs: Math.max(0, this.#lostAtMs - sentMs), signal: closing });
       this.#renewedAt(sentMs);
     } catch (error) {
       if (isLoss(error)) this.#lose(error);

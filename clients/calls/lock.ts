@@ -33,7 +33,7 @@ export interface Lock {
   readonly name: string;
   /** Higher than the tokens of all previous holders. */
   readonly token: number;
-  /** Fires when the lock is lost. Stop the work that needs it. */
+  /** Fires when the lock is lost or the client closes. Stop the work that needs it. */
   readonly signal: AbortSignal;
   /** Releases the lock. Also resolves if it is lost already. */
   release(): Promise<void>;
@@ -41,7 +41,7 @@ export interface Lock {
 
 export interface Lease {
   readonly id: number;
-  /** Fires when the lease and its keys have ended. */
+  /** Fires when the lease and its keys have ended, or the client closes. */
   readonly signal: AbortSignal;
   /** Ends the lease and deletes its keys. */
   revoke(): Promise<void>;
@@ -59,13 +59,19 @@ export interface Holding {
  * Waits for the lock. Rejects with LOCK_HELD if it is not free within `waitMs`. A cluster that
  * does not answer is waited for like one whose lock is taken: whoever stands by has to outlive it.
  */
-export async function acquireLock(
+export function acquireLock(parts: Holding, name: string, options: LockOptions): Promise<Lock> {
+  return parts.caller.shutdown.endAtClose(options.signal, (signal) =>
+    waitForLock(parts, name, options, signal),
+  );
+}
+
+async function waitForLock(
   parts: Holding,
   name: string,
   options: LockOptions,
+  signal: AbortSignal,
 ): Promise<Lock> {
   const { caller, clock, random, place } = parts;
-  const { signal } = options;
   const ttlMs = inMs(options.ttlMs, options.ttl) ?? TTL_MS;
   const waitMs = inMs(options.waitMs, options.wait) ?? Number.POSITIVE_INFINITY;
   // Calls with the same owner get the same lock.
@@ -83,7 +89,7 @@ export async function acquireLock(
     if (token === undefined) continue;
     const renewal = { ...renewalOf(ttlMs), path: `${path}/renew`, body: `{"token":${token}}` };
     const renew = (call: CallOptions) => ask(caller, renewal, call);
-    const held = new Held({ loss: "LOCK_LOST", clock, ttlMs, renew });
+    const held = new Held({ loss: "LOCK_LOST", clock, closing: caller.closing, ttlMs, renew });
     const isHeld = await held.begin(sentMs, { signal }).catch(again);
     if (isHeld === true) return lockOf(caller, name, token, held, path);
   }
@@ -146,7 +152,7 @@ export async function openLease(parts: Holding, options: LeaseOptions): Promise<
     const path = `${LEASES_PATH}/${id}`;
     const renewal = { ...renewalOf(ttlMs), path: `${path}/keepalive` };
     const renew = (rest: CallOptions) => ask(caller, renewal, rest);
-    const held = new Held({ loss: "NO_SUCH_LEASE", clock, ttlMs, renew });
+    const held = new Held({ loss: "NO_SUCH_LEASE", clock, closing: caller.closing, ttlMs, renew });
     if (!(await held.begin(sentMs, call))) continue;
     return {
       id,

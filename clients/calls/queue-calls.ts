@@ -6,6 +6,7 @@ import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ReceiveOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
 import { claimOrWait, deadLetterParameters, jobsPath, queuePath } from "./claims.ts";
 import { withCheckedValue } from "./job-values.ts";
 import type { ClaimedJob, QueueTarget } from "./jobs.ts";
@@ -87,7 +88,8 @@ export async function useReceipts(
   queue: QueueTarget,
   use: ReceiptUse,
   receipts: readonly string[],
-  options: CallOptions = {},
+  options: CallOptions,
+  send: ClusterCaller["write"] = (write, given) => queue.caller.write(write, given),
 ): Promise<readonly string[]> {
   const path = withQuery(
     pathOf(queue, use),
@@ -95,7 +97,7 @@ export async function useReceipts(
   );
   const write = { method: "POST", path, headers: {}, isRenewal: use.action === "renew" } as const;
   try {
-    const { body } = await queue.caller.write(write, options);
+    const { body } = await send(write, options);
     return decode(receiptsUsedSchema, body, "unknown").lost ?? [];
   } catch (error) {
     // An earlier attempt that was applied would have left its answer in the session.
@@ -104,7 +106,7 @@ export async function useReceipts(
     if (code === "CLAIM_LOST") return receipts;
     // Nodes up to release 0.4.0 refuse the parameter.
     if (code === "BAD_REQUEST" && use.action === "release" && use.error !== undefined)
-      return useReceipts(queue, { ...use, error: undefined }, receipts, options);
+      return useReceipts(queue, { ...use, error: undefined }, receipts, options, send);
     throw error;
   }
 }

@@ -12,11 +12,13 @@ import {
   ClientClosedError,
   InvalidArgumentError,
   OutcomeUnknownError,
-  TimeoutError,
 } from "../errors.ts";
 import type { ReceiveOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import { callSafely } from "./callbacks.ts";
 import { claimNow, untilJob, waitForJob } from "./claims.ts";
+import { JobRun } from "./job-run.ts";
 import { JobTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 import { claimLost, errorText, queueNamed, type ReceiptUse } from "./queue-calls.ts";
@@ -24,8 +26,8 @@ import { ReceiptBatches } from "./receipt-batches.ts";
 import type { Transaction } from "./transaction.ts";
 
 /**
- * `signal` fires when another worker may have the job, or at the time limit. A handler that throws
- * has failed.
+ * `signal` fires when another worker may have the job, at the time limit, and when the client
+ * closes. A handler that throws has failed.
  */
 export type JobHandler<Value> = (job: Job<Value>, signal: AbortSignal) => unknown;
 
@@ -64,6 +66,13 @@ export interface QueueWorker {
   lastError(): unknown;
 }
 
+interface Claim<Value> {
+  readonly job: Job<Value>;
+  readonly receipt: string;
+  /** Writes also after `close` was called, which waits for the end of a finished job. */
+  readonly send: ClusterCaller["write"];
+}
+
 const RENEWALS_PER_TIMEOUT = 3;
 const WAIT_MS = 20_000;
 const PAUSE_MS = 1_000;
@@ -94,8 +103,12 @@ class Worker<Value> {
   /** By the name of the queue. */
   readonly #batches = new Map<string, ReceiptBatches>();
   readonly #stopping = new AbortController();
-  /** One for each running handler. */
-  readonly #running = new Set<AbortController>();
+  #onStopCalled = (): void => {};
+  readonly #stopCalled = new Promise<void>((resolve) => {
+    this.#onStopCalled = resolve;
+  });
+  /** The number of running handlers. */
+  #running = 0;
   /** The number of jobs that are not yet acknowledged or released. */
   #unfinished = 0;
   #lastError: unknown;
@@ -109,15 +122,13 @@ class Worker<Value> {
 
   async start(): Promise<QueueWorker> {
     const { closing } = this.#queue.caller;
-    const abort = (): void => {
-      this.#stopping.abort();
-      for (const lost of this.#running) lost.abort(new ClientClosedError());
-    };
-    const ended = this.#loop(await this.#claim()).finally(onAbort(closing, abort));
+    const hadJobs = await this.#claim();
+    const ended = this.#loop(hadJobs).finally(onAbort(closing, () => this.#stopping.abort()));
     return {
       lastError: () => this.#lastError,
       stop: () => {
         this.#stopping.abort();
+        this.#onStopCalled();
         return ended;
       },
     };
@@ -125,7 +136,8 @@ class Worker<Value> {
 
   async #loop(hadJobs: boolean): Promise<void> {
     const { signal } = this.#stopping;
-    for (let mayHaveJobs = hadJobs; !signal.aborted; ) {
+    const { closing } = this.#queue.caller;
+    for (let mayHaveJobs = hadJobs; !signal.aborted && !closing.aborted; ) {
       try {
         if (this.#room === 0) await this.#progress();
         else if (mayHaveJobs) mayHaveJobs = await this.#claim();
@@ -147,7 +159,7 @@ class Worker<Value> {
   get #room(): number {
     const { concurrency = 1 } = this.#options;
     return Math.min(
-      concurrency - this.#running.size,
+      concurrency - this.#running,
       2 * concurrency - this.#unfinished,
       LIMITS.jobsMax,
     );
@@ -173,13 +185,30 @@ class Worker<Value> {
   }
 
   async #process(job: Job<Value>, receipt: string, unreadable: unknown): Promise<void> {
+    const { caller } = this.#queue;
+    // A closed client could not acknowledge the job.
+    if (caller.closing.aborted) return;
+    const { timeLimitMs, timeLimit } = this.#options;
+    const run = new JobRun(caller, job.id, inMs(timeLimitMs, timeLimit));
     this.#unfinished += 1;
     try {
-      const use = await this.#handle(job, receipt, unreadable);
-      const isHeld =
-        typeof use === "string" ? use === "acknowledged" : await this.#use(job, use, receipt);
-      if (!isHeld) throw claimLost(job.id);
-      if (typeof use === "string" || use.action === "ack") this.#options.onAcknowledged?.(job);
+      const end = await caller.keepOpen(async (send) => {
+        const use = await this.#handle({ job, receipt, send }, run, unreadable);
+        if (typeof use === "string") return use;
+        if (!(await this.#use({ job, receipt, send }, use))) return "lost";
+        return use.action === "ack" ? "acknowledged" : "released";
+      });
+      if (end === "lost") throw claimLost(job.id);
+      if (end === "interrupted") {
+        await run.rest(this.#stopCalled);
+        throw new ClientClosedError();
+      }
+      if (end === "acknowledged") {
+        callSafely(
+          () => this.#options.onAcknowledged?.(job),
+          (error) => this.#report(error, job),
+        );
+      }
     } catch (error) {
       this.#report(error, job);
     } finally {
@@ -189,68 +218,58 @@ class Worker<Value> {
   }
 
   /** Returns whether the receipt was still valid. */
-  #use(
-    { queue = this.#queue.name }: Job<Value>,
-    use: ReceiptUse,
-    receipt: string,
-  ): Promise<boolean> {
-    const batches = this.#batches.get(queue) ?? new ReceiptBatches(queueNamed(this.#queue, queue));
+  #use({ job, receipt, send }: Claim<Value>, use: ReceiptUse): Promise<boolean> {
+    const { queue = this.#queue.name } = job;
+    const batches =
+      this.#batches.get(queue) ?? new ReceiptBatches(queueNamed(this.#queue, queue), send);
     this.#batches.set(queue, batches);
     return batches.use(use, receipt);
   }
 
   /** Returns what to do with the receipt, unless the handler's transaction has used it. */
   async #handle(
-    job: Job<Value>,
-    receipt: string,
+    claim: Claim<Value>,
+    run: JobRun,
     unreadable: unknown,
-  ): Promise<ReceiptUse | "acknowledged" | "lost"> {
-    const lost = new AbortController();
-    const endRenewals = this.#keepClaimed(job, receipt, lost);
-    this.#running.add(lost);
+  ): Promise<ReceiptUse | "acknowledged" | "lost" | "interrupted"> {
+    const { job, receipt } = claim;
+    const endRenewals = this.#keepClaimed(claim, run.lost);
+    this.#running += 1;
     try {
       if (unreadable !== undefined) throw unreadable;
       const result = new JobTransaction(this.#queue.caller);
-      await this.#runInTime(job, lost, result.txn);
+      const end = await run.start((signal) => this.#handler(job, signal, result.txn));
+      if (end === "interrupted") return end;
       const outcome = await result.commit(job.queue ?? this.#queue.name, receipt);
       return outcome === "unused" ? { action: "ack" } : outcome;
     } catch (error) {
       this.#report(error, job);
-      const { backoffMs = doubling } = this.#options;
-      return {
-        action: "release",
-        delayMs: Math.min(Math.round(backoffMs(job.deliveries)), LIMITS.ttlMsMax),
-        error: errorText(error),
-      };
+      return { action: "release", delayMs: this.#backoffMs(job), error: errorText(error) };
     } finally {
       endRenewals();
-      this.#running.delete(lost);
+      this.#running -= 1;
       this.#onProgress();
     }
   }
 
-  /** A handler that ignores its signal runs on after the limit, but nobody waits for it. */
-  #runInTime(job: Job<Value>, lost: AbortController, txn: Transaction): unknown {
-    const limitMs = inMs(this.#options.timeLimitMs, this.#options.timeLimit);
-    const running = this.#handler(job, lost.signal, txn);
-    if (limitMs === undefined) return running;
-    return new Promise((resolve, reject) => {
-      const cancel = this.#queue.caller.clock.after(limitMs, () => {
-        const message = `job ${job.id} exceeded its time limit of ${limitMs} ms`;
-        const error = new TimeoutError(message, { outcome: "not_applied" });
-        reject(error);
-        lost.abort(error);
-      });
-      void Promise.resolve(running).then(resolve, reject).finally(cancel);
-    });
+  /** The job must be released even if the caller's function fails. */
+  #backoffMs(job: Job<Value>): number {
+    const { backoffMs = doubling } = this.#options;
+    const given = callSafely(
+      () => backoffMs(job.deliveries),
+      (error) => this.#report(error, job),
+    );
+    const delayMs = Math.round(Number(given));
+    return Math.min(Number.isNaN(delayMs) ? doubling(job.deliveries) : delayMs, LIMITS.ttlMsMax);
   }
 
-  /** Renews a claim until the returned function is called. */
-  #keepClaimed(job: Job<Value>, receipt: string, lost: AbortController): () => void {
+  /** Renews a claim until the returned function is called, or the client closes. */
+  #keepClaimed(claim: Claim<Value>, lost: AbortController): () => void {
     const {
-      caller: { clock },
+      caller: { clock, closing },
       visibilityMs = VISIBILITY_MS_DEFAULT,
     } = this.#queue;
+    const { job } = claim;
     const lose = (): void => lost.abort(claimLost(job.id));
     const later = () =>
       clock.after(Math.ceil(visibilityMs / RENEWALS_PER_TIMEOUT), () => void renew());
@@ -260,13 +279,13 @@ class Worker<Value> {
     const renew = async (): Promise<void> => {
       const deadline = clock.now() + visibilityMs;
       try {
-        const isHeld = await this.#use(job, { action: "renew", visibilityMs }, receipt);
+        const isHeld = await this.#use(claim, { action: "renew", visibilityMs });
         if (isOver) return;
         if (!isHeld) return lose();
         cancelDeadline();
         cancelDeadline = clock.after(Math.max(0, deadline - clock.now()), lose);
       } catch (error) {
-        if (error instanceof ClientClosedError) return lose();
+        if (closing.aborted) return;
         this.#report(error, job);
       }
       if (!isOver) cancelRenewal = later();
@@ -280,11 +299,11 @@ class Worker<Value> {
 
   #report(error: unknown, job?: Job<Value>): void {
     this.#lastError = error;
-    try {
-      this.#options.onError?.(error, job);
-    } catch (thrown) {
-      // The job must still be released.
-      this.#lastError = thrown;
-    }
+    callSafely(
+      () => this.#options.onError?.(error, job),
+      (thrown) => {
+        this.#lastError = thrown;
+      },
+    );
   }
 }

@@ -1,5 +1,6 @@
 /** Sends receipts at once, and collects those of the same use that come during the call. */
 import { LIMITS } from "../contract.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
 import type { QueueTarget } from "./jobs.ts";
 import { type ReceiptUse, useReceipts } from "./queue-calls.ts";
 
@@ -11,10 +12,13 @@ interface Batch {
 
 export class ReceiptBatches {
   readonly #queue: QueueTarget;
+  readonly #send: ClusterCaller["write"];
   /** The newest unanswered batch of each use. */
   readonly #batches = new Map<string, Batch>();
 
-  constructor(queue: QueueTarget) {
+  /** `send` is that of `keepOpen`, since a batch may be sent after `close` was called. */
+  constructor(queue: QueueTarget, send: ClusterCaller["write"]) {
+    this.#send = send;
     this.#queue = queue;
   }
 
@@ -32,7 +36,8 @@ export class ReceiptBatches {
     const lost = Promise.allSettled([last?.lost])
       .then(() => {
         batch.isSent = true;
-        return useReceipts(this.#queue, use, batch.receipts);
+        const signal = use.action === "renew" ? this.#queue.caller.closing : undefined;
+        return useReceipts(this.#queue, use, batch.receipts, { signal }, this.#send);
       })
       .finally(() => this.#batches.get(name) === batch && this.#batches.delete(name));
     const batch: Batch = { receipts: [], lost, isSent: false };

@@ -9,6 +9,9 @@ interface Timer {
   readonly run: () => void;
 }
 
+/** A client that retries or renews for ever would otherwise keep its test running. */
+const SETTLE_MS_MAX = 3_600_000;
+
 export class FakeClock implements ClientClock {
   #now = 0;
   /**
@@ -46,9 +49,11 @@ export class FakeClock implements ClientClock {
       isSettled = true;
     };
     promise.then(done, done);
+    const limitMs = this.#now + SETTLE_MS_MAX;
     for (;;) {
       await this.idle();
       if (isSettled) return promise;
+      if (this.#now > limitMs) throw new Error("the promise is not settled within an hour");
       if (!this.#fireNext()) throw new Error("nothing is left that could settle the promise");
     }
   }

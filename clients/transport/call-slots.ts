@@ -7,6 +7,7 @@
  * succeed on a slow machine. If no call is answered, the waiting ones time out, too.
  */
 import { TimeoutError } from "../errors.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 import type { Operation } from "./operation.ts";
 
 /** More would not be answered sooner, because a node processes requests in batches. */
@@ -14,62 +15,75 @@ const CALLS_MAX = 48;
 /** For lists: a node sends 16 long ones at a time, and ends the slowest for another one. */
 export const LISTS_MAX = 8;
 
-export class CallSlots {
-  #free: number;
-  #answers = 0;
-  /** In order of arrival. Each function is called once when it gets a slot. */
-  readonly #queue = new Set<() => void>();
+interface Call {
+  /** Ends the call's wait for a slot. */
+  wake: () => void;
+}
 
-  constructor(max = CALLS_MAX) {
-    this.#free = max;
+export class CallSlots {
+  readonly #heartbeats: Heartbeats;
+  readonly #max: number;
+  #answers = 0;
+  readonly #running = new Set<Call>();
+  /** In order of arrival. */
+  readonly #queue = new Set<Call>();
+
+  constructor(heartbeats: Heartbeats, max = CALLS_MAX) {
+    this.#heartbeats = heartbeats;
+    this.#max = max;
   }
 
-  /** Returns the result of `call`. Rejects if the operation ends before its turn. */
-  async run<Value>(operation: Operation, call: () => Promise<Value>): Promise<Value> {
-    if (this.#free > 0) this.#free -= 1;
-    else await this.#turn(operation);
-    try {
-      const value = await call();
+  get isIdle(): boolean {
+    return this.#running.size === 0;
+  }
+
+  /** Returns the result of `work`. Rejects if the operation ends before its turn. */
+  run<Value>(operation: Operation, work: () => Promise<Value>): Promise<Value> {
+    const call: Call = { wake: () => {} };
+    const inTurn = async (): Promise<Value> => {
+      if (this.#running.size < this.#max) this.#running.add(call);
+      else await this.#turn(call, operation);
+      const value = await work();
       this.#answers += 1;
       return value;
-    } finally {
-      this.#leave();
-    }
+    };
+    return this.#heartbeats.own(inTurn, () => this.#leave(call));
   }
 
-  #leave(): void {
+  #leave(call: Call): void {
+    // If the call was wrongly taken for dropped, nothing else would end its wait.
+    if (this.#queue.delete(call)) call.wake();
+    if (!this.#running.delete(call)) return;
     const [next] = this.#queue;
-    if (next === undefined) this.#free += 1;
-    else next();
+    if (next === undefined) return;
+    this.#queue.delete(next);
+    this.#running.add(next);
+    next.wake();
   }
 
-  async #turn(operation: Operation): Promise<void> {
+  async #turn(call: Call, operation: Operation): Promise<void> {
     operation.check();
     let answersBefore = this.#answers;
     /** The time limit does not advance while other calls are answered. */
-    const isGranted = () => {
+    const isExtended = () => {
       if (this.#answers === answersBefore) return false;
       answersBefore = this.#answers;
       operation.restart();
       return true;
     };
-    return new Promise((resolve, reject) => {
-      const start = () => {
-        stop();
-        this.#queue.delete(start);
-        isGranted();
-        resolve();
-      };
-      const end = (error: Error) => {
-        if (error instanceof TimeoutError && isGranted()) {
-          stop = operation.onEnd(end);
-          return;
-        }
-        this.#queue.delete(start);
-        reject(error);
-      };
-      let stop = operation.onEnd(end);
-      this.#queue.add(start);
+    const woken = new Promise<void>((resolve) => {
+      call.wake = resolve;
     });
+    this.#queue.add(call);
+    for (;;) {
+      try {
+        await operation.wait(woken);
+        isExtended();
+        return;
+      } catch (error) {
+        if (!(error instanceof TimeoutError && isExtended())) throw error;
+        operation.check();
+      }
+    }
   }
 }

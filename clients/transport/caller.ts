@@ -12,16 +12,13 @@ import { type ClientClock, systemClock } from "../clock.ts";
 import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import {
-  ClientClosedError,
-  InvalidArgumentError,
-  type KvClientError,
-  TimeoutError,
-} from "../errors.ts";
+import { InvalidArgumentError, type KvClientError, TimeoutError } from "../errors.ts";
 import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
+import { unlessAborted } from "./aborts.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
+import { Heartbeats } from "./heartbeats.ts";
 import {
   type Body,
   type Fetch,
@@ -35,6 +32,7 @@ import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
+import { Shutdown } from "./shutdown.ts";
 import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
@@ -89,7 +87,10 @@ function guard(write: Write, { lock }: GuardedOptions): Write {
 function signed(fetch: Fetch, token: KvClientOptions["token"]): Fetch {
   if (token === undefined) return fetch;
   return async (url, init) => {
-    const bearer = typeof token === "string" ? token : await token();
+    const { signal } = init;
+    const ask = async () => (typeof token === "string" ? token : token());
+    // The function may never settle.
+    const bearer = await unlessAborted(signal, ask, () => signal.reason);
     return fetch(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });
   };
 }
@@ -105,29 +106,37 @@ function withJsonText(fetch: Fetch): Fetch {
 export class ClusterCaller {
   /** The configured endpoints in normalised form. */
   readonly endpoints: readonly string[];
+  readonly shutdown: Shutdown;
   readonly #options: KvClientOptions;
+  readonly #heartbeats: Heartbeats;
   readonly #requester: Requester;
   readonly #leader: EndpointChooser;
   readonly #anyNode: EndpointChooser;
   readonly #sessions: CurrentSession;
-  readonly #slots = new CallSlots();
+  readonly #slots: CallSlots;
   /**
    * Calls that any node can answer have separate slots, so they continue while there is no leader.
    */
-  readonly #anyNodeSlots = new CallSlots();
-  readonly #waitingSlots = new CallSlots();
-  readonly #renewalSlots = new CallSlots();
-  readonly #listSlots = new CallSlots(LISTS_MAX);
+  readonly #anyNodeSlots: CallSlots;
+  readonly #waitingSlots: CallSlots;
+  readonly #renewalSlots: CallSlots;
+  readonly #listSlots: CallSlots;
   readonly #contention: Contention;
-  /** Cancels what no caller waits for any more when the client closes. */
-  readonly #closing = new AbortController();
-  #writesUnderWay = 0;
-  #onDrained: (() => void) | undefined = undefined;
+  /** Cancels what no caller waits for any more, once the writes of a closed client have ended. */
+  readonly #drained = new AbortController();
   #closed: Promise<void> | undefined = undefined;
 
   constructor(options: KvClientOptions) {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
+    const heartbeats = new Heartbeats(clock);
+    this.#heartbeats = heartbeats;
+    this.shutdown = new Shutdown(heartbeats);
+    this.#slots = new CallSlots(heartbeats);
+    this.#anyNodeSlots = new CallSlots(heartbeats);
+    this.#waitingSlots = new CallSlots(heartbeats);
+    this.#renewalSlots = new CallSlots(heartbeats);
+    this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
     const send = options.fetch ?? ((url, init) => fetch(url, init));
     const own = signed(withTunnel(send, this.endpoints), options.token);
@@ -137,16 +146,18 @@ export class ClusterCaller {
       clock,
       random,
       retry: retryPolicy(options.retry),
-      closing: this.#closing.signal,
+      heartbeats,
+      closed: this.#drained.signal,
       endpoints: this.endpoints,
     });
-    this.#contention = new Contention(clock, random);
+    this.#contention = new Contention(clock, random, heartbeats);
     this.#leader = new LeaderFinder(this.endpoints);
     this.#anyNode = this.#nodesInTurn();
-    this.#sessions = new CurrentSession({
-      begin: () => this.#begin({ signal: this.#closing.signal }),
-      open: (operation) => this.#openSession(operation),
-    });
+    const sessionCalls = {
+      begin: () => this.#begin({ signal: this.#drained.signal }),
+      open: (operation: Operation) => this.#openSession(operation),
+    };
+    this.#sessions = new CurrentSession(sessionCalls, heartbeats);
   }
 
   /** Returns undefined if the key does not exist. */
@@ -155,9 +166,9 @@ export class ClusterCaller {
     return this.#readFrom(chooser, read, options);
   }
 
-  /** Fires when the client closes. */
+  /** Fires when `close` is called. */
   get closing(): AbortSignal {
-    return this.#closing.signal;
+    return this.shutdown.signal;
   }
 
   get hasSession(): boolean {
@@ -176,7 +187,7 @@ export class ClusterCaller {
     const operation = this.#begin({ signal, timeoutMs: Number.POSITIVE_INFINITY });
     const nodes = this.#nodesInTurn();
     for (;;) {
-      this.#checkOpen();
+      this.shutdown.checkOpen();
       const request = { method: "GET", path: path(), isWrite: false, isRepeatable: true } as const;
       const result = await this.#requester.send(
         { ...request, expects: "stream" },
@@ -200,7 +211,7 @@ export class ClusterCaller {
     headers: Record<string, string>,
     options: CallOptions,
   ): Promise<StreamReader> {
-    this.#checkOpen();
+    this.shutdown.checkOpen();
     const operation = this.#begin(options);
     const common = { method: "GET", isWrite: false, isRepeatable: true } as const;
     const request: Request = { ...common, path, headers: () => headers, expects: "stream" };
@@ -230,15 +241,8 @@ export class ClusterCaller {
   }
 
   /** `close` waits for `work`, which may still write meanwhile. */
-  async keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
-    this.#checkOpen();
-    this.#writesUnderWay += 1;
-    try {
-      return await work(this.#write);
-    } finally {
-      this.#writesUnderWay -= 1;
-      if (this.#writesUnderWay === 0) this.#onDrained?.();
-    }
+  keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
+    return this.shutdown.keepOpen(() => work(this.#write));
   }
 
   readonly #write: ClusterCaller["write"] = async (unguarded, options) => {
@@ -258,7 +262,7 @@ export class ClusterCaller {
 
   /** Calls without a session, as for locks and leases. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
-    this.#checkOpen();
+    this.shutdown.checkOpen();
     const { waitMs = 0 } = call;
     const operation = this.#begin(options, waitMs);
     const headers = () => ({ "content-type": "application/json" });
@@ -303,12 +307,8 @@ export class ClusterCaller {
   }
 
   async #end(): Promise<void> {
-    if (this.#writesUnderWay > 0) {
-      await new Promise<void>((resolve) => {
-        this.#onDrained = resolve;
-      });
-    }
-    this.#closing.abort();
+    await this.shutdown.begin();
+    this.#drained.abort();
     const session = this.#sessions.current;
     if (session === undefined) return;
     session.expire();
@@ -324,7 +324,7 @@ export class ClusterCaller {
     read: Read,
     options: CallOptions,
   ): Promise<ReceivedAnswer | undefined> {
-    this.#checkOpen();
+    this.shutdown.checkOpen();
     const operation = this.#begin(options);
     const { isList, ...asked } = read;
     const request: Request = { ...asked, method: "GET", isWrite: false, isRepeatable: true };
@@ -362,12 +362,10 @@ export class ClusterCaller {
         isWrite: true,
         isRepeatable: true,
       };
-      let result: ReceivedAnswer | Refusal;
-      try {
-        result = await this.#requester.send(request, this.#leader, operation);
-      } finally {
-        session.finish(sequence);
-      }
+      const result = await this.#heartbeats.own(
+        () => this.#requester.send(request, this.#leader, operation),
+        () => session.finish(sequence),
+      );
       if (result.kind === "answer" || result.code !== "SESSION_EXPIRED") return result;
       session.expire();
       if (operation.isInDoubt) return result;
@@ -398,10 +396,6 @@ export class ClusterCaller {
     const ownMs = inMs(timeoutMs, timeout);
     const limitMs = ownMs ?? inMs(this.#options.timeoutMs, this.#options.timeout) ?? TIMEOUT_MS;
     return new Operation(this.clock, limitMs + waitMs, signal, ownMs === undefined);
-  }
-
-  #checkOpen(): void {
-    if (this.#closed !== undefined) throw new ClientClosedError();
   }
 }
 

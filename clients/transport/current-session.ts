@@ -6,8 +6,10 @@
  * aborting a write does not affect the others.
  */
 import { TimeoutError } from "../errors.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 import type { Operation } from "./operation.ts";
 import { Session } from "./session.ts";
+import { SharedWork } from "./shared-work.ts";
 
 export interface Ticket {
   readonly session: Session;
@@ -21,18 +23,16 @@ export interface SessionCalls {
   open(operation: Operation): Promise<string>;
 }
 
-interface Opening {
-  readonly operation: Operation;
-  readonly session: Promise<Session>;
-}
-
 export class CurrentSession {
   readonly #calls: SessionCalls;
   #session: Session | undefined = undefined;
-  #opening: Opening | undefined = undefined;
+  readonly #opening: SharedWork<Session>;
+  /** The latest attempt to open a session, whose last failure explains the timeout of a write. */
+  #attempt: Operation | undefined = undefined;
 
-  constructor(calls: SessionCalls) {
+  constructor(calls: SessionCalls, heartbeats: Heartbeats) {
     this.#calls = calls;
+    this.#opening = new SharedWork(heartbeats);
   }
 
   /** The session to close at the end, if there is one. */
@@ -52,27 +52,18 @@ export class CurrentSession {
 
   /** Returns undefined if that attempt timed out; the operation may have time for another one. */
   async #opened(operation: Operation): Promise<Session | undefined> {
-    this.#opening ??= this.#open();
-    const opening = this.#opening;
+    const session = this.#opening.join(() => this.#open());
     try {
-      return await operation.wait(opening.session, opening.operation);
+      return await operation.wait(session, this.#attempt);
     } catch (error) {
       if (error instanceof TimeoutError && operation.remainingMs() > 0) return undefined;
       throw error;
     }
   }
 
-  #open(): Opening {
-    const operation = this.#calls.begin();
-    const session = this.#calls
-      .open(operation)
-      .then((id) => {
-        this.#session = new Session(id);
-        return this.#session;
-      })
-      .finally(() => {
-        this.#opening = undefined;
-      });
-    return { operation, session };
+  async #open(): Promise<Session> {
+    this.#attempt = this.#calls.begin();
+    this.#session = new Session(await this.#calls.open(this.#attempt));
+    return this.#session;
   }
 }

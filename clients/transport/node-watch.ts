@@ -4,19 +4,28 @@
  * long as the node reports that it is healthy, the client waits for its answer.
  */
 import type { ClientClock } from "../clock.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 import { type Fetch, sendOnce, type TryResult } from "./http-try.ts";
+import { SharedWork } from "./shared-work.ts";
 
 /** A node answers a health check without delay, but a distant one needs some round trips. */
 const LOOK_MS = 3_000;
 /** A check on a new connection, with TLS, takes this many times as long as one on an open one. */
 const SLOWDOWN_MAX = 3;
 
+export interface WatchParts {
+  readonly fetch: Fetch;
+  readonly clock: ClientClock;
+  readonly heartbeats: Heartbeats;
+  /** Fires when the client has closed, and cancels a check that no caller needs any more. */
+  readonly closed: AbortSignal;
+}
+
 export class NodeWatch {
-  readonly #fetch: Fetch;
+  readonly #parts: WatchParts;
   readonly #clock: ClientClock;
-  readonly #closing: AbortSignal;
   /** Concurrent checks of the same node share one request. */
-  readonly #looks = new Map<string, Promise<TryResult>>();
+  readonly #looks = new Map<string, SharedWork<TryResult>>();
 
   /** When each node last passed a check. */
   readonly #wellAtMs = new Map<string, number>();
@@ -25,11 +34,9 @@ export class NodeWatch {
   #lastLookMs = 0;
   #earlierLookMs = 0;
 
-  /** `closing` cancels a check that no caller needs any more. */
-  constructor(fetch: Fetch, clock: ClientClock, closing: AbortSignal) {
-    this.#fetch = fetch;
-    this.#clock = clock;
-    this.#closing = closing;
+  constructor(parts: WatchParts) {
+    this.#parts = parts;
+    this.#clock = parts.clock;
   }
 
   /** A shorter silence means nothing at this distance. A single slow check does not count. */
@@ -39,22 +46,22 @@ export class NodeWatch {
 
   /** Succeeds if the node is healthy. `url` is the address of its health check. */
   look(url: string): Promise<TryResult> {
-    const underWay = this.#looks.get(url);
-    if (underWay !== undefined) return underWay;
+    const shared = this.#looks.get(url) ?? new SharedWork<TryResult>(this.#parts.heartbeats);
+    this.#looks.set(url, shared);
+    return shared.join(() => this.#ask(url));
+  }
+
+  async #ask(url: string): Promise<TryResult> {
     const request = { url, method: "GET", headers: {}, body: null, expects: "json" } as const;
-    const limits = { timeoutMs: LOOK_MS, answerMs: LOOK_MS, signal: this.#closing };
+    const limits = { timeoutMs: LOOK_MS, answerMs: LOOK_MS, signal: this.#parts.closed };
     const startMs = this.#clock.now();
-    const look = sendOnce(this.#fetch, this.#clock, request, limits).then((result) => {
-      this.#looks.delete(url);
-      if (result.kind === "answer") {
-        this.#wellAtMs.set(url, this.#clock.now());
-        this.#earlierLookMs = this.#lastLookMs;
-        this.#lastLookMs = this.#clock.now() - startMs;
-      }
-      return result;
-    });
-    this.#looks.set(url, look);
-    return look;
+    const result = await sendOnce(this.#parts.fetch, this.#clock, request, limits);
+    if (result.kind === "answer") {
+      this.#wellAtMs.set(url, this.#clock.now());
+      this.#earlierLookMs = this.#lastLookMs;
+      this.#lastLookMs = this.#clock.now() - startMs;
+    }
+    return result;
   }
 
   /**

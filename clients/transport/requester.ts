@@ -22,10 +22,11 @@ import type {
 } from "./http-try.ts";
 import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
 import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
-import { NodeWatch } from "./node-watch.ts";
+import { NodeWatch, type WatchParts } from "./node-watch.ts";
 import type { Operation } from "./operation.ts";
 import { proxyAdvice } from "./proxy-answers.ts";
 import { backoffMs, type RetryPolicy } from "./retry.ts";
+import { SharedWork } from "./shared-work.ts";
 
 export interface Request extends Repeatability {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
@@ -48,12 +49,10 @@ export interface Request extends Repeatability {
   readonly headers?: () => Record<string, string>;
 }
 
-export interface RequesterParts extends SurveyParts {
+export interface RequesterParts extends SurveyParts, WatchParts {
   /** Returns a fraction from 0 up to, not including, 1. */
   readonly random: () => number;
   readonly retry: RetryPolicy;
-  /** Fires when the client closes. */
-  readonly closing: AbortSignal;
 }
 
 /** A node answers a write within five seconds, even if the outcome is unknown. */
@@ -67,12 +66,14 @@ export class Requester {
   readonly #parts: RequesterParts;
   readonly #cluster = new ClusterIdentity();
   readonly #nodes: NodeWatch;
-  /** Concurrent calls share it. It stays after a conflict, so that no outage settles that. */
-  #survey: Promise<Candidates> | undefined = undefined;
+  readonly #survey: SharedWork<Candidates>;
+  /** The clusters of a survey that found several. No later outage may settle that. */
+  #conflict: Candidates | undefined = undefined;
 
   constructor(parts: RequesterParts) {
     this.#parts = parts;
-    this.#nodes = new NodeWatch(parts.fetch, parts.clock, parts.closing);
+    this.#nodes = new NodeWatch(parts);
+    this.#survey = new SharedWork(parts.heartbeats);
   }
 
   /** Resolves with an answer or a final refusal. Rejects if the operation ends before. */
@@ -189,14 +190,17 @@ export class Requester {
 
   /** Rejects if the endpoints leave open which cluster the caller means. */
   async #decide(endpoint: string, operation: Operation): Promise<void> {
-    this.#survey ??= survey(this.#parts, endpoint);
-    const candidates = [...(await operation.wait(this.#survey))];
+    const ask = async (): Promise<Candidates> => {
+      const found = await survey(this.#parts, endpoint);
+      if (found.size > 1) this.#conflict = found;
+      return found;
+    };
+    const candidates = [...(this.#conflict ?? (await operation.wait(this.#survey.join(ask))))];
     if (candidates.length > 1) {
       const places = candidates.map(([id, place]) => `${place} to ${id}`).join(", ");
       const message = `the endpoints belong to different clusters, ${places}: raft-kv doctor compares the addresses`;
       throw new UnexpectedResponseError(message, { outcome: operation.outcome });
     }
-    this.#survey = undefined;
     for (const [id, place] of candidates) this.#cluster.admits(place, id, true);
   }
 

@@ -25,7 +25,7 @@ export class Session {
   /** In ascending order, since numbers are added in that order. */
   readonly #unanswered = new Set<number>();
   /** In order of arrival. Each function is called once when its write may try to begin. */
-  readonly #queue = new Set<() => void>();
+  readonly #queue: (() => void)[] = [];
   readonly #windowMax: number;
 
   constructor(id: string, windowMax = SEQUENCES_UNANSWERED_MAX) {
@@ -38,20 +38,13 @@ export class Session {
    * undefined if the session has expired.
    */
   async begin(operation: Operation): Promise<number | undefined> {
-    operation.check();
-    if (this.isExpired) return undefined;
-    if (this.#hasRoom() && this.#queue.size === 0) return this.#take();
-    return new Promise((resolve, reject) => {
-      const admit = () => {
-        stop();
-        resolve(this.isExpired ? undefined : this.#take());
-      };
-      const stop = operation.onEnd((error) => {
-        this.#queue.delete(admit);
-        reject(error);
-      });
-      this.#queue.add(admit);
-    });
+    for (;;) {
+      operation.check();
+      if (this.isExpired) return undefined;
+      if (this.#hasRoom()) return this.#take();
+      // A write takes its number itself, since the runtime may drop it while it waits.
+      await operation.wait(new Promise<void>((resolve) => this.#queue.push(resolve)));
+    }
   }
 
   /** The write was answered or abandoned. */
@@ -71,11 +64,8 @@ export class Session {
   }
 
   #admit(): void {
-    for (const admit of this.#queue) {
-      if (!this.isExpired && !this.#hasRoom()) return;
-      this.#queue.delete(admit);
-      admit();
-    }
+    if (!this.isExpired && !this.#hasRoom()) return;
+    for (const wake of this.#queue.splice(0)) wake();
   }
 
   #take(): number {

@@ -1,0 +1,70 @@
+/**
+ * The end of a client. `begin` refuses further calls and fires the signal in one step, and then
+ * waits for the work that keeps the client open.
+ */
+import { AbortedError, ClientClosedError } from "../errors.ts";
+import { onAbort } from "./aborts.ts";
+import type { Heartbeats } from "./heartbeats.ts";
+
+export class Shutdown {
+  readonly #heartbeats: Heartbeats;
+  readonly #begun = new AbortController();
+  #worksUnderWay = 0;
+  #onDrained: (() => void) | undefined = undefined;
+
+  constructor(heartbeats: Heartbeats) {
+    this.#heartbeats = heartbeats;
+  }
+
+  /** Fires when `close` is called. */
+  get signal(): AbortSignal {
+    return this.#begun.signal;
+  }
+
+  checkOpen(): void {
+    if (this.signal.aborted) throw new ClientClosedError();
+  }
+
+  /** `begin` waits for `work`. */
+  async keepOpen<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.checkOpen();
+    this.#worksUnderWay += 1;
+    return this.#heartbeats.own(work, () => {
+      this.#worksUnderWay -= 1;
+      if (this.#worksUnderWay === 0) this.#onDrained?.();
+    });
+  }
+
+  /** `wait` gets a signal that also fires at the close, which then causes a ClientClosedError. */
+  async endAtClose<Result>(
+    signal: AbortSignal | undefined,
+    wait: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    this.checkOpen();
+    const ending = new AbortController();
+    if (signal?.aborted) ending.abort(signal.reason);
+    const ignore = [signal, this.signal].map((each) =>
+      onAbort(each, () => ending.abort(each?.reason)),
+    );
+    try {
+      return await wait(ending.signal);
+    } catch (error) {
+      const isClosed = error instanceof AbortedError && error.cause === this.signal.reason;
+      throw isClosed && this.signal.aborted ? new ClientClosedError() : error;
+    } finally {
+      for (const each of ignore) each();
+    }
+  }
+
+  /** Resolves when no work keeps the client open. */
+  async begin(): Promise<void> {
+    this.#begun.abort(new ClientClosedError());
+    if (this.#worksUnderWay === 0) return;
+    await this.#heartbeats.own(
+      () =>
+        new Promise<void>((resolve) => {
+          this.#onDrained = resolve;
+        }),
+    );
+  }
+}

@@ -1,0 +1,191 @@
+/** What `close` ends, what it lets finish, and that no callback can end the program. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ObservedClient } from "./observed-client.ts";
+
+const CLOSED = { code: "CLIENT_CLOSED" };
+const never = (): Promise<never> => new Promise(() => {});
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
+}
+
+function codeOf(error: unknown): unknown {
+  return Object(error).code ?? Object(error).message;
+}
+
+test("Close fires the signals at once, stops the renewals and releases nothing", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  const lock = await kv.elect("l");
+  const lease = await kv.lease();
+  await kv.put("leased", "1", { lease });
+  await kv.queue("q").add(1);
+  const signals = [lock.signal, lease.signal];
+  await kv.queue("q").work((_, signal) => signals.push(signal) && never(), { timeLimit: "1h" });
+  client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
+  const write = kv.put("slow", "1");
+  const closed = kv.close();
+  assert.deepEqual(
+    signals.map(({ reason }) => codeOf(reason)),
+    ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"],
+  );
+  await clock.settle(closed);
+  assert.equal((await write).ok, true);
+  assert.deepEqual([clock.now(), clock.timerCount, client.open.size], [500, 0, 0]);
+  await lock.release();
+  await lease.revoke();
+  assert.equal(await client.isLocked("l"), true);
+  assert.equal((await store.get("leased"))?.value, "1");
+  assert.equal((await store.queue("q").counts()).claimed, 1);
+});
+
+test("Close ends the waits for locks and jobs, and lets a read finish", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  const theirs = await store.elect("l");
+  client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
+  const elected = assert.rejects(kv.elect("l"), CLOSED);
+  const locked = assert.rejects(kv.lock("l", assert.fail.bind(null, "it ran")), CLOSED);
+  const jobs = [kv.queue("q").receive({ wait: "1m" }), kv.queue("q").claim({ wait: "1m" })];
+  const read = kv.get("slow");
+  const waitsForJobs = () => [...client.open].filter(({ url }) => url.includes("/ready"));
+  while (waitsForJobs().length < 2) await clock.idle();
+  await clock.settle(Promise.all([kv.close(), elected, locked]));
+  assert.deepEqual(await clock.settle(Promise.all(jobs)), [[], undefined]);
+  assert.equal(clock.now(), 0);
+  assert.equal(await clock.settle(read), undefined);
+  await theirs.release();
+  assert.equal(await client.isLocked("l"), false);
+});
+
+test("A lock or a lease whose answer meets the close is not handed out", async () => {
+  for (const path of ["locks", "leases"]) {
+    const client = new ObservedClient();
+    const { kv, clock } = client;
+    client.beforeAnswer = (url) => (url.includes(path) ? void kv.close() : undefined);
+    await assert.rejects(path === "locks" ? kv.elect("l") : kv.lease(), CLOSED);
+    assert.equal(clock.timerCount, 0);
+  }
+});
+
+test("The caller's own signal still ends a wait with an AbortedError", async () => {
+  const { kv, store, clock } = new ObservedClient();
+  await store.elect("l");
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const waits = [kv.elect("l", { signal }), kv.queue("q").receive({ wait: "1m", signal })];
+  const ended = waits.map((wait) => assert.rejects(wait, { code: "ABORTED", cause: "enough" }));
+  await clock.idle();
+  stopping.abort("enough");
+  await Promise.all([kv.close(), ...ended]);
+});
+
+test("Jobs that have finished are acknowledged, also behind a slow acknowledgement", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  await store.queue("q").addMany([0, 10, 20]);
+  client.beforeAnswer = (url) => (url.includes("/ack") ? client.sleep(100) : undefined);
+  const errors: unknown[] = [];
+  const options = { concurrency: 3, onError: (error: unknown) => errors.push(error) };
+  let onLastDone = (): void => {};
+  const lastDone = new Promise<void>((resolve) => {
+    onLastDone = resolve;
+  });
+  await kv.queue<number>("q").work(async ({ value }) => {
+    await client.sleep(value);
+    // The program closes before the worker has seen this handler return.
+    if (value === 20) onLastDone();
+  }, options);
+  await clock.settle(lastDone.then(() => kv.close()));
+  assert.deepEqual(errors, []);
+  const { waiting, claimed } = await store.queue("q").counts();
+  assert.deepEqual({ waiting, claimed }, { waiting: 0, claimed: 0 });
+});
+
+test("A handler that returns because of the close has not done its job", async () => {
+  const { kv, store } = new ObservedClient();
+  await store.queue("q").add(1);
+  const errors: unknown[] = [];
+  const onError = (error: unknown) => errors.push(codeOf(error));
+  const worker = await kv.queue("q").work((_, signal) => aborted(signal), { onError });
+  await kv.close();
+  await worker.stop();
+  assert.deepEqual(errors, ["CLIENT_CLOSED"]);
+  assert.equal((await store.queue("q").counts()).claimed, 1);
+});
+
+test("A job whose claim meets the close is not started", async () => {
+  const client = new ObservedClient();
+  const { kv, store } = client;
+  await store.queue("q").add(1);
+  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+  const started: unknown[] = [];
+  await (await kv.queue("q").work((job) => started.push(job))).stop();
+  assert.deepEqual(started, []);
+});
+
+test("After the close, stop still waits for a handler, up to its time limit", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  await store.queue("slow").add(1);
+  await store.queue("hung").add(1);
+  const slow = await kv.queue("slow").work(() => client.sleep(3_000));
+  const hung = await kv.queue("hung").work(never, { timeLimit: "5s" });
+  await kv.close();
+  await clock.settle(slow.stop());
+  assert.equal(clock.now(), 3_000);
+  await clock.settle(hung.stop());
+  assert.equal(clock.now(), 5_000);
+});
+
+const BROKEN: Readonly<Record<string, () => never | Promise<never>>> = {
+  throws: () => {
+    throw new Error("broken");
+  },
+  rejects: () => Promise.reject(new Error("broken")),
+  "never settles": never,
+};
+
+for (const [how, broken] of Object.entries(BROKEN)) {
+  test(`A worker goes on beside a callback that ${how}`, async () => {
+    const { kv, store, clock } = new ObservedClient();
+    await store.queue("q").addMany(["fails", "succeeds", "succeeds"]);
+    // Plain JavaScript can pass an asynchronous `backoffMs`, too.
+    const options = { onError: broken, onAcknowledged: broken, backoffMs: Object(broken) };
+    const handler = ({ value }: { readonly value: unknown }) => assert.equal(value, "succeeds");
+    const worker = await kv.queue("q").work(handler, options);
+    await clock.idle();
+    await worker.stop();
+    const { waiting, delayed, claimed } = await store.queue("q").counts();
+    assert.deepEqual({ waiting, delayed, claimed }, { waiting: 0, delayed: 1, claimed: 0 });
+    if (broken !== never) assert.equal(codeOf(worker.lastError()), "broken");
+  });
+
+  test(`A call and the close end although the function for the token ${how}`, async () => {
+    const { kv, clock } = new ObservedClient({ token: broken });
+    const calls = [kv.put("a", "1"), kv.get("a")];
+    const failed = calls.map((call) => assert.rejects(call, { code: "TIMEOUT" }));
+    await clock.settle(Promise.all([...failed, kv.close()]));
+    await clock.idle();
+    assert.equal(clock.timerCount, 0);
+  });
+}
+
+test("An update whose function never settles does not block the key's later updates", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  /** The first attempt loses, so the second one takes the key's turn. */
+  const contended = (second: () => Promise<string> | string) => {
+    let attempts = 0;
+    return kv.update("k", async () => {
+      attempts += 1;
+      return attempts > 1 ? second() : store.put("k", "theirs").then(() => "lost");
+    });
+  };
+  void contended(never);
+  await client.pass(11_000);
+  await clock.settle(contended(() => "mine"));
+  assert.equal((await store.get("k"))?.value, "mine");
+  assert.equal(clock.timerCount, 0);
+});
