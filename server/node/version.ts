@@ -4,17 +4,17 @@ import * as z from "zod";
 
 const schema = z.object({ version: z.string() });
 
-/** Seen from the sources, from the compiled command, and from what others build into programs. */
-const PLACES = ["../../package.json", "../../../../../package.json"];
+/** The build defines this for the entries that programs embed, and may bundle again. */
+declare const PACKAGE_VERSION: string | undefined;
 
 export function readVersion(): string {
-  for (const path of PLACES) {
-    try {
-      const text = readFileSync(new URL(path, import.meta.url), "utf8");
-      return schema.parse(JSON.parse(text)).version;
-    } catch (error) {
-      if (Object(error).code !== "ENOENT") throw error;
-    }
+  if (typeof PACKAGE_VERSION === "string") return PACKAGE_VERSION;
+  try {
+    // The path is the same from the sources and from the compiled command.
+    const text = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
+    return schema.parse(JSON.parse(text)).version;
+  } catch (error) {
+    if (Object(error).code !== "ENOENT") throw error;
+    return "unknown";
   }
-  return "unknown";
 }

@@ -185,6 +185,67 @@ describe("the package", () => {
     assert.equal(node("same.cjs"), `${requiresModules}\n`, "one class, where Node.js allows it");
   });
 
+  test("`require` loads each entry while an import of it is under way", () => {
+    for (const entry of ["client", "tls", "memory", "node"]) {
+      const program = `
+        const importing = import("./importing.mjs");
+        const [required, imported] = await Promise.all([import("./requiring.cjs"), importing]);
+        const { openKv } = await import("raft-kv/memory");
+        await openKv(":memory:").put("a", "b");
+        console.log(Object.keys(required.default).sort().join() === Object.keys(imported).join());`;
+      writeFileSync(join(home, "importing.mjs"), `export * from "raft-kv/${entry}";`);
+      writeFileSync(join(home, "requiring.cjs"), `module.exports = require("raft-kv/${entry}");`);
+      writeFileSync(join(home, "racing.mjs"), program);
+      assert.equal(node("racing.mjs"), "true\n", entry);
+    }
+  });
+
+  test("no entry and no running node cuts a program's handler of a signal short", () => {
+    const program = `
+      import { createRequire } from "node:module";
+      process.once("SIGTERM", () => setImmediate(async () => {
+        await node.kv.put("stopped", "gracefully");
+        console.log(process.eventNames().filter((name) => /^SIG(?!WINCH)/.test(String(name))));
+        process.exit(0);
+      }));
+      for (const entry of ["memory", "node"]) createRequire(import.meta.url)("raft-kv/" + entry);
+      for (const entry of ["memory", "replica", "peer"]) await import("raft-kv/" + entry);
+      const { createNode } = await import("raft-kv/node");
+      const settings = { peerListen: "127.0.0.1:0" };
+      const node = createNode({ id: 1, data: "data/signals", settings });
+      await node.ready();
+      process.kill(process.pid, "SIGTERM");`;
+    writeFileSync(join(home, "signals.js"), program);
+    assert.equal(node("signals.js"), "[]\n");
+    assert.ok(!readdirSync(join(home, "data/signals")).includes("lock"), "the exit frees the lock");
+  });
+
+  test("a program's bundle has a store and a node with scripts, in both formats", async () => {
+    const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+    const contents = `
+      import { openKv } from "raft-kv/memory";
+      import { createNode } from "raft-kv/node";
+      (async () => {
+        const settings = { peerListen: "127.0.0.1:0" };
+        const node = createNode({ id: 1, data: process.argv[2], settings });
+        const memory = openKv(":memory:");
+        await node.ready();
+        for (const [{ fetch }, kv] of [[memory, memory], [node, node.kv]]) {
+          const body = JSON.stringify(["EVAL", "return redis.call('SET', 'a', 6 * 7)", 0]);
+          await fetch(new Request("http://kv/v1/redis", { method: "POST", body }));
+          console.log((await kv.get("a"))?.value, (await kv.status()).version);
+        }
+        await node.close();
+      })();`;
+    const stdin = { contents, resolveDir: home };
+    for (const [format, name] of [["cjs", "a.cjs"] as const, ["esm", "a.mjs"] as const]) {
+      // Two folders above the bundle is a package.json without a version.
+      const outfile = join(home, "out", format, name);
+      await build({ stdin, bundle: true, platform: "node", format, outfile });
+      assert.equal(node(outfile, `data/${format}`), `42 ${version}\n`.repeat(2), format);
+    }
+  });
+
   test("a client has the same type in CommonJS and in ES modules", () => {
     const required = `
       import { openKv } from "raft-kv/memory";

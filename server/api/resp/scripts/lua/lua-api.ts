@@ -7,6 +7,9 @@ import { createRequire } from "node:module";
 import { metered } from "./metering.ts";
 import { type FunctionTable, Instance, type Memory, Module } from "./web-assembly.ts";
 
+/** The build defines this for the entries that programs embed, and may bundle again. */
+declare const LUA_BASE64: string | undefined;
+
 /** A pointer in the memory of the module, or a position on Lua's stack. */
 type Int = number;
 
@@ -71,7 +74,7 @@ export interface LuaHost {
 }
 
 const PAGE_BYTES = 64 * 1024;
-const PLACES = ["./lua.wasm", "../bin/lua.wasm", "../../../../bin/lua.wasm"];
+const PLACES = ["./lua.wasm", "../bin/lua.wasm"];
 
 /** Less than a millisecond in most loops. */
 const ITERATIONS_PER_LOOK = 100_000;
@@ -101,6 +104,8 @@ function hashingAllBytes(bytes: Buffer): Buffer {
 }
 
 function luaBytes(): Buffer {
+  const base64 = typeof LUA_BASE64 === "string" ? LUA_BASE64 : undefined;
+  if (base64 !== undefined) return Buffer.from(base64, "base64");
   for (const place of PLACES) {
     try {
       return readFileSync(new URL(place, import.meta.url));
