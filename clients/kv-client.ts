@@ -35,7 +35,14 @@ import {
   rangeOf,
   scan,
 } from "./calls/listing.ts";
-import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./calls/lock.ts";
+import {
+  acquireLock,
+  type Holding,
+  type Lease,
+  type Lock,
+  openLease,
+  runLocked,
+} from "./calls/lock.ts";
 import { Members } from "./calls/members.ts";
 import { Queue } from "./calls/queue.ts";
 import type { ListedQueue } from "./calls/queue-admin.ts";
@@ -120,7 +127,7 @@ export class KvClient {
    * Creates a client. It connects at its first call.
    *
    * @example
-   * const client = new KvClient({ endpoints: ["127.0.0.1:8001", "127.0.0.1:8002"] });
+   * const client = new KvClient({ edition: 2027, endpoints: "127.0.0.1:8001,127.0.0.1:8002" });
    * await client.close();
    */
   constructor(options: KvClientOptions) {
@@ -319,7 +326,10 @@ export class KvClient {
     options: CollectionOptions = {},
   ): Collection<Output, Input> {
     const wanted = Check.COLLECTION.take(options, "collection");
-    return new Collection(this, name, schema, { ...wanted, hasJsonText: this.#hasJsonText });
+    const { edition, serializer } = this.#caller;
+    const defaults = { edition, serializer, storeParsed: edition !== undefined };
+    const hasJsonText = this.#hasJsonText;
+    return new Collection(this, name, schema, { ...defaults, ...wanted, hasJsonText });
   }
 
   /**
@@ -522,12 +532,7 @@ export class KvClient {
     if (typeof run !== "function") {
       throw new InvalidArgumentError("lock takes a function to run; elect gives the lock itself");
     }
-    const lock = await this.elect(name, options);
-    try {
-      return await run(lock);
-    } finally {
-      await lock.release();
-    }
+    return runLocked(this.#holding, await this.elect(name, options), run);
   }
 
   /**
@@ -593,9 +598,10 @@ export class KvClient {
   }
 
   /**
-   * Refuses further calls, ends the waits for locks and jobs, and fires the signals of locks, leases
-   * and handlers. Then waits for the writes in progress, and closes the session. Never rejects.
-   * Further calls wait for the same end.
+   * Refuses further calls, ends the waits for locks and jobs, and fires the signals of locks,
+   * leases and handlers. Then waits for the writes in progress, and closes the session. With an
+   * edition, it also releases locks, leases and claimed jobs. Never rejects. Further calls wait for
+   * the same end.
    */
   close(): Promise<void> {
     return this.#databases.close((client) => client.#caller.close());

@@ -8,9 +8,20 @@ import type { RetryOptions } from "./transport/retry.ts";
 
 export type Value = string | Uint8Array;
 
+/** A year that names a set of defaults. It never changes after its release. */
+export type Edition = 2027;
+
 export interface KvClientOptions {
   /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
   readonly endpoints: string | readonly string[];
+  /**
+   * Turns on the recommended defaults. With 2027, collections store the parsed value and refuse one
+   * that they could not read back, updates keep a key's expiry, an option that a method lacks is
+   * refused, `close` releases locks, leases and claimed jobs, and requests are never cached.
+   */
+  readonly edition?: Edition | undefined;
+  /** The serializer of all collections, queues and jobs in transactions that are given none. */
+  readonly serializer?: Serializer | undefined;
   /** The token for a cluster that needs one, or a function that returns the current token. */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
@@ -175,8 +186,13 @@ export interface Range {
 /** The new content of a key: a value, null to delete it, or undefined to leave it unchanged. */
 export type Change = Value | null | undefined;
 
-export interface UpdateOptions extends GuardedOptions, Pick<PutOptions, "type" | "ttlMs" | "ttl"> {
-  /** Keeps the expiry or the lease of an existing key. A `ttl` then applies only to a new key. */
+export interface UpdateOptions
+  extends GuardedOptions,
+    Pick<PutOptions, "type" | "ttlMs" | "ttl" | "lease"> {
+  /**
+   * Keeps the expiry or the lease of an existing key. A `ttl` or `lease` then applies only to a new
+   * key. With an edition, this is the default of an update that is given neither.
+   */
   readonly keepExpiry?: boolean | undefined;
 }
 
@@ -186,7 +202,7 @@ export interface Serializer {
   parse(text: string): unknown;
 }
 
-/** With either option, a collection refuses a value that it could not read back. */
+/** With either option or an edition, a collection refuses a value that it could not read back. */
 export interface CollectionOptions {
   /**
    * Stores values with superjson, devalue or the like, so that a Date, a Map, a Set and a BigInt
@@ -196,6 +212,7 @@ export interface CollectionOptions {
   /**
    * Stores what the schema returns, with its defaults and without the fields that it strips.
    * Otherwise the input is stored. A value that a second parse would change is refused.
+   * With an edition, this is the default.
    */
   readonly storeParsed?: boolean | undefined;
 }

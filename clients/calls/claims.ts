@@ -3,7 +3,7 @@
  * hidden, and count a delivery. So a claim never waits; the wait for a job is a request of its own,
  * which changes nothing. After a lost answer, the session returns the same jobs again.
  */
-import { jobReadySchema } from "../contract/queue-contract.ts";
+import { jobReadySchema, VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { API_PREFIX, jobsSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { type QueryParameters, wellFormed, withQuery } from "../encoding/key.ts";
@@ -16,6 +16,7 @@ import {
 } from "../errors.ts";
 import type { CallOptions, ClaimOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
+import type { Release } from "../transport/holdings.ts";
 import { type DecodedValue, decodeJob } from "./job-values.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 
@@ -57,14 +58,40 @@ function otherQueues({ or = [] }: QueueTarget): QueryParameters {
   return or.map((name) => ["or", wellFormed(name)]);
 }
 
-export function jobsPath(queue: QueueTarget, action: string, parameters: QueryParameters): string {
+export function jobsPath(
+  queue: Pick<QueueTarget, "name">,
+  action: string,
+  parameters: QueryParameters,
+): string {
   return withQuery(`${API_PREFIX}/jobs/${encodeURIComponent(queue.name)}/${action}`, parameters);
 }
 
-export async function claimNow<Value>(
+/** The request that gives a job back when its client closes. */
+export function releaseOf(queueName: string, receipt: string): Release {
+  const path = jobsPath({ name: queueName }, "release", [["receipt", receipt]]);
+  return { method: "POST", path };
+}
+
+/** `close` waits for a claim, so that it knows the jobs to release. */
+export function claimNow<Value>(
+  queue: QueueTarget,
+  claim: Claim,
+  options: CallOptions = {},
+): Promise<Claimed<Value>> {
+  const { caller, visibilityMs = VISIBILITY_MS_DEFAULT } = queue;
+  return caller.keepOpen(async () => {
+    const jobs = await sendClaim<Value>(queue, claim, options);
+    for (const { queue: name = queue.name, receipt } of jobs) {
+      if (receipt !== undefined) caller.holdings?.keep(releaseOf(name, receipt), visibilityMs);
+    }
+    return jobs;
+  });
+}
+
+async function sendClaim<Value>(
   queue: QueueTarget,
   { hasReceipts, limit, onDoubt }: Claim,
-  options: CallOptions = {},
+  options: CallOptions,
 ): Promise<Claimed<Value>> {
   const path = withQuery(`${queue.path}/claim`, [
     ["visibilityMs", decimal(queue.visibilityMs)],
@@ -149,10 +176,12 @@ export async function claimOrWait<Value>(
   claim: Claim,
   options: ClaimOptions,
 ): Promise<Claimed<Value>> {
-  const { clock, shutdown } = queue.caller;
+  const { clock, closing, holdings, shutdown } = queue.caller;
   const untilMs = clock.now() + (inMs(options.waitMs, options.wait) ?? 0);
   for (;;) {
     const jobs = await claimNow<Value>(queue, claim, options);
+    // The close releases these jobs.
+    if (closing.aborted && holdings !== undefined && claim.hasReceipts) return [];
     const leftMs = Math.ceil(untilMs - clock.now());
     if (jobs.length > 0 || leftMs <= 0) return jobs;
     const wait = (signal: AbortSignal) => waitForJob(queue, leftMs, { ...options, signal });

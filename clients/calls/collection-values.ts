@@ -12,10 +12,11 @@ import { toJson } from "../encoding/value-body.ts";
 import { warnOnce } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
-import type { CollectionOptions } from "../options.ts";
+import type { CollectionOptions, Edition } from "../options.ts";
 import type { Checked, StandardSchema } from "./standard-schema.ts";
 
 export interface ValueOptions extends CollectionOptions {
+  readonly edition?: Edition | undefined;
   /** The client returns JSON values as their text. */
   readonly hasJsonText?: boolean;
 }
@@ -38,7 +39,7 @@ export class CollectionValues<Input, Output> {
   readonly prefix: string;
   /** The type of the values that this collection writes. */
   readonly type: "json" | "text";
-  /** The collection has one of its options, and refuses what it could not read back. */
+  /** With an edition or one of its options, it refuses what it could not read back. */
   readonly isStrict: boolean;
   readonly #name: string;
   readonly #schema: StandardSchema<Input, Output> | undefined;
@@ -51,7 +52,7 @@ export class CollectionValues<Input, Output> {
   ) {
     this.prefix = `${name}/`;
     this.type = options.serializer === undefined ? "json" : "text";
-    this.isStrict = options.storeParsed === true || options.serializer !== undefined;
+    this.isStrict = Boolean(options.edition || options.storeParsed || options.serializer);
     this.#name = name;
     this.#schema = schema;
     this.#options = options;

@@ -19,6 +19,11 @@ export class JobRun {
     this.#deadlineMs = caller.clock.now() + limitMs;
   }
 
+  /** Settles like the handler. */
+  get running(): Promise<unknown> {
+    return this.#running;
+  }
+
   /**
    * Rejects if the handler fails. A handler that returns after the close may have given up because
    * of its signal, so the run counts as "interrupted", and the job must not be acknowledged.

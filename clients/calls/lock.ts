@@ -16,7 +16,8 @@ import { inMs } from "../encoding/request-options.ts";
 import { KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, LeaseOptions, LockOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
-import { Held } from "./held.ts";
+import type { Release } from "../transport/holdings.ts";
+import { Held, type Keeping } from "./held.ts";
 
 const LOCKS_PATH = `${API_PREFIX}/locks/`;
 const LEASES_PATH = `${API_PREFIX}/leases`;
@@ -88,11 +89,43 @@ async function waitForLock(
       .catch(again);
     if (token === undefined) continue;
     const renewal = { ...renewalOf(ttlMs), path: `${path}/renew`, body: `{"token":${token}}` };
-    const renew = (call: CallOptions) => ask(caller, renewal, call);
-    const held = new Held({ loss: "LOCK_LOST", clock, closing: caller.closing, ttlMs, renew });
+    const release = releaseOf(name, token);
+    const held = hold(caller, { loss: "LOCK_LOST", clock, ttlMs }, renewal, release);
     const isHeld = await held.begin(sentMs, { signal }).catch(again);
-    if (isHeld === true) return lockOf(caller, name, token, held, path);
+    if (isHeld === true) return lockOf(caller, name, token, held);
   }
+}
+
+/** Calls `run` with a lock that was just acquired, and releases the lock. */
+export async function runLocked<Result>(
+  { caller }: Holding,
+  lock: Lock,
+  run: (lock: Lock) => Result | Promise<Result>,
+): Promise<Result> {
+  caller.shutdown.checkOpen();
+  const running = (async () => run(lock))();
+  caller.holdings?.useFor(releaseOf(lock.name, lock.token), running);
+  try {
+    return await running;
+  } finally {
+    await lock.release();
+  }
+}
+
+function releaseOf(name: string, token: number): Release {
+  return { method: "DELETE", path: `${LOCKS_PATH}${encodeURIComponent(name)}?token=${token}` };
+}
+
+function hold(
+  caller: ClusterCaller,
+  keeping: Omit<Keeping, "closing" | "renew">,
+  renewal: ApiCall,
+  release: Release,
+): Held {
+  const keep = () => caller.holdings?.keep(release, keeping.ttlMs);
+  keep();
+  const renew = (options: CallOptions) => ask(caller, renewal, options).then(keep);
+  return new Held({ ...keeping, closing: caller.closing, renew });
 }
 
 /**
@@ -120,13 +153,7 @@ function passedBy(error: unknown, isTimeLeft: boolean): undefined {
   throw error;
 }
 
-function lockOf(
-  caller: ClusterCaller,
-  name: string,
-  token: number,
-  held: Held,
-  path: string,
-): Lock {
+function lockOf(caller: ClusterCaller, name: string, token: number, held: Held): Lock {
   return {
     name,
     token,
@@ -135,7 +162,7 @@ function lockOf(
     },
     release: async () => {
       held.end();
-      await giveBack(caller, `${path}?token=${token}`);
+      await giveBack(caller, releaseOf(name, token));
     },
   };
 }
@@ -151,8 +178,8 @@ export async function openLease(parts: Holding, options: LeaseOptions): Promise<
     const { id } = decode(grantedSchema, answer, "unknown");
     const path = `${LEASES_PATH}/${id}`;
     const renewal = { ...renewalOf(ttlMs), path: `${path}/keepalive` };
-    const renew = (rest: CallOptions) => ask(caller, renewal, rest);
-    const held = new Held({ loss: "NO_SUCH_LEASE", clock, closing: caller.closing, ttlMs, renew });
+    const release = { method: "DELETE", path } as const;
+    const held = hold(caller, { loss: "NO_SUCH_LEASE", clock, ttlMs }, renewal, release);
     if (!(await held.begin(sentMs, call))) continue;
     return {
       id,
@@ -161,17 +188,20 @@ export async function openLease(parts: Holding, options: LeaseOptions): Promise<
       },
       revoke: async () => {
         held.end();
-        await giveBack(caller, path);
+        await giveBack(caller, release);
       },
     };
   }
 }
 
 /** A lost lock need not be released, and an unreachable one ends by itself. */
-async function giveBack(caller: ClusterCaller, path: string): Promise<void> {
-  await caller.call({ method: "DELETE", path }, {}).catch((error: unknown) => {
+async function giveBack(caller: ClusterCaller, release: Release): Promise<void> {
+  try {
+    await caller.call(release, {});
+    caller.holdings?.forget(release);
+  } catch (error) {
     if (!(error instanceof KvClientError)) throw error;
-  });
+  }
 }
 
 /** Leaves enough time to ask the next node if the leader hangs. */

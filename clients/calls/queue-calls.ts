@@ -1,5 +1,9 @@
 /** The calls of a queue with receipts. Loaded on demand. */
-import { JOB_ERROR_BYTES_MAX, receiptsUsedSchema } from "../contract/queue-contract.ts";
+import {
+  JOB_ERROR_BYTES_MAX,
+  receiptsUsedSchema,
+  VISIBILITY_MS_DEFAULT,
+} from "../contract/queue-contract.ts";
 import { CALL, RECEIVE, RELEASE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
@@ -7,7 +11,7 @@ import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ReceiveOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
-import { claimOrWait, deadLetterParameters, jobsPath, queuePath } from "./claims.ts";
+import { claimOrWait, deadLetterParameters, jobsPath, queuePath, releaseOf } from "./claims.ts";
 import { withCheckedValue } from "./job-values.ts";
 import type { ClaimedJob, QueueTarget } from "./jobs.ts";
 
@@ -98,6 +102,7 @@ export async function useReceipts(
   const write = { method: "POST", path, headers: {}, isRenewal: use.action === "renew" } as const;
   try {
     const { body } = await send(write, options);
+    noteUse(queue, use, receipts);
     return decode(receiptsUsedSchema, body, "unknown").lost ?? [];
   } catch (error) {
     // An earlier attempt that was applied would have left its answer in the session.
@@ -108,6 +113,17 @@ export async function useReceipts(
     if (code === "BAD_REQUEST" && use.action === "release" && use.error !== undefined)
       return useReceipts(queue, { ...use, error: undefined }, receipts, options, send);
     throw error;
+  }
+}
+
+function noteUse(
+  { caller, name }: QueueTarget,
+  use: ReceiptUse,
+  receipts: readonly string[],
+): void {
+  for (const receipt of receipts) {
+    if (use.action !== "renew") caller.holdings?.forget(releaseOf(name, receipt));
+    else caller.holdings?.keep(releaseOf(name, receipt), use.visibilityMs ?? VISIBILITY_MS_DEFAULT);
   }
 }
 

@@ -17,7 +17,7 @@ import type { ReceiveOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { callSafely } from "./callbacks.ts";
-import { claimNow, untilJob, waitForJob } from "./claims.ts";
+import { claimNow, releaseOf, untilJob, waitForJob } from "./claims.ts";
 import { JobRun } from "./job-run.ts";
 import { JobTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
@@ -233,15 +233,22 @@ class Worker<Value> {
     unreadable: unknown,
   ): Promise<ReceiptUse | "acknowledged" | "lost" | "interrupted"> {
     const { job, receipt } = claim;
+    const { queue = this.#queue.name } = job;
+    const { holdings } = this.#queue.caller;
     const endRenewals = this.#keepClaimed(claim, run.lost);
     this.#running += 1;
     try {
       if (unreadable !== undefined) throw unreadable;
       const result = new JobTransaction(this.#queue.caller);
       const end = await run.start((signal) => this.#handler(job, signal, result.txn));
-      if (end === "interrupted") return end;
-      const outcome = await result.commit(job.queue ?? this.#queue.name, receipt);
-      return outcome === "unused" ? { action: "ack" } : outcome;
+      if (end === "interrupted") {
+        holdings?.useFor(releaseOf(queue, receipt), run.running);
+        return end;
+      }
+      const outcome = await result.commit(queue, receipt);
+      if (outcome === "unused") return { action: "ack" };
+      holdings?.forget(releaseOf(queue, receipt));
+      return outcome;
     } catch (error) {
       this.#report(error, job);
       return { action: "release", delayMs: this.#backoffMs(job), error: errorText(error) };

@@ -46,7 +46,8 @@ export class Queue<Value = unknown> {
   constructor(caller: ClusterCaller, name: string, options: QueueOptions) {
     QUEUE.check(options, "queue");
     const visibilityMs = inMs(options.visibilityMs, options.visibility);
-    this.#queue = { ...options, caller, name, path: queuePath(name), visibilityMs };
+    const { serializer = caller.serializer } = options;
+    this.#queue = { ...options, caller, name, path: queuePath(name), visibilityMs, serializer };
     this.#batches = new AddBatches(this.#queue);
   }
 

@@ -52,7 +52,7 @@ export async function update(
     const result =
       value === null
         ? await kv.delete(key, write)
-        : await kv.put(key, value, { type, ...expiryFor(entry, options), ...write });
+        : await kv.put(key, value, { type, ...expiryFor(entry, options, caller), ...write });
     if (result.ok) return { done: result };
     if (result.omitted !== undefined) await requireNoCollection(caller, key, rest);
     return undefined;
@@ -90,7 +90,14 @@ export async function updateJson<Json>(
   return json === undefined ? undefined : JSON.parse(json);
 }
 
-function expiryFor(entry: Entry | undefined, options: UpdateOptions): UpdateOptions {
-  const { keepExpiry, ttlMs, ttl } = options;
-  return keepExpiry && entry !== undefined ? { keepExpiry } : { ttlMs: inMs(ttlMs, ttl) };
+function expiryFor(
+  entry: Entry | undefined,
+  options: UpdateOptions,
+  { edition }: ClusterCaller,
+): UpdateOptions {
+  const { lease } = options;
+  const ttlMs = inMs(options.ttlMs, options.ttl);
+  const isGiven = ttlMs !== undefined || lease !== undefined;
+  const { keepExpiry = edition !== undefined && !isGiven } = options;
+  return keepExpiry && entry !== undefined ? { keepExpiry } : { ttlMs, lease };
 }

@@ -302,10 +302,11 @@ const stored = {
   type: oneOf("text", "json", "binary"),
   ttlMs: whole,
   ttl: duration,
+  lease: object,
   keepExpiry: flag,
 };
 export const PUT = open<PutOptions & AnyCondition>(
-  { ...write, ...stored, lease: object },
+  { ...write, ...stored },
   // A program's own option `keep` is no misspelled `keepExpiry`.
   [...OF_OTHERS, "keep"],
 );
@@ -407,6 +408,8 @@ export const LOCK = new OptionCheck<LockOptions>({
 export const LEASE = new OptionCheck<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
 const client: Table<KvClientOptions> = {
   endpoints: addresses,
+  edition: { what: "the number 2027", accepts: (value) => value === 2027 },
+  serializer,
   token: {
     what: "a string or a function",
     accepts: (value) => typeof value === "string" || typeof value === "function",
@@ -421,7 +424,9 @@ const client: Table<KvClientOptions> = {
   random: callable,
 };
 const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, delayMsMax: delay };
-export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, Object.keys(client)));
+/** Releases have accepted names that resemble the newer options, such as `serial`. */
+const OF_RELEASES = Object.keys(client).filter((name) => !["edition", "serializer"].includes(name));
+export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, OF_RELEASES));
 export const RETRY = new OpenCheck(retry, (name) => !isMisspelled(name, Object.keys(retry)));
 const collection: Table<CollectionOptions> = { serializer, storeParsed: flag };
 export const COLLECTION = new OpenCheck(

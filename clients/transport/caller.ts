@@ -13,12 +13,20 @@ import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.t
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
 import { InvalidArgumentError, type KvClientError, TimeoutError } from "../errors.ts";
-import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
+import type {
+  CallOptions,
+  Edition,
+  GuardedOptions,
+  KvClientOptions,
+  ReadOptions,
+  Serializer,
+} from "../options.ts";
 import { unlessAborted } from "./aborts.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import { Heartbeats } from "./heartbeats.ts";
+import { Holdings } from "./holdings.ts";
 import {
   type Body,
   type Fetch,
@@ -38,6 +46,8 @@ import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
+/** Long enough for an election. */
+const RELEASE_TIMEOUT_MS = 3_000;
 const SESSIONS_PATH = `${API_PREFIX}/sessions`;
 
 export interface Read {
@@ -53,7 +63,7 @@ interface Doubting {
 }
 
 interface Renewing {
-  /** A renewal does not wait behind the other calls of its client. */
+  /** A renewal, or a release at the close, does not wait behind the other calls of its client. */
   readonly isRenewal?: boolean;
 }
 
@@ -95,6 +105,11 @@ function signed(fetch: Fetch, token: KvClientOptions["token"]): Fetch {
   };
 }
 
+/** Next.js 14 caches the answers of `fetch`, whatever their headers say. */
+function uncached(fetch: Fetch): Fetch {
+  return (url, init) => fetch(url, { ...init, cache: "no-store" });
+}
+
 /** Loaded when it is used: few pages need it. */
 function withJsonText(fetch: Fetch): Fetch {
   const loaded = import("../encoding/json-text.ts").then(({ keepingJsonText }) =>
@@ -106,7 +121,11 @@ function withJsonText(fetch: Fetch): Fetch {
 export class ClusterCaller {
   /** The configured endpoints in normalised form. */
   readonly endpoints: readonly string[];
+  readonly edition: Edition | undefined;
+  readonly serializer: Serializer | undefined;
   readonly shutdown: Shutdown;
+  /** Undefined unless `close` releases them. */
+  readonly holdings: Holdings | undefined;
   readonly #options: KvClientOptions;
   readonly #heartbeats: Heartbeats;
   readonly #requester: Requester;
@@ -129,6 +148,9 @@ export class ClusterCaller {
   constructor(options: KvClientOptions) {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
+    this.edition = options.edition;
+    this.serializer = options.serializer;
+    this.holdings = options.edition && new Holdings(clock);
     const heartbeats = new Heartbeats(clock);
     this.#heartbeats = heartbeats;
     this.shutdown = new Shutdown(heartbeats);
@@ -138,7 +160,8 @@ export class ClusterCaller {
     this.#renewalSlots = new CallSlots(heartbeats);
     this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
-    const send = options.fetch ?? ((url, init) => fetch(url, init));
+    const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
+    const send = options.edition === undefined ? given : uncached(given);
     const own = signed(withTunnel(send, this.endpoints), options.token);
     const ask = options.json === "text" ? withJsonText(own) : own;
     this.#requester = new Requester({
@@ -263,6 +286,10 @@ export class ClusterCaller {
   /** Calls without a session, as for locks and leases. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.shutdown.checkOpen();
+    return this.#call(call, options);
+  }
+
+  async #call(call: ApiCall, options: CallOptions): Promise<unknown> {
     const { waitMs = 0 } = call;
     const operation = this.#begin(options, waitMs);
     const headers = () => ({ "content-type": "application/json" });
@@ -300,14 +327,19 @@ export class ClusterCaller {
     return this.#begin({ signal, timeoutMs: Number.POSITIVE_INFINITY }).pause(delayMs);
   }
 
-  /** Waits for the writes in progress, then closes the session. Never rejects. */
+  /** Waits for the writes, releases the holdings, and closes the session. Never rejects. */
   close(): Promise<void> {
     this.#closed ??= this.#end();
     return this.#closed;
   }
 
   async #end(): Promise<void> {
+    const closedMs = this.clock.now();
+    // The writes in progress may name a lock or a lease, so they end first.
     await this.shutdown.begin();
+    await this.holdings?.releaseAll(closedMs, (release) =>
+      this.#call({ ...release, isRenewal: true }, { timeoutMs: RELEASE_TIMEOUT_MS }),
+    );
     this.#drained.abort();
     const session = this.#sessions.current;
     if (session === undefined) return;

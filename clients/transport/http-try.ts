@@ -31,6 +31,8 @@ export interface FetchInit {
   readonly body: Body | null;
   readonly signal: AbortSignal;
   readonly redirect: "manual";
+  /** Present if the client has an edition. */
+  readonly cache?: "no-store";
 }
 
 export interface FetchResponse {

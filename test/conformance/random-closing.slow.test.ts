@@ -113,7 +113,7 @@ class Program {
 
 async function closeAtRandom(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const program = new Program(random, {});
+  const program = new Program(random, seed % 2 === 0 ? { edition: 2027 } : {});
   const { client } = program;
   const steps = 1 + random.below(25);
   const failingStep = random.below(2 * steps);

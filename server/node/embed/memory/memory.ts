@@ -2,7 +2,7 @@
  * The store inside a test: the real client over the real HTTP application, in this process, without
  * a cluster, a port or a file.
  *
- *     const kv = openKv(":memory:");
+ *     const kv = openKv(":memory:", { edition: 2027 });
  *     await kv.put("session/1", "alice", { ttl: "1m" });
  *     await kv.advance(60_000);
  *     assert.equal(await kv.get("session/1"), undefined);
@@ -37,6 +37,8 @@ import { memoryRedis } from "./memory-redis.ts";
 import { MovedClock } from "./moved-clock.ts";
 
 export interface MemoryOptions {
+  /** Turns on the recommended defaults of the client. */
+  readonly edition?: KvClientOptions["edition"];
   /** Lowers the maximum size of a value in bytes, which is 32 MiB by default. */
   readonly valueBytesMax?: number | undefined;
   /**
@@ -117,6 +119,10 @@ class MemoryStore implements Store {
   };
 }
 
+function clientOptions({ edition, client }: MemoryOptions): MemoryOptions["client"] {
+  return { ...client, edition: client?.edition ?? edition };
+}
+
 /** A client of a store in memory. */
 export class MemoryKv extends KvClient {
   readonly #store: Store;
@@ -128,7 +134,7 @@ export class MemoryKv extends KvClient {
     const process = store.newProcess();
     super({
       retry: RETRY,
-      ...options.client,
+      ...clientOptions(options),
       endpoints: `http://${MEMBER.clientAddress}`,
       fetch: (url, init) => process.receive(store.ask(url, init)),
       clock: process.clock,
@@ -171,7 +177,7 @@ export function openKv(where: ":memory:", options?: MemoryOptions): MemoryKv;
 /** Creates a client for a cluster with one or more addresses, separated by commas. */
 export function openKv(where: string, options?: MemoryOptions): KvClient;
 export function openKv(where: string, options: MemoryOptions = {}): KvClient {
-  warnOfIgnored("openKv", options, ["client", "valueBytesMax", "stateBytesMax"]);
-  if (where !== ":memory:") return new KvClient({ ...options.client, endpoints: where });
+  warnOfIgnored("openKv", options, ["edition", "client", "valueBytesMax", "stateBytesMax"]);
+  if (where !== ":memory:") return new KvClient({ ...clientOptions(options), endpoints: where });
   return new MemoryKv(new MemoryStore(options), options);
 }

@@ -1,0 +1,71 @@
+/** The locks, leases and claimed jobs that a client with an edition releases when it closes. */
+import type { ClientClock } from "../clock.ts";
+import { KvClientError } from "../errors.ts";
+import { Operation } from "./operation.ts";
+import type { Request } from "./requester.ts";
+
+/** A request that can be repeated without a session. */
+export type Release = Pick<Request, "method" | "path">;
+
+interface Holding {
+  readonly release: Release;
+  readonly callbacks: Promise<unknown>[];
+  /** It has expired by then, and needs no release. */
+  untilMs: number;
+}
+
+/** With the releases, this fits the ten seconds that Docker allows between SIGTERM and SIGKILL. */
+const CALLBACK_MS = 5_000;
+
+export class Holdings {
+  readonly #clock: ClientClock;
+  /** By the path of the release. */
+  readonly #held = new Map<string, Holding>();
+  #sizeMax = 0;
+
+  constructor(clock: ClientClock) {
+    this.#clock = clock;
+  }
+
+  /** Notes that something was acquired or renewed for this long. */
+  keep(release: Release, durationMs: number): void {
+    const holding = this.#held.get(release.path) ?? { release, callbacks: [], untilMs: 0 };
+    holding.untilMs = this.#clock.now() + durationMs;
+    this.#held.set(release.path, holding);
+    // Nothing reports a job that a program has abandoned, or acknowledged in a transaction.
+    if (this.#held.size > this.#sizeMax) this.#forgetExpired();
+  }
+
+  /** The release waits until `callback` has settled, since the callback still uses the holding. */
+  useFor({ path }: Release, callback: Promise<unknown>): void {
+    this.#held.get(path)?.callbacks.push(callback);
+  }
+
+  forget({ path }: Release): void {
+    this.#held.delete(path);
+  }
+
+  /** What cannot be released in time expires by itself, so no error of the client is passed on. */
+  async releaseAll(closedMs: number, send: (release: Release) => Promise<unknown>): Promise<void> {
+    const clock = this.#clock;
+    this.#forgetExpired();
+    // A test that does not advance its clock would wait for ever.
+    const leftMs = clock.isManual ? 0 : Math.max(0, closedMs + CALLBACK_MS - clock.now());
+    const grace = new Operation(clock, leftMs);
+    const releasing = [...this.#held.values()].map(async ({ release, callbacks }) => {
+      try {
+        await grace.wait(Promise.allSettled(callbacks));
+        await send(release);
+      } catch (error) {
+        if (!(error instanceof KvClientError)) throw error;
+      }
+    });
+    await Promise.all(releasing);
+  }
+
+  #forgetExpired(): void {
+    const nowMs = this.#clock.now();
+    for (const [path, { untilMs }] of this.#held) if (untilMs < nowMs) this.#held.delete(path);
+    this.#sizeMax = 2 * this.#held.size;
+  }
+}

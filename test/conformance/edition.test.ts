@@ -1,0 +1,178 @@
+/** What `edition: 2027` changes, that an explicit option wins, and that nothing else changes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import superjson from "superjson";
+import * as z from "zod";
+import { KvClient } from "../../clients/index.ts";
+import { connectionError } from "../../clients/testing/fake-cluster.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+import { ObservedClient } from "./observed-client.ts";
+
+const EDITION = { edition: 2027 } as const;
+const INVALID = { code: "INVALID_ARGUMENT" };
+const never = (): Promise<never> => new Promise(() => {});
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
+}
+
+test("An edition that the client does not know is refused", () => {
+  for (const edition of [2026, 2028, "2027"]) {
+    assert.throws(() => openKv(":memory:", Object({ edition })), INVALID);
+    assert.throws(() => new KvClient(Object({ edition, endpoints: "n:8001" })), INVALID);
+  }
+});
+
+test("A collection stores the parsed value, in all clients of a store", async () => {
+  const user = z.object({ role: z.string().default("guest") });
+  const kv = openKv(":memory:", EDITION);
+  const stored = async (client: KvClient, options = {}): Promise<unknown> => {
+    await client.collection("users", user, options).put("ann", {});
+    return (await client.get("users/ann"))?.value;
+  };
+  for (const client of [kv, kv.another(), kv.database(1)]) {
+    assert.deepEqual(await stored(client), { role: "guest" });
+  }
+  assert.deepEqual(await stored(kv, { storeParsed: undefined }), { role: "guest" });
+  assert.deepEqual(await stored(kv, { storeParsed: false }), {});
+  assert.deepEqual(await stored(openKv(":memory:")), {});
+});
+
+test("A collection refuses a value that it could not read back", async () => {
+  const kv = openKv(":memory:", EDITION);
+  for (const options of [{}, { storeParsed: false }]) {
+    await assert.rejects(kv.collection("c", z.date(), options).put("a", new Date()), INVALID);
+  }
+  assert.equal(await kv.count(), 0);
+});
+
+test("An update keeps the expiry, unless it is given a ttl, a lease or keepExpiry", async () => {
+  const updates: readonly ((kv: KvClient, options: object) => Promise<unknown>)[] = [
+    (kv, options) => kv.update("c/k", () => "2", options),
+    (kv, options) => kv.updateJson("c/k", () => 2, options),
+    (kv, options) => kv.collection("c").update("k", () => 2, options),
+  ];
+  const kv = openKv(":memory:", EDITION);
+  for (const update of updates) {
+    const ttlAfter = async (options: object, client = kv): Promise<unknown> => {
+      await client.putJson("c/k", 1, { ttl: "1m" });
+      await update(client, options);
+      return (await client.get("c/k"))?.ttlMs;
+    };
+    assert.equal(await ttlAfter({}), 60_000);
+    assert.equal(await ttlAfter({ ttl: "5s" }), 5_000);
+    assert.equal(await ttlAfter({ ttl: "5s", keepExpiry: true }), 60_000);
+    assert.equal(await ttlAfter({ keepExpiry: false }), undefined);
+    assert.equal(await ttlAfter({}, openKv(":memory:")), undefined);
+    const lease = await kv.lease();
+    await ttlAfter({ lease });
+    await update(kv, {});
+    await lease.revoke();
+    assert.equal(await kv.get("c/k"), undefined);
+  }
+});
+
+test("Each request forbids caching, but only with the edition", async () => {
+  for (const edition of [2027, undefined] as const) {
+    const store = openKv(":memory:");
+    const modes = new Set<unknown>();
+    const kv = new KvClient({
+      edition,
+      endpoints: "first:8001,second:8001",
+      fetch: (url, init) => modes.add(init.cache) && store.fetch(url, init),
+    });
+    await kv.put("a", "1");
+    await kv.database(1).get("a//b");
+    await kv.close();
+    assert.deepEqual([...modes], [edition && "no-store"]);
+  }
+});
+
+test("Close releases locks, leases and claimed jobs after the writes that name them", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, store, clock } = client;
+  const lock = await kv.elect("l");
+  const lease = await kv.lease();
+  await store.queue("second").addMany([1, 2]);
+  const [done, open] = await kv.queue("first").receive({ limit: 2, or: ["second"] });
+  await done?.acknowledge();
+  await client.pass(25_000);
+  await open?.renew();
+  await client.pass(25_000);
+  const writes = [kv.put("guarded", "1", { lock }), kv.put("leased", "1", { lease })];
+  await clock.settle(Promise.all([kv.close(), ...writes]));
+  assert.equal(await client.isLocked("l"), false);
+  assert.deepEqual((await store.listKeys()).items, ["guarded"]);
+  const { waiting, claimed } = await store.queue("second").counts();
+  assert.deepEqual({ waiting, claimed }, { waiting: 1, claimed: 0 });
+  assert.deepEqual([clock.now(), clock.timerCount], [50_000, 0]);
+});
+
+test("Close releases nothing while its callback runs, and gives up after 5 seconds", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, store, clock } = client;
+  const slow = (signal: AbortSignal) => aborted(signal).then(() => client.sleep(2_000));
+  const locked = kv.lock("slow", ({ signal }) => slow(signal));
+  void kv.lock("hung", never);
+  for (const name of ["slow", "hung"]) await store.queue(name).add(1);
+  await kv.queue("slow").work((_, signal) => slow(signal));
+  await kv.queue("hung").work(never);
+  const held = async (name: string) => {
+    const { waiting, claimed } = await store.queue(name).counts();
+    return { isLocked: await client.isLocked(name), waiting, claimed };
+  };
+  const closed = kv.close();
+  await client.pass(1_999);
+  assert.deepEqual(await held("slow"), { isLocked: true, waiting: 0, claimed: 1 });
+  await client.pass(2);
+  assert.deepEqual(await held("slow"), { isLocked: false, waiting: 1, claimed: 0 });
+  await clock.settle(Promise.all([closed, locked]));
+  assert.deepEqual(await held("hung"), { isLocked: true, waiting: 0, claimed: 1 });
+  assert.deepEqual([clock.now(), clock.timerCount], [5_000, 0]);
+});
+
+test("The jobs of a claim that meets the close are released, and not handed out", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, store } = client;
+  await store.queue("q").add(1);
+  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+  assert.deepEqual(await kv.queue("q").receive(), []);
+  await kv.close();
+  assert.equal((await store.queue("q").counts()).waiting, 1);
+});
+
+test("Close resolves soon although the cluster does not answer", async () => {
+  const client = new ObservedClient(EDITION);
+  await client.kv.elect("l");
+  client.beforeAnswer = () => Promise.reject(connectionError("ECONNREFUSED", "connect"));
+  await client.clock.settle(client.kv.close());
+  assert.ok(client.clock.now() <= 3_000);
+});
+
+test("A store in memory closes beside a hung callback, although its time stands still", async () => {
+  const kv = openKv(":memory:", EDITION);
+  void kv.lock("hung", never);
+  const locked = kv.lock("quick", ({ signal }) => aborted(signal));
+  await kv.advance(0);
+  await Promise.all([kv.close(), locked]);
+  await kv.another().elect("quick", { waitMs: 0 });
+  await assert.rejects(kv.another().elect("hung", { waitMs: 0 }), { code: "LOCK_HELD" });
+});
+
+test("The client's serializer serves collections and queues that are given none", async () => {
+  const kv = openKv(":memory:", { client: { serializer: superjson } });
+  const value = { since: new Date(0) };
+  await kv.collection("c").put("a", value);
+  assert.deepEqual((await kv.collection("c").get("a"))?.value, value);
+  await kv.queue("q").add(value);
+  await kv.queue("q").addMany([value]);
+  const jobs = await kv.queue("q").receive({ limit: 9 });
+  assert.deepEqual(
+    jobs.map((job) => job.value),
+    [value, value],
+  );
+  await kv.collection("c", undefined, { serializer: JSON }).put("a", [1]);
+  await kv.queue("own", { serializer: JSON }).add([1]);
+  assert.equal((await kv.get("c/a"))?.value, "[1]");
+  assert.deepEqual((await kv.queue("own", { serializer: JSON }).claim())?.value, [1]);
+});
