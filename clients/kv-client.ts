@@ -74,7 +74,7 @@ import {
   writeParameters,
 } from "./encoding/request-options.ts";
 import { CONTENT_TYPES, toBody, toJson } from "./encoding/value-body.ts";
-import { warningOfSignal, warnOfIgnored } from "./encoding/warnings.ts";
+import { warningOfSignal } from "./encoding/warnings.ts";
 import type { Entry } from "./entry.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import type { ImportProgress } from "./import/import-lines.ts";
@@ -131,9 +131,14 @@ export class KvClient {
    * await client.close();
    */
   constructor(options: KvClientOptions) {
-    const wanted = Check.CLIENT.take(options, "KvClient");
+    const wanted = Check.CLIENT.check(options, "KvClient", {
+      edition: options?.edition ?? undefined,
+    });
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
-    this.#caller = new ClusterCaller({ ...wanted, retry: Check.RETRY.take(retry, "retry") });
+    this.#caller = new ClusterCaller({
+      ...wanted,
+      retry: Check.RETRY.check(retry, "retry", wanted),
+    });
     // A caller that passes `random` expects repeatable runs.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
@@ -170,7 +175,7 @@ export class KvClient {
   /** A second signature, so that mocks in tests need not be generic. */
   get<Json = unknown>(key: Key, options?: ReadOptions): Promise<Entry<Json> | undefined>;
   async get<Json>(key: Key, options: ReadOptions = {}): Promise<Entry<Json> | undefined> {
-    const wanted = Check.READ.take(options, "get");
+    const wanted = Check.READ.check(options, "get", this.#caller);
     const path = withQuery(keyPath(key), readParameters(wanted));
     const answer = await this.#caller.read({ path }, wanted);
     if (answer === undefined) return undefined;
@@ -179,7 +184,7 @@ export class KvClient {
 
   /** Returns the bytes of the value exactly as they were stored, for any type. */
   async getBytes(key: Key, options: ReadOptions = {}): Promise<Uint8Array | undefined> {
-    const wanted = Check.READ.take(options, "getBytes");
+    const wanted = Check.READ.check(options, "getBytes", this.#caller);
     const parameters: QueryParameters = [["raw", "true"], ...readParameters(wanted)];
     const path = withQuery(keyPath(key), parameters);
     const answer = await this.#caller.read({ path, expects: "bytes" }, wanted);
@@ -211,12 +216,12 @@ export class KvClient {
     value: Value,
     options: PutOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    const wanted = Check.PUT.take(options, "put");
+    const wanted = Check.PUT.check(options, "put", this.#caller);
     const body = toBody(value);
     const contentType =
       CONTENT_TYPES[wanted.type ?? (typeof value === "string" ? "text" : "binary")];
     const headers = { "content-type": contentType, ...conditionHeaders(wanted) };
-    const path = withQuery(keyPath(key), putParameters(wanted));
+    const path = withQuery(keyPath(key), putParameters(wanted, this.#caller));
     const result = await this.#caller.write({ method: "PUT", path, body, headers }, wanted);
     if (result.kind === "refusal") return decodeConditionFailed(result.body);
     const written = decode(putResponseSchema, result.body, "unknown");
@@ -247,7 +252,7 @@ export class KvClient {
     value: unknown,
     options: JsonOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    return this.put(key, toJson(value), withType("putJson", options, "json"));
+    return this.put(key, toJson(value), withType(this.#caller, "putJson", options, "json"));
   }
 
   /** Deletes a key. If you use a condition, check `ok` of the result. */
@@ -264,7 +269,7 @@ export class KvClient {
     key: Key,
     options: WriteOptions & AnyCondition = {},
   ): Promise<Deleted | ConditionFailed> {
-    const wanted = Check.DELETE.take(options, "delete");
+    const wanted = Check.DELETE.check(options, "delete", this.#caller);
     const path = withQuery(keyPath(key), writeParameters(wanted));
     const headers = conditionHeaders(wanted);
     const result = await this.#caller.write({ method: "DELETE", path, headers }, wanted);
@@ -303,7 +308,7 @@ export class KvClient {
     change: ValueChanger<Json>,
     options: Omit<UpdateOptions, "type"> = {},
   ): Promise<Json | undefined> {
-    if (!this.#hasJsonText) return updateJson(this, key, change, options);
+    if (!this.#hasJsonText) return updateJson(this, this.#caller, key, change, options);
     throw new InvalidArgumentError(
       'updateJson would round large numbers; with json: "text", use update and { type: "json" }',
     );
@@ -325,7 +330,7 @@ export class KvClient {
     schema?: StandardSchema<Input, Output>,
     options: CollectionOptions = {},
   ): Collection<Output, Input> {
-    const wanted = Check.COLLECTION.take(options, "collection");
+    const wanted = Check.COLLECTION.check(options, "collection", this.#caller);
     const { edition, serializer } = this.#caller;
     const defaults = { edition, serializer, storeParsed: edition !== undefined };
     const hasJsonText = this.#hasJsonText;
@@ -340,7 +345,7 @@ export class KvClient {
    */
   counter(key: Key): Counter;
   counter(key: Key, options?: unknown): Counter {
-    warnOfIgnored("counter", options, []);
+    Check.NONE.check(options, "counter", this.#caller);
     return new Counter(this, key);
   }
 
@@ -388,11 +393,10 @@ export class KvClient {
    */
   txn(): Transaction;
   txn(misplaced?: unknown): Transaction {
-    warnOfIgnored("txn", misplaced, [], { lock: "commit({ lock })" });
-    return new Transaction(async (json, options) => {
-      const { body } = await this.#transact(json, options, "json");
-      return body;
-    });
+    Check.TXN.check(misplaced, "txn", this.#caller);
+    const send = async (json: string, options: GuardedOptions) =>
+      (await this.#transact(json, options, "json")).body;
+    return new Transaction(send, this.#caller);
   }
 
   /**
@@ -444,8 +448,8 @@ export class KvClient {
   }
 
   /** Returns the number of keys in a range or with a prefix. */
-  count(range: Key | ListOptions = {}, options?: ListOptions): Promise<number> {
-    return countKeys(this.#caller, rangeOf("count", range, options));
+  async count(range: Key | ListOptions = {}, options?: ListOptions): Promise<number> {
+    return countKeys(this.#caller, rangeOf(this.#caller, "count", range, options));
   }
 
   /**
@@ -459,12 +463,14 @@ export class KvClient {
     range: Key | ScanOptions = {},
     options?: ScanOptions,
   ): AsyncGenerator<Entry, void, undefined> {
-    return scan((page) => this.list(page), rangeOf("entries", range, options), "entries");
+    const all = rangeOf(this.#caller, "entries", range, options);
+    return scan(this.#caller, (page) => this.list(page), all, "entries");
   }
 
   /** Returns all keys of a range, in pages like those of `entries`. */
   keys(range: Key | ScanOptions = {}, options?: ScanOptions): AsyncGenerator<Key, void, undefined> {
-    return scan((page) => this.listKeys(page), rangeOf("keys", range, options), "keys");
+    const all = rangeOf(this.#caller, "keys", range, options);
+    return scan(this.#caller, (page) => this.listKeys(page), all, "keys");
   }
 
   /**
@@ -472,7 +478,7 @@ export class KvClient {
    * `importLines`. Keys and values are exact, even if they are not text.
    */
   async *exportLines(options: ExportOptions = {}): AsyncGenerator<ExportedLines, void, undefined> {
-    Check.EXPORT.check(options, "exportLines");
+    Check.EXPORT.check(options, "exportLines", this.#caller);
     // Like an import: loaded when it is used.
     const { exportLines } = await import("./calls/export-lines.ts");
     yield* warningOfSignal(exportLines(this.#caller, options), options.signal);
@@ -480,7 +486,7 @@ export class KvClient {
 
   /** Returns a backup of everything at one moment, for `raft-kv server --restore`. */
   async *backup(options: BackupOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    Check.BACKUP.check(options, "backup");
+    Check.BACKUP.check(options, "backup", this.#caller);
     yield* warningOfSignal(downloadBackup(this.#caller, options), options.signal);
   }
 
@@ -489,7 +495,7 @@ export class KvClient {
    * newer ones. `raft-kv backup --journal` saves them, to restore any moment.
    */
   journal(after: number, options: CallOptions = {}): Promise<Uint8Array> {
-    Check.UNGUARDED.check(options, "journal");
+    Check.UNGUARDED.check(options, "journal", this.#caller);
     return downloadJournal(this.#caller, after, options);
   }
 
@@ -501,7 +507,7 @@ export class KvClient {
     source: AsyncIterable<Uint8Array | string>,
     options: ImportOptions = {},
   ): AsyncGenerator<ImportProgress, void, undefined> {
-    Check.IMPORT.check(options, "importLines");
+    Check.IMPORT.check(options, "importLines", this.#caller);
     const kv = this;
     const caller = this.#caller;
     const { random } = this.#holding;
@@ -544,7 +550,7 @@ export class KvClient {
    * await lock.release();
    */
   async elect(name: string, options: LockOptions = {}): Promise<Lock> {
-    Check.LOCK.check(options, "a lock");
+    Check.LOCK.check(options, "a lock", this.#caller);
     return acquireLock(this.#holding, name, options);
   }
 
@@ -557,7 +563,7 @@ export class KvClient {
    * await kv.put("services/web-1", "10.0.0.7:80", { lease });
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    Check.LEASE.check(options, "lease");
+    Check.LEASE.check(options, "lease", this.#caller);
     return openLease(this.#holding, options);
   }
 
@@ -575,7 +581,7 @@ export class KvClient {
     range: Key | WatchOptions = {},
     options?: WatchOptions,
   ): AsyncGenerator<WatchEvent, void, undefined> {
-    return watch(this.#caller, rangeOf("watch", range, options));
+    return watch(this.#caller, rangeOf(this.#caller, "watch", range, options));
   }
 
   /** Shows and changes the members of the cluster. */
@@ -586,14 +592,20 @@ export class KvClient {
   /** Returns the state of a node, and its view of the cluster. */
   async status(options: StatusOptions = {}): Promise<StatusResponse> {
     const path = `${API_PREFIX}/status`;
-    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options, "status"));
+    const answer = await this.#caller.readNode(
+      { path },
+      Check.STATUS.check(options, "status", this.#caller),
+    );
     return decode(statusResponseSchema, answer?.body);
   }
 
   /** Returns possible problems in the cluster as one node sees it; empty if there are none. */
   async findings(options: StatusOptions = {}): Promise<readonly Finding[]> {
     const path = `${API_PREFIX}/cluster`;
-    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options, "findings"));
+    const answer = await this.#caller.readNode(
+      { path },
+      Check.STATUS.check(options, "findings", this.#caller),
+    );
     return decode(findingsSchema, answer?.body).findings;
   }
 
@@ -613,7 +625,7 @@ export class KvClient {
   }
 
   #transact(body: string, options: GuardedOptions, expects: "json" | "bytes") {
-    Check.CALL.check(options, "a transaction");
+    Check.CALL.check(options, "a transaction", this.#caller);
     return this.#caller.write({ ...transactionWrite(body), expects }, options);
   }
 }

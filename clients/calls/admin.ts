@@ -23,11 +23,10 @@ import { clientsResponseSchema, type NodeClients } from "../contract/client-cont
 import type { Duration } from "../contract/duration.ts";
 import { checkupSchema, type Finding } from "../contract/findings.ts";
 import { API_PREFIX } from "../contract.ts";
-import { STATUS, UNGUARDED } from "../encoding/arguments.ts";
+import { STATUS, TOKEN_TTL, UNGUARDED } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { warnOfIgnored } from "../encoding/warnings.ts";
 import type { CallOptions, StatusOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { type CollectionCountOptions, countCollections } from "./strings-only.ts";
@@ -57,8 +56,8 @@ export class Admin {
     { ttlMs, ttl, ...grant }: WithRoles<TokenWanted, GrantedRole>,
     options: CallOptions = {},
   ): Promise<Listed<NewToken>> {
-    UNGUARDED.check(options, "admin.createToken");
-    warnOfIgnored("admin.createToken", { ttlMs, ttl }, ["ttlMs", "ttl"]);
+    UNGUARDED.check(options, "admin.createToken", this.#caller);
+    TOKEN_TTL.check({ ttlMs, ttl }, "admin.createToken", this.#caller);
     const body = JSON.stringify({ ...grant, ttlMs: inMs(ttlMs, ttl) });
     const call = { method: "POST", path: TOKENS, body, needsAnswer: true } as const;
     const answer = await this.#caller.call(call, options);
@@ -66,14 +65,14 @@ export class Admin {
   }
 
   async tokens(options: CallOptions = {}): Promise<readonly Listed<TokenInfo>[]> {
-    UNGUARDED.check(options, "admin.tokens");
+    UNGUARDED.check(options, "admin.tokens", this.#caller);
     const answer = await this.#caller.read({ path: TOKENS }, options);
     return decode(tokenListSchema, answer?.body).tokens as readonly Listed<TokenInfo>[];
   }
 
   /** Replaces the limits of a token; `{}` removes them. */
   async limitToken(id: number, limits: TokenLimits, options: CallOptions = {}): Promise<void> {
-    UNGUARDED.check(options, "admin.limitToken");
+    UNGUARDED.check(options, "admin.limitToken", this.#caller);
     const body = JSON.stringify({ limits });
     await this.#caller.call({ method: "PATCH", path: `${TOKENS}/${id}`, body }, options);
   }
@@ -82,12 +81,12 @@ export class Admin {
    * Revokes a token. It cannot write from then on, and its open connections end within a second.
    */
   async revokeToken(id: number, options: CallOptions = {}): Promise<void> {
-    UNGUARDED.check(options, "admin.revokeToken");
+    UNGUARDED.check(options, "admin.revokeToken", this.#caller);
     await this.#caller.call({ method: "DELETE", path: `${TOKENS}/${id}` }, options);
   }
 
   async roles(options: CallOptions = {}): Promise<readonly Listed<RoleInfo>[]> {
-    UNGUARDED.check(options, "admin.roles");
+    UNGUARDED.check(options, "admin.roles", this.#caller);
     const answer = await this.#caller.read({ path: ROLES }, options);
     return decode(roleListSchema, answer?.body).roles as readonly Listed<RoleInfo>[];
   }
@@ -98,21 +97,21 @@ export class Admin {
     roles: readonly GrantedRole[] | undefined,
     options: CallOptions = {},
   ): Promise<void> {
-    UNGUARDED.check(options, "admin.setRole");
+    UNGUARDED.check(options, "admin.setRole", this.#caller);
     const path = withQuery(ROLES, [["name", name]]);
     const method = roles === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify({ roles }) }, options);
   }
 
   async quotas(options: CallOptions = {}): Promise<readonly QuotaInfo[]> {
-    UNGUARDED.check(options, "admin.quotas");
+    UNGUARDED.check(options, "admin.quotas", this.#caller);
     const answer = await this.#caller.read({ path: QUOTAS }, options);
     return decode(quotaListSchema, answer?.body).quotas;
   }
 
   /** Returns how many more bytes fit into the fullest member, by its `--state-bytes-max`. */
   async freeBytes(options: CallOptions = {}): Promise<number> {
-    UNGUARDED.check(options, "admin.freeBytes");
+    UNGUARDED.check(options, "admin.freeBytes", this.#caller);
     return (await import("./free-bytes.ts")).freeBytes(this.#caller, options);
   }
 
@@ -122,7 +121,7 @@ export class Admin {
     limits: QuotaLimits | undefined,
     { db, ...options }: CallOptions & { readonly db?: number | undefined } = {},
   ): Promise<void> {
-    UNGUARDED.check(options, "admin.setQuota");
+    UNGUARDED.check(options, "admin.setQuota", this.#caller);
     const path = withQuery(QUOTAS, [
       ["db", db?.toString()],
       ["prefix", prefix],
@@ -141,7 +140,7 @@ export class Admin {
 
   /** Returns the places of scheduled backups, and the result of the last one at each. */
   async backups(options: CallOptions = {}): Promise<readonly BackupInfo[]> {
-    UNGUARDED.check(options, "admin.backups");
+    UNGUARDED.check(options, "admin.backups", this.#caller);
     const answer = await this.#caller.read({ path: BACKUPS }, options);
     return decode(backupListSchema, answer?.body).backups;
   }
@@ -152,7 +151,7 @@ export class Admin {
     told: BackupTold | undefined,
     options: CallOptions = {},
   ): Promise<void> {
-    UNGUARDED.check(options, "admin.noteBackup");
+    UNGUARDED.check(options, "admin.noteBackup", this.#caller);
     const path = withQuery(BACKUPS, [["place", place]]);
     const method = told === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify(told ?? {}) }, options);
@@ -160,7 +159,7 @@ export class Admin {
 
   /** Returns the connections, the slow log and the counts of commands of each node. */
   async clients(options: CallOptions = {}): Promise<readonly NodeClients[]> {
-    UNGUARDED.check(options, "admin.clients");
+    UNGUARDED.check(options, "admin.clients", this.#caller);
     const answer = await this.#caller.readNode({ path: `${API_PREFIX}/clients` }, options);
     return decode(clientsResponseSchema, answer?.body).nodes;
   }
@@ -170,13 +169,16 @@ export class Admin {
     options: StatusOptions = {},
   ): Promise<{ readonly findings: readonly Finding[]; readonly advice: readonly Finding[] }> {
     const path = `${API_PREFIX}/cluster`;
-    const answer = await this.#caller.readNode({ path }, STATUS.take(options, "admin.checkup"));
+    const answer = await this.#caller.readNode(
+      { path },
+      STATUS.check(options, "admin.checkup", this.#caller),
+    );
     const { findings, advice = [] } = decode(checkupSchema, answer?.body);
     return { findings, advice };
   }
 
   async settings(options: CallOptions = {}): Promise<ClusterSettings> {
-    UNGUARDED.check(options, "admin.settings");
+    UNGUARDED.check(options, "admin.settings", this.#caller);
     const answer = await this.#caller.read({ path: SETTINGS }, options);
     return decode(clusterSettingsSchema, answer?.body);
   }
@@ -186,7 +188,7 @@ export class Admin {
     changes: SettingsChange,
     options: CallOptions = {},
   ): Promise<ClusterSettings> {
-    UNGUARDED.check(options, "admin.changeSettings");
+    UNGUARDED.check(options, "admin.changeSettings", this.#caller);
     const body = JSON.stringify(changes);
     const answer = await this.#caller.call({ method: "PATCH", path: SETTINGS, body }, options);
     return decode(clusterSettingsSchema, answer, "unknown");

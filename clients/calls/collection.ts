@@ -7,8 +7,9 @@
  *
  * Reads are checked, too, because other programs can write these keys without the schema.
  */
+
+import { type ClientDefaults, ignoreOption } from "../encoding/option-check.ts";
 import { withType } from "../encoding/request-options.ts";
-import { warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
@@ -46,6 +47,7 @@ interface Client extends KeyCalls, Updating {
 /** `Input` is the type of written values, and `Output` what the schema returns for them. */
 export class Collection<Output, Input = Output> {
   readonly #kv: Client;
+  readonly #defaults: ClientDefaults;
   readonly #values: CollectionValues<Input, Output>;
 
   constructor(
@@ -56,6 +58,7 @@ export class Collection<Output, Input = Output> {
   ) {
     if (name === "") throw new InvalidArgumentError("a collection needs a name");
     this.#kv = kv;
+    this.#defaults = options;
     this.#values = new CollectionValues(name, schema, options);
   }
 
@@ -92,7 +95,8 @@ export class Collection<Output, Input = Output> {
       return this.#kv.putJson(key, value, options);
     }
     const text = await this.#values.encode(value, "put");
-    return this.#kv.put(key, text, withType("collection.put", options ?? {}, this.#values.type));
+    const typed = withType(this.#defaults, "collection.put", options ?? {}, this.#values.type);
+    return this.#kv.put(key, text, typed);
   }
 
   delete(id: string, options: WriteOptions & Condition): Promise<Deleted | ConditionFailed>;
@@ -115,9 +119,9 @@ export class Collection<Output, Input = Output> {
       const value = await change(before);
       return value === undefined ? undefined : this.#values.encode(value, "update");
     };
-    const typed = withType("collection.update", options, this.#values.type);
+    const typed = withType(this.#defaults, "collection.update", options, this.#values.type);
     if ("previous" in typed && typed.previous) {
-      warnOfOption("collection.update", "previous", "use the argument of change");
+      ignoreOption(this.#defaults, "collection.update", "previous", "use the argument of change");
     }
     await this.#kv.update(this.#values.prefix + id, next, typed);
   }
@@ -127,7 +131,8 @@ export class Collection<Output, Input = Output> {
     options: Omit<ScanOptions, "prefix" | "start" | "end"> = {},
   ): AsyncGenerator<Item<Output>, void, undefined> {
     const range: ScanOptions = { ...options };
-    if (range.prefix !== undefined) warnOfOption("collection.items", "prefix", "use kv.entries");
+    if (range.prefix !== undefined)
+      ignoreOption(this.#defaults, "collection.items", "prefix", "use kv.entries");
     for await (const entry of this.#kv.entries({ ...range, prefix: this.#values.prefix })) {
       yield await this.#values.decode(entry);
     }

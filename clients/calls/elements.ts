@@ -120,7 +120,7 @@ export async function describeKeys(
   caller: ClusterCaller,
   options: DescribeOptions,
 ): Promise<KeyDescriptions> {
-  const wanted = DESCRIBE.take(options, "describeKeys");
+  const wanted = DESCRIBE.check(options, "describeKeys", caller);
   const path = withQuery(`${API_PREFIX}/keys`, listParameters(wanted));
   const answer = await caller.read({ path, isList: true }, wanted);
   const { items, prefixes = [], cursor, ...page } = decode(descriptionPageSchema, answer?.body);
@@ -140,7 +140,7 @@ export async function readElements(
   key: Key,
   options: ElementsOptions,
 ): Promise<ElementPage | undefined> {
-  ELEMENTS.check(options, "elements");
+  ELEMENTS.check(options, "elements", caller);
   const path = withQuery(collectionPath(key), [
     ["group", options.group],
     ...listParameters(options),
@@ -157,8 +157,8 @@ export async function changeElements(
   change: ElementChange,
   options: ChangeOptions & AnyCondition,
 ): Promise<ElementsChanged | ConditionFailed> {
-  const wanted = CHANGE.take(options, "changeElements");
-  const path = withQuery(collectionPath(key), putParameters(wanted));
+  const wanted = CHANGE.check(options, "changeElements", caller);
+  const path = withQuery(collectionPath(key), putParameters(wanted, caller));
   const write = { path, body: toJsonBytes(change), headers: conditionHeaders(wanted) };
   const result = await caller.write({ method: "POST", ...write }, wanted);
   if (result.kind === "refusal") return { ok: false, omitted: "current" };

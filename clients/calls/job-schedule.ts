@@ -38,7 +38,7 @@ export async function schedule(
   job: unknown,
   options: ScheduleOptions,
 ): Promise<RunningSchedule> {
-  SCHEDULE.check(options, "queue.schedule");
+  SCHEDULE.check(options, "queue.schedule", queue.caller);
   const key = keyOfQueue(queue, "schedule", name);
   if (typeof job !== "function") encodeJob(job, queue.serializer);
   const scheduler = new Scheduler(queue, key, job, options);
@@ -81,7 +81,7 @@ export async function unschedule(
   name: string,
   options: GuardedOptions,
 ): Promise<boolean> {
-  CALL.check(options, "queue.unschedule");
+  CALL.check(options, "queue.unschedule", queue.caller);
   const key = keyOfQueue(queue, "schedule", name);
   const own = RUNNING.get(queue.caller)?.get(key);
   const write = { method: "DELETE", path: keyPath(key), headers: {} } as const;
@@ -100,9 +100,14 @@ export async function listSchedules(
   { caller, name }: QueueTarget,
   options: CallOptions,
 ): Promise<readonly ListedSchedule[]> {
-  UNGUARDED.check(options, "queue.schedules");
+  UNGUARDED.check(options, "queue.schedules", caller);
   const prefix = schedulePrefix(name);
-  const entries = scan((page) => listEntries(caller, page), { ...options, prefix }, "schedules");
+  const entries = scan(
+    caller,
+    (page) => listEntries(caller, page),
+    { ...options, prefix },
+    "schedules",
+  );
   const schedules: ListedSchedule[] = [];
   for await (const { key, value } of entries) {
     const cursor = parseCursor(String(value));

@@ -1,23 +1,24 @@
 /** The transaction that a worker gives to its handler, and commits with the acknowledgement. */
+import type { ClientDefaults } from "../encoding/option-check.ts";
 import { InvalidArgumentError, RefusedError } from "../errors.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
 export class JobTransaction {
-  /** Without the receipt, each delivery of the job would have an effect. */
-  readonly txn: Transaction = new Transaction(() => {
-    throw new InvalidArgumentError("do not commit: the worker does, after the handler");
-  });
-  readonly #caller: ClusterCaller;
+  readonly txn: Transaction;
+  readonly #write: ClusterCaller["write"];
 
-  constructor(caller: ClusterCaller) {
-    this.#caller = caller;
+  constructor(client: ClientDefaults, write: ClusterCaller["write"]) {
+    // Without the receipt, each delivery of the job would have an effect.
+    this.txn = new Transaction(() => {
+      throw new InvalidArgumentError("do not commit: the worker does, after the handler");
+    }, client);
+    this.#write = write;
   }
 
   /** Sends nothing if the handler has added no operation. */
   async commit(queue: string, receipt: string): Promise<"unused" | "acknowledged" | "lost"> {
-    const send = async (json: string) =>
-      (await this.#caller.write(transactionWrite(json), {})).body;
+    const send = async (json: string) => (await this.#write(transactionWrite(json), {})).body;
     try {
       const isSent = await Transaction.finishJob(this.txn, queue, receipt, send);
       return isSent ? "acknowledged" : "unused";

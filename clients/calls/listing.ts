@@ -11,8 +11,8 @@ import { isBytes } from "../encoding/any-value.ts";
 import { CALL, COUNT, DELETE_RANGE, HISTORY, LIST, SCAN } from "../encoding/arguments.ts";
 import { decode, decodeEntry, decodeKey, decodeVersion } from "../encoding/decode.ts";
 import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "../encoding/key.ts";
+import { type ClientDefaults, ignoreOption } from "../encoding/option-check.ts";
 import { decimal, listParameters, readParameters } from "../encoding/request-options.ts";
-import { warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { CompactedError } from "../errors.ts";
 import type {
@@ -31,18 +31,21 @@ export async function listEntries(
   caller: ClusterCaller,
   options: ListOptions,
 ): Promise<Page<Entry>> {
-  const page = decode(listResponseSchema, await readRange(caller, LIST.take(options, "list")));
+  const page = decode(
+    listResponseSchema,
+    await readRange(caller, LIST.check(options, "list", caller)),
+  );
   return { ...placeOf(page), items: page.items.map(decodeEntry) };
 }
 
 export async function listKeys(caller: ClusterCaller, options: ListOptions): Promise<Page<Key>> {
-  const body = await readRange(caller, LIST.take(options, "listKeys"), [["keys", "true"]]);
+  const body = await readRange(caller, LIST.check(options, "listKeys", caller), [["keys", "true"]]);
   const page = decode(listKeysResponseSchema, body);
   return { ...placeOf(page), items: page.items.map(decodeKey) };
 }
 
 export async function countKeys(caller: ClusterCaller, range: ListOptions): Promise<number> {
-  const body = await readRange(caller, COUNT.take(range, "count"), [["count", "true"]]);
+  const body = await readRange(caller, COUNT.check(range, "count", caller), [["count", "true"]]);
   return decode(countResponseSchema, body).count;
 }
 
@@ -51,7 +54,7 @@ export async function listVersions(
   key: Key,
   options: HistoryOptions,
 ): Promise<History> {
-  HISTORY.check(options, "history");
+  HISTORY.check(options, "history", caller);
   const parameters: QueryParameters = [
     ["history", "true"],
     ["limit", decimal(options.limit)],
@@ -64,11 +67,12 @@ export async function listVersions(
 }
 
 export async function* scan<Item>(
+  caller: ClusterCaller,
   fetchPage: (options: ListOptions) => Promise<Page<Item>>,
   range: ScanOptions,
   method: string,
 ): AsyncGenerator<Item, void, undefined> {
-  const { pageLimit: limit, whenCompacted, ...options } = SCAN.take(range, method);
+  const { pageLimit: limit, whenCompacted, ...options } = SCAN.check(range, method, caller);
   const asked: ListOptions = { ...options, limit, whenCompacted: orderOf(whenCompacted, options) };
   let page = await fetchPage(asked);
   for (;;) {
@@ -117,6 +121,7 @@ function placeOf({
 
 /** A prefix, and options beside it or none; or all of it in one object. */
 export function rangeOf<Options extends object>(
+  client: ClientDefaults,
   method: string,
   range: Key | Options,
   options?: Options,
@@ -126,7 +131,7 @@ export function rangeOf<Options extends object>(
   const all = isPrefix ? { ...options, prefix: range } : { ...options, ...range };
   for (const [name, value] of Object.entries({ ...options })) {
     if (value === undefined || value === Reflect.get(all, name)) continue;
-    warnOfOption(method, `${name} of its second argument`, "use only the first one for it");
+    ignoreOption(client, method, `${name} of its second argument`, "use only the first one for it");
   }
   return all;
 }
@@ -136,9 +141,9 @@ export async function deleteRange(
   range: Key | RangeToDelete,
   options: GuardedOptions,
 ): Promise<RangeDeleted> {
-  CALL.check(options, "deleteRange");
-  const { all, ...keys }: RangeToDelete = rangeOf("deleteRange", range);
-  DELETE_RANGE.check({ all, ...keys });
+  CALL.check(options, "deleteRange", caller);
+  const { all, ...keys }: RangeToDelete = rangeOf(caller, "deleteRange", range);
+  DELETE_RANGE.check({ all, ...keys }, "deleteRange", caller);
   const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
   for (let deleted = 0; ; ) {
     const { body } = await caller.write({ method: "DELETE", path, headers: {} }, options);

@@ -46,7 +46,7 @@ export class Members {
 
   /** Returns the members as the leader sees them. */
   async list(options: CallOptions = {}): Promise<MembersResponse> {
-    UNGUARDED.check(options, "members.list");
+    UNGUARDED.check(options, "members.list", this.#caller);
     const answer = await this.#caller.read({ path: MEMBERS_PATH }, options);
     return decode(membersResponseSchema, answer?.body);
   }
@@ -92,7 +92,7 @@ export class Members {
     fields: object | undefined,
     { dryRun, ...options }: MemberOptions,
   ): Promise<MembersChangedResponse> {
-    UNGUARDED.check(options, "a change of members");
+    UNGUARDED.check(options, "a change of members", this.#caller);
     const call = {
       method,
       path: dryRun ? `${path}?dryRun=true` : path,

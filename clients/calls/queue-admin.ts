@@ -29,7 +29,7 @@ const QUEUES_PER_PAGE = "1000";
 const DELETED_MAX = 1_000;
 
 export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
-  UNGUARDED.check(options, "queue.counts");
+  UNGUARDED.check(options, "queue.counts", queue.caller);
   return readCounts(queue, options);
 }
 
@@ -43,7 +43,7 @@ export async function listQueues(
   prefix: string,
   options: CallOptions,
 ): Promise<readonly ListedQueue[]> {
-  UNGUARDED.check(options, "queues");
+  UNGUARDED.check(options, "queues", caller);
   const queues: ListedQueue[] = [];
   for (;;) {
     const path = withQuery(`${API_PREFIX}/queues`, [
@@ -63,7 +63,7 @@ export async function listJobs<Value>(
   state: JobState,
   { limit = LIMITS.jobsMax, ...options }: ListJobsOptions,
 ): Promise<readonly ListedJob<Value>[]> {
-  UNGUARDED.check(options, "queue.list");
+  UNGUARDED.check(options, "queue.list", queue.caller);
   const jobs: ListedJob<Value>[] = [];
   let cursor: string | undefined;
   for (;;) {
@@ -91,7 +91,7 @@ export async function redrive(
   queue: QueueTarget,
   { ids, ...options }: RedriveOptions,
 ): Promise<number> {
-  UNGUARDED.check(options, "queue.redrive");
+  UNGUARDED.check(options, "queue.redrive", queue.caller);
   if (ids === undefined) return sumOf(redriveAll(queue, options));
   if (!Array.isArray(ids)) throw new InvalidArgumentError("ids must be a list of ids");
   return sumOf(redriveSome(queue, ids, options));
@@ -153,14 +153,14 @@ export async function promote(
   id: string,
   options: CallOptions,
 ): Promise<boolean> {
-  UNGUARDED.check(options, "queue.promote");
+  UNGUARDED.check(options, "queue.promote", queue.caller);
   const path = jobsPath(queue, "promote", [["id", id]]);
   const body = await queue.caller.call({ method: "POST", path }, options);
   return decode(jobsCountedSchema, body, "unknown").count > 0;
 }
 
 export async function empty(queue: QueueTarget, options: GuardedOptions): Promise<number> {
-  CALL.check(options, "queue.empty");
+  CALL.check(options, "queue.empty", queue.caller);
   return sumOf(trimAll(queue, options));
 }
 

@@ -28,7 +28,7 @@ export async function receive<Value>(
   queue: QueueTarget,
   options: ReceiveOptions,
 ): Promise<readonly ClaimedJob<Value>[]> {
-  RECEIVE.check(options, "queue.receive");
+  RECEIVE.check(options, "queue.receive", queue.caller);
   const jobs = await claimOrWait<Value>(
     { ...queue, or: options.or },
     { hasReceipts: true, limit: options.limit },
@@ -43,17 +43,17 @@ export async function receive<Value>(
       ...job,
       receipt,
       acknowledge: async (given = {}) => {
-        CALL.check(given, "job.acknowledge");
+        CALL.check(given, "job.acknowledge", queue.caller);
         await use({ action: "ack" }, given);
       },
       renew: async (given = {}) => {
-        RENEW.check(given, "job.renew");
+        RENEW.check(given, "job.renew", queue.caller);
         const visibilityMs = inMs(given.visibilityMs, given.visibility) ?? queue.visibilityMs;
         await use({ action: "renew", visibilityMs }, given);
       },
       release: async (options = {}) => {
         const { error, ...given } = options;
-        RELEASE.check(given, "job.release");
+        RELEASE.check(given, "job.release", queue.caller);
         const delayMs = inMs(given.delayMs, given.delay);
         const text = error === undefined ? undefined : errorText(error);
         await use({ action: "release", delayMs, error: text }, given);

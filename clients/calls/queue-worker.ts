@@ -88,7 +88,7 @@ export async function work<Value>(
   handler: TransactionHandler<Value>,
   options: WorkOptions<Value>,
 ): Promise<QueueWorker> {
-  WORK.check(options, "queue.work");
+  WORK.check(options, "queue.work", queue.caller);
   if (typeof handler !== "function") throw new InvalidArgumentError("work needs a function");
   if (options.concurrency === 0) throw new InvalidArgumentError("concurrency must be at least 1");
   if (inMs(options.timeLimitMs, options.timeLimit) === 0)
@@ -239,7 +239,7 @@ class Worker<Value> {
     this.#running += 1;
     try {
       if (unreadable !== undefined) throw unreadable;
-      const result = new JobTransaction(this.#queue.caller);
+      const result = new JobTransaction(this.#queue.caller, claim.send);
       const end = await run.start((signal) => this.#handler(job, signal, result.txn));
       if (end === "interrupted") {
         holdings?.useFor(releaseOf(queue, receipt), run.running);

@@ -7,12 +7,11 @@
  */
 import { listOf, object, optional, text } from "../contract/schema.ts";
 import { type JobState, jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
-import { ADD, ADD_ONCE, CLAIM, QUEUE } from "../encoding/arguments.ts";
+import { ACKNOWLEDGE_ID, ADD, ADD_ONCE, CLAIM, QUEUE, RENEW_ID } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { CONTENT_TYPES } from "../encoding/value-body.ts";
-import { warnOfIgnored } from "../encoding/warnings.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
   AddOnceOptions,
@@ -35,7 +34,6 @@ import type { QueueWorker, TransactionHandler, WorkOptions } from "./queue-worke
 import type { JobOfDate, ListedSchedule, RunningSchedule } from "./schedule-types.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
-const OF_CALLS = ["signal", "timeoutMs", "timeout"];
 const jobsAddedSchema = object({ results: optional(listOf(object({ id: optional(text) }))) });
 
 /** `Value` is the type of the jobs. It is not checked. */
@@ -44,7 +42,7 @@ export class Queue<Value = unknown> {
   readonly #batches: AddBatches;
 
   constructor(caller: ClusterCaller, name: string, options: QueueOptions) {
-    QUEUE.check(options, "queue");
+    QUEUE.check(options, "queue", caller);
     const visibilityMs = inMs(options.visibilityMs, options.visibility);
     const { serializer = caller.serializer } = options;
     this.#queue = { ...options, caller, name, path: queuePath(name), visibilityMs, serializer };
@@ -58,7 +56,7 @@ export class Queue<Value = unknown> {
    * await mails.add({ to: "ann" }, { delay: "5m" });
    */
   async add(value: Value, options: AddOptions = {}): Promise<string | undefined> {
-    ADD.check(options, "queue.add");
+    ADD.check(options, "queue.add", this.#queue.caller);
     const job = encodeJob(value, this.#queue.serializer);
     // Both routes refuse an empty job, but that for one job would blame a misspelled path.
     if (job.body.length === 0) return (await this.#addInTransaction([value], options)).ids?.[0];
@@ -87,7 +85,7 @@ export class Queue<Value = unknown> {
     values: readonly Value[],
     options: AddOptions = {},
   ): Promise<readonly string[] | undefined> {
-    ADD.check(options, "queue.addMany");
+    ADD.check(options, "queue.addMany", this.#queue.caller);
     if (!Array.isArray(values)) throw new InvalidArgumentError("addMany takes a list of jobs");
     return (await this.#addInTransaction(values, options)).ids;
   }
@@ -100,7 +98,7 @@ export class Queue<Value = unknown> {
    * const { added } = await mails.addOnce("welcome/ann", { to: "ann" }, { ttl: "1d" });
    */
   async addOnce(key: string, value: Value, options: AddOnceOptions): Promise<AddedOnce> {
-    ADD_ONCE.check(options, "queue.addOnce");
+    ADD_ONCE.check(options, "queue.addOnce", this.#queue.caller);
     const marker = keyOfQueue(this.#queue, "once", key);
     const ttlMs = inMs(options.ttlMs, options.ttl);
     if (!ttlMs) throw new InvalidArgumentError('addOnce needs a ttl for its key, such as "1d"');
@@ -207,21 +205,20 @@ export class Queue<Value = unknown> {
 
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */
   async claim(options: ClaimOptions = {}): Promise<Job<Value> | undefined> {
-    CLAIM.check(options, "queue.claim");
+    CLAIM.check(options, "queue.claim", this.#queue.caller);
     const [job] = await claimOrWait<Value>(this.#queue, { hasReceipts: false }, options);
     return job && withCheckedValue(job);
   }
 
   /** Deletes a job, whoever has it. It can be repeated. */
   async acknowledge(id: string, options: CallOptions = {}): Promise<void> {
-    warnOfIgnored("queue.acknowledge", options, OF_CALLS, { lock: "receive and job.acknowledge" });
+    ACKNOWLEDGE_ID.check(options, "queue.acknowledge", this.#queue.caller);
     await this.#change("ack", id, options);
   }
 
   /** Starts the visibility timeout of a job from `claim` again. Returns false if it is gone. */
   async renew(id: string, options: CallOptions = {}): Promise<boolean> {
-    const instead = "receive and job.renew";
-    warnOfIgnored("queue.renew", options, OF_CALLS, { visibility: instead, visibilityMs: instead });
+    RENEW_ID.check(options, "queue.renew", this.#queue.caller);
     return (await this.#change("renew", id, options)) > 0;
   }
 

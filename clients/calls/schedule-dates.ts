@@ -35,6 +35,8 @@ function dateAfter(
   for (let askedMs = afterMs; ; askedMs += QUARTER_HOUR_MS - ((askedMs + 1) % QUARTER_HOUR_MS)) {
     const date = next(new Date(askedMs)) ?? undefined;
     if (date === undefined) return undefined;
+    // A promise is refused below, and its rejection must not end the process.
+    Promise.resolve(date).catch(() => undefined);
     const dateMs = Number(date);
     if (Number.isSafeInteger(dateMs) && dateMs > askedMs) return dateMs;
     const mayBeRepeated = Math.max(askedMs - dateMs, askedMs - afterMs) < REPEATED_MS_MAX;

@@ -33,14 +33,13 @@ import {
   type Versions,
   versionsSchema,
 } from "../contract.ts";
-import { ENQUEUE } from "../encoding/arguments.ts";
+import * as Check from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
-import { withoutAnswer } from "../encoding/passed-over.ts";
+import { type ClientDefaults, ignoreOption } from "../encoding/option-check.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
 import { inMs, leaseId } from "../encoding/request-options.ts";
 import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
-import { warnOfIgnored, warnOfOption } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import type { EnqueueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
@@ -91,25 +90,6 @@ type ExpiryOptions = Omit<StepOptions, "type">;
 /** Keeps an argument from widening `Type`, like `NoInfer`, which older compilers lack. */
 type Given<Type> = [Type][Type extends unknown ? 0 : never];
 
-const OF_EXPIRY = ["ttlMs", "ttl", "lease"];
-const OF_RANGE = ["prefix", "start", "end"];
-
-/**
- * What a transaction has in place of the options of single calls. Plain JavaScript can pass these
- * even to an operation that declares no options.
- */
-const INSTEAD = {
-  ifAbsent: "txn().ifAbsent(key)",
-  ifExists: "txn().ifExists(key)",
-  ifRevision: "txn().ifRevision(key, revision)",
-  keepExpiry: "kv.put, or give txn().put the ttl or the lease again",
-  previous: "txn().get(key) before the write",
-  lock: "commit({ lock })",
-  signal: "commit({ signal })",
-  timeout: "commit({ timeout })",
-  timeoutMs: "commit({ timeoutMs })",
-};
-
 interface Step {
   /** A promise for an item, since a schema may be asynchronous. */
   readonly json: string | Promise<string>;
@@ -130,12 +110,14 @@ export class Transaction<
   At extends Branch = "then",
 > {
   readonly #send: Send;
+  readonly #client: ClientDefaults;
   readonly #conditions: string[] = [];
   readonly #then: Step[] = [];
   readonly #else: Step[] = [];
   #steps = this.#then;
 
-  constructor(send: Send) {
+  constructor(send: Send, client: ClientDefaults = {}) {
+    this.#client = client;
     this.#send = send;
   }
 
@@ -185,7 +167,7 @@ export class Transaction<
 
   /** Nothing in the range may have been written or deleted after this revision. */
   ifUnchanged(range: Range, revision: number): Conditional<Then, Else, At> {
-    warnOfIgnored("txn().ifUnchanged", range, OF_RANGE);
+    Check.STEP_RANGE.check(range, "txn().ifUnchanged", this.#client);
     return this.#require(`${rangeMembers(range)},"target":"changed","value":${Number(revision)}`);
   }
 
@@ -218,18 +200,19 @@ export class Transaction<
 
   /** Replaces the value and its expiry. Conditions belong to the transaction, as in `ifAbsent`. */
   put(key: Key, value: Value, options: StepOptions = {}): Grown<Then, Else, At, Versions> {
-    warnOfIgnored("txn().put", withoutAnswer(options), ["type", ...OF_EXPIRY], INSTEAD);
+    Check.STEP_PUT.check(options, "txn().put", this.#client);
     const { type } = options;
     if (type && !Object.hasOwn(CONTENT_TYPES, type)) {
-      warnOfOption("txn().put", "type", 'use "text", "json" or "binary"');
+      ignoreOption(this.#client, "txn().put", "type", 'use "text", "json" or "binary"');
     }
-    const members = `${keyMember(key)},${valueMembers(value, type)}${expiryMember(options)}`;
+    const expiry = expiryMember(this.#client, options);
+    const members = `${keyMember(key)},${valueMembers(value, type)}${expiry}`;
     return this.#add("put", members, readVersions);
   }
 
   /** Writes a value as JSON, and replaces its expiry. */
   putJson(key: Key, value: unknown, options: ExpiryOptions = {}): Grown<Then, Else, At, Versions> {
-    const start = putMembers("txn().putJson", key, options);
+    const start = putMembers(this.#client, "txn().putJson", key, options);
     return this.#add("put", `${start},${encodedMembers("json", toJson(value))}`, readVersions);
   }
 
@@ -241,7 +224,7 @@ export class Transaction<
     options: ExpiryOptions = {},
   ): Grown<Then, Else, At, Versions> {
     const values = Collection.valuesOf(collection);
-    const start = putMembers("txn().putItem", values.prefix + id, options);
+    const start = putMembers(this.#client, "txn().putItem", values.prefix + id, options);
     const members = values
       .encode(value, "put")
       .then((text) => `${start},${encodedMembers(values.type, text)}`);
@@ -254,21 +237,21 @@ export class Transaction<
     id: string,
   ): Grown<Then, Else, At, number>;
   deleteItem(collection: Collection<unknown>, id: string, options?: unknown): unknown {
-    warnOfIgnored("txn().deleteItem", options, [], INSTEAD);
+    Check.STEP.check(options, "txn().deleteItem", this.#client);
     return this.delete(Collection.valuesOf(collection).prefix + id);
   }
 
   /** Returns the record, or undefined if the key does not exist. */
   get(key: Key): Grown<Then, Else, At, Entry | undefined>;
   get(key: Key, options?: unknown): unknown {
-    warnOfIgnored("txn().get", options, [], INSTEAD);
+    Check.STEP.check(options, "txn().get", this.#client);
     return this.#add("get", keyMember(key), readRecord);
   }
 
   /** Returns how many keys were deleted, 0 or 1. */
   delete(key: Key): Grown<Then, Else, At, number>;
   delete(key: Key, options?: unknown): unknown {
-    warnOfIgnored("txn().delete", options, [], INSTEAD);
+    Check.STEP.check(options, "txn().delete", this.#client);
     return this.#add("delete", keyMember(key), readDeleted);
   }
 
@@ -277,14 +260,14 @@ export class Transaction<
    */
   deleteRange(range: Range): Grown<Then, Else, At, number>;
   deleteRange(range: Range, options?: unknown): unknown {
-    warnOfIgnored("txn().deleteRange", options, [], INSTEAD);
-    warnOfIgnored("txn().deleteRange", range, OF_RANGE);
+    Check.STEP.check(options, "txn().deleteRange", this.#client);
+    Check.STEP_RANGE.check(range, "txn().deleteRange", this.#client);
     return this.#add("delete", rangeMembers(range), readDeleted);
   }
 
   /** Returns the records of a range, up to the limit if there is one. */
   range(range: Range, limit?: number): Grown<Then, Else, At, readonly Entry[]> {
-    warnOfIgnored("txn().range", range, OF_RANGE, { limit: "range(range, limit)" });
+    Check.STEP_READ.check(range, "txn().range", this.#client);
     const limited = limit === undefined ? "" : `,"limit":${Number(limit)}`;
     return this.#add("range", rangeMembers(range) + limited, readItems);
   }
@@ -294,21 +277,21 @@ export class Transaction<
    */
   add(key: Key, by: number | bigint): Grown<Then, Else, At, Entry>;
   add(key: Key, by: number | bigint, options?: unknown): unknown {
-    warnOfIgnored("txn().add", options, [], INSTEAD);
+    Check.STEP.check(options, "txn().add", this.#client);
     return this.#add("add", `${keyMember(key)},"by":${BigInt(by)}`, readWritten);
   }
 
   /** Appends to a value. Returns the whole record. */
   append(key: Key, value: Value): Grown<Then, Else, At, Entry>;
   append(key: Key, value: Value, options?: unknown): unknown {
-    warnOfIgnored("txn().append", options, [], INSTEAD);
+    Check.STEP.check(options, "txn().append", this.#client);
     return this.#add("append", `${keyMember(key)},${valueMembers(value)}`, readWritten);
   }
 
   /** Adds a job to the queue with this name, like `queue.add`. Returns the job's id. */
   enqueue<Job>(queue: string, job: Job, due: EnqueueOptions = {}): Grown<Then, Else, At, string> {
-    ENQUEUE.check(due, "txn.enqueue");
-    const value = jobMembers(encodeJob(job, due.serializer));
+    Check.ENQUEUE.check(due, "txn.enqueue", this.#client);
+    const value = jobMembers(encodeJob(job, due.serializer ?? this.#client.serializer));
     const delayMs = inMs(due.delayMs, due.delay);
     const delay = delayMs === undefined ? "" : `,"delayMs":${delayMs}`;
     const date = due.at === undefined ? "" : `,"atMs":${Number(due.at)}`;
@@ -382,9 +365,14 @@ export class Transaction<
   }
 }
 
-function putMembers(method: string, key: Key, options: ExpiryOptions): string {
-  warnOfIgnored(method, withoutAnswer(options), OF_EXPIRY, INSTEAD);
-  return keyMember(key) + expiryMember(options);
+function putMembers(
+  client: ClientDefaults,
+  method: string,
+  key: Key,
+  options: ExpiryOptions,
+): string {
+  Check.STEP_EXPIRY.check(options, method, client);
+  return keyMember(key) + expiryMember(client, options);
 }
 
 /** JSON that the client has written itself needs no check. */
@@ -393,11 +381,12 @@ function encodedMembers(type: "json" | "text", text: string): string {
 }
 
 /** A node would refuse a ttl beside a lease, but releases of the client have accepted both. */
-function expiryMember({ ttlMs, ttl, lease }: StepOptions): string {
+function expiryMember(client: ClientDefaults, { ttlMs, ttl, lease }: StepOptions): string {
   const leftMs = inMs(ttlMs, ttl);
-  const id = leaseId("txn().put", lease);
+  const id = leaseId(client, "txn().put", lease);
   if (leftMs === undefined) return id === undefined ? "" : `,"lease":${Number(id)}`;
-  if (id !== undefined) warnOfOption("txn().put", "lease beside a ttl", "use only one of them");
+  if (id !== undefined)
+    ignoreOption(client, "txn().put", "lease beside a ttl", "use only one of them");
   return `,"ttlMs":${Number(leftMs)}`;
 }
 

@@ -40,7 +40,7 @@ export async function update(
   change: Changer,
   options: UpdateOptions & WriteOptions,
 ): Promise<Written | Deleted | undefined> {
-  UPDATE.check(options, "update");
+  UPDATE.check(options, "update", caller);
   const { lock, previous, type } = options;
   const { done } = await caller.repeat(keyPath(key), options, async (rest) => {
     const entry = await kv.get(key, rest);
@@ -71,11 +71,12 @@ export interface Updating {
 
 export async function updateJson<Json>(
   kv: Updating,
+  caller: ClusterCaller,
   key: Key,
   change: ValueChanger<Json>,
   options: Omit<UpdateOptions, "type">,
 ): Promise<Json | undefined> {
-  const wanted = UPDATE_JSON.take(options, "updateJson");
+  const wanted = UPDATE_JSON.check(options, "updateJson", caller);
   let json: string | undefined;
   const next: Changer = async (entry) => {
     if (entry !== undefined && entry.type !== "json") {

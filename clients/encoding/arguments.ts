@@ -1,8 +1,7 @@
 /**
- * Checks the arguments of callers, which may have wrong types or names in plain JavaScript. It
- * refuses them by name before anything is sent: a condition with a typing error would otherwise be
- * missing, and the write would succeed. Values with only one possible meaning are converted.
- * An option that a call accepts but does not use causes a warning.
+ * The options of each call. In plain JavaScript they may have wrong types or names, and are refused
+ * by name before anything is sent: a condition with a typing error would otherwise be missing, and
+ * the write would succeed.
  */
 
 import type { WorkOptions } from "../calls/queue-worker.ts";
@@ -43,26 +42,10 @@ import type {
   WriteOptions,
 } from "../options.ts";
 import type { RetryOptions } from "../transport/retry.ts";
-import { isBytes, shown } from "./any-value.ts";
-import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
-import { warnOfIgnored } from "./warnings.ts";
+import { isBytes } from "./any-value.ts";
+import { anything, OptionCheck, type Rule, type Table, unchecked } from "./option-check.ts";
+import { isMisspelled, isNoWish, OF_RANGES } from "./passed-over.ts";
 
-interface Rule {
-  /** The expected value, to follow "must be". */
-  readonly what: string;
-  readonly accepts: (value: unknown) => boolean;
-  /** Converts a value of another type with the same meaning. */
-  readonly convert?: (value: unknown) => unknown;
-  /** Undefined is refused, because a write must not succeed after its condition was lost. */
-  readonly isGuard?: true;
-  /** The call ignores this option. The text follows "use" in the warning. */
-  readonly instead?: string;
-}
-
-/** One entry for each option. The compiler names missing ones. */
-type Table<Options> = { readonly [Name in keyof Options]-?: Rule };
-
-const anything: Rule = { what: "anything", accepts: () => true };
 const delay: Rule = {
   what: "a number of milliseconds from 0, or Infinity",
   accepts: (value) => typeof value === "number" && value >= 0,
@@ -144,80 +127,17 @@ const write: Table<WriteOptions & AnyCondition> = {
 /** Options of other calls, in an object that is shared by all calls. */
 const SHARED: ReadonlySet<string> = new Set(["consistency", "minRevision", "previous"]);
 
-class OptionCheck<Options extends object> {
-  readonly rules: ReadonlyMap<string, Rule>;
-  readonly #used: string[] = [];
-  readonly #instead: Record<string, string> = {};
-
-  constructor(table: Table<Options>) {
-    this.rules = new Map(Object.entries<Rule>(table));
-    for (const [name, { instead }] of this.rules) {
-      if (instead === undefined) this.#used.push(name);
-      else this.#instead[name] = instead;
-    }
-  }
-
-  /** Throws an InvalidArgumentError for the first wrong option. Undefined counts as absent. */
-  check(options: Options, method = "a call"): void {
-    checkObject(options);
-    for (const [name, value] of Object.entries(options)) {
-      if (value === undefined) continue;
-      const rule = this.rules.get(name);
-      if (rule !== undefined) checkValue(name, rule, value);
-      else if (!SHARED.has(name) || !this.rules.has("timeoutMs")) refuseName(name);
-    }
-    this.warn(options, method);
-  }
-
-  protected warn(options: Options, method: string): void {
-    warnOfIgnored(method, options, this.#used, this.#instead);
-  }
+function exact<Options>(table: Table<Options>): OptionCheck<Options> {
+  const passesOver = (name: string) => SHARED.has(name) && "timeoutMs" in table;
+  return new OptionCheck(table, { passesOver, values: "exact" });
 }
 
 /** For calls that accept unused options: see passed-over.ts. */
-class OpenCheck<Options extends object> extends OptionCheck<Options> {
-  readonly #passesOver: (name: string) => boolean;
-
-  constructor(table: Table<Options>, passesOver: (name: string) => boolean) {
-    super(table);
-    this.#passesOver = passesOver;
-  }
-
-  /** Returns the options that the call uses. */
-  take(options: Options, method: string): Options {
-    checkObject(options);
-    const given = withoutAnswer(options);
-    const taken: [string, unknown][] = [];
-    for (const [name, value] of Object.entries(given)) {
-      const rule = this.rules.get(name);
-      if (value === undefined || (value === null && !rule?.isGuard)) continue;
-      if (rule === undefined) {
-        if (!this.#passesOver(name)) refuseName(name);
-        continue;
-      }
-      const meant = rule.convert?.(value) ?? value;
-      checkValue(name, rule, meant);
-      taken.push([name, meant]);
-    }
-    this.warn(given, method);
-    return Object.fromEntries(taken) as Options;
-  }
-}
-
-function checkObject(options: object): void {
-  if (object.accepts(options)) return;
-  throw new InvalidArgumentError(`options must be an object, not ${shown(options)}`);
-}
-
-function checkValue(name: string, { accepts, what }: Rule, value: unknown): void {
-  if (accepts(value)) return;
-  throw new InvalidArgumentError(`${name} must be ${what}, not ${shown(value)}`);
-}
-
-function refuseName(name: string): never {
-  const meant = calledHere(name);
-  const advice = meant === undefined ? "" : `; use ${meant}`;
-  throw new InvalidArgumentError(`there is no option ${name} here${advice}`);
+function converted<Options>(
+  table: Table<Options>,
+  passesOver: (name: string) => boolean,
+): OptionCheck<Options> {
+  return new OptionCheck(table, { passesOver, values: "converted" });
 }
 
 /**
@@ -228,9 +148,9 @@ function open<Options extends object>(
   table: Table<Options>,
   others: readonly string[],
   wanting: readonly string[] = [],
-): OpenCheck<Options> {
+): OptionCheck<Options> {
   const known = [...Object.keys(table), ...wanting];
-  return new OpenCheck(table, (name) => others.includes(name) || isNoWish(name, known));
+  return converted(table, (name) => others.includes(name) || isNoWish(name, known));
 }
 
 /** Reads have no conditions. */
@@ -269,7 +189,7 @@ export const DESCRIBE = paged({
   ...list,
   whenCompacted: { ...list.whenCompacted, instead: "listKeys" },
 });
-export const EXPORT = new OptionCheck<ExportOptions>({
+export const EXPORT = exact<ExportOptions>({
   ...call,
   prefix: bytes,
   start: bytes,
@@ -279,7 +199,7 @@ export const EXPORT = new OptionCheck<ExportOptions>({
   stringsOnly: flag,
   allDatabases: flag,
 });
-export const IMPORT = new OptionCheck<ImportOptions>({
+export const IMPORT = exact<ImportOptions>({
   ...guarded,
   existing: oneOf("refuse", "skip", "overwrite"),
   fast: flag,
@@ -289,11 +209,11 @@ export const IMPORT = new OptionCheck<ImportOptions>({
   skipUnsupported: flag,
   checked: flag,
 });
-export const BACKUP = new OptionCheck<BackupOptions>({
+export const BACKUP = exact<BackupOptions>({
   ...call,
   consistency: oneOf("linearizable", "stale"),
 });
-export const HISTORY = new OptionCheck<HistoryOptions>({ ...read, limit: whole });
+export const HISTORY = exact<HistoryOptions>({ ...read, limit: whole });
 export const STATUS = open<StatusOptions>({ ...call, endpoint: text }, [
   ...OF_WRITES,
   ...OF_OTHERS,
@@ -310,18 +230,18 @@ export const PUT = open<PutOptions & AnyCondition>(
   // A program's own option `keep` is no misspelled `keepExpiry`.
   [...OF_OTHERS, "keep"],
 );
-export const UPDATE = new OptionCheck<UpdateOptions & WriteOptions>({
+export const UPDATE = exact<UpdateOptions & WriteOptions>({
   ...guarded,
   ...stored,
   // The write itself checks it.
   previous: anything,
 });
 const { type: _type, ...expiring } = stored;
-export const UPDATE_JSON = new OpenCheck<Omit<UpdateOptions, "type">>(
+export const UPDATE_JSON = converted<Omit<UpdateOptions, "type">>(
   { ...guarded, ...expiring },
   (name) => SHARED.has(name),
 );
-export const ELEMENTS = new OptionCheck<ElementsOptions>({
+export const ELEMENTS = exact<ElementsOptions>({
   ...call,
   consistency: read.consistency,
   minRevision: whole,
@@ -337,7 +257,7 @@ export const CHANGE = open<ChangeOptions & AnyCondition>(
 );
 const visible = { visibilityMs: whole, visibility: duration };
 const claim: Table<ClaimOptions> = { ...call, waitMs: whole, wait: duration };
-export const QUEUE = new OptionCheck<QueueOptions>({
+export const QUEUE = exact<QueueOptions>({
   ...visible,
   maxDeliveries: whole,
   deadLetter: text,
@@ -345,15 +265,15 @@ export const QUEUE = new OptionCheck<QueueOptions>({
 });
 const delayed = { delayMs: whole, delay: duration };
 const due: Table<DueOptions> = { ...delayed, at: date };
-export const ENQUEUE = new OptionCheck<EnqueueOptions>({ ...due, serializer });
-export const ADD = new OptionCheck<AddOptions>({ ...guarded, ...due });
-export const ADD_ONCE = new OptionCheck<AddOnceOptions>({
+export const ENQUEUE = exact<EnqueueOptions>({ ...due, serializer });
+export const ADD = exact<AddOptions>({ ...guarded, ...due });
+export const ADD_ONCE = exact<AddOnceOptions>({
   ...guarded,
   ...due,
   ttlMs: whole,
   ttl: duration,
 });
-export const SCHEDULE = new OptionCheck<ScheduleOptions>({
+export const SCHEDULE = exact<ScheduleOptions>({
   everyMs: whole,
   every: duration,
   next: callable,
@@ -361,11 +281,11 @@ export const SCHEDULE = new OptionCheck<ScheduleOptions>({
   giveUpAfter: duration,
   onError: callable,
 });
-export const RELEASE = new OptionCheck<DelayOptions>({ ...guarded, ...delayed });
-export const CLAIM = new OptionCheck<ClaimOptions>(claim);
-export const RECEIVE = new OptionCheck<ReceiveOptions>({ ...claim, limit: whole, or: names });
-export const RENEW = new OptionCheck<RenewOptions>({ ...call, ...visible });
-export const WORK = new OptionCheck<WorkOptions<never>>({
+export const RELEASE = exact<DelayOptions>({ ...guarded, ...delayed });
+export const CLAIM = exact<ClaimOptions>(claim);
+export const RECEIVE = exact<ReceiveOptions>({ ...claim, limit: whole, or: names });
+export const RENEW = exact<RenewOptions>({ ...call, ...visible });
+export const WORK = exact<WorkOptions<never>>({
   concurrency: whole,
   or: names,
   timeLimitMs: whole,
@@ -374,8 +294,8 @@ export const WORK = new OptionCheck<WorkOptions<never>>({
   onError: callable,
   onAcknowledged: callable,
 });
-export const CALL = new OptionCheck<GuardedOptions>(guarded);
-export const WATCH = new OptionCheck<WatchOptions>({
+export const CALL = exact<GuardedOptions>(guarded);
+export const WATCH = exact<WatchOptions>({
   signal,
   keys: { what: "a list of keys", accepts: (value) => Array.isArray(value) },
   prefix: bytes,
@@ -386,18 +306,18 @@ export const WATCH = new OptionCheck<WatchOptions>({
   previous: flag,
   types: oneOf("put", "delete"),
 });
-export const UNGUARDED = new OptionCheck<GuardedOptions>({
+export const UNGUARDED = exact<GuardedOptions>({
   ...call,
   lock: { ...object, instead: "signal: lock.signal, since a lock guards only writes of data" },
 });
-export const DELETE_RANGE = new OptionCheck<RangeToDelete>({
+export const DELETE_RANGE = exact<RangeToDelete>({
   prefix: bytes,
   start: bytes,
   end: bytes,
   all: flag,
 });
 export const DELETE = open<WriteOptions & AnyCondition>(write, OF_OTHERS, OF_RANGES);
-export const LOCK = new OptionCheck<LockOptions>({
+export const LOCK = exact<LockOptions>({
   signal,
   ttlMs: whole,
   ttl: duration,
@@ -405,7 +325,7 @@ export const LOCK = new OptionCheck<LockOptions>({
   wait: duration,
   owner: text,
 });
-export const LEASE = new OptionCheck<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
+export const LEASE = exact<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
 const client: Table<KvClientOptions> = {
   endpoints: addresses,
   edition: { what: "the number 2027", accepts: (value) => value === 2027 },
@@ -426,13 +346,43 @@ const client: Table<KvClientOptions> = {
 const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, delayMsMax: delay };
 /** Releases have accepted names that resemble the newer options, such as `serial`. */
 const OF_RELEASES = Object.keys(client).filter((name) => !["edition", "serializer"].includes(name));
-export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, OF_RELEASES));
-export const RETRY = new OpenCheck(retry, (name) => !isMisspelled(name, Object.keys(retry)));
+export const CLIENT = converted(client, (name) => !isMisspelled(name, OF_RELEASES));
+export const RETRY = converted(retry, (name) => !isMisspelled(name, Object.keys(retry)));
 const collection: Table<CollectionOptions> = { serializer, storeParsed: flag };
-export const COLLECTION = new OpenCheck(
+export const COLLECTION = converted(
   collection,
   (name) => !isMisspelled(name, Object.keys(collection)),
 );
+
+export const NONE = unchecked([]);
+export const TOKEN_TTL = unchecked(["ttlMs", "ttl"]);
+export const ACKNOWLEDGE_ID = unchecked(Object.keys(call), { lock: "receive and job.acknowledge" });
+export const RENEW_ID = unchecked(Object.keys(call), {
+  visibility: "receive and job.renew",
+  visibilityMs: "receive and job.renew",
+});
+
+/**
+ * What a transaction has in place of the options of single calls. Plain JavaScript can pass these
+ * even to an operation that declares no options.
+ */
+const IN_TRANSACTIONS = {
+  ifAbsent: "txn().ifAbsent(key)",
+  ifExists: "txn().ifExists(key)",
+  ifRevision: "txn().ifRevision(key, revision)",
+  keepExpiry: "kv.put, or give txn().put the ttl or the lease again",
+  previous: "txn().get(key) before the write",
+  lock: "commit({ lock })",
+  signal: "commit({ signal })",
+  timeout: "commit({ timeout })",
+  timeoutMs: "commit({ timeoutMs })",
+};
+export const TXN = unchecked([], { lock: IN_TRANSACTIONS.lock });
+export const STEP = unchecked([], IN_TRANSACTIONS);
+export const STEP_PUT = unchecked(["type", "ttlMs", "ttl", "lease"], IN_TRANSACTIONS);
+export const STEP_EXPIRY = unchecked(["ttlMs", "ttl", "lease"], IN_TRANSACTIONS);
+export const STEP_RANGE = unchecked(["prefix", "start", "end"]);
+export const STEP_READ = unchecked(["prefix", "start", "end"], { limit: "range(range, limit)" });
 
 /** Checks the argument of `batch`, which in plain JavaScript is often an object. */
 export function pairsOf<Pair>(entries: Iterable<Pair>): readonly Pair[] {

@@ -9,7 +9,7 @@ import type {
   WriteOptions,
 } from "../options.ts";
 import type { QueryParameters } from "./key.ts";
-import { warnOfOption } from "./warnings.ts";
+import { type ClientDefaults, ignoreOption } from "./option-check.ts";
 
 export function readParameters(options: ReadOptions): QueryParameters {
   const { consistency, minRevision, revision } = options;
@@ -39,32 +39,43 @@ export function writeParameters({ previous }: WriteOptions): QueryParameters {
   return previous ? [["prev", "true"]] : [];
 }
 
-export function putParameters(options: PutOptions): QueryParameters {
+export function putParameters(options: PutOptions, client: ClientDefaults): QueryParameters {
   const { ttlMs, ttl, lease, keepExpiry } = options;
   return [
     ...writeParameters(options),
     ["ttlMs", decimal(inMs(ttlMs, ttl))],
-    ["lease", decimal(leaseId("put", lease))],
+    ["lease", decimal(leaseId(client, "put", lease))],
     ["keepExpiry", keepExpiry ? "true" : undefined],
   ];
 }
 
-/** Warns of a lease without an id, such as a promise, since its key would never expire. */
-export function leaseId(method: string, lease: PutOptions["lease"]): number | undefined {
+/** Reports a lease without an id, such as a promise, since its key would never expire. */
+export function leaseId(
+  client: ClientDefaults,
+  method: string,
+  lease: PutOptions["lease"],
+): number | undefined {
   if (lease && lease.id === undefined) {
-    warnOfOption(method, "lease without an id", "use the result of await kv.lease(), or { id }");
+    ignoreOption(
+      client,
+      method,
+      "lease without an id",
+      "use the result of await kv.lease(), or { id }",
+    );
   }
   return lease?.id;
 }
 
 /** For the methods that choose the type of the value themselves. */
 export function withType<Options extends object>(
+  client: ClientDefaults,
   method: string,
   options: Options,
   type: "json" | "text",
 ): Options & Pick<PutOptions, "type"> {
   const given: Pick<PutOptions, "type"> = { ...options };
-  if ((given.type ?? type) !== type) warnOfOption(method, "type", "use kv.put or kv.update");
+  if ((given.type ?? type) !== type)
+    ignoreOption(client, method, "type", "use kv.put or kv.update");
   return { ...options, type };
 }
 

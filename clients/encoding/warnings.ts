@@ -23,34 +23,6 @@ export function forgetWarnings(): void {
   warned.clear();
 }
 
-export function warnOfOption(method: string, name: string, advice: string): void {
-  warnOnce(`${method} ignores the option ${name}`, advice);
-}
-
-/**
- * Warns of each option that is set and is not one of `used`, and of a time in both its spellings.
- * `instead` says by name what to use instead; otherwise the warning lists `used`.
- */
-export function warnOfIgnored(
-  method: string,
-  options: unknown,
-  used: readonly string[],
-  instead: Readonly<Record<string, string>> = {},
-): void {
-  if (typeof options !== "object" || options === null) return;
-  const names = Object.entries(options)
-    .filter(([, value]) => value !== undefined && value !== null)
-    .map(([name]) => name);
-  for (const name of names) {
-    if (!used.includes(name)) {
-      const advice = Object.hasOwn(instead, name) ? `use ${instead[name]}` : undefined;
-      warnOfOption(method, name, advice ?? `it takes ${used.join(", ") || "no options"}`);
-    } else if (used.includes(`${name}Ms`) && names.includes(`${name}Ms`)) {
-      warnOfOption(method, name, `use either ${name} or ${name}Ms`);
-    }
-  }
-}
-
 /** Programs of earlier releases give a long download a short `AbortSignal.timeout`, and finish. */
 export async function* warningOfSignal<Part>(
   download: AsyncIterable<Part>,

@@ -103,6 +103,29 @@ test("Jobs that have finished are acknowledged, also behind a slow acknowledgeme
   assert.deepEqual({ waiting, claimed }, { waiting: 0, claimed: 0 });
 });
 
+test("A job that has finished is acknowledged together with its transaction", async () => {
+  const { kv, store } = new ObservedClient();
+  await store.queue("q").add(1);
+  await new Promise<void>((resolve, reject) => {
+    const working = kv.queue("q").work((_, __, txn) => {
+      txn.putItem(kv.collection("results"), "a", 1);
+      resolve();
+    });
+    working.catch(reject);
+  });
+  await kv.close();
+  assert.equal((await store.get("results/a"))?.value, 1);
+  assert.equal((await store.queue("q").counts()).claimed, 0);
+});
+
+test("A schedule refuses a `next` that rejects", async () => {
+  const { kv, clock } = new ObservedClient();
+  const next = Object(() => Promise.reject(new Error("broken")));
+  await assert.rejects(kv.queue("q").schedule("s", 1, { next }), { code: "INVALID_ARGUMENT" });
+  // An unhandled rejection would fail the test here.
+  await clock.idle();
+});
+
 test("A handler that returns because of the close has not done its job", async () => {
   const { kv, store } = new ObservedClient();
   await store.queue("q").add(1);

@@ -72,6 +72,27 @@ test("An update keeps the expiry, unless it is given a ttl, a lease or keepExpir
   }
 });
 
+test("An option without effect is refused by the client, its queues and its workers", async () => {
+  const loose = (options: object): Record<never, never> => options;
+  const kv = openKv(":memory:", EDITION);
+  const calls: readonly (() => unknown)[] = [
+    () => openKv(":memory:", { ...EDITION, ...loose({ size: 1 }) }),
+    () => openKv(":memory:", { ...EDITION, client: loose({ password: "x" }) }),
+    () => openKv(":memory:", { ...EDITION, client: { retry: loose({ count: 3 }) } }),
+    () => kv.put("k", "v", { ttl: "1m", ttlMs: 9_000 }),
+    () => kv.put("k", "v", loose({ lease: Promise.resolve() })),
+    () => kv.txn().put("k", "v", { ttl: "1m", lease: { id: 1 } }),
+    () => kv.queue("q").add(1, loose({ previous: true })),
+    () => kv.queue("q").renew("1-1", loose({ visibility: "1m" })),
+  ];
+  for (const call of calls) await assert.rejects(async () => call(), INVALID, String(call));
+  assert.deepEqual((await kv.describeKeys()).items, []);
+  await kv.queue("q").add(1);
+  const worker = await kv.queue("q").work((_, __, txn) => txn.put("k", "v", loose({ nx: true })));
+  await worker.stop();
+  assert.match(String(worker.lastError()), /txn\(\).put cannot use the option nx/u);
+});
+
 test("Each request forbids caching, but only with the edition", async () => {
   for (const edition of [2027, undefined] as const) {
     const store = openKv(":memory:");
@@ -159,17 +180,24 @@ test("A store in memory closes beside a hung callback, although its time stands 
   await assert.rejects(kv.another().elect("hung", { waitMs: 0 }), { code: "LOCK_HELD" });
 });
 
-test("The client's serializer serves collections and queues that are given none", async () => {
+test("The client's serializer serves all calls that are given none", async () => {
   const kv = openKv(":memory:", { client: { serializer: superjson } });
   const value = { since: new Date(0) };
   await kv.collection("c").put("a", value);
   assert.deepEqual((await kv.collection("c").get("a"))?.value, value);
   await kv.queue("q").add(value);
   await kv.queue("q").addMany([value]);
+  await kv.txn().enqueue("q", value).putItem(kv.collection("c"), "b", value).commit();
+  assert.deepEqual((await kv.collection("c").get("b"))?.value, value);
+  await kv.queue("first").add(value);
+  await (await kv.queue("first").work((job, _, txn) => txn.enqueue("q", job.value))).stop();
+  const schedule = await kv.queue("q").schedule("hourly", value, { every: "1h" });
+  await kv.advance(3_600_000);
+  await schedule.stop();
   const jobs = await kv.queue("q").receive({ limit: 9 });
   assert.deepEqual(
     jobs.map((job) => job.value),
-    [value, value],
+    [value, value, value, value, value],
   );
   await kv.collection("c", undefined, { serializer: JSON }).put("a", [1]);
   await kv.queue("own", { serializer: JSON }).add([1]);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { Transaction } from "../../clients/calls/transaction.ts";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import { KvClient, KvClientError } from "../../clients/index.ts";
+import { type Edition, KvClient, KvClientError } from "../../clients/index.ts";
 import { methodsOf } from "../../clients/testing/methods.ts";
 import { tlsFetch } from "../../clients/tls.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
@@ -80,12 +80,13 @@ const WITHOUT_OPTIONS = /^kv\.(close|database)$|^txn\.(if\w*|else|range|acknowle
 const OF_QUEUES = /queue/u;
 
 /** A client that can read one key. All other requests are refused, so nothing changes. */
-async function observedClient(): Promise<{ kv: KvClient; requests: unknown[] }> {
+async function observedClient(edition?: Edition): Promise<{ kv: KvClient; requests: unknown[] }> {
   const store = openKv(":memory:");
   await store.putJson("c/k", 1);
   const requests: unknown[] = [];
   const kv = new KvClient({
     endpoints: store.endpoints,
+    edition,
     session: false,
     random: () => 0,
     fetch: async (url, { method, headers, body }) => {
@@ -138,6 +139,27 @@ test("Each option of each method changes the request, is refused, or causes a wa
   assert.deepEqual(silent, []);
 });
 
+test("The edition refuses exactly the options of which a client without it warns", async () => {
+  const old = methodsOf((await observedClient()).kv);
+  const wrong: string[] = [];
+  for (const [method, call] of methodsOf((await observedClient(2027)).kv)) {
+    if (WITHOUT_OPTIONS.test(method) || OF_QUEUES.test(method)) continue;
+    const [, ...args] = ARGUMENTS.find(([names]) => names.test(method)) ?? [];
+    for (const [name, value] of Object.entries(OPTIONS)) {
+      const outcomes: string[] = [];
+      const warningsWith = (called: typeof call | undefined): Promise<readonly string[]> =>
+        warningsOf(async () =>
+          outcomes.push(await outcomeOf(() => called?.(...args, { [name]: value }))),
+        );
+      const warned = await warningsWith(old.get(method));
+      assert.deepEqual(await warningsWith(call), []);
+      const expected = warned.length > 0 ? "INVALID_ARGUMENT" : outcomes[0];
+      if (outcomes[1] !== expected) wrong.push(`${method} ${name}`);
+    }
+  }
+  assert.deepEqual(wrong, []);
+});
+
 test("A warning appears once, and says what to use", async () => {
   const kv = openKv(":memory:");
   const loose = (options: object): Record<never, never> => options;
@@ -168,8 +190,8 @@ test("A warning appears once, and says what to use", async () => {
   }
 });
 
-test("Calls that are made of other calls do not warn of their own options", async () => {
-  const kv = openKv(":memory:", { client: { timeout: "5s" } });
+test("Calls that are made of other calls do not refuse their own options", async () => {
+  const kv = openKv(":memory:", { edition: 2027, client: { timeout: "5s" } });
   const call = { timeout: "5s", signal: new AbortController().signal } as const;
   const guarded = { ...call, lock: await kv.elect("l") };
   const warnings = await warningsOf(async () => {

@@ -111,9 +111,9 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "ui/dashboard/api.ts") return ["clients/encoding/json-text.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
-  // Programs use an embedded store through the client, and get its warnings.
+  // Programs use an embedded store through the client, and get its check of options.
   return path.startsWith("server/node/embed/")
-    ? ["clients/index.ts", "clients/encoding/warnings.ts"]
+    ? ["clients/index.ts", "clients/encoding/option-check.ts"]
     : [];
 }
 

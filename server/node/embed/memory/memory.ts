@@ -14,7 +14,7 @@
  * - Two stores share nothing.
  */
 import { randomUUID } from "node:crypto";
-import { warnOfIgnored } from "../../../../clients/encoding/warnings.ts";
+import { unchecked } from "../../../../clients/encoding/option-check.ts";
 import {
   type ClientClock,
   type Fetch,
@@ -49,6 +49,8 @@ export interface MemoryOptions {
   /** Options for the client. */
   readonly client?: Omit<KvClientOptions, "endpoints" | "fetch" | "clock"> | undefined;
 }
+
+const OPTIONS = unchecked(["edition", "client", "valueBytesMax", "stateBytesMax"]);
 
 /** There are no pauses, because nobody needs time to recover. */
 const RETRY = { delayMsMin: 0, delayMsMax: 0 };
@@ -119,7 +121,7 @@ class MemoryStore implements Store {
   };
 }
 
-function clientOptions({ edition, client }: MemoryOptions): MemoryOptions["client"] {
+function clientOptions({ edition, client }: MemoryOptions): NonNullable<MemoryOptions["client"]> {
   return { ...client, edition: client?.edition ?? edition };
 }
 
@@ -177,7 +179,7 @@ export function openKv(where: ":memory:", options?: MemoryOptions): MemoryKv;
 /** Creates a client for a cluster with one or more addresses, separated by commas. */
 export function openKv(where: string, options?: MemoryOptions): KvClient;
 export function openKv(where: string, options: MemoryOptions = {}): KvClient {
-  warnOfIgnored("openKv", options, ["edition", "client", "valueBytesMax", "stateBytesMax"]);
+  OPTIONS.check(options, "openKv", clientOptions(options));
   if (where !== ":memory:") return new KvClient({ ...clientOptions(options), endpoints: where });
   return new MemoryKv(new MemoryStore(options), options);
 }
