@@ -329,14 +329,16 @@ export class ClusterCaller {
 
   /** Waits for the writes, releases the holdings, and closes the session. Never rejects. */
   close(): Promise<void> {
-    this.#closed ??= this.#end();
+    // A listener of the signal may call `close` again, so the promise must exist by then.
+    this.#closed ??= Promise.resolve().then(() => this.#end());
+    this.shutdown.begin();
     return this.#closed;
   }
 
   async #end(): Promise<void> {
     const closedMs = this.clock.now();
     // The writes in progress may name a lock or a lease, so they end first.
-    await this.shutdown.begin();
+    await this.shutdown.drained();
     await this.holdings?.releaseAll(closedMs, (release) =>
       this.#call({ ...release, isRenewal: true }, { timeoutMs: RELEASE_TIMEOUT_MS }),
     );

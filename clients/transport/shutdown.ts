@@ -1,6 +1,5 @@
 /**
- * The end of a client. `begin` refuses further calls and fires the signal in one step, and then
- * waits for the work that keeps the client open.
+ * The end of a client. `begin` refuses further calls and fires the signal in one step.
  */
 import { AbortedError, ClientClosedError } from "../errors.ts";
 import { onAbort } from "./aborts.ts";
@@ -25,7 +24,7 @@ export class Shutdown {
     if (this.signal.aborted) throw new ClientClosedError();
   }
 
-  /** `begin` waits for `work`. */
+  /** `drained` waits for `work`. */
   async keepOpen<Result>(work: () => Promise<Result>): Promise<Result> {
     this.checkOpen();
     this.#worksUnderWay += 1;
@@ -56,9 +55,12 @@ export class Shutdown {
     }
   }
 
-  /** Resolves when no work keeps the client open. */
-  async begin(): Promise<void> {
+  begin(): void {
     this.#begun.abort(new ClientClosedError());
+  }
+
+  /** Resolves when no work keeps the client open. Call it once, after `begin`. */
+  async drained(): Promise<void> {
     if (this.#worksUnderWay === 0) return;
     await this.#heartbeats.own(
       () =>

@@ -69,6 +69,14 @@ test("A lock or a lease whose answer meets the close is not handed out", async (
   }
 });
 
+test("A listener of a signal may close the client again", async () => {
+  const { kv, clock } = new ObservedClient();
+  const closings: Promise<void>[] = [];
+  (await kv.elect("l")).signal.addEventListener("abort", () => closings.push(kv.close()));
+  await clock.settle(Promise.all([kv.put("a", "1"), kv.close(), ...closings]));
+  assert.equal(closings.length, 1);
+});
+
 test("The caller's own signal still ends a wait with an AbortedError", async () => {
   const { kv, store, clock } = new ObservedClient();
   await store.elect("l");
