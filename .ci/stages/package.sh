@@ -106,10 +106,87 @@ stage_bun() {
   "$(find node_modules -path "*linux*" -name bun -type f -print -quit)" test --timeout 60000
 }
 
+# start_workerd PROGRAM PORT: bundles a Worker of the project in the current folder, and serves it.
+start_workerd() {
+  "$ESBUILD" "$1" --bundle --format=esm --log-level=error --outfile=worker.js
+  cat >worker.capnp <<EOP
+using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  services = [
+    (name = "main", worker = (
+      modules = [(name = "main", esModule = embed "worker.js")],
+      compatibilityDate = "2025-06-01",
+      bindings = [(name = "KV_ENDPOINTS", text = "$KV_ENDPOINTS")])),
+    (name = "internet", network = (allow = ["127.0.0.1/32"]))],
+  sockets = [(name = "http", address = "127.0.0.1:$2", http = (), service = "main")]);
+EOP
+  node_modules/@cloudflare/workerd-*/bin/workerd serve worker.capnp &
+  SERVED=$!
+}
+
+# ask_served PORT PATH CURL_OPTION...: waits until the port is open.
+ask_served() {
+  curl --silent --show-error --max-time 60 --retry 30 --retry-delay 1 --retry-connrefused \
+    "http://127.0.0.1:$1$2" "${@:3}"
+}
+
+# try_service RUNTIME PORT
+try_service() {
+  local cookie
+  cookie=$(ask_served "$2" /login -d user=ann -D - | grep -io 'session=[0-9a-f-]*')
+  expect "the example service works in $1" '{"user":"ann"}' "$(ask_served "$2" /me -b "$cookie")"
+}
+
+# try_serverless PORT: the current folder has the package, workerd and the example service.
+try_serverless() {
+  local round
+  start_workerd dropping-worker.mjs "$1"
+  # The first round drops the opening of the session.
+  for round in 1 2; do
+    ask_served "$1" /drop >/dev/null
+    expect "workerd's client outlives dropped calls, round $round" written "$(ask_served "$1" /write)"
+  done
+  kill "$SERVED"
+  start_workerd cloudflare.js $(($1 + 1))
+  try_service workerd $(($1 + 1))
+  kill "$SERVED"
+  PORT=$(($1 + 2)) node main.js "$KV_ENDPOINTS" &
+  SERVED=$!
+  try_service Node.js $(($1 + 2))
+  kill -TERM "$SERVED"
+  wait "$SERVED" || fail "the example service ended with code $? after SIGTERM"
+}
+
+# The store in memory and a node, with a script, in the bundles of both formats.
+try_bundles() {
+  local format file
+  cat >embedding.mjs <<'EOP'
+import { openKv } from "raft-kv/memory";
+import { createNode } from "raft-kv/node";
+const node = createNode({ id: 1, data: process.argv[2], settings: { peerListen: "127.0.0.1:0" } });
+const script = { method: "POST", body: '["EVAL", "return 6 * 7", 0]' };
+node.ready().then(async () => {
+  for (const { fetch } of [openKv(":memory:"), node]) {
+    process.stdout.write(await (await fetch(new Request("http://kv/v1/redis", script))).text());
+  }
+  await node.close();
+});
+EOP
+  for format in cjs esm; do
+    file="out/embedding.${format/esm/mjs}"
+    "$ESBUILD" embedding.mjs --bundle --platform=node --format=$format --log-level=error --outfile="$file"
+    expect "esbuild's bundle works as $format" '{"result":42}{"result":42}' \
+      "$(node "$file" "data-$format" | tr -d '\n')"
+  done
+}
+
 # The packed client in other runtimes. Their packages for a platform hold the program itself.
 stage_runtimes() {
   local home="$WORK/runtimes" node program value
-  npm install --silent --ignore-scripts --prefix "$home" deno@2.9.6 bun@1.5.0 "$(packed)"
+  npm install --silent --ignore-scripts --prefix "$home" deno@2.9.6 bun@1.5.0 "$(packed)" \
+    workerd@1.20261217.1 hono@4.13.19 @hono/node-server@2.1.8 zod@4.6.7
+  cp examples/hono-service/*.js .ci/dropping-worker.mjs "$home"
+  npm pkg set type=module --prefix "$home"
   cat >"$home/program.mjs" <<'EOP'
 import { KvClient } from "raft-kv/client";
 const kv = new KvClient({ endpoints: process.argv[2] });
@@ -126,5 +203,9 @@ EOP
     value=$(cd "$home" && "$node" run $([ "$program" = deno ] && echo --allow-net) program.mjs 127.0.0.1:27001)
     expect "the client works in $("$node" --version | head -n 1)" "here and there" "$value"
   done
+  ESBUILD="$PWD/node_modules/.bin/esbuild" KV_ENDPOINTS=127.0.0.1:27001
+  cd "$home"
+  try_serverless 27050
+  try_bundles
   stop_cluster
 }

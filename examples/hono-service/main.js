@@ -1,5 +1,5 @@
 /**
- * Runs the service, in a project with the packages raft-kv, hono and @hono/node-server:
+ * Runs the service, in a project with the packages raft-kv, zod, hono and @hono/node-server:
  *
  *     PORT=3000 node main.js 127.0.0.1:8001
  *     curl -c cookies localhost:3000/login -d user=ann
@@ -11,7 +11,7 @@ import { getConnInfo } from "@hono/node-server/conninfo";
 import { KvClient } from "raft-kv/client";
 import { startService } from "./service.js";
 
-const kv = new KvClient({ endpoints: process.argv[2] ?? "127.0.0.1:8001" });
+const kv = new KvClient({ edition: 2027, endpoints: process.argv[2] ?? "127.0.0.1:8001" });
 // Behind a proxy, take the address from the header that the proxy sets.
 const addressOf = (c) => getConnInfo(c).remote.address;
 const service = await startService(kv, { addressOf, onError: console.error });

@@ -1,14 +1,20 @@
 /** Runs the programs in docs/recipes.md without changes on the store in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LeaseOptions, TimeoutError, type WatchEvent } from "../../clients/index.ts";
+import {
+  ClientClosedError,
+  type LeaseOptions,
+  TimeoutError,
+  type WatchEvent,
+} from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { snippetsOf, withoutTypes } from "../real/support/snippets.ts";
 
 const PROGRAMS = snippetsOf("docs/recipes.md").filter(({ language }) => language === "ts");
 
 /** Runs the program that contains `part`, with the variables that it expects. */
-async function run(part: string, given: Readonly<Record<string, unknown>>): Promise<void> {
+async function run(part: string, own: Readonly<Record<string, unknown>>): Promise<void> {
+  const given = { ClientClosedError, process: { once: () => {} }, ...own };
   const found = PROGRAMS.filter(({ text }) => text.includes(part));
   assert.equal(found.length, 1, part);
   const { constructor: AsyncFunction } = Object.getPrototypeOf(async () => {});
@@ -17,12 +23,12 @@ async function run(part: string, given: Readonly<Record<string, unknown>>): Prom
   );
 }
 
-test("each program in docs/recipes.md is run below", () => {
-  assert.equal(PROGRAMS.length, 10);
+test("each program in docs/recipes.md is run below, except the common beginning", () => {
+  assert.equal(PROGRAMS.length, 1 + 10);
 });
 
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   const signals: AbortSignal[] = [];
   const fetch = async (_url: string, { signal }: { signal: AbortSignal }) => {
     signals.push(signal);
@@ -37,7 +43,7 @@ test("one at a time: what is written under the lock arrives, and the signal goes
 const LATE = new TimeoutError("no answer", { outcome: "not_applied" });
 
 test("a leader among workers: one that fails stands by again, and a dead one is followed", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   const told: string[] = [];
   const work = async (name: string) => {
     const worker = kv.another();
@@ -52,7 +58,7 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
       sleep: async () => {},
       console: { warn },
     };
-    await assert.rejects(run("kv.elect(", given), /it has died/u);
+    await assert.rejects(run("scheduleOnce", given), /it has died/u);
     await worker.close();
   };
   await work("one");
@@ -65,11 +71,11 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
 });
 
 test("a queue: the job of a dead worker is done by another worker", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   await run('kv.queue("images").add', { kv });
   const dying = kv.another();
   const done = [] as string[];
-  const given = { process: { once: () => {} }, console: { warn: () => {} } };
+  const given = { console: { warn: () => {} } };
   await run("images.work(", { ...given, kv: dying, resize: () => new Promise(() => {}) });
   await run("images.work(", { ...given, kv, resize: (file: string) => done.push(file) });
   await dying.close();
@@ -81,7 +87,7 @@ test("a queue: the job of a dead worker is done by another worker", async () => 
 });
 
 test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   await run('kv.queue("images").add', { kv });
   await kv.queue("images").add({ resize: "dog.png" });
   const done: string[] = [];
@@ -91,7 +97,7 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
     done.push(file);
   };
   const process = { once: (_: string, stop: () => Promise<void>) => stops.push(stop) };
-  await run("images.work(", { kv, resize, process, console: { warn: () => {} } });
+  await run("images.work(", { kv: kv.another(), resize, process, console: { warn: () => {} } });
   await kv.advance(20_000);
   await stops[0]?.();
   assert.deepEqual(done, ["cat.png"]);
@@ -100,7 +106,7 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
 });
 
 test("a job and its data: an order that is placed twice is billed once", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   for (const _ of [1, 2]) await run('.enqueue("billing"', { kv, id: 17, cents: 25 });
   await run('("billing").work(', { kv });
   await kv.advance(60_000);
@@ -110,7 +116,7 @@ test("a job and its data: an order that is placed twice is billed once", async (
 });
 
 test("an hourly job: many workers add one job for each hour, which is due then", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   const hourMs = 3_600_000;
   const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   const firstMs = nowMs - (nowMs % hourMs) + hourMs;
@@ -125,7 +131,7 @@ test("an hourly job: many workers add one job for each hour, which is due then",
 });
 
 test("who is there: an entry outlives a cluster that is away, and goes with its process", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   const process = kv.another();
   const seen: unknown[] = [];
   const look = async () => seen.push((await kv.get("services/mail/7"))?.value);
@@ -161,7 +167,7 @@ test("who is there: an entry outlives a cluster that is away, and goes with its 
 });
 
 test("who is there: the others hear of it", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   await kv.put("services/mail/7", "here");
   const seen: string[] = [];
   const log = ({ kind }: WatchEvent) => {
@@ -174,7 +180,7 @@ test("who is there: the others hear of it", async () => {
 });
 
 test("what expires: a session ends half an hour after it was written", async () => {
-  const kv = openKv(":memory:");
+  const kv = openKv(":memory:", { edition: 2027 });
   await run("session/", { kv, token: "t", user: "ana" });
   await kv.advance(30 * 60_000 - 1);
   assert.equal((await kv.get("session/t"))?.value, "ana");

@@ -12,6 +12,7 @@ import { snippetsOf } from "../support/snippets.ts";
 /** The names that short examples leave to the reader. Add those that a new example needs. */
 const GIVEN = `
   declare const KvClient: typeof import("raft-kv/client").KvClient;
+  declare const ClientClosedError: typeof import("raft-kv/client").ClientClosedError;
   declare const kv: import("raft-kv/client").KvClient;
   declare const MyEngine: new () => import("raft-kv/engine").Engine;
   declare const test: typeof import("node:test").test;
@@ -108,7 +109,7 @@ test("A node can be mounted in Hono 5 below any path, also behind middleware", {
 });
 
 test("The example service passes its unit tests", () => {
-  const cwd = folderWith("service", { hono: ROOT });
+  const cwd = folderWith("service", { hono: ROOT, zod: ROOT });
   cpSync(join(ROOT, "examples/hono-service"), cwd, { recursive: true });
   // With this runner's environment, the inner runner would skip its files.
   const options = { cwd, encoding: "utf8", env: {} } as const;

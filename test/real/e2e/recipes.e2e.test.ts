@@ -1,6 +1,7 @@
 /** Runs each program of docs/recipes.md unchanged, as two processes on one machine. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,26 +26,30 @@ const kv = clientOf(cluster);
 /** What the recipes leave to the reader. `hold` lasts until the test sends a message. */
 const GIVEN = `
   import { once } from "node:events";
-  import { setTimeout as sleep } from "node:timers/promises";
-  import { KvClient } from "raft-kv/client";
   process.on("disconnect", () => process.exit());
   const tell = (kind, value) => process.send({ kind, value });
-  const kv = new KvClient({
-    endpoints: "${cluster.endpoints}",
-    fetch: (url, init) => {
-      if (url.includes("/v1/locks/")) tell("asks");
-      return globalThis.fetch(url, init);
-    },
-  });
-  const hold = (value) => (tell("holds", value), once(process, "message"));
-  const fetch = async () => hold((await kv.get("backup/last")) !== undefined);
+  const endpoints = "${cluster.endpoints}";
+  const send = globalThis.fetch;
+  globalThis.fetch = (url, init) => {
+    if (url.includes("/v1/locks/")) tell("asks");
+    return send(url, init);
+  };
+  ${block("new KvClient(")}
+  const hold = (value, signal) => {
+    tell("holds", value);
+    return once(process, "message", { signal }).catch(() => signal.throwIfAborted());
+  };
+  const fetch = async (_, { signal }) => hold((await kv.get("backup/last")) !== undefined, signal);
   const scheduleOnce = async (term) => {
-    await hold(term.token);
+    await hold(term.token, term.signal);
     throw new Error("the leader has failed");
   };
   const resize = (file) => tell("resized", file);
   const console = { log: (value) => tell("log", value), warn: (error) => tell("warn", String(error)) };
-  const id = process.argv[1], token = id, user = "ann", address = "mail.example", cents = 25;`;
+  const id = process.argv[1], token = id, user = "ann", address = "mail.example", cents = 25;
+  // Only the recipe may keep its process running.
+  process.channel.unref();
+  process.on("newListener", (name) => name === "SIGTERM" && setImmediate(tell, "listens"));`;
 
 interface Message {
   readonly child: ChildProcess;
@@ -85,7 +90,7 @@ function runTwice(words: readonly string[], ids = ["1", "2"]) {
       `both say "${kind}"`,
       () => new Set(told(kind).map(({ child }) => child)).size === 2,
     );
-  return { told, both };
+  return { told, both, pair };
 }
 
 /** Lets the first holder go once both have asked. Returns what the two saw as holders. */
@@ -118,7 +123,7 @@ test("The second holder of a lock sees the write of the first", async () => {
 });
 
 test("Two workers lead in different terms", async () => {
-  const [first, second] = await takeTurns("kv.elect(");
+  const [first, second] = await takeTurns("scheduleOnce");
   assert.ok(Number(first) < Number(second), `the tokens are ${first} and ${second}`);
 });
 
@@ -170,6 +175,29 @@ test("The sessions of two processes both have an expiry", async () => {
     [true, true],
   );
 });
+
+const LONG_RUNNING = {
+  'kv.lock("backup"': "holds",
+  scheduleOnce: "holds",
+  "images.work(": "done",
+  '("billing").work(': "done",
+  ".schedule(": "done",
+  "kv.lease(": "listens",
+  "kv.watch(": "log",
+};
+
+for (const [words, sign] of Object.entries(LONG_RUNNING)) {
+  test(`The recipe with ${words} exits with 0 after SIGTERM`, async () => {
+    const { told, both, pair } = runTwice([words]);
+    await both("listens");
+    await eventually(`one says "${sign}"`, () => told(sign).length > 0);
+    const signal = AbortSignal.timeout(PATIENCE_MS);
+    const exits = pair.map((child) => once(child, "exit", { signal }));
+    for (const child of pair) child.kill("SIGTERM");
+    for (const exit of await Promise.all(exits)) assert.deepEqual(exit, [0, null]);
+    assert.deepEqual(told("warn"), []);
+  });
+}
 
 test("Every program of the page has been run", () => {
   assert.deepEqual(untyped(), []);
