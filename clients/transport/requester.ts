@@ -169,6 +169,7 @@ export class Requester {
     };
     const limits = this.#limits(request, endpoint, chooser, operation);
     const result = await sendOnce(fetch, clock, http, limits);
+    if (result.kind === "lost" && isDynamicUsage(result.cause)) throw result.cause;
     let judged: TryResult | Stranger | undefined;
     try {
       if (this.#isUndecided && isFromServingNode(result)) {
@@ -243,6 +244,14 @@ export class Requester {
       result.kind === "refusal" ? result : ({ outcome: "unknown", retryAfterMs: 0 } as const);
     return { kind: "stranger", status, message, outcome, retryAfterMs };
   }
+}
+
+/**
+ * Next.js ends the static rendering of a page with this error from an uncached `fetch`. It must get
+ * the error back, or its build fails.
+ */
+function isDynamicUsage(error: unknown): boolean {
+  return Object(error).digest === "DYNAMIC_SERVER_USAGE";
 }
 
 /** A mock in a test is no node, and expects no further requests. */

@@ -109,6 +109,15 @@ test("Each request forbids caching, but only with the edition", async () => {
   }
 });
 
+test("Next.js gets back the error with which it ends a static rendering", async () => {
+  const bailOut = Object.assign(new Error("no-store fetch"), { digest: "DYNAMIC_SERVER_USAGE" });
+  const { kv, clock } = new ObservedClient({ ...EDITION, fetch: () => Promise.reject(bailOut) });
+  for (const call of [() => kv.get("a"), () => kv.put("a", "1")]) {
+    await assert.rejects(clock.settle<unknown>(call()), (error) => error === bailOut);
+  }
+  assert.equal(clock.now(), 0);
+});
+
 test("Close releases locks, leases and claimed jobs after the writes that name them", async () => {
   const client = new ObservedClient(EDITION);
   const { kv, store, clock } = client;
