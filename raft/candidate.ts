@@ -4,19 +4,20 @@
  *
  * An election takes two flushes and a round trip, which may be far longer than the election
  * timeout. A new election would be no faster. So a candidate that nobody has refused keeps asking,
- * up to a ceiling. Voters that do not hear the candidate campaign themselves.
+ * up to a ceiling. Its voters wait only as long as their own votes suggest (election-timing.ts).
  */
 import { unreachable } from "./assert.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
 import type { Envelope, RequestVoteResponse } from "./message.ts";
 import {
+  awaitsCandidate,
   type CandidateRole,
+  isVoteDurable,
   leaderIdOf,
+  leaderSilenceMs,
   type NodeState,
   type PreCandidateRole,
-  patienceMs,
 } from "./node-state.ts";
-import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import { countVotes } from "./quorum.ts";
 import { ballotOf, mayStandWhileRecovering } from "./recovering.ts";
 import {
@@ -53,7 +54,7 @@ export function tickCandidate(state: NodeState): void {
     return;
   }
   if (role.kind === "candidate") {
-    // A request may be lost, and the voters must hear the next one before their timers expire.
+    // A request may be lost, and the voters should hear the next one before their timers expire.
     const isDue = nowMs - role.askedMs >= config.electionTimeoutMs / 2;
     if (isDue && role.votes.has(state.id)) requestVotes(state, false);
     return;
@@ -86,24 +87,21 @@ export function handleVoteResponse(
 
 /**
  * The votes may be split, so the election timer begins. The first refusal shows how long a vote
- * takes, unless an outage has delayed it. So the measure that outlasts this election rises in
- * steps.
+ * takes.
  */
 function noteRefusal(state: NodeState, role: CandidateRole): void {
-  if (role.refusalMs !== undefined) return;
-  const { electionTimeoutMs } = state.config;
-  state.electionTimerMs = state.time.heard();
-  const tookMs = state.electionTimerMs - role.startedMs;
-  role.refusalMs = Math.min(tookMs, CEILING_TIMEOUTS * electionTimeoutMs);
-  const stepMs = FIRST_STEP_TIMEOUTS * Math.max(electionTimeoutMs, state.voteMs);
-  state.voteMs = Math.min(role.refusalMs, stepMs);
+  if (role.isRefused) return;
+  role.isRefused = true;
+  const awakeMs = state.time.heard();
+  state.electionTimerMs = awakeMs;
+  state.timing.voteTook(awakeMs - role.startedMs, awakeMs);
 }
 
 /** The node's own vote counts once it is durable, not before (thesis 3.8). */
 export function countOwnVote(state: NodeState): void {
   const { role } = state;
   if (role.kind !== "candidate" || role.votes.has(state.id)) return;
-  if (state.durableTerm !== state.term || state.durableVote !== state.id) return;
+  if (!isVoteDurable(state)) return;
   role.votes.set(state.id, ballotOf(true, state.isRecovering));
   settleElection(state);
 }
@@ -161,24 +159,24 @@ export function isCampaignDue(state: NodeState): boolean {
 
 export function hasElectionTimedOut(state: NodeState): boolean {
   const overdueMs = state.time.awakeMs - state.electionTimerMs - state.electionTimeoutMs;
-  return overdueMs >= 0 && overdueMs >= addedMs(state);
+  if (overdueMs < 0) return false;
+  const { role, timing, config } = state;
+  if (leaderIdOf(state) !== 0)
+    return overdueMs >= leaderSilenceMs(state) - config.electionTimeoutMs;
+  if (role.kind === "candidate" && !role.isRefused) return overdueMs >= timing.unrefusedMs;
+  return overdueMs >= votesToWait(state) * timing.slowVoteMs;
 }
 
 /**
- * Returns how much longer than its random timeout the node waits for members that are slow. Random
- * timeouts are too close to separate slow rivals, so these campaign again in the order of their
- * ids, one vote's time apart.
+ * Returns for the time of how many votes a node without a leader waits. Random timeouts are too
+ * close to separate slow rivals, so these campaign again in the order of their ids. An election
+ * that may still succeed gets the time of two votes.
  */
-function addedMs(state: NodeState): number {
-  const { role, config, id } = state;
-  if (leaderIdOf(state) !== 0) return patienceMs(state) - config.electionTimeoutMs;
-  const { voters } = state.configurations;
-  const earlier = voters.filter((voter) => voter < id);
-  if (role.kind !== "candidate") return earlier.length * state.voteMs;
-  // A vote takes two flushes, each of which may reach the ceiling.
-  if (role.refusalMs === undefined) return 2 * CEILING_TIMEOUTS * config.electionTimeoutMs;
-  const rivals = earlier.filter((voter) => role.votes.get(voter) === "refused").length;
-  // A vote comes later than a refusal, which needs no flush.
+function votesToWait(state: NodeState): number {
+  const { role, id } = state;
+  const earlier = state.configurations.voters.filter((voter) => voter < id);
+  if (role.kind !== "candidate") return earlier.length + (awaitsCandidate(state) ? 2 : 0);
+  const rivals = earlier.filter((voter) => role.votes.get(voter) === "refused");
   const awaitsVotes = role.expectedVoters.some((voter) => !role.votes.has(voter));
-  return (rivals + (awaitsVotes ? 2 : 0)) * role.refusalMs;
+  return rivals.length + (awaitsVotes ? 2 : 0);
 }

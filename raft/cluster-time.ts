@@ -15,7 +15,7 @@
 import type { LeaderRole, NodeState } from "./node-state.ts";
 import type { ClusterTime, MonotonicMs, Term } from "./types.ts";
 
-/** A pause of the process, or the wait for a commit, counts for this many election timeouts. */
+/** A pause of the process, or the wait for a quorum, counts for this many election timeouts. */
 const STALL_TIMEOUTS_MAX = 2;
 
 export interface TimeReading {
@@ -66,13 +66,18 @@ export function resumeTime(state: NodeState): void {
   if (reading !== undefined) state.timeReading = { ...reading, atMs };
 }
 
-/** Renews the leader's own reading, and stops the time while an entry waits for its commit. */
-export function tickTime(state: NodeState, leader: LeaderRole): void {
+/**
+ * Renews the leader's own reading, and stops the time while an entry waits for its commit, or the
+ * quorum has been silent since `heardMs`. Neither limit grows with the timeouts of elections.
+ */
+export function tickTime(state: NodeState, leader: LeaderRole, heardMs: MonotonicMs): void {
   const { log, nowMs, term } = state;
   const time = exactTime(state);
   state.timeReading = { time, atMs: nowMs, term };
-  const waitingSince = Math.max(log.entry(log.commitIndex + 1)?.time ?? time, leader.workedUntil);
-  leader.isTimeStopped = leader.mayStopTime && time - waitingSince >= stallMsMax(state);
+  const uncommittedMs = time - (log.entry(log.commitIndex + 1)?.time ?? time);
+  const silentMs = state.time.readThroughMs - heardMs;
+  const waitedMs = Math.min(Math.max(uncommittedMs, silentMs), time - leader.workedUntil);
+  leader.isTimeStopped = leader.mayStopTime && waitedMs >= stallMsMax(state);
 }
 
 export function stopTime(state: NodeState, leader: LeaderRole): void {

@@ -21,7 +21,7 @@ import {
 } from "./leader.ts";
 import type { Envelope } from "./message.ts";
 import { type NodeState, send, sendAfterSync } from "./node-state.ts";
-import { peerOf, silenceToLearnMs } from "./replication.ts";
+import { peerOf } from "./replication.ts";
 import { becomeFollower } from "./transitions.ts";
 import { handleRequestVote } from "./voting.ts";
 
@@ -119,7 +119,7 @@ function dispatchToLeader(state: NodeState, { from, message, isRecovering }: Env
   if (peer === undefined) return;
   // From now on, its acknowledgements from when it was recovering in this term count, too.
   const awakeMs = state.time.heard();
-  role.patience.silenceEnded(silenceToLearnMs(state, role, awakeMs - peer.heardAwakeMs), awakeMs);
+  state.timing.silenceEnded(awakeMs - peer.heardAwakeMs, awakeMs);
   if (peer.heard(state.nowMs, awakeMs, isRecovering)) advanceCommit(state, role);
   if (state.role !== role) return;
   switch (message.kind) {

@@ -22,13 +22,11 @@ export class FlushWatch {
   /** How long the fastest follower took for the last sample, or has taken for the current one. */
   #followerMs = 0;
   #isFollowerAhead = false;
-  /** How long the votes took; 0 after the first sample. */
-  #electionMs: number;
+  #hasSample = false;
 
-  constructor(electionTimeoutMs: number, electionMs: number) {
+  constructor(electionTimeoutMs: number) {
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#patience = new Patience(electionTimeoutMs);
-    this.#electionMs = electionMs;
   }
 
   /** How long a follower may need to acknowledge an entry, by recent samples. */
@@ -36,11 +34,15 @@ export class FlushWatch {
     return this.#patience.ms;
   }
 
-  /** `followerIndex` is the last entry that is durable on any other voter. */
+  /**
+   * `followerIndex` is the last entry that is durable on any other voter, and `voteMs` the duration
+   * of the leader's election.
+   */
   tick(
     nowMs: MonotonicMs,
     { lastIndex, stableIndex }: { readonly lastIndex: LogIndex; readonly stableIndex: LogIndex },
     followerIndex: LogIndex,
+    voteMs: number,
   ): void {
     this.#patience.forget(nowMs);
     this.#isFollowerAhead = followerIndex > stableIndex;
@@ -57,10 +59,8 @@ export class FlushWatch {
     this.#followerMs = tookMs;
     this.#sampleSinceMs = undefined;
     // A first sample may be lucky. If it is far quicker than the votes, these met an outage.
-    if (this.#electionMs > 0) {
-      this.#patience.expect(Math.min(this.#electionMs, JITTER_MAX * tookMs), nowMs);
-      this.#electionMs = 0;
-    }
+    if (!this.#hasSample) this.#patience.expect(Math.min(voteMs, JITTER_MAX * tookMs), nowMs);
+    this.#hasSample = true;
     this.#patience.waited(tookMs, nowMs);
   }
 

@@ -6,13 +6,23 @@ import { assert } from "./assert.ts";
 import { campaign, canCampaign, hasElectionTimedOut, isCampaignDue } from "./candidate.ts";
 import { hearTime, resumeTime } from "./cluster-time.ts";
 import type { AppendEntries, Heartbeat, InstallSnapshot, ReadIndexResponse } from "./message.ts";
-import { type NodeState, send, sendAfterSync } from "./node-state.ts";
+import {
+  awaitsCandidate,
+  isVoteDurable,
+  type NodeState,
+  send,
+  sendAfterSync,
+} from "./node-state.ts";
 import { contradictsCommitted, isOther } from "./overruled.ts";
 import { becomeCandidate, becomeFollower } from "./transitions.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
 
 export function tickFollower(state: NodeState): void {
   state.reads.tick(state.config.tickMs, state.config.heartbeatMs);
+  if (awaitsCandidate(state) && !isVoteDurable(state)) {
+    const { awakeMs } = state.time;
+    state.timing.voteTook(awakeMs - state.electionTimerMs, awakeMs);
+  }
   if (canCampaign(state)) {
     if (isCampaignDue(state)) campaign(state);
   } else if (hasElectionTimedOut(state)) {
@@ -33,7 +43,7 @@ export function followLeader(state: NodeState, from: NodeId): void {
   }
   const awakeMs = state.time.heard();
   if (state.leaderHeardTerm === state.term) {
-    state.patience.silenceEnded(awakeMs - state.leaderHeardMs, awakeMs);
+    state.timing.silenceEnded(awakeMs - state.leaderHeardMs, awakeMs);
   }
   state.leaderHeardMs = awakeMs;
   state.leaderHeardId = from;

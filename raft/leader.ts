@@ -4,7 +4,7 @@
  *
  * Invariants: it commits only by counting an entry of its own term (section 5.4.2). It counts
  * itself only up to its last durable entry. It steps down if it was awake for long without hearing
- * a quorum.
+ * a quorum, or if its disk or its links have become far slower than the others may be.
  */
 import { assert } from "./assert.ts";
 import { tickTime } from "./cluster-time.ts";
@@ -43,14 +43,21 @@ export type TransferStarted =
   | "in-progress";
 
 export function tickLeader(state: NodeState, leader: LeaderRole): void {
-  const { config, nowMs } = state;
-  state.patience.forget(state.time.awakeMs);
-  leader.flushWatch.tick(nowMs, state.log, followerIndex(leader));
-  if (!isQuorumActive(state, leader) || isDiskStalled(state, leader)) {
+  const { config, nowMs, timing } = state;
+  leader.flushWatch.tick(nowMs, state.log, followerIndex(leader), timing.voteTimeoutMs / 2);
+  if (
+    !isQuorumActive(state, leader) ||
+    isQuorumLate(state, leader) ||
+    isDiskStalled(state, leader)
+  ) {
     becomeFollower(state, state.term, 0);
     return;
   }
-  tickTime(state, leader);
+  tickTime(
+    state,
+    leader,
+    quorumOf(state, leader, nowMs, (peer) => peer.heardMs),
+  );
   const { transfer } = leader;
   if (transfer !== undefined && nowMs - transfer.startedMs >= transferMsMax(state, leader)) {
     leader.transfer = undefined;
@@ -95,6 +102,8 @@ export function handleHeartbeatResponse(
   { readRound }: HeartbeatResponse,
 ): void {
   peer.heartbeatAnswered();
+  peer.roundAnswered(readRound, state.time.awakeMs);
+  state.timing.followerAnswered(peer.roundTripMs, state.time.awakeMs);
   // After a restart, a voter without any entry does not know that it heard a leader, so it cannot
   // support a lease (see `leaderHeardMs`). A majority has an entry as soon as the leader has
   // committed one of its own term, and no read is confirmed before that.
@@ -228,6 +237,15 @@ function stepDownAfterRemoval(state: NodeState, leader: LeaderRole): void {
  */
 function transferMsMax({ config }: NodeState, { flushWatch }: LeaderRole): number {
   return 2 * flushWatch.acknowledgementMs - config.electionTimeoutMs;
+}
+
+/**
+ * Whether the leader should step down because its links have become slow. If all links have, the
+ * next election shows that, and the next leader stays.
+ */
+function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
+  const { roundTripMsMax } = state.timing;
+  return quorumOf(state, leader, 1, (peer) => (peer.roundTripMs > roundTripMsMax ? 0 : 1)) === 0;
 }
 
 /** Returns the last entry that is durable on any other voter. */

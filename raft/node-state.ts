@@ -7,6 +7,7 @@ import { assert } from "./assert.ts";
 import type { TimeReading } from "./cluster-time.ts";
 import { type RaftConfig, validateRaftConfig } from "./config.ts";
 import { ConfigurationHistory } from "./configuration-history.ts";
+import { ElectionTiming } from "./election-timing.ts";
 import { FlushQueue } from "./flush-queue.ts";
 import type { FlushWatch } from "./flush-watch.ts";
 import { RaftLog } from "./log.ts";
@@ -14,7 +15,6 @@ import type { LogReads } from "./log-reads.ts";
 import type { Search } from "./lost-voters.ts";
 import type { Message } from "./message.ts";
 import { Outbox } from "./outbox.ts";
-import { electionPatience, Patience } from "./patience.ts";
 import type { Progress } from "./progress.ts";
 import type { Ballot, Election } from "./quorum.ts";
 import type { Random } from "./random.ts";
@@ -58,8 +58,8 @@ export interface CandidateRole {
   askedMs: MonotonicMs;
   /** When the election began, in `time.awakeMs`. */
   readonly startedMs: number;
-  /** How long the first refusal took. Undefined while the votes may only be slow. */
-  refusalMs: number | undefined;
+  /** False while the votes may only be slow. */
+  isRefused: boolean;
   /** The voters that have answered the pre-vote, and so will probably vote. */
   readonly expectedVoters: NodeId[];
 }
@@ -86,10 +86,6 @@ export interface LeaderRole {
   timeLimit: ClusterTime;
   /** When long work of some member last delayed commits (busy.ts). */
   workedUntil: ClusterTime;
-  /** The patience with its followers, which says nothing about a later leader. */
-  readonly patience: Patience;
-  /** How long the votes took, in `time.awakeMs`. The first acknowledgements may take as long. */
-  readonly electionMs: number;
   readonly flushWatch: FlushWatch;
   uncommittedBytes: number;
   transfer: Transfer | undefined;
@@ -130,11 +126,10 @@ export interface NodeState {
   /** The host was told that it may end the recovery. */
   isWholeTold: boolean;
   readonly time: Timekeeping;
+  readonly timing: ElectionTiming;
   /** When the election timer started, in `time.awakeMs`. */
   electionTimerMs: number;
   electionTimeoutMs: number;
-  /** How long votes have taken in this node's split elections; 0 once there is a leader. */
-  voteMs: number;
   /**
    * When the node last heard a leader, in `time.awakeMs`. For some time after that it elects no
    * other.
@@ -145,7 +140,6 @@ export interface NodeState {
   leaderHeardTerm: Term;
   /** The connection suggests that the leader's process has ended. */
   isLeaderCutOff: boolean;
-  readonly patience: Patience;
   /**
    * A clock reading: when the oldest flush in progress became the oldest; undefined if there is
    * none.
@@ -169,6 +163,7 @@ export function createNodeState(
   const { hardState } = restored;
   const log = new RaftLog(restored, config.initialTime, config.tailBytesMax);
   assert(log.lastTerm <= hardState.term, "the term is durable before any entry of it");
+  const timing = new ElectionTiming(config.electionTimeoutMs);
   const state: NodeState = {
     id: config.id,
     config,
@@ -189,9 +184,9 @@ export function createNodeState(
     lostVoters: restored.lostVoters,
     isWholeTold: false,
     time: new Timekeeping(config, now),
+    timing,
     electionTimerMs: 0,
-    electionTimeoutMs: drawElectionTimeout(config, random),
-    voteMs: 0,
+    electionTimeoutMs: timing.drawTimeoutMs(random, 0),
     // A restarted node does not know how recently it heard a leader, and a lease may depend on that
     // promise (thesis 6.4.1). A log without any entry never counted towards a lease, unless it lost
     // its entries.
@@ -199,7 +194,6 @@ export function createNodeState(
     leaderHeardId: 0,
     leaderHeardTerm: 0,
     isLeaderCutOff: false,
-    patience: new Patience(config.electionTimeoutMs),
     flushSinceMs: undefined,
     durableTerm: hardState.term,
     durableVote: hardState.vote,
@@ -214,22 +208,9 @@ export function createNodeState(
 /** The node has no leader to be loyal to. */
 export const NEVER_HEARD = Number.NEGATIVE_INFINITY;
 
-/** Returns how long the leader, or a quorum of followers, may be silent. */
-export function patienceMs({ isLeaderCutOff, config, patience, role }: NodeState): number {
-  if (isLeaderCutOff) return config.electionTimeoutMs;
-  return role.kind === "leader" ? Math.max(patience.ms, role.patience.ms) : patience.ms;
-}
-
-/**
- * Returns a random timeout, so that split votes are rare (section 5.2). Patience is added to it.
- */
-export function drawElectionTimeout(
-  { electionTimeoutMs }: RaftConfig,
-  random: Random,
-  electionsFailed = 0,
-): number {
-  const shortestMs = electionTimeoutMs * electionPatience(electionsFailed);
-  return shortestMs + random.below(shortestMs);
+/** Returns how long the leader may be silent. */
+export function leaderSilenceMs({ isLeaderCutOff, config, timing }: NodeState): number {
+  return isLeaderCutOff ? config.electionTimeoutMs : timing.leaderSilenceMs;
 }
 
 export function leaderIdOf(state: NodeState): NodeId {
@@ -249,7 +230,7 @@ export function leaderIdOf(state: NodeState): NodeId {
  * has lost its quorum, may be cut off: it cannot know when there will be a leader.
  */
 export function isLeaderChanging(state: NodeState): boolean {
-  const { role, vote, id, term, leaderHeardTerm } = state;
+  const { role } = state;
   switch (role.kind) {
     case "leader":
       return role.transfer !== undefined;
@@ -258,8 +239,18 @@ export function isLeaderChanging(state: NodeState): boolean {
     case "pre-candidate":
       return false;
     case "follower":
-      return role.leaderId === 0 && vote !== 0 && vote !== id && leaderHeardTerm !== term;
+      return awaitsCandidate(state);
   }
+}
+
+/** Whether this follower has voted for another node, and has not heard the winner yet. */
+export function awaitsCandidate({ role, vote, id, term, leaderHeardTerm }: NodeState): boolean {
+  if (role.kind !== "follower" || role.leaderId !== 0) return false;
+  return vote !== 0 && vote !== id && leaderHeardTerm !== term;
+}
+
+export function isVoteDurable(state: NodeState): boolean {
+  return state.durableTerm === state.term && state.durableVote === state.vote;
 }
 
 /** Returns the role in the terms of the public interface. */

@@ -165,6 +165,7 @@ export class RaftNode {
   tick(now: MonotonicMs): void {
     const state = this.#observe(now);
     state.time.tick(now);
+    state.timing.tick(now - state.time.readThroughMs, state.time.awakeMs);
     if (state.role.kind === "leader") {
       tickLeader(state, state.role);
       return;

@@ -1,7 +1,7 @@
 /** Tests how long a leader may be silent, which depends on earlier measurements. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { electionPatience, Patience } from "./patience.ts";
+import { Patience } from "./patience.ts";
 
 const TIMEOUT_MS = 250;
 
@@ -34,6 +34,15 @@ test("a busy time is remembered for ten seconds, and forgotten after twenty", ()
   assert.equal(patience.ms, TIMEOUT_MS);
 });
 
+test("A limit that was too short doubles, up to the ceiling", () => {
+  const patience = new Patience(TIMEOUT_MS, 5 * TIMEOUT_MS);
+  const limitsMs = [1, 2, 3, 4].map(() => {
+    patience.double();
+    return patience.ms;
+  });
+  assert.deepEqual(limitsMs, [500, 1_000, 1_250, 1_250]);
+});
+
 test("One late answer raises the limit by a step, and lasting slowness up to the ceiling", () => {
   const patience = new Patience(TIMEOUT_MS);
   const limitsMs = [1, 2, 3, 4, 5].map((answer) => {
@@ -41,9 +50,4 @@ test("One late answer raises the limit by a step, and lasting slowness up to the
     return patience.ms;
   });
   assert.deepEqual(limitsMs, [1_000, 2_000, 4_000, 8_000, 8_000]);
-});
-
-test("elections that lead to nothing are given more and more time, up to a bound", () => {
-  const allowed = [0, 1, 2, 3, 4, 5, 6, 100].map(electionPatience);
-  assert.deepEqual(allowed, [1, 1, 1, 2, 4, 4, 4, 4]);
 });

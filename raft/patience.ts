@@ -52,6 +52,11 @@ export class Patience {
     this.#recentMs = Math.min(TIMES_LONGEST * waitMs, this.#ceilingMs);
   }
 
+  /** Called when the limit was too short, and nobody knows by how much. */
+  double(): void {
+    this.#recentMs = Math.min(2 * this.ms, this.#ceilingMs);
+  }
+
   /** Drops the measurements that are too old. */
   forget(nowMs: number): void {
     if (nowMs < this.#turnsAtMs) return;
@@ -64,20 +69,4 @@ export class Patience {
     const grownMs = Math.max(FIRST_STEP_TIMEOUTS * this.#shortestMs, 2 * this.ms);
     return Math.min(grownMs, this.#ceilingMs);
   }
-}
-
-/**
- * So many failed elections do not raise the limit yet, because split votes may have caused them.
- * Those end sooner.
- */
-const ELECTIONS_AT_FIRST = 2;
-
-/**
- * Returns the factor by which an election may take longer than usual after so many that elected no
- * leader. On a busy machine, a voter may not hear the candidate in time, and would end each
- * election with one of its own.
- */
-export function electionPatience(electionsFailed: number): number {
-  const doublings = Math.max(0, electionsFailed - ELECTIONS_AT_FIRST);
-  return Math.min(2 ** doublings, FIRST_STEP_TIMEOUTS);
 }

@@ -44,6 +44,10 @@ export class Progress {
   #heardAwakeMs: number;
   /** When it was last known to be in long work (busy.ts). */
   #excusedAwakeMs = Number.NEGATIVE_INFINITY;
+  /** The round of heartbeats that is being timed, and since when; 0 if there is none. */
+  #timedRound = 0;
+  #timedAwakeMs = 0;
+  #roundTripMs = 0;
   /**
    * False until this leader has received a message from it without the flag of a recovering node.
    */
@@ -116,6 +120,23 @@ export class Progress {
 
   excuse(awakeMs: number): void {
     this.#excusedAwakeMs = awakeMs;
+  }
+
+  /** How long it took to answer the last timed round, apart from its long work. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
+  }
+
+  roundSent(round: number, awakeMs: number): void {
+    if (this.#timedRound !== 0) return;
+    this.#timedRound = round;
+    this.#timedAwakeMs = awakeMs;
+  }
+
+  roundAnswered(round: number, awakeMs: number): void {
+    if (this.#timedRound === 0 || round < this.#timedRound) return;
+    this.#timedRound = 0;
+    this.#roundTripMs = awakeMs - Math.max(this.#timedAwakeMs, this.#excusedAwakeMs);
   }
 
   get nextIndex(): LogIndex {

@@ -7,14 +7,7 @@ import { assert } from "./assert.ts";
 import { clusterTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type { LogReads } from "./log-reads.ts";
-import {
-  hasCommittedInOwnTerm,
-  type LeaderRole,
-  type NodeState,
-  patienceMs,
-  send,
-} from "./node-state.ts";
-import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
+import { hasCommittedInOwnTerm, type LeaderRole, type NodeState, send } from "./node-state.ts";
 import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
@@ -79,26 +72,11 @@ export function quorumOf(
  * full disks.
  */
 export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
-  const silentMs = quorumSilenceMs(state, leader);
-  if (silentMs < patienceMs(state)) return true;
-  const ceilingMs = CEILING_TIMEOUTS * state.config.electionTimeoutMs;
-  return !hasCommittedInOwnTerm(state) && silentMs < Math.min(2 * leader.electionMs, ceilingMs);
-}
-
-/**
- * Returns how much of a member's silence the leader should allow from now on. A member that no
- * quorum has waited for earns the first step at most, and nothing if it has failed.
- */
-export function silenceToLearnMs(state: NodeState, leader: LeaderRole, silenceMs: number): number {
-  const stepMs = FIRST_STEP_TIMEOUTS * state.config.electionTimeoutMs;
-  if (silenceMs <= stepMs / 2) return silenceMs;
-  const sharedMs = Math.min(silenceMs, quorumSilenceMs(state, leader));
-  return silenceMs > stepMs ? sharedMs : Math.max(sharedMs, stepMs / 2);
-}
-
-function quorumSilenceMs(state: NodeState, leader: LeaderRole): number {
-  const { awakeMs } = state.time;
-  return awakeMs - quorumOf(state, leader, awakeMs, (peer) => peer.aliveAwakeMs);
+  const { time, timing } = state;
+  const silentMs =
+    time.awakeMs - quorumOf(state, leader, time.awakeMs, (peer) => peer.aliveAwakeMs);
+  if (silentMs < timing.followerSilenceMs) return true;
+  return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
 }
 
 /**
@@ -120,6 +98,7 @@ export function broadcastHeartbeat(
     // is known to have.
     const known = Math.min(commitIndex, peer.matchIndex);
     send(state, peer.id, { kind: "heartbeat", commitIndex: known, readRound, time });
+    peer.roundSent(readRound, state.time.awakeMs);
     peer.commitSent(known);
   }
   confirmReads(state, leader);
@@ -221,7 +200,7 @@ export function neededFrom(state: NodeState, leader: LeaderRole): LogIndex {
 }
 
 export function isActive(state: NodeState, peer: Progress): boolean {
-  return state.time.awakeMs - peer.heardAwakeMs < patienceMs(state);
+  return state.time.awakeMs - peer.heardAwakeMs < state.timing.followerSilenceMs;
 }
 
 function sendAppend(

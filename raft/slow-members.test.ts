@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Bench, ELECTION_TICKS, TICK_MS } from "./testing/bench.ts";
-import { grant, heard, heartbeat } from "./testing/messages.ts";
+import { ask, grant, heard, heartbeat } from "./testing/messages.ts";
 
 const TIMEOUT_MS = ELECTION_TICKS * TICK_MS;
 
@@ -28,12 +28,130 @@ function candidateAfterOutage(): Bench {
   return bench;
 }
 
-test("A leader forgets the silences that it has seen as a follower", () => {
+/** Returns a follower whose leader was silent for longer and longer, and which paused itself. */
+function followerOfStallingLeader(ownPauseMs: number): Bench {
   const bench = new Bench();
   for (const silenceMs of [0, 600, 1_200, 2_400]) {
+    bench.stall(ownPauseMs);
     bench.tick(silenceMs / TICK_MS);
     bench.receive(2, 1, heartbeat());
   }
+  return bench;
+}
+
+/** Lets time pass, in which the followers answer each round of heartbeats after `roundTripMs`. */
+function leadAtDistance(bench: Bench, roundTripMs: number, durationMs: number): void {
+  const { term } = bench.node;
+  const rounds: number[] = [];
+  for (let ms = 0; ms < durationMs && bench.node.role === "leader"; ms += TICK_MS) {
+    rounds.push(bench.node.startRound(bench.nowMs));
+    bench.tick();
+    const answered = rounds.at(-1 - roundTripMs / TICK_MS) ?? 0;
+    for (const id of [2, 3]) bench.receive(id, term, heard(answered));
+  }
+}
+
+function leaderAfterElectionOf(durationMs: number): Bench {
+  const bench = new Bench();
+  bench.loseLeader();
+  bench.receive(2, 1, grant("pre-vote"));
+  bench.tick(durationMs / TICK_MS);
+  bench.receive(2, 1, grant("vote"));
+  bench.accept(2, bench.node.lastIndex);
+  return bench;
+}
+
+test("A quick follower allows a busy leader four timeouts, and no more", () => {
+  const bench = followerOfStallingLeader(0);
+  const waitedMs = msWhile(bench, () => bench.node.role === "follower");
+  assert.ok(waitedMs >= 4 * TIMEOUT_MS && waitedMs <= 5 * TIMEOUT_MS, `${waitedMs} ms`);
+});
+
+test("A quick follower votes against a leader that it has waited four timeouts for", () => {
+  for (const [ownPauseMs, term] of [
+    [0, 2],
+    [900, 1],
+  ] as const) {
+    const bench = followerOfStallingLeader(ownPauseMs);
+    bench.tick(4 * ELECTION_TICKS);
+    bench.receive(3, 2, ask(0, 0));
+    assert.equal(bench.node.term, term, `after own pauses of ${ownPauseMs} ms`);
+  }
+});
+
+test("A candidate that repeats its request does not hold its voter", () => {
+  const bench = new Bench();
+  const waitedMs = msWhile(bench, () => {
+    bench.receive(2, 1, ask(0, 0));
+    return bench.node.role === "follower";
+  });
+  assert.ok(waitedMs <= 2 * TIMEOUT_MS, `${waitedMs} ms`);
+});
+
+test("An outage during its own election makes no voter wait for the next candidate", () => {
+  const bench = candidateAfterOutage();
+  bench.receive(2, 1, grant("vote", false));
+  bench.receive(3, 2, ask(0, 0));
+  assert.ok(msWhile(bench, () => bench.node.role === "follower") <= 2 * TIMEOUT_MS);
+});
+
+test("A voter whose flush was slow gives the other voters as much time", () => {
+  const bench = new Bench();
+  bench.isDiskManual = true;
+  bench.receive(2, 1, ask(0, 0));
+  bench.tick(3_000 / TICK_MS);
+  bench.sync();
+  const waitedMs = msWhile(bench, () => bench.node.role === "follower");
+  assert.ok(waitedMs >= 3_000 && waitedMs <= 3_000 + TIMEOUT_MS, `${waitedMs} ms`);
+});
+
+test("A leader steps down if its links have become far slower than in its election", () => {
+  const bench = leaderAfterElectionOf(0);
+  leadAtDistance(bench, 600, 5_000);
+  assert.equal(bench.node.role, "leader");
+  leadAtDistance(bench, 1_200, 5_000);
+  assert.equal(bench.node.role, "follower");
+});
+
+test("A leader that was elected over slow links stays, until they have been quick", () => {
+  const bench = leaderAfterElectionOf(2_000);
+  leadAtDistance(bench, 2_000, 60_000);
+  leadAtDistance(bench, 0, 20_000);
+  assert.equal(bench.node.role, "leader");
+  leadAtDistance(bench, 2_000, 5_000);
+  assert.equal(bench.node.role, "follower");
+});
+
+test("Long work of the followers is no slow link", () => {
+  const bench = leaderAfterElectionOf(0);
+  const round = bench.node.startRound(bench.nowMs);
+  for (let ms = 0; ms < 5_000; ms += TICK_MS) {
+    for (const id of [2, 3]) bench.node.excuse(id, 0, bench.nowMs);
+    bench.tick();
+  }
+  for (const id of [2, 3]) bench.receive(id, 1, heard(round));
+  bench.tick();
+  assert.equal(bench.node.role, "leader");
+});
+
+test("An idle leader stops the cluster time without a quorum, however long it stays", () => {
+  const bench = leaderAfterElectionOf(2_000);
+  for (const silenceMs of [900, 1_800]) {
+    bench.tick(silenceMs / TICK_MS);
+    leadFor(bench, 100);
+  }
+  const timeAfter = (pass: () => void): number => {
+    const before = bench.node.clusterTime(bench.nowMs);
+    pass();
+    return bench.node.clusterTime(bench.nowMs) - before;
+  };
+  assert.ok(timeAfter(() => bench.tick(3_000 / TICK_MS)) <= 3 * TIMEOUT_MS);
+  assert.equal(bench.node.role, "leader");
+  assert.ok(timeAfter(() => leadAtDistance(bench, 2_000, 5_000)) >= 5_000 - TIMEOUT_MS);
+});
+
+test("A leader forgets the silences that it has seen as a follower", () => {
+  const bench = followerOfStallingLeader(900);
   assert.ok(msWhile(bench, () => bench.node.role === "follower") >= 4_000);
   bench.leadAndCommit([2, 3]);
   leadFor(bench, 20_000);

@@ -11,7 +11,7 @@ export interface ProgressStatus {
   readonly state: ProgressState;
   readonly matchIndex: LogIndex;
   readonly nextIndex: LogIndex;
-  /** The node was heard within the election timeout, which adapts (patience.ts). */
+  /** The node was heard within the election timeout, which adapts (election-timing.ts). */
   readonly active: boolean;
   /** The newest round of heartbeats that the node has answered in this term. */
   readonly ackedRound: number;

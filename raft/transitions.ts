@@ -11,7 +11,6 @@ import { entryBytes } from "./log.ts";
 import { LogReads } from "./log-reads.ts";
 import type { Search } from "./lost-voters.ts";
 import {
-  drawElectionTimeout,
   type LeaderRole,
   leaderIdOf,
   NEVER_HEARD,
@@ -19,7 +18,6 @@ import {
   send,
   sendAfterSync,
 } from "./node-state.ts";
-import { Patience } from "./patience.ts";
 import { appendEntry } from "./proposing.ts";
 import type { Election } from "./quorum.ts";
 import { LeaderReads } from "./read-index.ts";
@@ -33,7 +31,8 @@ export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): 
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
-  if (leaderId !== 0) state.voteMs = 0;
+  if (role.kind === "leader") state.timing.steppedDown();
+  if (leaderId !== 0) state.timing.forgetElection();
   restartElectionTimer(state);
   if (leaderId !== 0 || role.kind !== "leader" || role.transfer === undefined) return;
   // The target of the transfer asks for votes only after a flush.
@@ -96,7 +95,7 @@ export function becomeCandidate(state: NodeState, transfer: boolean): void {
     votes: new Map(),
     askedMs: state.nowMs,
     startedMs: state.time.awakeMs,
-    refusalMs: undefined,
+    isRefused: false,
     expectedVoters: state.role.kind === "pre-candidate" ? [...state.role.votes.keys()] : [],
   };
   restartElectionTimer(state);
@@ -104,9 +103,8 @@ export function becomeCandidate(state: NodeState, transfer: boolean): void {
 }
 
 /**
- * Asks the voters that have not refused. A repeated request restarts the election timer of a voter
- * that has granted its vote. Only the first time it may be a `transfer`: a leader that has given
- * that up counts on the loyalty of its followers again.
+ * Asks the voters that have not refused. Only the first time it may be a `transfer`: a leader that
+ * has given that up counts on the loyalty of its followers again.
  */
 export function requestVotes(state: NodeState, transfer: boolean): void {
   const { role, log, id } = state;
@@ -129,11 +127,8 @@ export function becomeLeader(state: NodeState, election: Election): void {
   assert(state.role.kind === "candidate", "only a candidate becomes leader");
   assert(state.vote === state.id, "a leader has voted for itself");
   leadTime(state);
-  // Voters whose votes took long will take as long to answer heartbeats.
   const awakeMs = state.time.heard();
-  const patience = new Patience(state.config.electionTimeoutMs);
-  const electionMs = awakeMs - state.role.startedMs;
-  patience.waited(electionMs, awakeMs);
+  state.timing.elected(awakeMs - state.role.startedMs, awakeMs);
   const leader: LeaderRole = {
     kind: "leader",
     election,
@@ -146,15 +141,12 @@ export function becomeLeader(state: NodeState, election: Election): void {
     mayStopTime: true,
     timeLimit: Number.POSITIVE_INFINITY,
     workedUntil: 0,
-    patience,
-    electionMs,
-    flushWatch: new FlushWatch(state.config.electionTimeoutMs, electionMs),
+    flushWatch: new FlushWatch(state.config.electionTimeoutMs),
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
     scratch: [],
   };
   state.role = leader;
-  state.voteMs = 0;
   state.leaderHeardMs = NEVER_HEARD;
   state.isLeaderCutOff = false;
   followConfiguration(state, leader);
@@ -178,11 +170,11 @@ function raiseTerm(state: NodeState, term: Term): void {
 
 function restartElectionTimer(state: NodeState): void {
   state.electionTimerMs = state.time.heard();
-  const { config, random, term, log, leaderHeardTerm } = state;
+  const { timing, random, term, log, leaderHeardTerm } = state;
   // Each term is an election.
   const electionsFailed =
     leaderIdOf(state) === 0 ? term - Math.max(log.lastTerm, leaderHeardTerm) : 0;
-  state.electionTimeoutMs = drawElectionTimeout(config, random, electionsFailed);
+  state.electionTimeoutMs = timing.drawTimeoutMs(random, electionsFailed);
 }
 
 /** Aborts the reads that wait for a leader, or for this node as the leader. */

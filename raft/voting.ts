@@ -1,7 +1,7 @@
 /** Decides about votes and pre-votes, for every role (sections 5.2, 5.4.1; thesis 4.2.3, 9.6). */
 import { knowsVoters } from "./lost-voters.ts";
 import type { Envelope, RequestVote } from "./message.ts";
-import { leaderIdOf, type NodeState, patienceMs, sendAfterSync } from "./node-state.ts";
+import { leaderIdOf, leaderSilenceMs, type NodeState, sendAfterSync } from "./node-state.ts";
 import { isQuorumActive } from "./replication.ts";
 import { becomeFollower, castVote } from "./transitions.ts";
 import type { NodeId } from "./types.ts";
@@ -21,10 +21,12 @@ export function handleRequestVote(
     if (phase === "vote") becomeFollower(state, term, 0);
   }
   const granted = isGrantable(state, envelope, request);
-  if (granted && phase === "vote") {
+  // A repeated request restarts no timer, or a candidate that hears nothing would hold its voters.
+  if (granted && phase === "vote" && state.vote !== from) {
     // Late pre-votes would make this node end the election in which it has just voted.
     if (state.role.kind === "pre-candidate") becomeFollower(state, term, 0);
     castVote(state, from);
+    state.timing.forgetElection();
   }
   // A grant has the term of the request. A refusal has the node's own term, so that a candidate
   // with an older one can adopt it.
@@ -38,7 +40,7 @@ function isLoyalToLeader(state: NodeState, candidate: NodeId): boolean {
   if (state.role.kind === "leader") return isQuorumActive(state, state.role);
   // A leader that asks for votes has given up the leadership to which this node was loyal.
   if (candidate === state.leaderHeardId) return false;
-  return state.time.awakeMs - state.leaderHeardMs < patienceMs(state);
+  return state.time.awakeMs - state.leaderHeardMs < leaderSilenceMs(state);
 }
 
 function isGrantable(state: NodeState, envelope: Envelope, request: RequestVote): boolean {

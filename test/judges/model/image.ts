@@ -4,7 +4,7 @@
  * in the same way from then on.
  *
  * The image omits values that do not matter here (member.ts has the clocks). Stamps of cluster time
- * never change, patience always has its lowest value, and only the order of flush numbers matters.
+ * never change, timeouts have their lowest value, and only the order of flush numbers matters.
  * The times of read rounds only matter for leases, which no model uses. A time is written as its
  * age, and all ages from an election timeout on are equal.
  */
@@ -17,7 +17,10 @@ const LEFT_OUT = new Set([
   "$limits",
   "time",
   "encoded",
-  "patience",
+  "timing",
+  "$timedRound",
+  "$timedAwakeMs",
+  "$roundTripMs",
   "flushWatch",
   "expectedVoters",
   "scratch",

@@ -52,13 +52,10 @@ interface OpenNode {
   readonly $state: {
     timeReading: { readonly atMs: number } | undefined;
     readonly role: {
-      readonly patience?: object;
       readonly flushWatch?: { readonly $patience: object };
-      electionMs?: number;
-      refusalMs?: number;
+      isRefused?: boolean;
     };
-    voteMs: number;
-    readonly patience: object;
+    readonly timing: { readonly $silence: object; readonly $pause: object; readonly $vote: object };
     readonly log: {
       readonly $base: Entry;
       readonly $entries: readonly Entry[];
@@ -233,14 +230,11 @@ export class Life {
 
   /** A longer timeout allows no other behaviour, because the search chooses when timers lapse. */
   #shortenTimeouts(): void {
-    const state = this.#open();
-    const { role, patience } = state;
-    for (const one of [patience, role.patience, role.flushWatch?.$patience]) {
+    const { role, timing } = this.#open();
+    for (const one of [timing.$silence, timing.$pause, timing.$vote, role.flushWatch?.$patience]) {
       if (one !== undefined) Reflect.set(one, "$recentMs", 0);
     }
-    state.voteMs = 0;
-    if (this.#node.role === "leader") role.electionMs = 0;
-    if (this.#node.role === "candidate") role.refusalMs = 0;
+    if (this.#node.role === "candidate") role.isRefused = true;
   }
 
   #flush(): void {

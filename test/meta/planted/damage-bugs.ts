@@ -15,8 +15,8 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
       },
       {
         file: "raft/dispatch.ts",
-        find: "  role.patience.silenceEnded(",
-        replace: "  if (!isRecovering) role.patience.silenceEnded(",
+        find: "  state.timing.silenceEnded(",
+        replace: "  if (!isRecovering) state.timing.silenceEnded(",
       },
     ],
     finders: [simulation("most-disks")],

@@ -128,8 +128,8 @@ export const ELECTION_BUGS: readonly PlantedBug[] = [
     title: "no election waits for votes that take longer than its timeout: no leader, ever",
     edits: [
       {
-        file: "raft/patience.ts",
-        find: "const doublings = Math.max(0, electionsFailed - ELECTIONS_AT_FIRST);",
+        file: "raft/election-timing.ts",
+        find: "const doublings = Math.max(0, electionsFailed - SPLIT_VOTES_MAX);",
         replace: "const doublings = Math.min(0, electionsFailed);",
       },
     ],

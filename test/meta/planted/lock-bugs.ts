@@ -100,7 +100,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "raft/cluster-time.ts",
-        find: "time - waitingSince >= stallMsMax(state)",
+        find: "waitedMs >= stallMsMax(state)",
         replace: "false",
       },
     ],

@@ -90,9 +90,9 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "raft/cluster-time.ts",
-        find: "  state.timeReading = { time, atMs: nowMs, term };\n  const waitingSince",
+        find: "  state.timeReading = { time, atMs: nowMs, term };\n  const uncommittedMs",
         replace:
-          "  if (time < leader.timeLimit) state.timeReading = { time, atMs: nowMs, term };\n  const waitingSince",
+          "  if (time < leader.timeLimit) state.timeReading = { time, atMs: nowMs, term };\n  const uncommittedMs",
       },
       {
         file: "raft/cluster-time.ts",
