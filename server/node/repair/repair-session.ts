@@ -19,7 +19,15 @@
  * Two members under repair never wait for each other, because each only waits for a snapshot that
  * is newer than its own.
  */
-import type { Clock, Entry, Member, MonotonicMs, NodeId, Timer } from "../../../raft/index.ts";
+import {
+  type Clock,
+  type Entry,
+  type Member,
+  type MonotonicMs,
+  type NodeId,
+  Patience,
+  type Timer,
+} from "../../../raft/index.ts";
 import type { LogBase, ReceivedSnapshot, SnapshotDescription } from "../../../storage/index.ts";
 import type { RepairAnswer, RepairRequest } from "../../replica/peer/index.ts";
 import { type BrokenLog, type Hole, LOG_ORIGIN } from "./broken-log.ts";
@@ -110,7 +118,7 @@ export class RepairSession {
   #received: ReceivedSnapshot | undefined;
   #activity: Activity = { kind: "pausing", untilMs: 0 };
   #pauseMs = PAUSE_MS_MIN;
-  #slowdown = 1;
+  readonly #greetingTimeout = new Patience(GREETING_MS, SLOWDOWN_MAX * GREETING_MS);
   /** Whether an answer has arrived after the end of the last round. */
   #hasLateAnswer = false;
 
@@ -166,6 +174,11 @@ export class RepairSession {
 
   // ---- Rounds ----------------------------------------------------------------------------------
 
+  /** The other waits grow by the same factor as that for the greetings. */
+  get #slowdown(): number {
+    return this.#greetingTimeout.ms / GREETING_MS;
+  }
+
   #tick(): void {
     const activity = this.#activity;
     if (activity.kind === "over") return;
@@ -195,9 +208,9 @@ export class RepairSession {
     this.#helpers.clear();
     this.#declined.clear();
     this.#unsent.clear();
-    if (this.#hasLateAnswer) this.#slowdown = Math.min(2 * this.#slowdown, SLOWDOWN_MAX);
+    if (this.#hasLateAnswer) this.#greetingTimeout.double();
     this.#hasLateAnswer = false;
-    this.#activity = { kind: "greeting", untilMs: nowMs + this.#slowdown * GREETING_MS };
+    this.#activity = { kind: "greeting", untilMs: nowMs + this.#greetingTimeout.ms };
     for (const { id } of this.#ports.others()) this.#ask(id, NOTHING, false);
   }
 

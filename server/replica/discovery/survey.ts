@@ -2,7 +2,7 @@
  * Asks whichever nodes are at some addresses. Names may be stale or incomplete, so a survey is only
  * a list of answers: that nobody answers with data never proves that nobody has any.
  */
-import type { Clock } from "../../../raft/index.ts";
+import { type Clock, Patience } from "../../../raft/index.ts";
 import { parseJson } from "../../platform/json.ts";
 import { HANDSHAKE_MS_MAX } from "../peer/outbound/dial.ts";
 import { ANYBODY, DISCOVERY_PATH, PeerCaller } from "../peer/outbound/member-calls.ts";
@@ -54,8 +54,8 @@ export class Surveyor {
   readonly #caller: PeerCaller;
   /** Ends the calls and timers that are under way. */
   readonly #pending = new Set<() => void>();
-  /** The longer timeouts of the names and addresses whose last answer was slow. */
-  readonly #timeoutsMs = new Map<string, number>();
+  /** The timeouts of the names and addresses that have answered the last time. */
+  readonly #timeouts = new Map<string, Patience>();
 
   constructor(parts: SurveyorParts) {
     const { network, clock, secrets } = parts;
@@ -163,7 +163,7 @@ export class Surveyor {
     const { clock } = this.#parts;
     const startedAtMs = clock.now();
     let isLate = false;
-    const timeout = clock.after(this.#timeoutsMs.get(callee) ?? PATIENCE_MS, () => {
+    const timeout = clock.after(this.#timeouts.get(callee)?.ms ?? PATIENCE_MS, () => {
       isLate = true;
       done(late);
     });
@@ -173,17 +173,23 @@ export class Surveyor {
       ceiling.cancel();
       release?.();
     };
-    const end = (value: Value, nextTimeoutMs: number): void => {
+    const end = (value: Value, isAnswer = false): void => {
       if (!this.#pending.has(abort)) return;
       abort();
-      if (nextTimeoutMs > PATIENCE_MS) this.#timeoutsMs.set(callee, nextTimeoutMs);
-      else this.#timeoutsMs.delete(callee);
+      if (isAnswer) this.#timeouts.set(callee, timeoutAfter(clock.now() - startedAtMs));
+      else this.#timeouts.delete(callee);
       if (!isLate) done(value);
     };
-    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late, 0));
+    const ceiling = clock.after(HANDSHAKE_MS_MAX, () => end(late));
     this.#pending.add(abort);
-    return (value, isAnswer) => end(value, isAnswer ? 2 * (clock.now() - startedAtMs) : 0);
+    return end;
   }
+}
+
+function timeoutAfter(answerMs: number): Patience {
+  const timeout = new Patience(PATIENCE_MS, HANDSHAKE_MS_MAX);
+  timeout.expect(answerMs, 0);
+  return timeout;
 }
 
 function hasNode(replies: Replies): boolean {

@@ -4,7 +4,14 @@
  *
  * Invariant: every callback is called exactly once, with a true outcome.
  */
-import type { Clock, LogIndex, MonotonicMs, RaftNode, Ready } from "../../../raft/index.ts";
+import {
+  type Clock,
+  type LogIndex,
+  type MonotonicMs,
+  Patience,
+  type RaftNode,
+  type Ready,
+} from "../../../raft/index.ts";
 import type { ReadOutcome, ReadRequest } from "../outcome.ts";
 import { type Applied, PendingReads } from "./pending-reads.ts";
 import type { Service } from "./service.ts";
@@ -39,7 +46,7 @@ export class Reads {
   #appliedIndex: LogIndex;
   #isCaughtUp = false;
   #isCatchingUp = false;
-  #ownReadMs = OWN_READ_MS;
+  readonly #ownReadTimeout = new Patience(OWN_READ_MS, OWN_READ_MS_MAX);
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -196,12 +203,12 @@ export class Reads {
     this.#pending.gather({
       minRevision: 0,
       patientUntilMs: nowMs,
-      deadlineMs: nowMs + this.#ownReadMs,
+      deadlineMs: nowMs + this.#ownReadTimeout.ms,
       forward: true,
       done: (outcome) => {
         this.#isCatchingUp = false;
         if (outcome.kind === "granted") this.#isCaughtUp = true;
-        else this.#ownReadMs = Math.min(2 * this.#ownReadMs, OWN_READ_MS_MAX);
+        else this.#ownReadTimeout.double();
       },
     });
   }
