@@ -10,8 +10,10 @@ import { faultOf } from "../../judges/appends/check-appends.ts";
 import { NotLinearizableError, requireLinearizable } from "../../judges/linearizability/index.ts";
 import { type Overheard, overhear } from "../../judges/trace/overhear.ts";
 import { watchGrowth } from "./checks/growth.ts";
+import { commitBesideSickNodes } from "./checks/healthy-majority.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
 import { converge, healAndAgree } from "./checks/liveness.ts";
+import { loseMajority } from "./checks/outage-cost.ts";
 import { commitWhileSlow } from "./checks/slow-liveness.ts";
 import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
 import { Cluster } from "./cluster.ts";
@@ -66,6 +68,12 @@ export interface SimulationRun {
 const DEFAULT_DURATION_MS = 12_000;
 /** The maximum rate of a clock (faults.ts). */
 const CLOCK_RATE_MAX = 1.5;
+/** These faults strike a healed cluster, because their checks depend on which nodes are healthy. */
+const LATER_FAULTS: readonly (readonly [FaultKind, (cluster: Cluster) => Promise<void>])[] = [
+  ["sick-minority", commitBesideSickNodes],
+  ["lost-majority", loseMajority],
+  ["all-slow", commitWhileSlow],
+];
 
 export async function simulate(options: SimulationOptions): Promise<SimulationRun> {
   const { seed } = options;
@@ -143,8 +151,9 @@ async function run(
   await scheduler.playUntil(durationMs);
   faults.end();
   await healAndAgree(cluster, clients);
-  if (kinds.includes("all-slow")) {
-    await commitWhileSlow(cluster);
+  for (const [kind, check] of LATER_FAULTS) {
+    if (!kinds.includes(kind)) continue;
+    await check(cluster);
     await converge(cluster);
   }
   requireLinearizable(cluster.history.history());

@@ -34,6 +34,7 @@ export class SimulatedClock implements Clock {
   readonly #alarms = new Set<Alarm>();
   #onProgress: (() => void) | undefined;
   #stalledUntilMs = 0;
+  #stallMs = 0;
 
   constructor(scheduler: Scheduler, { rate, originMs, guard }: ClockSettings) {
     this.#scheduler = scheduler;
@@ -113,6 +114,11 @@ export class SimulatedClock implements Clock {
     return this.#scheduler.nowMs < this.endedAtMs && this.#scheduler.nowMs >= this.#stalledUntilMs;
   }
 
+  /** The whole length of the present stall; 0 if there is none. */
+  get stallMs(): number {
+    return this.#scheduler.nowMs < this.#stalledUntilMs ? this.#stallMs : 0;
+  }
+
   /** Changes the rate from now on. Running timers keep their time on this clock. */
   setRate(rate: number): void {
     this.#ownMs = this.now();
@@ -123,6 +129,7 @@ export class SimulatedClock implements Clock {
 
   /** Runs nothing in this process before `untilMs` of virtual time. */
   stall(untilMs: number): void {
+    if (untilMs > this.#stalledUntilMs) this.#stallMs = untilMs - this.#scheduler.nowMs;
     this.#stalledUntilMs = Math.max(this.#stalledUntilMs, untilMs);
     this.#loop.pause(untilMs);
   }

@@ -127,6 +127,7 @@ export class SimulatedNetwork {
   readonly #ports = new Map<number, Port>();
   /** By link, the number of faults that cut it. */
   readonly #cuts = new Map<number, number>();
+  readonly #lags = new Map<number, () => number>();
   readonly #lastArrivalMs = new Map<number, number>();
   /** By link, the current connection. */
   readonly #talks = new Map<number, Talk>();
@@ -214,6 +215,11 @@ export class SimulatedNetwork {
     if (left > 0) return;
     this.#reconnect(from, to);
     this.#reconnect(to, from);
+  }
+
+  /** Delays each message on a link by the time that `lagMs` returns then, if that is positive. */
+  lag(from: number, to: number, lagMs: () => number): void {
+    this.#lags.set(linkOf(from, to), lagMs);
   }
 
   /** Closes the connection of one direction, which only its caller notices, and opens a new one. */
@@ -322,7 +328,7 @@ export class SimulatedNetwork {
       delayMs += between(this.#random, 0, delayMsMax);
     }
     const link = linkOf(from.id, to);
-    const atMs = from.clock.virtualMs + delayMs;
+    const atMs = from.clock.virtualMs + delayMs + Math.max(0, this.#lags.get(link)?.() ?? 0);
     const lastMs = this.#lastArrivalMs.get(link) ?? 0;
     if (atMs < lastMs && reorder) {
       this.#tally.count("reorder");

@@ -70,6 +70,9 @@ export const FAULT_KINDS = [
   "all-slow",
   // The setting `clock=wall`, with wrong clocks on a minority.
   "counted-outages",
+  // These two follow the other faults as well (../checks/healthy-majority.ts, outage-cost.ts).
+  "sick-minority",
+  "lost-majority",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -253,6 +256,8 @@ export class Faults {
         this.#cluster.tally.count(kind);
         return;
       case "all-slow":
+      case "sick-minority":
+      case "lost-majority":
         return;
       case "duplicate-request":
       case "bad-sequence":

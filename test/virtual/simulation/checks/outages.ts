@@ -1,0 +1,24 @@
+/** Says from outside whether the cluster time must stand still, for early-expiry.ts. */
+import type { Cluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node/node.ts";
+
+/** Nodes with shorter stalls are only slow, even if they never run at the same moment. */
+const SLOW_MS_MAX = 1_000;
+
+/** Whether no node can hear a majority, and none of the manual's exceptions applies. */
+export function isUncountedOutage(cluster: Cluster): boolean {
+  const { nodes, network, longSteps, earlyExpiry } = cluster;
+  const mayCountOutages = earlyExpiry.allowedMs > 0;
+  // Late messages and copies make a leader hear members that are gone.
+  const hasLateMessages = network.faults.delay > 0 || network.faults.duplicate > 0;
+  if (mayCountOutages || hasLateMessages || longSteps.workMs > 0) return false;
+  const running = nodes.filter(({ process }) => (process?.clock.stallMs ?? Infinity) < SLOW_MS_MAX);
+  const hearsMajority = ({ id, process }: SimulatedNode): boolean => {
+    const voters = process?.replica.members.filter(({ role }) => role === "voter") ?? [];
+    const heard = running.filter(
+      (other) => voters.some((voter) => voter.id === other.id) && !network.isCut(other.id, id),
+    );
+    return heard.length > voters.length / 2;
+  };
+  return !running.some(hearsMajority);
+}
