@@ -54,7 +54,7 @@ export function assembleReplica(options: ReplicaParts, kv: KvParts | undefined):
       return replica.clusterTime;
     },
     get wallTimeMs() {
-      return options.wallClock();
+      return replica.wallTimeMs;
     },
   };
   const isOnDisk = options.checkpointer !== undefined;

@@ -69,7 +69,7 @@ export interface Owner {
 
 /** Restores the state machine as the last process left it, then builds everything else. */
 export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner): Parts<Result> {
-  const { storage, machine, checkpointer, log, wallClock, snapshots: policy } = options;
+  const { storage, machine, checkpointer, log, snapshots: policy } = options;
   const { askTurn, tell } = owner;
   const restored = restoreState(options);
   // A vote is sent only after this mark is durable: see bootstrap.ts.
@@ -82,7 +82,8 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     checkpointer &&
     new Checkpoints({ checkpointer, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const forRequests = { node, restored, longWork, linked, checkpoints };
+  const wallClock = (): number => wallTime?.dateMs ?? options.wallClock();
+  const forRequests = { node, restored, longWork, linked, checkpoints, wallClock };
   const requests: Requests<Result> = buildRequests(options, forRequests, owner, () => wallTime);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
@@ -93,12 +94,18 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
   const isServing = (): boolean => isCaughtUp() && trustsState();
   const forDuties = { node, storage, machine, wallClock, grace, isServing, isLinked, submit };
-  const leaderDuties = new LeaderDuties({ ...forDuties, checkpoints });
+  const knowsDate = (): boolean => wallTime?.isMeasuring !== true;
+  const leaderDuties = new LeaderDuties({ ...forDuties, checkpoints, knowsDate });
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = buildLevels(options, node, requests);
   const commits = new CommitWatch();
-  const wallTime = buildWallTime(options, owner, { node, leaderDuties, commits, restored });
+  const wallTime: WallTime | undefined = buildWallTime(options, owner, {
+    node,
+    leaderDuties,
+    commits,
+    restored,
+  });
   const start = { node, mayVote, startedAtMs, isLinked, isCaughtUp };
   const forMembers = { node, changes, leaderDuties, featureLevels, askTurn, tell };
   return {
@@ -239,12 +246,13 @@ function buildLongWork<Result>(
 
 function buildRequests<Result>(
   options: ReplicaOptions<Result>,
-  parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints">,
+  parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints"> &
+    Pick<ReplicaOptions<Result>, "wallClock">,
   { askTurn, tell }: Owner,
   wallTime: () => WallTime | undefined,
 ): Requests<Result> {
-  const { storage, machine, clock, wallClock, timing } = options;
-  const { node, restored, longWork, linked, checkpoints } = parts;
+  const { storage, machine, clock, timing } = options;
+  const { node, restored, longWork, linked, checkpoints, wallClock } = parts;
   return new Requests({
     node,
     storage,

@@ -213,6 +213,11 @@ export class Replica<Result> implements MembershipView {
     return this.#parts.node.clusterTime(this.#options.clock.now());
   }
 
+  /** The wall-clock time for scripts and requests. */
+  get wallTimeMs(): number {
+    return this.#parts.wallTime?.presentMs ?? this.#options.wallClock();
+  }
+
   get isCaughtUp(): boolean {
     return this.#parts.requests.reads.isCaughtUp;
   }

@@ -66,6 +66,7 @@ class Bench {
         },
       },
       isServing: () => this.isServing,
+      knowsDate: () => true,
       wallClock: () => 1_700_000_000_000,
       submit: (command, done) => {
         this.submitted.push(command);

@@ -42,6 +42,8 @@ interface Deps<Result> {
     "nextDeadline" | "nextPassiveDeadline" | "featureLevel" | "wanted"
   >;
   readonly wallClock: () => number;
+  /** False while the voters are asked for their clocks, which may contradict `wallClock`. */
+  readonly knowsDate: () => boolean;
   readonly grace: Pick<LeaseGrace, "leasesEndBy">;
   /** False while the node catches up after its start, or the states of the members differ. */
   readonly isServing: () => boolean;
@@ -71,13 +73,13 @@ export class LeaderDuties<Result> {
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, isServing } = this.#deps;
+    const { node, isServing, knowsDate } = this.#deps;
     const { hasRoom } = this;
     if (hasRoom) this.#transferredIn = 0;
     if (node.role !== "leader") return;
     if (!hasRoom || !isServing()) node.stopTime(nowMs);
     if (hasRoom) {
-      this.#carryTime(nowMs, appliedIndex);
+      if (knowsDate()) this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
     } else this.#transferOnce(nowMs);
   }

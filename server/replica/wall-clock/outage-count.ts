@@ -2,7 +2,8 @@
  * Makes outages count in the cluster time, for one term of a leader (docs/design/clock.md). After
  * an outage, the leader holds all requests. It learns the wall-clock time from a majority, lets the
  * cluster time jump, and logs the removal of everything that has expired. Then it serves.
- * Renewals pass during the removal, unless they come too late.
+ * Renewals pass during the removal, unless they come too late. The polls also correct the dates of
+ * a leader whose clock is wrong.
  *
  * Invariant: when a write gets its stamp, the offset in the log is at least the true one, apart
  * from `PRECISION_MS`. So no later jump includes time that had passed before the write.
@@ -63,6 +64,11 @@ export class OutageCount {
   /** How far this node's two clocks were ahead of the cluster time at the last look. */
   #wallAheadMs = Number.POSITIVE_INFINITY;
   #monotonicAheadMs = Number.POSITIVE_INFINITY;
+  /** How far the clocks of a majority were ahead of the monotonic one, if they agreed. */
+  #agreed: Interval | undefined;
+  /** The configuration at the last look, and the one whose clocks the offset fits. */
+  #seenConfiguration: LogIndex;
+  #fittedConfiguration: LogIndex;
   #steppedBackAtMs: MonotonicMs | undefined;
   #hadRoomAtMs: MonotonicMs;
   #hasWarned = false;
@@ -71,6 +77,8 @@ export class OutageCount {
     this.#deps = deps;
     this.term = deps.node.term;
     this.#hadRoomAtMs = deps.clock.now();
+    this.#seenConfiguration = deps.node.configurationIndex;
+    this.#fittedConfiguration = deps.node.configurationIndex;
     if (deps.rules.offsetMs !== undefined || mayTurnOn(deps, appliedIndex)) this.#measure();
   }
 
@@ -79,6 +87,16 @@ export class OutageCount {
     if (this.#phase.kind === "serving") return false;
     const { duties, clock, patienceMs } = this.#deps;
     return duties.hasRoom || clock.now() - this.#hadRoomAtMs < patienceMs;
+  }
+
+  /** Returns this node's date, unless a majority has contradicted it. */
+  correct(wallMs: number): number {
+    if (this.#agreed === undefined) return wallMs;
+    const { earliestMs, latestMs } = this.#agreed;
+    const nowMs = this.#deps.clock.now();
+    const aheadMs = wallMs - nowMs;
+    const isNear = aheadMs >= earliestMs - SKEW_MS_MAX && aheadMs <= latestMs + SKEW_MS_MAX;
+    return isNear ? wallMs : Math.floor(nowMs + earliestMs);
   }
 
   /** Looks for a pause or a suspension. Returns whether the clocks must be polled anew. */
@@ -96,7 +114,9 @@ export class OutageCount {
     this.#wallAheadMs = wallAheadMs;
     this.#monotonicAheadMs = nowMs - time;
     if (lostMs > PRECISION_MS) this.#measure();
-    return isChanged || lostMs > PRECISION_MS;
+    const hasNewMembers = node.configurationIndex !== this.#seenConfiguration;
+    this.#seenConfiguration = node.configurationIndex;
+    return isChanged || hasNewMembers || lostMs > PRECISION_MS;
   }
 
   /** Whether `polled` can use the result of a poll now. */
@@ -113,6 +133,11 @@ export class OutageCount {
   polled(wall: Interval | "disagreement", nowMs: MonotonicMs): void {
     const { node, rules } = this.#deps;
     const { offsetMs = Number.POSITIVE_INFINITY } = rules;
+    this.#agreed =
+      wall === "disagreement"
+        ? undefined
+        : { earliestMs: wall.earliestMs - nowMs, latestMs: wall.latestMs - nowMs };
+    if (this.#fitToMembers(offsetMs, nowMs)) return;
     if (wall === "disagreement") {
       this.#warnOnce();
       // A later jump would shorten the life of everything that is written from now on.
@@ -144,6 +169,22 @@ export class OutageCount {
     if (this.#phase.kind !== "expiring") return;
     if (rules.nextExpiry > this.#phase.through) this.#phase = SERVING;
     else if (duties.hasRoom) this.#phase.removal.advance(nowMs, appliedIndex, this.#phase.through);
+  }
+
+  /**
+   * Other voters have other clocks, and that of a single voter may have been wrong. That is no
+   * outage, so the offset rises instead of the time. Returns whether it had to.
+   */
+  #fitToMembers(offsetMs: number, nowMs: MonotonicMs): boolean {
+    const { node } = this.#deps;
+    if (this.#fittedConfiguration === node.configurationIndex) return false;
+    const latestMs = nowMs + (this.#agreed?.latestMs ?? Number.POSITIVE_INFINITY);
+    const highestMs = Math.ceil(latestMs - node.clusterTime(nowMs));
+    const isTooLow = !this.isMeasuring && highestMs > offsetMs + PRECISION_MS;
+    if (!isTooLow || this.#store(highestMs, nowMs)) {
+      this.#fittedConfiguration = node.configurationIndex;
+    }
+    return isTooLow;
   }
 
   #measure(): void {

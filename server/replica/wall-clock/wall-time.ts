@@ -62,6 +62,19 @@ export class WallTime {
     return this.#outages?.isMeasuring === true;
   }
 
+  /** The date for entries. With `clock=wall`, a majority corrects that of a leader. */
+  get dateMs(): number {
+    const { node, wallClock } = this.#deps;
+    const outages = this.#outages;
+    const isPolling = this.#isOn && outages?.term === node.term && node.role === "leader";
+    return isPolling ? outages.correct(wallClock()) : wallClock();
+  }
+
+  /** The same for scripts and requests. After a suspension, the last poll is too old for them. */
+  get presentMs(): number {
+    return this.#isOn && this.#look()?.isMeasuring === false ? this.dateMs : this.#deps.wallClock();
+  }
+
   /** Whether this command may be proposed although requests are held. */
   letsPass(command: Uint8Array): boolean {
     const { rules, node, clock } = this.#deps;

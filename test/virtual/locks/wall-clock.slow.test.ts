@@ -1,8 +1,11 @@
 /** Tests `clock=wall`. In each test, the ledger also checks that no deadline can end early. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { type ConfChange, wallClockOf } from "../../../raft/index.ts";
 import { nextLeader, runUntil } from "../failover/calm-cluster.ts";
-import type { SimulatedNode } from "../simulation/node/node.ts";
+import { additionOf } from "../simulation/faults/membership-faults.ts";
+import { handOver } from "../simulation/faults/sickness.ts";
+import { type SimulatedNode, WALL_CLOCK_MS } from "../simulation/node/node.ts";
 import {
   Holders,
   hangDisks,
@@ -57,6 +60,35 @@ function setErrors({ cluster }: Holders, ...errorsMs: readonly number[]): void {
   for (const [at, node] of cluster.nodes.entries()) node.wallClockErrorMs = errorsMs[at] ?? 0;
 }
 
+/** Asserts that the dates of the entries during `change`, and of one more, have this error. */
+function assertDates(holders: Holders, errorMs: number, change: () => void): void {
+  const { network, scheduler } = holders.cluster;
+  const errorsMs: number[] = [];
+  network.conduct = (sent) => {
+    const message = sent.kind === "raft" ? sent.envelope.message : undefined;
+    for (const entry of message?.kind === "append-entries" ? message.entries : []) {
+      if (entry.type !== "command") continue;
+      errorsMs.push(wallClockOf(entry) - WALL_CLOCK_MS - scheduler.nowMs);
+    }
+    return undefined;
+  };
+  change();
+  write(holders.cluster, put("free 2"));
+  assert.ok(errorsMs.length > 0);
+  assert.deepEqual(
+    errorsMs.filter((ms) => Math.abs(ms - errorMs) > SLACK_MS),
+    [],
+  );
+}
+
+function changeMembers({ cluster }: Holders, change: ConfChange): void {
+  const { replica, clock } = nextLeader(cluster).process ?? assert.fail();
+  const before = replica.raft.configuration;
+  clock.deliver(() => replica.changeMembership(change, () => {}));
+  runUntil(cluster, () => replica.raft.configuration !== before);
+  cluster.scheduler.runFor(TICKS_MS);
+}
+
 const ALL_OUTAGES = { ...OUTAGES, "all nodes restart": restart, "all machines sleep": sleep };
 
 for (const [name, outage] of Object.entries(ALL_OUTAGES)) {
@@ -66,6 +98,25 @@ for (const [name, outage] of Object.entries(ALL_OUTAGES)) {
     assert.deepEqual(firstSeen(holders), []);
   });
 }
+
+test("No read sees what has expired in an outage that growing stalls have preceded", () => {
+  const holders = counting();
+  const { cluster } = holders;
+  const stallFollowers = (ms: number): void => {
+    for (const node of holders.followers) node.stall(ms);
+    send(cluster, put("free 2"), () => {});
+    holders.run(ms);
+  };
+  for (let ms = 100; ms < 5_000; ms *= 1.5) {
+    stallFollowers(ms);
+    holders.run(TICKS_MS);
+  }
+  write(cluster, put("short", 4_000));
+  stallFollowers(6_000);
+  const look = ({ process }: SimulatedNode) =>
+    process?.machine.reader.get("short") ? ["short"] : [];
+  assert.deepEqual(firstSeen(holders, look), []);
+});
 
 test("A single node counts each kind of outage by its own clock", () => {
   const hang = (holders: Holders): void => hangDisks(holders, holders.cluster.nodes);
@@ -174,6 +225,77 @@ for (const errorMs of [HOUR_MS, -HOUR_MS]) {
   });
 }
 
+for (const errorMs of [HOUR_MS, -HOUR_MS]) {
+  test(`A leader whose clock jumps by ${errorMs} ms, and back, dates entries by the majority`, () => {
+    const holders = counting();
+    const leader = nextLeader(holders.cluster);
+    holders.run(TICKS_MS);
+    for (const ms of [errorMs, 0]) {
+      assertDates(holders, 0, () => {
+        leader.wallClockErrorMs = ms;
+      });
+    }
+  });
+}
+
+test("A new leader with a wrong clock dates no entry by it, even if something is due", () => {
+  const holders = counting();
+  const { cluster } = holders;
+  const [wrong = assert.fail()] = holders.followers;
+  wrong.wallClockErrorMs = HOUR_MS;
+  assertDates(holders, 0, () => {
+    for (let at = 0; at < 50; at += 1) send(cluster, put(`due ${at}`, 100 + 10 * at), () => {});
+    holders.run(TICKS_MS);
+    cluster.network.distanceMs = 20;
+    handOver(cluster, wrong.id);
+    holders.run(1_000);
+  });
+  assert.ok(wrong.isLeader);
+});
+
+test("A leader keeps its own date without the setting, or without a majority against it", () => {
+  for (const [mode, otherErrorMs] of [
+    ["off", 0],
+    ["wall", -HOUR_MS],
+  ] as const) {
+    const holders = counting();
+    holders.setClock(mode);
+    holders.run(TICKS_MS);
+    const [, other = assert.fail()] = holders.followers;
+    assertDates(holders, HOUR_MS, () => {
+      other.wallClockErrorMs = otherErrorMs;
+      nextLeader(holders.cluster).wallClockErrorMs = HOUR_MS;
+    });
+  }
+});
+
+test("New voters whose clocks are ahead of a single one expire nothing", () => {
+  const holders = counting(1);
+  const { cluster } = holders;
+  for (const node of [cluster.join(), cluster.join()]) {
+    node.wallClockErrorMs = HOUR_MS;
+    runUntil(cluster, () => node.process !== undefined);
+    changeMembers(holders, additionOf(node));
+    changeMembers(holders, { kind: "promote", id: node.id });
+  }
+  holders.run(3_000);
+  assert.equal(holders.alive().length, 5);
+  restart(holders);
+  assert.deepEqual(firstSeen(holders), [], "an outage still counts");
+});
+
+test("The last voter expires nothing although its clock is ahead of the removed ones", () => {
+  const holders = counting();
+  const { followers } = holders;
+  holders.setClock("off");
+  for (const node of followers) node.wallClockErrorMs = -HOUR_MS;
+  holders.setClock("wall");
+  holders.run(1_000);
+  for (const { id } of followers) changeMembers(holders, { kind: "remove", id });
+  holders.run(3_000);
+  assert.equal(holders.alive().length, 5);
+});
+
 test("Without clocks that agree, the cluster serves, and that outage never counts", () => {
   const holders = counting();
   setErrors(holders, HOUR_MS, -HOUR_MS);
@@ -240,4 +362,24 @@ test("With full disks, reads go on, and the time counts once there is room", () 
   leader.drive.isFull = false;
   runUntil(holders.cluster, isReady);
   assert.deepEqual(firstSeen(holders), []);
+});
+
+test("An outage counts for access tokens only once a disk has room", () => {
+  const holders = counting(1);
+  const leader = nextLeader(holders.cluster);
+  const { replica } = leader.process ?? assert.fail();
+  leader.drive.isFull = true;
+  while (replica.isReady) {
+    send(holders.cluster, put("free 2"), () => {});
+    holders.run(2);
+  }
+  // A token is valid until this time has reached its deadline.
+  const deadline = replica.clusterTime + TTL_MS;
+  suspend(holders);
+  firstSeen(holders);
+  assert.ok(replica.clusterTime < deadline);
+  leader.drive.isFull = false;
+  runUntil(holders.cluster, () => replica.isReady);
+  firstSeen(holders);
+  assert.ok(replica.clusterTime > deadline);
 });

@@ -74,7 +74,7 @@ import { ScriptRunner, scriptPartsOf } from "./script-runner.ts";
 /** How long a stopping process waits for operations in progress. */
 const GRACE_MS = 1_000;
 /** The wall-clock time at the start, without any clock error. */
-const WALL_CLOCK_MS = 1_700_000_000_000;
+export const WALL_CLOCK_MS = 1_700_000_000_000;
 const SUPERVISOR_MS = 300;
 /** The same value as in production. */
 const LISTEN_MS = 700;
