@@ -45,7 +45,16 @@ export class PeerProxies {
   slowDown(nodes: readonly SlowNode[], roundTripMs: number): void {
     const isSlow = ({ to, sourcePort }: Connection): boolean =>
       nodes.some(({ at }) => at === to) || nodes.some(({ pid }) => owns(pid, sourcePort));
-    this.#stateOf = (each) => (isSlow(each) ? { kind: "slow", delayMs: roundTripMs / 2 } : OPEN);
+    this.#set((each) => (isSlow(each) ? { kind: "slow", delayMs: roundTripMs / 2 } : OPEN));
+  }
+
+  /** Changes only the connections that others have opened to this node. */
+  setInbound(at: number, state: LinkState): void {
+    this.#set(({ to }) => (to === at ? state : OPEN));
+  }
+
+  #set(stateOf: (connection: Connection) => LinkState): void {
+    this.#stateOf = stateOf;
     for (const each of this.#connections) each.link.set(this.#stateOf(each));
   }
 

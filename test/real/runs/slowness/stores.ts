@@ -68,7 +68,7 @@ function nodeAt(nodes: readonly StoreNode[], address: string): StoreNode {
 }
 
 /** Returns undefined for the status 404. */
-async function ask({ client }: StoreNode, path: string, body?: string): Promise<unknown> {
+export async function ask({ client }: StoreNode, path: string, body?: string): Promise<unknown> {
   const request = body === undefined ? {} : { method: "POST", body };
   const signal = AbortSignal.timeout(ASK_MS);
   const response = await fetch(`http://${client}${path}`, { ...request, signal });

@@ -2,11 +2,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../../../loadtest/processes/until.ts";
 import { PeerProxies } from "./peer-proxies.ts";
+import { deafenCandidate, stallInSteps } from "./sicknesses.ts";
 import type { Store, StoreNode } from "./stores.ts";
 import { slowCpu, slowFlushes } from "./throttles.ts";
 
 export interface Cause {
-  readonly slow: { readonly kind: "disk" | "link"; readonly ms: number } | { readonly kind: "cpu" };
+  readonly slow:
+    | { readonly kind: "disk" | "link"; readonly ms: number }
+    | { readonly kind: "cpu" | "stalls" | "deafness" };
   readonly at: "leader" | "all";
   /** What happens as the slowness begins. */
   readonly besides?: "kill" | "reset";
@@ -116,17 +119,22 @@ async function untilWritten(writers: Writers, node: StoreNode): Promise<void> {
 }
 
 async function slowDown(
-  { nodes, leader, flushCalls }: Store,
+  store: Store,
   proxies: PeerProxies,
   { slow, at }: Cause,
   alive: readonly StoreNode[],
 ): Promise<readonly (() => void)[]> {
+  const { nodes, leader, flushCalls } = store;
   const victims = at === "leader" ? [leader] : alive;
   switch (slow.kind) {
     case "disk":
       return await Promise.all(victims.map(({ pid }) => slowFlushes(pid, flushCalls, slow.ms)));
     case "cpu":
       return victims.map(({ pid }) => slowCpu(pid));
+    case "stalls":
+      return victims.map(stallInSteps);
+    case "deafness":
+      return [await deafenCandidate(store, proxies)];
     case "link": {
       const all = nodes.map(({ pid }, at) => ({ pid, at }));
       proxies.slowDown(at === "all" ? all : all.filter(({ pid }) => pid === leader.pid), slow.ms);
