@@ -13,7 +13,7 @@ import { object, whole } from "../contract/schema.ts";
 import { API_PREFIX, LIMITS } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
+import { AbortedError, KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, LeaseOptions, LockOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import type { Release } from "../transport/holdings.ts";
@@ -28,6 +28,7 @@ const grantedSchema = object({ id: whole });
 const TTL_MS = 10_000;
 /** A single call does not wait longer, because its connection may be dead. */
 const WAIT_MS = 20_000;
+const PASSING_ON_MS = 1_000;
 
 /** A lock that is held until it is released or lost. */
 export interface Lock {
@@ -60,10 +61,39 @@ export interface Holding {
  * Waits for the lock. Rejects with LOCK_HELD if it is not free within `waitMs`. A cluster that
  * does not answer is waited for like one whose lock is taken: whoever stands by has to outlive it.
  */
-export function acquireLock(parts: Holding, name: string, options: LockOptions): Promise<Lock> {
-  return parts.caller.shutdown.endAtClose(options.signal, (signal) =>
-    waitForLock(parts, name, options, signal),
-  );
+export async function acquireLock(
+  parts: Holding,
+  name: string,
+  options: LockOptions,
+): Promise<Lock> {
+  const { caller, random, place } = parts;
+  // Calls with the same owner get the same lock.
+  const owner = options.owner ?? `${place}${digits(random)}${digits(random)}`;
+  const mayPassOn = options.owner === undefined && options.signal?.aborted === false;
+  try {
+    return await caller.shutdown.endAtClose(options.signal, (signal) =>
+      waitForLock(parts, name, { ...options, owner }, signal),
+    );
+  } catch (error) {
+    if (mayPassOn && error instanceof AbortedError) void passOn(caller, name, owner);
+    throw error;
+  }
+}
+
+/**
+ * The lock may reach a waiter just as that waiter gives up, and would then be idle for its TTL.
+ * Only a command follows every earlier hand-over, so the owner asks once more, and releases.
+ */
+async function passOn(caller: ClusterCaller, name: string, owner: string): Promise<void> {
+  const body = JSON.stringify({ owner, ttlMs: PASSING_ON_MS });
+  const options = { timeoutMs: PASSING_ON_MS, signal: caller.closing };
+  try {
+    const answer = await caller.call({ method: "POST", path: pathOf(name), body }, options);
+    await caller.call(releaseOf(name, decode(takenSchema, answer, "unknown").token), options);
+  } catch (error) {
+    // Another owner has the lock, or the lock expires.
+    if (!(error instanceof KvClientError)) throw error;
+  }
 }
 
 async function waitForLock(
@@ -72,12 +102,11 @@ async function waitForLock(
   options: LockOptions,
   signal: AbortSignal,
 ): Promise<Lock> {
-  const { caller, clock, random, place } = parts;
+  const { caller, clock } = parts;
+  const { owner } = options;
   const ttlMs = inMs(options.ttlMs, options.ttl) ?? TTL_MS;
   const waitMs = inMs(options.waitMs, options.wait) ?? Number.POSITIVE_INFINITY;
-  // Calls with the same owner get the same lock.
-  const owner = options.owner ?? `${place}${digits(random)}${digits(random)}`;
-  const path = LOCKS_PATH + encodeURIComponent(name);
+  const path = pathOf(name);
   const untilMs = clock.now() + waitMs;
   const again = (error: unknown) => passedBy(error, clock.now() < untilMs);
   for (;;) {
@@ -112,8 +141,12 @@ export async function runLocked<Result>(
   }
 }
 
+function pathOf(name: string): string {
+  return LOCKS_PATH + encodeURIComponent(name);
+}
+
 function releaseOf(name: string, token: number): Release {
-  return { method: "DELETE", path: `${LOCKS_PATH}${encodeURIComponent(name)}?token=${token}` };
+  return { method: "DELETE", path: `${pathOf(name)}?token=${token}` };
 }
 
 function hold(

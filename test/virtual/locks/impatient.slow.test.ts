@@ -1,7 +1,7 @@
 /** A lock stays in use while many of its clients give up. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { KvClientError } from "../../../clients/index.ts";
+import { type TestContext, test } from "node:test";
+import { AbortedError, KvClientError } from "../../../clients/index.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { StallingWorld } from "./stalling-clients.ts";
 
@@ -32,7 +32,7 @@ function start() {
     }
     return await Promise.all(all);
   };
-  return { world, random, request, repeat };
+  return { world, random, kv, sleep, request, repeat };
 }
 
 for (const waitMs of [1_000, 3_000, 10_000]) {
@@ -75,10 +75,12 @@ test("A wait ends with LOCK_HELD in time to keep its place, whatever the cluster
   }
 });
 
-test("A lock in too much demand stays in use, although each turn comes as a wait ends", async (t) => {
-  const { world, random, request, repeat } = start();
-  const { clock, gateway } = world;
-  // An entry has the time of its proposal, and is applied up to 40 ms later, in order.
+/** An entry has the time of its proposal, and is applied up to 40 ms later, in order. */
+function delayCommits(
+  t: TestContext,
+  { clock, gateway }: StallingWorld,
+  random: SeededRandom,
+): void {
   const submit = gateway.submit.bind(gateway);
   const uncommitted: (() => void)[] = [];
   gateway.isHolding = true;
@@ -93,8 +95,47 @@ test("A lock in too much demand stays in use, although each turn comes as a wait
     });
     clock.after(random.below(40), () => uncommitted.shift()?.());
   });
-  const granted = await clock.settle(repeat(1_000, 10, () => request(1_000, 20)));
+}
+
+test("A lock in too much demand stays in use, although each turn comes as a wait ends", async (t) => {
+  const { world, random, request, repeat } = start();
+  delayCommits(t, world, random);
+  const granted = await world.clock.settle(repeat(1_000, 10, () => request(1_000, 20)));
   // A turn takes at most 100 ms: the claim, the work and the release.
   const turns = granted.filter(Boolean).length;
   assert.ok(turns >= 100, `${turns} turns in 10 s`);
+});
+
+test("A lock in too much demand stays in use, although its waiters give up by a signal", async (t) => {
+  const { world, random, kv, sleep, repeat } = start();
+  delayCommits(t, world, random);
+  const request = (): Promise<boolean> => {
+    const waiting = new AbortController();
+    world.clock.after(1_000, () => waiting.abort());
+    return kv
+      .lock(LOCK, () => sleep(20), { signal: waiting.signal })
+      .then(
+        () => true,
+        (error: unknown) => {
+          assert.ok(error instanceof AbortedError, String(error));
+          return false;
+        },
+      );
+  };
+  const granted = await world.clock.settle(repeat(400, 50, request));
+  const turns = granted.slice(200).filter(Boolean).length;
+  assert.ok(turns >= 10, `${turns} turns in the last 10 s`);
+  await world.clock.settle(sleep(500));
+  assert.equal(world.gateway.reader.lock(LOCK), undefined);
+});
+
+test("An aborted wait leaves alone the lock of an owner that the program has named", async () => {
+  const { world, kv, sleep } = start();
+  const held = await world.clock.settle(kv.elect(LOCK, { owner: "ana" }));
+  const waiting = new AbortController();
+  const second = kv.elect(LOCK, { owner: "ana", signal: waiting.signal });
+  waiting.abort();
+  await assert.rejects(world.clock.settle(second), AbortedError);
+  await world.clock.settle(sleep(2_000));
+  assert.equal(world.gateway.reader.lock(LOCK)?.token, held.token);
 });

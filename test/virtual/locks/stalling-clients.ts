@@ -37,8 +37,11 @@ export class StallingWorld {
     };
     const app = createApp({ gateway, clock: serverClock(clock), logger, version: "virtual" });
     const node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
-    this.#fetch = (url, { method, headers, body }) =>
-      answerFetch(app, node, new Request(url, { method, headers, body }));
+    this.#fetch = (url, { method, headers, body, signal }) =>
+      Promise.race([
+        answerFetch(app, node, new Request(url, { method, headers, body, signal })),
+        unanswered(signal),
+      ]);
     this.#tick();
   }
 
