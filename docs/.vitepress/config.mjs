@@ -15,6 +15,7 @@ const sourceUrl = process.env.SOURCE_URL;
 const USE = [
   "index",
   "guarantees",
+  "stability",
   "limits",
   "recipes",
   "cache",
@@ -23,6 +24,7 @@ const USE = [
   "moving",
 ];
 const RUN = [
+  "production",
   "three-machines",
   "kubernetes",
   "proxies",
@@ -32,6 +34,7 @@ const RUN = [
   "settings",
   "access",
   "upgrading",
+  "old-releases",
   "dashboard",
   "monitoring",
   "engines",

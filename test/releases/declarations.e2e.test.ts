@@ -15,7 +15,7 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
 
 /**
  * The intended changes since a release, by its version, as the test prints them. Only what
- * docs/upgrading.md permits belongs here, such as a new error code.
+ * docs/stability.md permits belongs here, such as a new error code.
  */
 const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
   // A result has a further field, and a callback may return `SKIP`, too.
