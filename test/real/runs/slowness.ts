@@ -52,7 +52,8 @@ export const RUN = program({
   details:
     "Needs root, strace and ss; compares with the etcd in the PATH, if there is one. Ends with " +
     "code 1 if raft-kv acknowledges no write for 60 s, or for 4 s beside a stalling leader or a " +
-    "deaf candidate, or if it loses a write or a lock. Other pauses are only printed.",
+    "deaf candidate, if it loses a write or a lock, or if it takes slowness for an overload. " +
+    "Other pauses are only printed.",
   options: {
     seconds: amount("how long each cause lasts at least", 30),
     only: text("TEXT", "only the causes whose name has this text"),
@@ -79,6 +80,7 @@ export const RUN = program({
       else if ((kind === "stalls" || kind === "deafness") && ours.pauseMs > SICK_PAUSE_MS_MAX) {
         faults.push(`${name}: one sick node held up the others`);
       }
+      if (ours.overloads > 0) faults.push(`${name}: ${ours.overloads} writes were OVERLOADED`);
       if (ours.lostKeys.length > 0) faults.push(`${name}: lost ${ours.lostKeys.join(", ")}`);
     }
     if (hasOutage) {

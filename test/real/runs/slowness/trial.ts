@@ -20,6 +20,8 @@ export interface Outcome {
   readonly pauseMs: number | undefined;
   readonly writes: number;
   readonly elections: number;
+  /** The writes that were refused as an overload, which slowness is not. */
+  readonly overloads: number;
   readonly lostKeys: readonly string[];
 }
 
@@ -34,6 +36,7 @@ class Writers {
     readonly sentMs: number;
     readonly atMs: number;
   }[] = [];
+  overloads = 0;
   readonly #store: Store;
   #keys = 0;
   #isStopped = false;
@@ -48,7 +51,7 @@ class Writers {
     const sentMs = performance.now();
     try {
       const response = await this.#store.put(node, key, AbortSignal.timeout(WRITE_TIMEOUT_MS));
-      await response.text();
+      if ((await response.text()).includes("OVERLOADED")) this.overloads += 1;
       if (response.ok) this.acknowledged.push({ key, sentMs, atMs: performance.now() });
       return response.ok;
     } catch (error) {
@@ -104,7 +107,8 @@ export async function tryCause(
     for (const { key } of writers.acknowledged) {
       if (!(await store.has(reader, key))) lostKeys.push(key);
     }
-    return { ...measured, elections: (await store.term(reader)) - firstTerm, lostKeys };
+    const elections = (await store.term(reader)) - firstTerm;
+    return { ...measured, elections, overloads: writers.overloads, lostKeys };
   } finally {
     writers.stop();
     endSlowness();
