@@ -3,21 +3,28 @@
  * timers and answers of its calls never come, so their `finally` never runs.
  *
  * Each owner of shared state has a timer, its heartbeat. An owner is dropped if it has had no beat
- * during two beats of another one. Timers fire in order, so a blocked process drops nobody.
+ * for a second, which includes two beats of another one. Timers fire in order, so a blocked process
+ * drops nobody.
  */
 import type { ClientClock } from "../clock.ts";
 
 const BEAT_MS = 500;
+const SILENCE_MS = 2 * BEAT_MS;
+/** The first two beats are quick, since a call may have little time to notice a dropped owner. */
+const QUICK_BEAT_MS = 25;
 
-interface Owner {
+/** The owners of one tick belong to one request. They share a timer, so a burst needs only one. */
+interface Group {
+  /** In order of arrival. */
+  readonly owners: Set<{ readonly free: () => void }>;
   beatMs: number;
-  readonly free: () => void;
+  cancel: () => void;
 }
 
 export class Heartbeats {
   readonly #clock: ClientClock;
-  /** In order of arrival. */
-  readonly #owners = new Set<Owner>();
+  readonly #groups = new Set<Group>();
+  #ofThisTick: Group | undefined = undefined;
   #sweptMs = -Infinity;
 
   constructor(clock: ClientClock) {
@@ -29,33 +36,54 @@ export class Heartbeats {
    * must do so within `own`, since only a heartbeat notices a dropped owner.
    */
   async own<Result>(work: () => Promise<Result>, free: () => void = () => {}): Promise<Result> {
-    const clock = this.#clock;
-    const owner: Owner = { beatMs: clock.now(), free };
-    const beat = (earlierMs: number): (() => void) =>
-      clock.after(BEAT_MS, () => {
-        cancel = beat(owner.beatMs);
-        owner.beatMs = clock.now();
-        this.#sweep(earlierMs);
-      });
-    // A store in memory drops no call, and would pay for each beat of a simulated week.
-    let cancel = clock.isManual ? () => {} : beat(-Infinity);
-    this.#owners.add(owner);
+    const group = this.#ofThisTick?.owners.size ? this.#ofThisTick : this.#newGroup();
+    const owner = { free };
+    group.owners.add(owner);
     try {
       return await work();
     } finally {
-      cancel();
-      if (this.#owners.delete(owner)) free();
+      if (group.owners.delete(owner)) free();
+      if (group.owners.size === 0 && this.#groups.delete(group)) group.cancel();
+    }
+  }
+
+  #newGroup(): Group {
+    const group: Group = { owners: new Set(), beatMs: this.#clock.now(), cancel: () => {} };
+    this.#groups.add(group);
+    this.#ofThisTick = group;
+    void Promise.resolve().then(() => {
+      this.#ofThisTick = undefined;
+    });
+    // A store in memory drops no call, and would pay for each beat of a simulated week.
+    if (!this.#clock.isManual) void this.#beat(group);
+    return group;
+  }
+
+  /** A timer must not set the next one itself, or Jest's `runAllTimers` would never end. */
+  async #beat(group: Group): Promise<void> {
+    let previousDueMs = -Infinity;
+    for (let count = 0; this.#groups.has(group); count += 1) {
+      const delayMs = count < 2 ? QUICK_BEAT_MS : BEAT_MS;
+      // The time by which the two beats are late is no silence: the process may have been blocked.
+      const sinceMs = previousDueMs + delayMs - SILENCE_MS;
+      previousDueMs = group.beatMs + delayMs;
+      await new Promise<void>((resolve) => {
+        group.cancel = this.#clock.after(delayMs, resolve);
+      });
+      group.beatMs = this.#clock.now();
+      this.#sweep(sinceMs);
     }
   }
 
   /** Frees the owners without a beat since that time. Thousands of calls share one sweep. */
   #sweep(sinceMs: number): void {
-    if (sinceMs < this.#sweptMs + BEAT_MS / 2) return;
+    if (sinceMs <= this.#sweptMs + BEAT_MS / 2) return;
     this.#sweptMs = sinceMs;
-    for (const owner of this.#owners) {
-      if (owner.beatMs > sinceMs) continue;
-      this.#owners.delete(owner);
-      owner.free();
+    for (const group of this.#groups) {
+      if (group.beatMs > sinceMs) continue;
+      this.#groups.delete(group);
+      for (const { free } of group.owners) free();
+      group.owners.clear();
     }
   }
 }

@@ -77,3 +77,60 @@ test("Calls that are only slow keep their session and their slots", async () => 
   assert.equal(cluster.sessions.size, 1);
   assert.equal(time.now(), 3 * 4_000, "the session, 48 writes, and the other writes");
 });
+
+test("A call with a short timeout frees what was dropped a second ago", async () => {
+  for (const count of [1, 200]) {
+    const { kv, time, drop } = serverless({ timeoutMs: 100 });
+    await drop(count, () => kv.put("dropped", "1"));
+    await time.settle(new Promise<void>((resolve) => time.after(1_000, resolve)));
+    await time.settle(kv.put("a", "1"));
+  }
+});
+
+test("A new call takes no slot from slow calls, whenever it begins", async () => {
+  for (const startMs of [10, 49, 549, 1_049, 1_551]) {
+    const { kv, time, link } = serverless({ endpoints: NODES[0], session: false });
+    link.delayMs = 4_000;
+    const slow = Array.from({ length: 48 }, () => kv.get("a"));
+    await time.settle(new Promise<void>((resolve) => time.after(startMs, resolve)));
+    await time.settle(Promise.all([...slow, kv.get("a")]));
+    assert.equal(time.now(), 2 * 4_000);
+  }
+});
+
+test("The calls of a burst set no timers while they wait for their turn", async (t) => {
+  const timersOf = async (length: number): Promise<number> => {
+    const { kv, time, link } = serverless({ endpoints: NODES[0], session: false });
+    link.delayMs = 4_000;
+    const stopping = new AbortController();
+    const burst = Array.from({ length }, () => kv.put("a", "1", { signal: stopping.signal }));
+    await time.idle();
+    const timers = t.mock.method(time, "after").mock;
+    await time.settle(new Promise<void>((resolve) => time.after(2_000, resolve)));
+    stopping.abort();
+    await time.settle(Promise.allSettled(burst));
+    return timers.callCount();
+  };
+  assert.equal(await timersOf(100), await timersOf(50));
+});
+
+test("A test can run all timers at once, as Jest does, to let a call time out", async () => {
+  const timers = new Set<() => void>();
+  let nowMs = 0;
+  const clock: ClientClock = {
+    now: () => nowMs,
+    after: (_, run) => {
+      timers.add(run);
+      return () => timers.delete(run);
+    },
+  };
+  const fetch: Fetch = (_, { signal }) =>
+    new Promise((__, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  const read = harness({ clock, fetch, endpoints: NODES[0] }).client.get("a");
+  for (const run of timers) {
+    nowMs += 10_000;
+    assert.ok(nowMs < 1_000_000, "the timers never end");
+    run();
+  }
+  await assert.rejects(read, { code: "TIMEOUT" });
+});
