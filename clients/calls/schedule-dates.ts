@@ -40,7 +40,8 @@ function dateAfter(
     const dateMs = Number(date);
     if (Number.isSafeInteger(dateMs) && dateMs > askedMs) return dateMs;
     const mayBeRepeated = Math.max(askedMs - dateMs, askedMs - afterMs) < REPEATED_MS_MAX;
-    if (!mayBeRepeated)
+    // A date of the first pass is earlier than the argument, so an equal one is a wrong rule.
+    if (!mayBeRepeated || dateMs === askedMs)
       throw new InvalidArgumentError(`next must return a date after ${new Date(askedMs)}: ${date}`);
   }
 }

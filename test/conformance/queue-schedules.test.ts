@@ -458,6 +458,13 @@ test("A schedule starts in the hour that autumn repeats, if next returns its fir
   assert.deepEqual(await jobsAfter(4_000), [7_200, 8_100]);
 });
 
+test("A next that returns its own argument is reported, and skips no dates silently", async () => {
+  await kv.advance(1_000);
+  await start({ next: (after) => Math.ceil(after.getTime() / 60_000) * 60_000 });
+  assert.deepEqual(await jobsAfter(60), []);
+  assert.match(String(errors.splice(0)[0]), /next must return a date after/u);
+});
+
 test("A queue lists its schedules, and is listed before its first job", async () => {
   const queue = kv.queue("q");
   await queue.schedule("b/ä", "job", { every: "1h" });
