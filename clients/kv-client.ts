@@ -616,7 +616,7 @@ export class KvClient {
    * the same end.
    */
   close(): Promise<void> {
-    return this.#databases.close((client) => client.#caller.close());
+    return this.#databases.close((client) => client.#caller);
   }
 
   /** Supports `await using kv = new KvClient(...)`. */

@@ -2,6 +2,7 @@
 import { LIMITS } from "../contract.ts";
 import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
 import type { KvClientOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
 import type { Fetch } from "../transport/http-try.ts";
 
 /** A watch is among them, because it must be refused and not show database 0. */
@@ -18,8 +19,9 @@ export class Databases<Client> {
     this.#clients = new Map([[0, zero]]);
   }
 
-  close(close: (client: Client) => Promise<void>): Promise<void> {
-    this.#closed ??= Promise.all([...this.#clients.values()].map(close)).then(() => {});
+  close(callerOf: (client: Client) => ClusterCaller): Promise<void> {
+    const callers = [...this.#clients.values()].map(callerOf);
+    this.#closed ??= Promise.all(callers.map((caller) => caller.close(callers))).then(() => {});
     return this.#closed;
   }
 

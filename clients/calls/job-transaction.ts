@@ -1,5 +1,4 @@
 /** The transaction that a worker gives to its handler, and commits with the acknowledgement. */
-import type { ClientDefaults } from "../encoding/option-check.ts";
 import { InvalidArgumentError, RefusedError } from "../errors.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
@@ -8,7 +7,7 @@ export class JobTransaction {
   readonly txn: Transaction;
   readonly #write: ClusterCaller["write"];
 
-  constructor(client: ClientDefaults, write: ClusterCaller["write"]) {
+  constructor(client: ClusterCaller, write: ClusterCaller["write"]) {
     // Without the receipt, each delivery of the job would have an effect.
     this.txn = new Transaction(() => {
       throw new InvalidArgumentError("do not commit: the worker does, after the handler");

@@ -246,9 +246,7 @@ class Worker<Value> {
         return end;
       }
       const outcome = await result.commit(queue, receipt);
-      if (outcome === "unused") return { action: "ack" };
-      holdings?.forget(releaseOf(queue, receipt));
-      return outcome;
+      return outcome === "unused" ? { action: "ack" } : outcome;
     } catch (error) {
       this.#report(error, job);
       return { action: "release", delayMs: this.#backoffMs(job), error: errorText(error) };

@@ -43,7 +43,8 @@ import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import type { EnqueueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
-import type { Write } from "../transport/caller.ts";
+import type { ClusterCaller, Write } from "../transport/caller.ts";
+import { releaseOf } from "./claims.ts";
 import { Collection } from "./collection.ts";
 import { encodeJob, jobMembers } from "./job-values.ts";
 
@@ -90,6 +91,8 @@ type ExpiryOptions = Omit<StepOptions, "type">;
 /** Keeps an argument from widening `Type`, like `NoInfer`, which older compilers lack. */
 type Given<Type> = [Type][Type extends unknown ? 0 : never];
 
+type TransactionClient = ClientDefaults & Partial<Pick<ClusterCaller, "holdings">>;
+
 interface Step {
   /** A promise for an item, since a schema may be asynchronous. */
   readonly json: string | Promise<string>;
@@ -110,13 +113,13 @@ export class Transaction<
   At extends Branch = "then",
 > {
   readonly #send: Send;
-  readonly #client: ClientDefaults;
+  readonly #client: TransactionClient;
   readonly #conditions: string[] = [];
   readonly #then: Step[] = [];
   readonly #else: Step[] = [];
   #steps = this.#then;
 
-  constructor(send: Send, client: ClientDefaults = {}) {
+  constructor(send: Send, client: TransactionClient = {}) {
     this.#client = client;
     this.#send = send;
   }
@@ -300,7 +303,10 @@ export class Transaction<
 
   /** Deletes a claimed job. If the receipt is lost, `commit` rejects with CLAIM_LOST. */
   acknowledge(queue: string, receipt: string): Grown<Then, Else, At, true> {
-    return this.#add("ack", `${keyMember(queue)},"receipt":${toJson(receipt)}`, readAcknowledged);
+    return this.#add("ack", `${keyMember(queue)},"receipt":${toJson(receipt)}`, (result) => {
+      this.#client.holdings?.forget(releaseOf(queue, receipt));
+      return readAcknowledged(result);
+    });
   }
 
   /** Executes all operations atomically as one revision, exactly once, however often it is sent. */

@@ -46,8 +46,6 @@ import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
-/** Long enough for an election. */
-const RELEASE_TIMEOUT_MS = 3_000;
 const SESSIONS_PATH = `${API_PREFIX}/sessions`;
 
 export interface Read {
@@ -327,20 +325,24 @@ export class ClusterCaller {
     return this.#begin({ signal, timeoutMs: Number.POSITIVE_INFINITY }).pause(delayMs);
   }
 
-  /** Waits for the writes, releases the holdings, and closes the session. Never rejects. */
-  close(): Promise<void> {
+  /**
+   * Waits for the writes, releases the holdings, and closes the session. Never rejects. `all` are
+   * the callers of all databases, which close together.
+   */
+  close(all: readonly ClusterCaller[]): Promise<void> {
     // A listener of the signal may call `close` again, so the promise must exist by then.
-    this.#closed ??= Promise.resolve().then(() => this.#end());
+    this.#closed ??= Promise.resolve().then(() => this.#end(all));
     this.shutdown.begin();
     return this.#closed;
   }
 
-  async #end(): Promise<void> {
+  async #end(all: readonly ClusterCaller[]): Promise<void> {
     const closedMs = this.clock.now();
-    // The writes in progress may name a lock or a lease, so they end first.
-    await this.shutdown.drained();
+    // The writes in any database may name a lock or a lease, so they end first.
+    await Promise.all(all.map(({ shutdown }) => shutdown.drained()));
+    const untilDrained = { signal: this.#drained.signal, timeoutMs: Number.POSITIVE_INFINITY };
     await this.holdings?.releaseAll(closedMs, (release) =>
-      this.#call({ ...release, isRenewal: true }, { timeoutMs: RELEASE_TIMEOUT_MS }),
+      this.#call({ ...release, isRenewal: true }, untilDrained),
     );
     this.#drained.abort();
     const session = this.#sessions.current;

@@ -16,6 +16,8 @@ interface Holding {
 
 /** With the releases, this fits the ten seconds that Docker allows between SIGTERM and SIGKILL. */
 const CALLBACK_MS = 5_000;
+/** Long enough for an election. It includes the wait behind other releases. */
+const RELEASE_MS = 3_000;
 
 export class Holdings {
   readonly #clock: ClientClock;
@@ -32,7 +34,7 @@ export class Holdings {
     const holding = this.#held.get(release.path) ?? { release, callbacks: [], untilMs: 0 };
     holding.untilMs = this.#clock.now() + durationMs;
     this.#held.set(release.path, holding);
-    // Nothing reports a job that a program has abandoned, or acknowledged in a transaction.
+    // Nothing reports a job that a program has abandoned, or deleted by its id.
     if (this.#held.size > this.#sizeMax) this.#forgetExpired();
   }
 
@@ -52,10 +54,13 @@ export class Holdings {
     // A test that does not advance its clock would wait for ever.
     const leftMs = clock.isManual ? 0 : Math.max(0, closedMs + CALLBACK_MS - clock.now());
     const grace = new Operation(clock, leftMs);
-    const releasing = [...this.#held.values()].map(async ({ release, callbacks }) => {
+    // Locks and leases come first, since thousands of jobs may use up the time.
+    const rank = ({ release }: Holding): number => (release.method === "DELETE" ? 0 : 1);
+    const held = [...this.#held.values()].sort((one, other) => rank(one) - rank(other));
+    const releasing = held.map(async ({ release, callbacks }) => {
       try {
         await grace.wait(Promise.allSettled(callbacks));
-        await send(release);
+        await new Operation(clock, RELEASE_MS).wait(send(release));
       } catch (error) {
         if (!(error instanceof KvClientError)) throw error;
       }

@@ -9,7 +9,7 @@ export class Shutdown {
   readonly #heartbeats: Heartbeats;
   readonly #begun = new AbortController();
   #worksUnderWay = 0;
-  #onDrained: (() => void) | undefined = undefined;
+  readonly #onDrained: (() => void)[] = [];
 
   constructor(heartbeats: Heartbeats) {
     this.#heartbeats = heartbeats;
@@ -30,7 +30,7 @@ export class Shutdown {
     this.#worksUnderWay += 1;
     return this.#heartbeats.own(work, () => {
       this.#worksUnderWay -= 1;
-      if (this.#worksUnderWay === 0) this.#onDrained?.();
+      if (this.#worksUnderWay === 0) for (const wake of this.#onDrained) wake();
     });
   }
 
@@ -59,14 +59,9 @@ export class Shutdown {
     this.#begun.abort(new ClientClosedError());
   }
 
-  /** Resolves when no work keeps the client open. Call it once, after `begin`. */
+  /** Resolves when no work keeps the client open. Call it after `begin`. */
   async drained(): Promise<void> {
     if (this.#worksUnderWay === 0) return;
-    await this.#heartbeats.own(
-      () =>
-        new Promise<void>((resolve) => {
-          this.#onDrained = resolve;
-        }),
-    );
+    await this.#heartbeats.own(() => new Promise<void>((resolve) => this.#onDrained.push(resolve)));
   }
 }

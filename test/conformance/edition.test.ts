@@ -138,6 +138,41 @@ test("Close releases locks, leases and claimed jobs after the writes that name t
   assert.deepEqual([clock.now(), clock.timerCount], [50_000, 0]);
 });
 
+test("Close keeps a lock for the writes in another database", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, clock } = client;
+  const lock = await kv.elect("l");
+  client.beforeAnswer = (url) => (url.includes("sessions") ? client.sleep(100) : undefined);
+  await clock.settle(Promise.all([kv.database(1).put("guarded", "1", { lock }), kv.close()]));
+  assert.equal(await client.isLocked("l"), false);
+});
+
+test("Close releases only the jobs that no transaction has acknowledged", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, store } = client;
+  await store.queue("q").addMany([1, 2, 3]);
+  const [done = "", open = ""] = (await kv.queue("q").receive({ limit: 2 })).map(
+    (job) => job.receipt,
+  );
+  await kv.txn().ifAbsent("k").acknowledge("q", done).else().acknowledge("q", open).commit();
+  await (await kv.queue("q").work((_, __, txn) => txn.put("k", "v"))).stop();
+  const released: string[] = [];
+  client.beforeAnswer = (url) => void released.push(...new URL(url).searchParams.getAll("receipt"));
+  await kv.close();
+  assert.deepEqual(released, [open]);
+});
+
+test("Close spends 3 seconds on many releases, and begins with the locks", async () => {
+  const client = new ObservedClient(EDITION);
+  const { kv, store, clock } = client;
+  await store.queue("q").addMany(Array(100).fill(1));
+  await kv.queue("q").receive({ limit: 100 });
+  await kv.elect("l");
+  client.beforeAnswer = (url) => (url.includes("/release") ? client.sleep(2_000) : undefined);
+  await clock.settle(kv.close());
+  assert.deepEqual([clock.now(), client.open.size, await client.isLocked("l")], [3_000, 0, false]);
+});
+
 test("Close releases nothing while its callback runs, and gives up after 5 seconds", async () => {
   const client = new ObservedClient(EDITION);
   const { kv, store, clock } = client;
