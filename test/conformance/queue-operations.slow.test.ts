@@ -376,6 +376,25 @@ test("empty deletes the jobs that it found, however many come between its steps"
   await client.close();
 });
 
+test("empty goes on if producers overtake a step that it had to repeat", async () => {
+  const queue = kv.queue("q");
+  await queue.addMany(["old", "old"]);
+  let isReset = false;
+  const client = new KvClient({
+    endpoints: kv.endpoints,
+    fetch: async (url, init) => {
+      if (isReset || !String(init.body).includes("maxLength")) return kv.fetch(url, init);
+      isReset = true;
+      for (const _ of Array(5)) await queue.addMany(Array(1_000).fill("new"));
+      throw new Error("the connection was reset");
+    },
+    timeoutMs: Number.POSITIVE_INFINITY,
+  });
+  assert.equal(await client.queue("q").empty(), 2);
+  assert.equal((await queue.counts()).waiting, 5_000);
+  await client.close();
+});
+
 test("empty and redrive say not_applied only if they have changed no job", async () => {
   const queue = kv.queue("q");
   for (const name of ["q", "q", "q:dead"]) await kv.queue(name).addMany(Array(900).fill(1));
