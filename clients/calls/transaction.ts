@@ -38,7 +38,7 @@ import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
 import { type ClientDefaults, ignoreOption } from "../encoding/option-check.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
-import { inMs, leaseId } from "../encoding/request-options.ts";
+import { inMs, leaseId, withType } from "../encoding/request-options.ts";
 import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
@@ -215,7 +215,7 @@ export class Transaction<
 
   /** Writes a value as JSON, and replaces its expiry. */
   putJson(key: Key, value: unknown, options: ExpiryOptions = {}): Grown<Then, Else, At, Versions> {
-    const start = putMembers(this.#client, "txn().putJson", key, options);
+    const start = putMembers(this.#client, "txn().putJson", key, "json", options);
     return this.#add("put", `${start},${encodedMembers("json", toJson(value))}`, readVersions);
   }
 
@@ -227,7 +227,13 @@ export class Transaction<
     options: ExpiryOptions = {},
   ): Grown<Then, Else, At, Versions> {
     const values = Collection.valuesOf(collection);
-    const start = putMembers(this.#client, "txn().putItem", values.prefix + id, options);
+    const start = putMembers(
+      this.#client,
+      "txn().putItem",
+      values.prefix + id,
+      values.type,
+      options,
+    );
     const members = values
       .encode(value, "put")
       .then((text) => `${start},${encodedMembers(values.type, text)}`);
@@ -375,9 +381,10 @@ function putMembers(
   client: ClientDefaults,
   method: string,
   key: Key,
+  type: "json" | "text",
   options: ExpiryOptions,
 ): string {
-  Check.STEP_EXPIRY.check(options, method, client);
+  Check.STEP_PUT.check(withType(client, method, options, type), method, client);
   return keyMember(key) + expiryMember(client, options);
 }
 

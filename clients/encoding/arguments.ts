@@ -380,7 +380,6 @@ const IN_TRANSACTIONS = {
 export const TXN = unchecked([], { lock: IN_TRANSACTIONS.lock });
 export const STEP = unchecked([], IN_TRANSACTIONS);
 export const STEP_PUT = unchecked(["type", "ttlMs", "ttl", "lease"], IN_TRANSACTIONS);
-export const STEP_EXPIRY = unchecked(["ttlMs", "ttl", "lease"], IN_TRANSACTIONS);
 export const STEP_RANGE = unchecked(["prefix", "start", "end"]);
 export const STEP_READ = unchecked(["prefix", "start", "end"], { limit: "range(range, limit)" });
 

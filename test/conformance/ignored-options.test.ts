@@ -217,6 +217,14 @@ test("A record as the options of a transaction's put gives its type and expiry",
   assert.equal((await kv.get("post"))?.ttlMs, 3_600_000);
 });
 
+test("A transaction takes a record of JSON as the options of putJson and putItem", async () => {
+  const kv = openKv(":memory:", { edition: 2027 });
+  await kv.putJson("draft", 1, { ttl: "1h" });
+  const record = (await kv.get("draft")) ?? assert.fail();
+  await kv.txn().putJson("post", 1, record).putItem(ITEMS, "post", 1, record).commit();
+  for (const key of ["post", "c/post"]) assert.equal((await kv.get(key))?.ttlMs, 3_600_000);
+});
+
 test("An update that deletes its key is refused after its lock was lost", async () => {
   const kv = openKv(":memory:");
   await kv.put("k", "kept");
