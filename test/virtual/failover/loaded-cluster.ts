@@ -14,7 +14,7 @@ export class LoadedCluster {
   readonly cluster: Cluster;
   readonly stopWrites: () => void;
 
-  constructor(seed: number, { nodes = 3, snapshotEvery = 10_000 } = {}) {
+  constructor(seed: number, { nodes = 3, snapshotEvery = 10_000, tickMs = 10 } = {}) {
     const drawn = drawShape(1);
     const shape = {
       ...drawn,
@@ -27,7 +27,7 @@ export class LoadedCluster {
       flow: undefined,
       storage: { segmentBytes: [1024 * 1024], batchBytesMax: 64 * 1024 },
       snapshots: { ...drawn.snapshots, everyEntries: snapshotEvery, retainedEntries: 0 },
-      timing: { ...drawn.timing, tickMs: 10, requestTimeoutMs: 5_000, leaseDriftBound: undefined },
+      timing: { ...drawn.timing, tickMs, requestTimeoutMs: 5_000, leaseDriftBound: undefined },
     };
     this.cluster = new Cluster(seed, shape, false);
     this.stopWrites = writeSteadily(this.cluster, WRITE_EVERY_MS);

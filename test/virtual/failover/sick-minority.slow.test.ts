@@ -1,10 +1,11 @@
 /** Tests the two promises that hold during faults, with the timeouts and sizes of production. */
+import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { sized } from "../../../raft/testing/sized.ts";
 import { commitBeside } from "../simulation/checks/healthy-majority.ts";
 import { loseMajority } from "../simulation/checks/outage-cost.ts";
 import type { Cluster } from "../simulation/cluster.ts";
-import { SICKNESSES } from "../simulation/faults/sickness.ts";
+import { handOver, SICKNESSES } from "../simulation/faults/sickness.ts";
 import { LoadedCluster } from "./loaded-cluster.ts";
 
 const SEEDS = Array.from({ length: sized(1, 20) }, (_, at) => at + 1);
@@ -35,5 +36,22 @@ for (const nodes of [3, 5]) {
         await loseMajority(idleCluster(seed, nodes));
       }
     });
+  });
+}
+
+// The length of a tick decides whether a try ends in the same tick in which the next one is due.
+for (const tickMs of [10, 25]) {
+  test(`Writes pass between the tries of a transfer to a sick member, with ticks of ${tickMs} ms`, () => {
+    const loaded = new LoadedCluster(1, { tickMs });
+    loaded.untilCommit();
+    const { cluster, follower, leader } = loaded;
+    const fromMs = cluster.scheduler.nowMs;
+    cluster.network.lag(follower.id, leader.id, () => (cluster.scheduler.nowMs - fromMs) / 2);
+    loaded.run(16_000);
+    handOver(cluster, follower.id);
+    for (let commits = 0; commits < 20; commits += 1) {
+      const pauseMs = loaded.untilCommit();
+      assert.ok(pauseMs <= 500, `writes paused for ${pauseMs} ms`);
+    }
   });
 }
