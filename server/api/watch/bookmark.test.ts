@@ -19,7 +19,8 @@ test("a hub that keeps up gets large values that are dropped before it reads the
   const seen: string[] = [];
   while (place.revision < reader.revision) {
     place.readOn(reader, {
-      change: (change) => seen.push(change.kind === "put" ? change.record.value : ""),
+      change: (change) =>
+        seen.push(change.kind === "put" ? change.record.copy().value.toString() : ""),
       endRevision: () => {},
     });
   }

@@ -45,11 +45,10 @@ export function lengthOf(json: Json): number {
 /** Returns the fields `value` and `valueType`. */
 export function valueFields(format: Format, record: KvRecord): string | Chunk {
   const { type } = record;
-  const shown = type === "json" ? { type, value: format.rewrite(record.value) } : record;
-  const stored = record.shared ?? record.value;
-  if (stored.length <= LARGE_VALUE_BYTES) return valueToJsonFields(shown, "valueType");
+  const shown = type === "json" ? { type, value: format.rewrite(record.value.toString()) } : record;
+  if (record.value.length <= LARGE_VALUE_BYTES) return valueToJsonFields(shown, "valueType");
   const pieces = (): Iterable<Buffer> => valueToJsonPieces("", shown, "", "valueType");
-  const { length } = shown === record ? stored : shown.value;
+  const { length } = shown.value;
   return length > PART_LENGTH_MAX ? { length, pieces } : Buffer.concat([...pieces()]);
 }
 

@@ -43,9 +43,10 @@ function changesOf(reader: KvReader, revision: number): readonly string[] {
   const changes: string[] = [];
   reader.changesAfter(revision, (change) => {
     const { key, previous } = change;
-    const what = change.kind === "put" ? `=${change.record.value}` : ` ${change.cause}`;
+    const what =
+      change.kind === "put" ? `=${change.record.copy().value.toString()}` : ` ${change.cause}`;
     const name = key.bytes.toString("latin1", key.from, key.to);
-    changes.push(`${change.revision} ${name}${what} after ${previous?.value}`);
+    changes.push(`${change.revision} ${name}${what} after ${previous?.copy().value.toString()}`);
     return true;
   });
   return changes;

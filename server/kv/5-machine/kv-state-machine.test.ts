@@ -179,7 +179,7 @@ test("values are returned byte for byte: empty, large, and with every byte value
     log.apply(encodePut({ key: "k", value, type: "binary" }));
     const stored = machine.reader.get("k");
     assert.ok(stored !== undefined);
-    assert.ok(Buffer.from(stored.value, "latin1").equals(value));
+    assert.ok(Buffer.from(stored.value.toString(), "latin1").equals(value));
   }
 });
 

@@ -22,6 +22,7 @@ import {
   type Operation,
 } from "../index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../testing/entries.ts";
+import { outcomeOf } from "../testing/samples.ts";
 import { historyLimits } from "./history-window.ts";
 
 const KIB = 1024;
@@ -110,7 +111,13 @@ test("replicas with any engine agree on edited, dropped and restored values", ()
   let dropped = 0;
   const applyAll = (command: Uint8Array): void => {
     const [first, ...others] = logs.map((log) => log.apply(command));
-    for (const other of others) assert.deepEqual(other, first);
+    // Only as JSON does a shared value equal its string.
+    const expected = outcomeOf(() => first);
+    for (const other of others)
+      assert.equal(
+        outcomeOf(() => other),
+        expected,
+      );
   };
   for (let step = 1; step <= 110; step += 1) {
     if (step === 15) for (const log of logs) log.raiseLevel(8);
@@ -133,7 +140,7 @@ test("replicas with any engine agree on edited, dropped and restored values", ()
       const { droppedRevision } = log.machine.reader;
       const isReplaced = () => recordAt(log, key, droppedRevision)?.revision !== record?.revision;
       const isDropped = at < droppedRevision && (expected ?? "").length > 64 * KIB && isReplaced();
-      assert.ok(record?.value === (isDropped ? "" : expected), `${key} at ${at}`);
+      assert.ok(record?.value.toString() === (isDropped ? "" : expected), `${key} at ${at}`);
       assert.equal(record?.isDropped === true, isDropped);
       if (isDropped) dropped += 1;
     }
@@ -164,7 +171,7 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     for (const log of [first, restored(first, openStore)]) {
       assert.ok(log.machine.memoryBytes - memoryBytes < 20 * 16 * KIB);
       assert.ok(snapshotOf(log).length < 2 * MIB + 20 * 16 * KIB);
-      assert.equal(recordAt(log, "bits", 1)?.value, "\0".repeat(2 * MIB));
+      assert.equal(recordAt(log, "bits", 1)?.value.toString(), "\0".repeat(2 * MIB));
     }
   });
 
@@ -176,7 +183,7 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     assert.equal(log.machine.revision, 2);
     const addedBytes = log.machine.memoryBytes - memoryBytes;
     assert.ok(addedBytes > 100 * KIB && addedBytes < 120 * KIB, `${addedBytes} bytes`);
-    assert.equal(recordAt(log, "bits", 1)?.value, "\0".repeat(100 * KIB));
+    assert.equal(recordAt(log, "bits", 1)?.value.toString(), "\0".repeat(100 * KIB));
   });
 
   test(`a large value can be renamed and copied in the revision that edits it: ${name}`, () => {
@@ -189,8 +196,8 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     log.apply(encodeCompaction(3));
     log.machine.tidy();
     for (const { machine } of [log, restored(log)]) {
-      assert.ok(machine.reader.get(other)?.value === "\x01".padEnd(100 * KIB, "\0"));
-      assert.ok(machine.reader.get("b")?.value === "\x03".padEnd(100 * KIB, "\0"));
+      assert.ok(machine.reader.get(other)?.value.toString() === "\x01".padEnd(100 * KIB, "\0"));
+      assert.ok(machine.reader.get("b")?.value.toString() === "\x03".padEnd(100 * KIB, "\0"));
     }
   });
 
@@ -205,7 +212,7 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     assert.equal(log.machine.reader.compactedRevision, 0);
     assert.equal(recordAt(log, "small", 1)?.value, "first");
     assert.equal(recordAt(log, "large", 3)?.isDropped, true);
-    assert.equal(recordAt(log, "large", 11)?.value, "8".repeat(400 * KIB));
+    assert.equal(recordAt(log, "large", 11)?.value.toString(), "8".repeat(400 * KIB));
     assert.ok(log.machine.memoryBytes < 400 * KIB + 1.2 * MIB);
     assert.ok(snapshotOf(log).length < 400 * KIB + MIB);
     assert.equal(tick(log), 0);

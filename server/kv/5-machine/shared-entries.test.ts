@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeOperation, encodePut, KvStateMachine } from "../index.ts";
+import { encodeOperation, encodePut, KvStateMachine, SharedValue } from "../index.ts";
 import { LogWriter } from "../testing/entries.ts";
 import { FEATURE_LEVEL_MAX } from "./kv-state-machine.ts";
 
@@ -23,18 +23,11 @@ test("A large value of any put shares its entry until it is first read", () => {
     log.apply(entry);
     // No real entry changes. Here the change shows where the value is.
     entry.write("w", entry.indexOf("vvvv"));
-    const blocks = [...(log.machine.reader.get("k")?.shared?.blocks() ?? [])];
+    const shared = log.machine.reader.get("k")?.value;
+    assert.ok(shared instanceof SharedValue);
+    const blocks = [...shared.blocks()];
     entry.fill(0);
     assert.equal(Buffer.concat(blocks).toString(), `w${value.slice(1)}`);
-    assert.equal(log.machine.reader.get("k")?.value, `w${value.slice(1)}`);
+    assert.equal(log.machine.reader.get("k")?.value.toString(), `w${value.slice(1)}`);
   }
-});
-
-test("Records of large values share one getter, which keeps no value alive", () => {
-  const log = newLog();
-  const [one, other] = ["a", "b"].map((key) => {
-    log.apply(encodePut({ key, value, type: "text" }));
-    return Object.getOwnPropertyDescriptor(log.machine.reader.get(key), "value")?.get;
-  });
-  assert.ok(one !== undefined && one === other);
 });

@@ -13,7 +13,7 @@ const CLIENTS = 3;
 function writtenTokens({ gateway }: StallingWorld): readonly number[] {
   const tokens: number[] = [];
   gateway.reader.changesAfter(0, (change) => {
-    if (change.kind === "put") tokens.push(Number(change.record.value));
+    if (change.kind === "put") tokens.push(Number(change.record.copy().value.toString()));
     return true;
   });
   return tokens;

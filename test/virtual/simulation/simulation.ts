@@ -172,7 +172,7 @@ function requireGrowingLists(cluster: Cluster): void {
   const reader = readerOf(cluster);
   for (const list of new Set(operations.map((operation) => operation.list))) {
     const record = reader.get(list);
-    appends.done(appends.begin(list, undefined), record?.value.trim().split(" ") ?? []);
+    appends.done(appends.begin(list, undefined), record?.value.toString().trim().split(" ") ?? []);
   }
   const fault = faultOf(operations);
   promised("not-linearizable", fault === undefined, () => `${fault}`);

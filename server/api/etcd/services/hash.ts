@@ -20,7 +20,7 @@ export function hashOf(
     for (const { key, record } of items) {
       const { createRevision, revision, version, value } = record;
       const head = `${key.length} ${createRevision} ${revision} ${version} ${value.length} `;
-      hash = crc32(Buffer.from(head + key + value, "latin1"), hash);
+      hash = crc32(Buffer.from(head + key + value.toString(), "latin1"), hash);
     }
     const isWhole = !hasDroppedValue({ items });
     if (next !== undefined && isWhole) {

@@ -57,7 +57,6 @@ export function needOf(right: Right, keys: Keys): Need {
 }
 
 export function keyValueOf(key: ByteString, record: KvRecord): KeyValue {
-  const value = record.shared ?? record.value;
-  const { createRevision, revision, version, lease } = record;
+  const { createRevision, revision, version, value, lease } = record;
   return { key, create_revision: createRevision, mod_revision: revision, version, value, lease };
 }

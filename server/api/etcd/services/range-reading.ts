@@ -79,7 +79,7 @@ export class RangeReading {
     if (countOnly) return true;
     if (record.isDropped === true && !this.#request.keys_only) this.#refusal = COMPACTED;
     else this.#kvs.push(keyValueOf(key, record));
-    this.#bytes = (record.shared ?? record.value).length;
+    this.#bytes = record.value.length;
     return true;
   }
 
@@ -93,7 +93,7 @@ export class RangeReading {
     });
     for (const { key, record } of items) {
       this.#kvs.push(keyValueOf(key, record));
-      this.#bytes += key.length + (record.shared ?? record.value).length;
+      this.#bytes += key.length + record.value.length;
     }
     this.#count += items.length;
     if (this.#bytes > ETCD_LIMITS.answerBytesMax) this.#refusal = TOO_MUCH_TO_ANSWER;

@@ -16,8 +16,7 @@ export function bytesOfResult({ results }: NestedDone): number {
   for (const result of results) {
     if (result.kind === "nested") bytes += bytesOfResult(result);
     if (result.kind !== "read") continue;
-    for (const { key, record } of result.items)
-      bytes += key.length + (record.shared ?? record.value).length;
+    for (const { key, record } of result.items) bytes += key.length + record.value.length;
   }
   return bytes;
 }

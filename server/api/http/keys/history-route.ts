@@ -80,7 +80,7 @@ function versionsAt(
     if (change.kind === "put") {
       const record = change.record.copy();
       versions.push({ key, record });
-      bytes += (record.shared ?? record.value).length;
+      bytes += record.value.length;
     } else {
       const { cause, time } = change;
       const principal = principalToJson(change.principal, clocks);

@@ -218,7 +218,7 @@ function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answer
     const headers = isJson
       ? recordHeaders(tag, revision, used)
       : rawHeaders(record, tag, asOctets, revision, used);
-    const { length } = record.shared ?? record.value;
+    const { length } = record.value;
     if (length > LARGE_BYTES) {
       const pieces = isJson
         ? jsonLine(recordToJsonPieces(key, record, deps.gateway.clocks))
@@ -230,7 +230,7 @@ function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answer
     }
     return isJson
       ? jsonAnswer(recordToJson(key, record, deps.gateway.clocks), headers)
-      : { status: 200, headers, body: Buffer.from(record.value, "latin1") };
+      : { status: 200, headers, body: Buffer.from(record.value.toString(), "latin1") };
   });
 }
 
@@ -244,8 +244,8 @@ function absentText({ withCollections }: KvReader, key: ByteString, revision: nu
 
 /** Only a socket gets the store's memory: a program that embeds the routes could change it. */
 function* bytesInPieces(record: KvRecord, isForSocket: boolean): IterableIterator<Buffer> {
-  if (isForSocket && record.shared !== undefined) return yield* record.shared.blocks();
-  const { value } = record;
+  if (isForSocket && typeof record.value !== "string") return yield* record.value.blocks();
+  const value = record.value.toString();
   for (let at = 0; at < value.length; at += LARGE_BYTES) {
     yield Buffer.from(value.slice(at, at + LARGE_BYTES), "latin1");
   }

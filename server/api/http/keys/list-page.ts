@@ -77,9 +77,9 @@ export function* itemsToJsonPieces<Other extends { readonly record: undefined }>
   let text = head;
   for (const [index, item] of items.entries()) {
     const { record } = item;
-    const isLarge = record !== undefined && (record.shared ?? record.value).length > LARGE_BYTES;
+    const isLarge = record !== undefined && record.value.length > LARGE_BYTES;
     const json = isLarge ? "" : toJson(item, otherToJson, clocks);
-    const itemBytes = isLarge ? (record.shared ?? record.value).length : Buffer.byteLength(json);
+    const itemBytes = isLarge ? record.value.length : Buffer.byteLength(json);
     if (index > 0 && bytes + itemBytes > LIMITS.listBytesMax) {
       if (text !== "") yield Buffer.from(text);
       return index;

@@ -173,10 +173,7 @@ function answerPage({ gateway, work, answers }: Deps, granted: Granted): Answeri
         return;
       }
       // A single value may be larger than a page.
-      const bytes = page.items.reduce(
-        (sum, { record }) => sum + ((record?.shared ?? record?.value)?.length ?? 0),
-        0,
-      );
+      const bytes = page.items.reduce((sum, { record }) => sum + (record?.value.length ?? 0), 0);
       answer.holdValues(Math.max(0, bytes - LIMITS.listBytesMax));
       resolve(answer.send(headers, jsonLine(pageToJsonPieces(page, listing, gateway.clocks))));
     });
@@ -193,7 +190,7 @@ function shortListJson(
   const { items, groups, next } = reader.list(query);
   const isPage = next === undefined || items.length + groups.length === limit;
   const first = items[0]?.record;
-  const isLarge = !keysOnly && ((first?.shared ?? first?.value)?.length ?? 0) > LARGE_BYTES;
+  const isLarge = !keysOnly && (first?.value.length ?? 0) > LARGE_BYTES;
   if (!isPage || isLarge || hasDroppedValue({ items })) return undefined;
   const shownItems = keysOnly ? items.map(({ key }) => ({ key, record: undefined })) : items;
   const { revision } = reader;

@@ -70,8 +70,7 @@ export function* streamList(
 export function largeBytesOf({ items }: ListPage): number {
   let bytes = 0;
   for (const { record } of items) {
-    if ((record.shared ?? record.value).length > LARGE_BYTES)
-      bytes += (record.shared ?? record.value).length;
+    if (record.value.length > LARGE_BYTES) bytes += record.value.length;
   }
   return bytes;
 }
@@ -98,7 +97,7 @@ export function* linesOf(
   let text = "";
   for (const { key, record } of items) {
     const isSpread = !keysOnly && hasLineEnds(record);
-    if (isSpread || (record.shared ?? record.value).length > LARGE_BYTES) {
+    if (isSpread || record.value.length > LARGE_BYTES) {
       if (text !== "") yield Buffer.from(text);
       const toPieces = isSpread ? recordToLinePieces : recordToJsonPieces;
       yield* toPieces(key, record, clocks);

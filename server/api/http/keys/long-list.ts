@@ -32,7 +32,7 @@ export function collectPage(
     const slice = pinned.list(queryOf(rest, sliceLimit, bytesLeft, keysOnly));
     for (const { key, record } of slice.items) {
       items.push(keysOnly ? { key, record: undefined } : { key, record });
-      bytesLeft -= keysOnly ? key.length : key.length + (record.shared ?? record.value).length;
+      bytesLeft -= keysOnly ? key.length : key.length + record.value.length;
     }
     for (const group of slice.groups) {
       groups.push(group);

@@ -126,7 +126,7 @@ export function rawHeaders(
 ): Record<string, string> {
   return {
     "Content-Type": asOctets ? RAW_TYPES.binary : RAW_TYPES[record.type],
-    "Content-Length": String((record.shared ?? record.value).length),
+    "Content-Length": String(record.value.length),
     "Cache-Control": "no-store",
     Vary: "Accept",
     "X-Content-Type-Options": "nosniff",

@@ -6,7 +6,7 @@
  * /v1/watch` is for clients that must not miss any.
  */
 
-import type { ByteString, KvRecord, RecordChange, StoredRecord } from "../../../kv/index.ts";
+import type { ByteString, RecordChange, StoredRecord } from "../../../kv/index.ts";
 import {
   DATABASE_COUNT,
   DATABASES,
@@ -238,7 +238,7 @@ function isOnlyExpiry(record: StoredRecord, previous: StoredRecord): boolean {
   );
 }
 
-function writtenEvent({ collection }: KvRecord, previous: KvRecord | undefined): string {
+function writtenEvent({ collection }: StoredRecord, previous: StoredRecord | undefined): string {
   if (collection === undefined) return "set";
   const before = previous?.collection?.length ?? 0;
   const [more, fewer, equal] = OF_COLLECTIONS[collection.kind];

@@ -183,7 +183,7 @@ function bitfield(isReadOnly: boolean) {
     const windows = windowsOf(parts, knowsParts(session));
     if (parts.some(({ kind }) => kind !== "get")) return change(key, parts, windows, session);
     return readParts(session, key, windows, (found, reply) => {
-      const contents = found.map((record) => bytesOf(record?.value ?? "", 0));
+      const contents = found.map((record) => bytesOf(record?.value.toString() ?? "", 0));
       answerAll(execute(parts, windows, contents), reply);
     });
   };

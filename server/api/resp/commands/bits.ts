@@ -39,7 +39,7 @@ function getBit([key = "", at]: readonly ByteString[], session: Session): Action
   if (offset === undefined) return BAD_OFFSET;
   const byte = Math.floor(offset / 8);
   return readParts(session, key, [{ first: byte, last: byte }], ([record], reply) =>
-    reply.integer(bitAt(record?.value ?? "", offset % 8)),
+    reply.integer(bitAt(record?.value.toString() ?? "", offset % 8)),
   );
 }
 
@@ -103,7 +103,7 @@ function readWindow(
       isSummary: true,
       answer: ([record], reply) => {
         const span = spanIn(record?.value.length ?? 0, place);
-        answer(record && { value: record.value, span, offset: 0 }, reply);
+        answer(record && { value: record.value.toString(), span, offset: 0 }, reply);
       },
     };
   }
@@ -111,7 +111,7 @@ function readWindow(
     const bits = spanIn(whole?.wholeLength ?? 0, place);
     const offset = 8 * Math.floor((bits?.from ?? 0) / 8);
     const span = bits && { from: bits.from - offset, to: bits.to - offset };
-    answer(part && { value: part.value, span, offset }, reply);
+    answer(part && { value: part.value.toString(), span, offset }, reply);
   });
 }
 

@@ -15,7 +15,7 @@ function add(key: ByteString, by: bigint): Action {
 
 function answerSum(result: StepResult, reply: Reply): void {
   const record = result.kind === "record" ? result.record : undefined;
-  reply.integer(BigInt(typeof record === "object" ? record.value : 0));
+  reply.integer(BigInt(typeof record === "object" ? record.value.toString() : 0));
 }
 
 function addDecimal([key = "", by = ""]: readonly ByteString[]): Action {

@@ -61,7 +61,7 @@ export function valuesIn(
   const values: (ByteString | undefined)[] = [];
   for (const result of results) {
     if (result.kind !== "record" || result.record === "omitted") return undefined;
-    values.push(result.record?.value);
+    values.push(result.record?.value.toString());
   }
   return values;
 }

@@ -147,8 +147,8 @@ function encodingOf({ value, collection }: KvRecord): string {
   if (collection !== undefined) {
     return (collection.length <= PACKED_MAX ? PACKED : LARGE)[collection.kind];
   }
-  if (/^(?:0|-?[1-9]\d{0,18})$/u.test(value)) return "int";
-  return value.length <= EMBEDDED_BYTES_MAX ? "embstr" : "raw";
+  if (value.length > EMBEDDED_BYTES_MAX) return "raw";
+  return /^(?:0|-?[1-9]\d{0,18})$/u.test(value.toString()) ? "int" : "embstr";
 }
 
 const NO_FREQUENCY =

@@ -142,7 +142,7 @@ function lcs([keyA = "", keyB = "", ...words]: readonly ByteString[]): Action {
       done([reply.take()].values());
       return;
     }
-    const [a, b] = records.map((record) => record?.value ?? "");
+    const [a, b] = records.map((record) => record?.value.toString() ?? "");
     const reply = newReply();
     if (a === undefined || b === undefined || a.length * b.length > PAIRS_MAX) {
       reply.error("ERR the values are too long to compare");

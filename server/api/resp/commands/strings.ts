@@ -90,7 +90,7 @@ function answerOk(_result: StepResult, reply: Reply): void {
 }
 
 function answerRecord(found: readonly (KvRecord | undefined)[], reply: Reply): void {
-  reply.bulkOrNone(found[0]?.shared ?? found[0]?.value);
+  reply.bulkOrNone(found[0]?.value);
 }
 
 /** Returns the previous value, whether or not it was overwritten. */
@@ -308,7 +308,9 @@ function getRange([key = "", first, last]: readonly ByteString[], session: Sessi
   }
   const isBackwards = start < 0n && end < 0n && start > end;
   const part = isBackwards ? "length" : { first: positionOf(start), last: positionOf(end) };
-  return readParts(session, key, [part], ([record], reply) => reply.bulk(record?.value ?? ""));
+  return readParts(session, key, [part], ([record], reply) =>
+    reply.bulk(record?.value.toString() ?? ""),
+  );
 }
 
 function setRange([key = "", at, value = ""]: readonly ByteString[], session: Session): Action {
@@ -419,7 +421,7 @@ export const STRING_COMMANDS: Commands = {
       answer: (found, reply) => {
         reply.list(found.length);
         return eachOf(found, (record) => {
-          const value = record?.shared ?? record?.value;
+          const value = record?.value;
           reply.bulkOrNone(value);
           return value?.length ?? 0;
         });

@@ -74,7 +74,7 @@ class ValueWriter {
   *string(): Steps {
     const found = yield* this.#readMore({ kind: "get", key: this.#key });
     const record = found?.kind === "record" ? found.record : undefined;
-    if (typeof record === "object") yield this.#add(string(record.value));
+    if (typeof record === "object") yield this.#add(string(record.value.toString()));
   }
 
   *elements(of: keyof typeof FORMS): Steps {

@@ -44,7 +44,7 @@ export function* find(reader: Keys, action: Reading, limits: RespLimits): Steps<
     }
     const shown = findOne(reader, key, action, at);
     if (shown === "wrong-type") return WRONG_TYPE;
-    bytes += ITEM_BYTES + ((shown?.shared ?? shown?.value)?.length ?? 0);
+    bytes += ITEM_BYTES + (shown?.value.length ?? 0);
     found.push(shown);
   }
   return found;

@@ -106,7 +106,7 @@ function count(keys: readonly ByteString[]): Action {
     kind: "read",
     keys,
     answer: (found, reply) => {
-      const values = found.map((record) => record?.value);
+      const values = found.map((record) => record?.value.toString());
       const [only = ""] = values;
       const cached = keys.length === 1 && isHyperLogLog(only) ? cachedCount(only) : undefined;
       if (cached !== undefined) return reply.integer(cached);

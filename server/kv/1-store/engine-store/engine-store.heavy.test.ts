@@ -70,7 +70,7 @@ test("long values are separate entries, read on demand and removed with their ve
     [5, 5, 21, 21],
   );
   assert.deepEqual(read, [], "nobody asked for a value");
-  assert.equal(store.find(rangeOf("key 3"))?.value, "longer than ten bytes");
+  assert.equal(store.find(rangeOf("key 3"))?.copy().value.toString(), "longer than ten bytes");
   assert.equal(read.length, 1);
   store.compact(41);
   store.trim(1_000);
@@ -144,7 +144,7 @@ test("the engine keeps only readable versions, and closes when the last hold is 
   const last = store.hold(100);
   store.close();
   assert.equal(engine.isClosed, false);
-  assert.equal(last.find(rangeOf("key 1"))?.value, "value");
+  assert.equal(last.find(rangeOf("key 1"))?.copy().value.toString(), "value");
   last.release();
   assert.equal(engine.isClosed, true);
 });
@@ -157,7 +157,7 @@ test("a store without history keeps earlier versions only while they are held", 
   const expected = new Map<string, string>();
   const contentOf = (view: RecordView): readonly string[] => {
     const found: string[] = [];
-    view.scan(all, ({ key, value }) => found.push(`${textOf(key)}=${value}`) > 0);
+    view.scan(all, ({ key, valueBytes }) => found.push(`${textOf(key)}=${textOf(valueBytes)}`) > 0);
     return found;
   };
   const now = () => {

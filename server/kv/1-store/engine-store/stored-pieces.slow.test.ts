@@ -92,10 +92,10 @@ test("a store that reopens an engine edits and frees the pieces of the earlier p
     store.put(KEY, editedValue(before, edit), { ...PLAIN, revision });
     expected.write("b", edit.offset);
   }
-  assert.equal(store.at(1).find(KEY)?.value, "a".repeat(100_000));
+  assert.equal(store.at(1).find(KEY)?.copy().value.toString(), "a".repeat(100_000));
   assert.ok(store.replacedPieces.total > 8 * PIECE_BYTES);
   forgetPast(store);
-  assert.equal(store.find(KEY)?.value, expected.toString());
+  assert.equal(store.find(KEY)?.copy().value.toString(), expected.toString());
   assert.equal(store.replacedPieces.total, 0);
   assert.ok(engine.byteCount < 102_000);
 });

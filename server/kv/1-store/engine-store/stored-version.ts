@@ -19,7 +19,7 @@ import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf } from "../bytes/byte-range.ts";
 import type { PieceNode } from "../pieces/piece-node.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
-import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
+import type { DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers } from "../records/record-store.ts";
 import type { Version } from "../records/version.ts";
@@ -182,12 +182,9 @@ export class StoredVersion implements Version {
     return new ApartValue(this.bytes.readUInt32LE(HEADER_BYTES), () => read(key, revision));
   }
 
-  get value(): ByteString {
-    return textOf(this.valueBytes);
-  }
-
   copy(): KvRecord {
-    const { value, type, revision, createRevision, version } = this;
+    const value = textOf(this.valueBytes);
+    const { type, revision, createRevision, version } = this;
     const { lease, expiresAt, time, principal } = this;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }

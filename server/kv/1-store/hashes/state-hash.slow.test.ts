@@ -49,7 +49,7 @@ function hashOf(fill: (sum: HashSum) => void, numbers = NUMBERS): string {
 }
 
 function add(sum: HashSum, key: ByteString, record: KvRecord): void {
-  hashRecord(sum, { ...record, key: rangeOf(key), valueBytes: rangeOf(record.value) });
+  hashRecord(sum, { ...record, key: rangeOf(key), valueBytes: rangeOf(record.value.toString()) });
   sum.add();
 }
 
@@ -146,7 +146,7 @@ test("the hash depends neither on the order of items nor on items that were remo
       hashRecord(sum, {
         ...RECORD,
         key: rangeOf(`${key}-gone`),
-        valueBytes: rangeOf(RECORD.value),
+        valueBytes: rangeOf(RECORD.value.toString()),
       });
       sum.subtract();
     }

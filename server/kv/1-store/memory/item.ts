@@ -165,15 +165,10 @@ export class Item implements StoredRecord {
     return value !== undefined && "root" in value ? value : undefined;
   }
 
-  /** A copy of the value. */
-  get value(): ByteString {
-    return textOf(this.valueBytes);
-  }
-
   copy(): KvRecord {
     const { valueBytes } = this;
     if (!(valueBytes instanceof PiecedValue)) return this.#copyWith(textOf(valueBytes));
-    return withSharedValue(this.#copyWith(""), new SharedValue(valueBytes.root));
+    return this.#copyWith(new SharedValue(valueBytes.root));
   }
 
   /** Key and value are next to each other, so one call of native code creates both strings. */
@@ -252,7 +247,7 @@ export class Item implements StoredRecord {
     return moved;
   }
 
-  #copyWith(value: ByteString): KvRecord {
+  #copyWith(value: ByteString | SharedValue): KvRecord {
     const { type, revision, createRevision, version, time, principal } = this;
     const { lease, expiresAt } = this.hasDeadline ? this : NO_DEADLINE;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
@@ -262,19 +257,6 @@ export class Item implements StoredRecord {
   get hasDeadline(): boolean {
     return (flagsOf(this) & HAS_DEADLINE) !== 0;
   }
-}
-
-/** `shared` is not enumerable, so that `{ ...record, value }` does not keep the former value. */
-function withSharedValue(record: KvRecord, shared: SharedValue): KvRecord {
-  return Object.defineProperties(record, {
-    value: { get: sharedText },
-    shared: { value: shared },
-  });
-}
-
-/** A closure for each record would keep the value alive until the next full collection. */
-function sharedText(this: { readonly shared: SharedValue }): ByteString {
-  return this.shared.toString();
 }
 
 /**

@@ -20,7 +20,7 @@ import {
 } from "../bytes/byte-range.ts";
 import { HashSum, type Summing } from "../hashes/hash-sum.ts";
 import { hashParts } from "../hashes/state-hash.ts";
-import type { ByteString, KvRecord, ValueType } from "../records/record.ts";
+import type { KvRecord, ValueType } from "../records/record.ts";
 import { valueTypeCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../records/record-store.ts";
 import { varintAt, varintBytes, varintEnd, writeVarint } from "./varint.ts";
@@ -193,12 +193,9 @@ export class Cell implements StoredRecord {
     return this.#key;
   }
 
-  get value(): ByteString {
-    return textOf(this.valueBytes);
-  }
-
   copy(): KvRecord {
-    const { value, type, revision, createRevision, version } = this;
+    const value = textOf(this.valueBytes);
+    const { type, revision, createRevision, version } = this;
     const { lease, expiresAt, time, principal } = this;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }

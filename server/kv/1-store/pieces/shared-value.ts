@@ -47,4 +47,9 @@ export class SharedValue {
     }
     return this.#content;
   }
+
+  /** The JSON of a record must not depend on the store that it came from. */
+  toJSON(): string {
+    return this.toString();
+  }
 }

@@ -3,7 +3,7 @@
  * from the keys that go in, and added to those that come out. Keys of database 0 pass unchanged.
  */
 import { type ByteRange, rangeIn, rangeOf, textOf } from "../bytes/byte-range.ts";
-import type { ByteString, KvRecord } from "./record.ts";
+import type { KvRecord } from "./record.ts";
 import type {
   KeyedRecord,
   KeyRange,
@@ -112,10 +112,6 @@ class RecordInDatabase implements StoredRecord {
     this.expiresAt = record.expiresAt;
     this.time = record.time;
     this.principal = record.principal;
-  }
-
-  get value(): ByteString {
-    return this.#record.value;
   }
 
   get valueBytes(): ByteRange {

@@ -133,7 +133,7 @@ function formsOfTypes(): (RecordForm | undefined)[] {
 
 export function writeRecord(writer: Writer, record: KvRecord): void {
   writeNumbers(writer, record);
-  writer.latin1(record.value);
+  writer.latin1(record.value.toString());
 }
 
 /** Writes all fields before the value. */

@@ -16,7 +16,8 @@ import type { HistorySizes } from "./history-sizes.ts";
 import type { NumberedKeys } from "./numbered-keys.ts";
 import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
 
-export interface StoredRecord extends KvRecord {
+/** A view of the store. It has no `value`, so that each copy is visible where it is made. */
+export interface StoredRecord extends RecordNumbers {
   readonly key: ByteRange;
   readonly valueBytes: ByteRange;
   copy(): KvRecord;

@@ -30,9 +30,8 @@ export interface CollectionView {
 }
 
 export interface KvRecord {
-  readonly value: ByteString;
-  /** Set if the first use of `value` would copy a large value. Responses should send this. */
-  readonly shared?: SharedValue;
+  /** `length` costs nothing. `toString()` copies a shared value, so responses send its blocks. */
+  readonly value: ByteString | SharedValue;
   readonly type: ValueType;
   /** The revision of the store that wrote this value. */
   readonly revision: number;

@@ -129,25 +129,29 @@ type TypeField = "type" | "valueType";
 /** Returns the bytes of `valueToJsonFields` in pieces, between `before` and `after`. */
 export function* valueToJsonPieces(
   before: string,
-  record: Pick<KvRecord, "shared" | "type" | "value">,
+  record: Pick<KvRecord, "type" | "value">,
   after: string,
   typeField: TypeField = "type",
 ): IterableIterator<Buffer> {
-  const { type, shared } = record;
-  const shownAs =
-    type === "binary" || (shared?.isText ?? isTextual(record.value)) ? type : "binary";
+  const { type, value } = record;
+  const shownAs = type === "binary" || isUtf8Value(value) ? type : "binary";
   const quotes = shownAs === "json" ? "" : '"';
   yield Buffer.from(`${before}"value":${quotes}`);
-  if (shared === undefined) yield* encodedPieces(record.value, shownAs);
-  else for (const slice of shared.slices(PIECE_BYTES)) yield sliceToJson(slice, shownAs);
+  if (typeof value === "string") yield* encodedPieces(value, shownAs);
+  else for (const slice of value.slices(PIECE_BYTES)) yield sliceToJson(slice, shownAs);
   yield Buffer.from(`${quotes},"${typeField}":"${shownAs}"${after}`);
+}
+
+function isUtf8Value(value: KvRecord["value"]): boolean {
+  if (typeof value === "string") return isTextual(value);
+  return value.isText ?? isTextual(value.toString());
 }
 
 const LINE_END = /[\r\n]/;
 
 /** JSON is stored as sent, and may have line ends between its tokens. */
 export function hasLineEnds(record: KvRecord): boolean {
-  return record.type === "json" && LINE_END.test(record.value);
+  return record.type === "json" && LINE_END.test(record.value.toString());
 }
 
 /**
@@ -159,7 +163,7 @@ export function* recordToLinePieces(
   record: KvRecord,
   clocks?: Clocks,
 ): IterableIterator<Buffer> {
-  const { value } = record;
+  const value = record.value.toString();
   yield Buffer.from(`{${keyToJsonFields(key)},"text":"`);
   yield* encodedPieces(value, "text");
   yield Buffer.from('","value":');
@@ -202,9 +206,9 @@ export function valueToJsonFields(
   { type, value }: Pick<KvRecord, "type" | "value">,
   typeField: TypeField = "type",
 ): string {
-  const text = type === "binary" ? undefined : textOf(value);
+  const text = type === "binary" ? undefined : textOf(value.toString());
   if (text === undefined) {
-    return `"value":"${Buffer.from(value, "latin1").toString("base64")}","${typeField}":"binary"`;
+    return `"value":"${Buffer.from(value.toString(), "latin1").toString("base64")}","${typeField}":"binary"`;
   }
   return `"value":${type === "json" ? text : quote(text)},"${typeField}":"${type}"`;
 }

@@ -81,7 +81,7 @@ export function textsOfAnswer(result: KvResult): readonly ByteString[] | undefin
   const texts: ByteString[] = [];
   for (const one of result.results) {
     if (one.kind !== "record" || typeof one.record !== "object") return undefined;
-    texts.push(one.record.value);
+    texts.push(one.record.value.toString());
   }
   return texts;
 }

@@ -183,7 +183,13 @@ function placeOf(key: ByteString): Place {
   return { kind: "waiter", name, place: numberIn(key, end, NUMBER_BYTES) };
 }
 
-function entryOf({ createRevision: created, revision, expiresAt, value }: StoredRecord): Entry {
+function entryOf({
+  createRevision: created,
+  revision,
+  expiresAt,
+  valueBytes,
+}: StoredRecord): Entry {
+  const value = textOf(valueBytes);
   const ttlMs = numberIn(value, 0, NUMBER_BYTES);
   return { created, revision, expiresAt, ttlMs, owner: value.slice(NUMBER_BYTES) };
 }

@@ -26,7 +26,7 @@ export function recordWithPart(record: StoredRecord, part: ValuePart): KvRecord 
 /** Like `recordWithPart`, for a record that was read whole. */
 export function partOfRecord(record: KvRecord, part: ValuePart): KvRecord {
   const wholeLength = record.value.length;
-  const value = record.value.slice(...boundsOfPart(part, wholeLength));
+  const value = record.value.toString().slice(...boundsOfPart(part, wholeLength));
   return { ...record, value, ...(part === "length" && { wholeLength }) };
 }
 

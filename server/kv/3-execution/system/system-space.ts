@@ -263,7 +263,7 @@ export class SystemSpace implements SystemReader {
     const key = rangeOf(name);
     const record = this.#store.find(key)?.copy();
     if (record === undefined) return undefined;
-    const valueBytes = rangeOf(record.value);
+    const valueBytes = rangeOf(record.value.toString());
     const copyWithKey = () => ({ key: name, record });
     return { ...record, key, valueBytes, copy: () => record, copyWithKey };
   }
@@ -271,7 +271,7 @@ export class SystemSpace implements SystemReader {
   /** Adds an item of a snapshot. Items arrive in the order of their keys. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     const record = this.#store.load(key, value, numbers);
-    this.#know(textOf(record.key), record.value);
+    this.#know(textOf(record.key), textOf(record.valueBytes));
     return record;
   }
 
@@ -282,6 +282,6 @@ export class SystemSpace implements SystemReader {
   }
 }
 
-function shown({ key, value, revision, expiresAt }: StoredRecord): SystemRecord {
-  return { name: textOf(key), value, revision, expiresAt };
+function shown({ key, valueBytes, revision, expiresAt }: StoredRecord): SystemRecord {
+  return { name: textOf(key), value: textOf(valueBytes), revision, expiresAt };
 }

@@ -304,7 +304,7 @@ export class NestedTransactions {
     const { key, lease, wantPrevious } = put;
     const isKeeping = put.value === undefined || lease === "keep";
     const current = wantPrevious || isKeeping ? this.#records.find(key)?.copy() : undefined;
-    const value = put.value ?? rangeOf(current?.value ?? "");
+    const value = put.value ?? rangeOf(current?.value.toString() ?? "");
     const type = put.value === undefined ? (current?.type ?? put.type) : put.type;
     const ending =
       lease === "keep"

@@ -21,7 +21,7 @@ function start() {
     assert.deepEqual(throughBytes(result), result);
     return result.results;
   };
-  const value = (key: string): string | undefined => machine.reader.get(key)?.value;
+  const value = (key: string): string | undefined => machine.reader.get(key)?.value.toString();
   return { machine, log, run, value };
 }
 

@@ -13,7 +13,7 @@ function start() {
   const log = new LogWriter(machine);
   const run = (asked: Partial<Transaction<Bytes>>): KvResult =>
     log.apply(encodeTransaction({ compares: [], whenMet: [], otherwise: [], ...asked }, {}));
-  const value = (key: string): string | undefined => machine.reader.get(key)?.value;
+  const value = (key: string): string | undefined => machine.reader.get(key)?.value.toString();
   return { machine, log, run, value };
 }
 

@@ -1,6 +1,6 @@
 /** Checks the conditions of commands. */
 import { unreachable } from "../../../../raft/index.ts";
-import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, compareRanges, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { KeysLeft, StoredRecord } from "../../1-store/records/record-store.ts";
 import type {
   Compare,
@@ -28,7 +28,7 @@ export function isMet(
     case "revision":
       return current !== undefined && current.revision === condition.revision;
     case "value":
-      return current !== undefined && current.value === condition.value;
+      return current !== undefined && textOf(current.valueBytes) === condition.value;
     default:
       return unreachable(condition);
   }

@@ -10,6 +10,7 @@ import { unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import {
   type ByteRange,
+  copyOf,
   copyRange,
   lengthOf,
   rangeOf,
@@ -240,7 +241,7 @@ export class ValueOperations {
   addDecimal(operation: AddDecimalOperation<ByteRange>, revision: number): OperationResult {
     const { key, by } = operation;
     const current = this.#records.find(key);
-    const sum = addDecimals(current?.value ?? "0", textOf(by));
+    const sum = addDecimals(current === undefined ? "0" : textOf(current.valueBytes), textOf(by));
     if (sum === undefined) return { kind: "refused", reason: "not-a-number", at: 0 };
     return this.#grow(key, rangeOf(sum), current?.type ?? "text", revision);
   }
@@ -306,7 +307,7 @@ export class ValueOperations {
       return TOO_LARGE;
     } else {
       const { wallMs: time, author: principal } = this.#moment;
-      const value = isCheap ? inPieces(current.valueBytes) : rangeOf(current.value);
+      const value = isCheap ? inPieces(current.valueBytes) : copyOf(current.valueBytes);
       const editBytes = costOfEdit(this.#records, lengthOf(value), 0, 0);
       this.#left.writtenBytes -= editBytes;
       const written = { type, revision, time, principal, isTouch: true, editBytes, ...ending };

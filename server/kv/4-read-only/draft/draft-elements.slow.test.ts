@@ -68,7 +68,10 @@ function write(store: RecordStore, key: string, value: string | undefined): void
 
 function scanned(store: RecordStore, range: KeyRange, countMax: number): readonly string[] {
   const found: string[] = [];
-  store.scan(range, ({ key, value }) => found.push(`${textOf(key)}=${value}`) < countMax);
+  store.scan(
+    range,
+    ({ key, valueBytes }) => found.push(`${textOf(key)}=${textOf(valueBytes)}`) < countMax,
+  );
   return found;
 }
 
@@ -93,8 +96,8 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
         // Scans jump over long runs of changes.
         for (let left = below(8) === 0 ? below(30) : 0; left >= 0; left -= 1) {
           const key = keyOf(first + left);
-          undone.unshift([key, model.find(rangeOf(key))?.value]);
-          kept.push([key, base.find(rangeOf(key))?.value]);
+          undone.unshift([key, model.find(rangeOf(key))?.copy().value.toString()]);
+          kept.push([key, base.find(rangeOf(key))?.copy().value.toString()]);
           for (const store of [draft, model]) write(store, key, value);
         }
         if (below(5) === 0) {

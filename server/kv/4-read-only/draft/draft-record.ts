@@ -14,7 +14,7 @@ import {
 } from "../../1-store/bytes/byte-range.ts";
 import type { PieceNode } from "../../1-store/pieces/piece-node.ts";
 import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
-import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
+import type { KvRecord } from "../../1-store/records/record.ts";
 import type {
   KeyedRecord,
   RecordNumbers,
@@ -35,10 +35,6 @@ export abstract class DraftRecord implements StoredRecord {
   abstract get key(): ByteRange;
   abstract get valueBytes(): ByteRange;
   abstract get valueLength(): number;
-
-  get value(): ByteString {
-    return textOf(this.valueBytes);
-  }
 
   get type(): RecordNumbers["type"] {
     return this.#numbers.type;
@@ -73,7 +69,8 @@ export abstract class DraftRecord implements StoredRecord {
   }
 
   copy(): KvRecord {
-    const { value, type, revision, createRevision, version, lease, expiresAt } = this;
+    const value = textOf(this.valueBytes);
+    const { type, revision, createRevision, version, lease, expiresAt } = this;
     const { time, principal } = this;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }

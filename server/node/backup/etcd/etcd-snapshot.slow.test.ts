@@ -186,5 +186,5 @@ test("a value above etcd's usual limit is restored into any store, and survives 
   for (const chunk of other.machine.capture().chunks()) restore.chunk(chunk);
   restore.end();
   assert.deepEqual(copy.hash, machine.hash);
-  assert.ok(copy.reader.get("key0")?.value === "v".repeat(bytes));
+  assert.ok(copy.reader.get("key0")?.value.toString() === "v".repeat(bytes));
 });

@@ -157,5 +157,5 @@ const NUMBERS = {
 export function answerOf(result: KvResult): MachineAnswer {
   const record = result.kind === "record" ? result.record : undefined;
   assert(record !== undefined && record !== "omitted", "this machine answers with records");
-  return JSON.parse(Buffer.from(record.value, "latin1").toString());
+  return JSON.parse(Buffer.from(record.value.toString(), "latin1").toString());
 }

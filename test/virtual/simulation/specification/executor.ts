@@ -125,7 +125,9 @@ export class PlainExecutor {
         return isSo(this.#versions.find(compare.key)?.version ?? 0, compare);
       case "value": {
         const current = this.#versions.find(compare.key);
-        return current === undefined ? compare.operator === "!=" : isSo(current.value, compare);
+        return current === undefined
+          ? compare.operator === "!="
+          : isSo(current.value.toString(), compare);
       }
       case "exists":
         return this.#exists(compare.key) === compare.operand;
@@ -174,7 +176,7 @@ export class PlainExecutor {
     }
     if (operation.kind === "put") return this.#leaseRefusal(operation.expiry);
     if (operation.kind !== "add") return undefined;
-    const number = integerIn(this.#versions.find(operation.key)?.value ?? "0");
+    const number = integerIn(this.#versions.find(operation.key)?.value.toString() ?? "0");
     if (number === undefined) return "not-a-number";
     return isInteger(number + operation.by) ? undefined : "overflow";
   }
@@ -314,7 +316,7 @@ export class PlainExecutor {
   ): OperationResult {
     if (offset >= 8 * VALUE_BYTES_MAX) return { kind: "refused", reason: "too-large", at: 0 };
     const current = this.#versions.find(key);
-    const before = current?.value ?? "";
+    const before = current?.value.toString() ?? "";
     const at = Math.floor(offset / 8);
     const padded = before.padEnd(at + 1, "\0");
     const bits = padded.charCodeAt(at).toString(2).padStart(8, "0");
@@ -470,14 +472,14 @@ function grow(
   operation: Growth,
   current: KvRecord | undefined,
 ): Pick<KvRecord, "value" | "type"> | undefined {
-  const before = current?.value ?? "";
+  const before = current?.value.toString() ?? "";
   switch (operation.kind) {
     case "add": {
-      const sum = (integerIn(current?.value ?? "0") ?? 0n) + operation.by;
+      const sum = (integerIn(current?.value.toString() ?? "0") ?? 0n) + operation.by;
       return { value: `${sum}`, type: current?.type ?? "text" };
     }
     case "add-decimal": {
-      const sum = sumOfDecimals(current?.value ?? "0", operation.by);
+      const sum = sumOfDecimals(current?.value.toString() ?? "0", operation.by);
       return sum === undefined ? undefined : { value: sum, type: current?.type ?? "text" };
     }
     case "append":
@@ -496,7 +498,7 @@ function resultOfGet(record: KvRecord | undefined, part: ValuePart | undefined):
   if (part === "length") return { kind: "number", value: record?.value.length ?? 0 };
   if (part === undefined || record === undefined) return { kind: "record", record };
   // Clients ask for no position that counts from the end.
-  const value = record.value.slice(part.first, part.last + 1);
+  const value = record.value.toString().slice(part.first, part.last + 1);
   return { kind: "record", record: { ...record, value } };
 }
 

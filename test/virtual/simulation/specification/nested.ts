@@ -159,6 +159,7 @@ function flat({ steps }: Branch): readonly Plain[] {
 }
 
 function fieldOf(record: KvRecord, target: NestedCompare["target"]): number | bigint | string {
+  if (target === "value") return record.value.toString();
   return target === "create-revision" ? record.createRevision : record[target];
 }
 

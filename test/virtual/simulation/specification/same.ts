@@ -9,7 +9,7 @@ export function isSameRecord(a: ShownRecord | undefined, b: ShownRecord | undefi
   if (a === undefined || b === undefined) return a === b;
   return (
     a.revision === b.revision &&
-    a.value === b.value &&
+    a.value.toString() === b.value.toString() &&
     a.type === b.type &&
     a.createRevision === b.createRevision &&
     a.version === b.version

@@ -409,5 +409,5 @@ function shownOf(entry: Entry): ShownRecord {
 }
 
 function textOf(entry: Entry): string {
-  return shownOf(entry).value;
+  return shownOf(entry).value.toString();
 }

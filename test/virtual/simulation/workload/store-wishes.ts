@@ -144,7 +144,9 @@ export class StoreWishes {
     if (result.kind !== "transaction" || result.results === "omitted") return;
     for (const one of result.results) {
       if (one.kind !== "range") continue;
-      for (const { key, record } of one.items) this.#seen.set(key, record);
+      for (const { key, record } of one.items) {
+        this.#seen.set(key, { value: record.value.toString(), revision: record.revision });
+      }
     }
   }
 
@@ -491,13 +493,16 @@ export function concludeAppend(
 ): void {
   if (result.kind === "record") {
     const { record } = result;
-    appends.done(append, typeof record === "object" ? elementsOf(record.value) : undefined);
+    appends.done(
+      append,
+      typeof record === "object" ? elementsOf(record.value.toString()) : undefined,
+    );
   }
   if (result.kind !== "transaction") return;
   if (!result.succeeded) appends.failed(append);
   else {
     const read = result.results === "omitted" ? undefined : result.results[1];
-    const value = read?.kind === "range" ? read.items[0]?.record.value : undefined;
+    const value = read?.kind === "range" ? read.items[0]?.record.value.toString() : undefined;
     appends.done(append, value === undefined ? undefined : elementsOf(value));
   }
 }

@@ -173,5 +173,5 @@ export function outputOf(result: KvResult): Output | undefined {
 export function observed(record: KvRecord | undefined): ObservedRecord | null {
   if (record === undefined) return null;
   const { value, revision, createRevision, version } = record;
-  return { value, revision, createRevision, version };
+  return { value: value.toString(), revision, createRevision, version };
 }

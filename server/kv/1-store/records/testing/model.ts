@@ -212,7 +212,7 @@ export class ModelledStore {
       this.#remember(key, { revision, record: undefined });
       return;
     }
-    const [value, valueBytes] = this.#drawValue(key, current?.value ?? "", revision);
+    const [value, valueBytes] = this.#drawValue(key, current?.value.toString() ?? "", revision);
     const type = random.below(2) === 0 ? "text" : "binary";
     const isSameChange = current?.revision === revision;
     const record: KvRecord = {
@@ -228,7 +228,7 @@ export class ModelledStore {
       principal: random.below(2) * 2 ** 31,
       ...(this.#hasHistory ? {} : { ...PLAIN, time: 0, principal: 0 }),
     };
-    assert.deepEqual(this.#store.put(bytes, valueBytes, record).copy(), record);
+    assert.deepEqual(plainCopy(this.#store.put(bytes, valueBytes, record)), record);
     this.#remember(key, { revision, record });
   }
 
@@ -261,10 +261,10 @@ export class ModelledStore {
     const key = this.#drawKey();
     const range = rangeOf(key);
     const revision = this.#drawRevision();
-    assert.deepEqual(this.#store.find(range)?.copy(), this.#recordAt(key, this.#revision));
-    assert.deepEqual(this.#at(revision).find(range)?.copy(), this.#recordAt(key, revision));
+    assert.deepEqual(plainCopy(this.#store.find(range)), this.#recordAt(key, this.#revision));
+    assert.deepEqual(plainCopy(this.#at(revision).find(range)), this.#recordAt(key, revision));
     for (const { view, pairs } of this.#holds) {
-      assert.deepEqual(view.find(range)?.copy(), pairs.find(([held]) => held === key)?.[1]);
+      assert.deepEqual(plainCopy(view.find(range)), pairs.find(([held]) => held === key)?.[1]);
     }
     if (this.#hasHistory) this.#compareVersions(key, revision);
   }
@@ -279,7 +279,7 @@ export class ModelledStore {
     });
     const found: string[] = [];
     this.#store.versionsOf(rangeOf(key), upTo, (change) => {
-      const record = change.kind === "put" ? change.record : undefined;
+      const record = change.kind === "put" ? change.record.copy() : undefined;
       return found.push(describe(change.revision, key, record, undefined)) > 0;
     });
     assert.deepEqual(found.reverse(), known);
@@ -306,7 +306,7 @@ export class ModelledStore {
     assert.equal(this.#store.count(rangeIn(bounds)), present.length);
     for (const place of [0, random.below(present.length + 1), present.length]) {
       const found = this.#store.nth(rangeIn(bounds), place)?.copyWithKey();
-      assert.deepEqual(found && [found.key, found.record], present[place]);
+      assert.deepEqual(found && [found.key, withString(found.record)], present[place]);
     }
     if (this.#hasHistory) this.#compareChanged(bounds, revision);
     else assert.deepEqual(pairsOf(view, bounds), pairs);
@@ -348,7 +348,11 @@ export class ModelledStore {
   #hashFromRecords(): string {
     const sum = new HashSum();
     this.#store.scan({ start: rangeOf(""), end: undefined }, (record) => {
-      hashRecord(sum, { ...record.copy(), key: record.key, valueBytes: rangeOf(record.value) });
+      hashRecord(sum, {
+        ...record.copy(),
+        key: record.key,
+        valueBytes: rangeOf(textOf(record.valueBytes)),
+      });
       sum.add();
       return true;
     });
@@ -391,10 +395,10 @@ export class ModelledStore {
     let last = 0;
     this.#store.changesAfter(after, (change) => {
       const { key, revision, previous } = change;
-      const record = change.kind === "put" ? change.record : undefined;
+      const record = change.kind === "put" ? change.record.copy() : undefined;
       assert.ok(revision >= last, "changes come in order");
       last = revision;
-      changes.push(describe(revision, textOf(key), record, previous));
+      changes.push(describe(revision, textOf(key), record, previous?.copy()));
       return true;
     });
     return changes.sort(byText);
@@ -413,8 +417,17 @@ export class ModelledStore {
 }
 
 /** A store shares no pieces with another store. */
-function copyOfValue({ value, valueBytes }: StoredRecord): ByteRange {
-  return valueBytes instanceof PiecedValue ? inPieces(rangeOf(value)) : valueBytes;
+function copyOfValue({ valueBytes }: StoredRecord): ByteRange {
+  return valueBytes instanceof PiecedValue ? inPieces(rangeOf(textOf(valueBytes))) : valueBytes;
+}
+
+/** `deepEqual` cannot see the bytes of a shared value. */
+function withString(record: KvRecord): KvRecord {
+  return { ...record, value: record.value.toString() };
+}
+
+function plainCopy(record: StoredRecord | undefined): KvRecord | undefined {
+  return record && withString(record.copy());
 }
 
 function byText(a: string, b: string): number {
@@ -427,7 +440,13 @@ function describe(
   record: KvRecord | undefined,
   previous: KvRecord | undefined,
 ): string {
-  return JSON.stringify([revision, key, record?.value, record?.version, previous?.value]);
+  return JSON.stringify([
+    revision,
+    key,
+    record?.value.toString(),
+    record?.version,
+    previous?.value.toString(),
+  ]);
 }
 
 function keyIn(described: string): string {
@@ -437,7 +456,10 @@ function keyIn(described: string): string {
 
 function pairsOf(view: RecordView, bounds = EVERYTHING, limit = Number.POSITIVE_INFINITY): Pair[] {
   const pairs: Pair[] = [];
-  view.scan(rangeIn(bounds), (record) => pairs.push([textOf(record.key), record.copy()]) < limit);
+  view.scan(
+    rangeIn(bounds),
+    (record) => pairs.push([textOf(record.key), withString(record.copy())]) < limit,
+  );
   return pairs;
 }
 

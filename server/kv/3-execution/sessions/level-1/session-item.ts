@@ -85,7 +85,7 @@ function readResult1(reader: FieldReader, sum: HashSum): WriteResult {
       const current = reader.u8() === 0 ? undefined : readRecord(reader);
       sum.uint(revision);
       sum.u8(code);
-      if (current !== undefined) hashFields(sum, current, rangeOf(current.value));
+      if (current !== undefined) hashFields(sum, current, rangeOf(current.value.toString()));
       const currentRevision = current?.revision ?? 0;
       return { kind: "condition-failed", revision, currentRevision, current };
     }
