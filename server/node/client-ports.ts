@@ -277,6 +277,7 @@ export class ClientPorts {
       certificateTokens: config.etcdCertificateTokens,
       requestBytesMax: config.maxRequestBytes,
       operationsMax: config.maxTxnOps,
+      progressMs: config.watchProgressNotifyInterval,
       valueLimit: valueLimit(modes.gateway, config.valueBytesMax),
       certificate: this.#certificate,
       members: (done) => {

@@ -69,6 +69,12 @@ export function namedRolesIn(system: SystemReader): readonly NamedRole[] {
   });
 }
 
+/** Undefined if the role does not exist. */
+export function rightsOfRole(system: SystemReader, name: string): readonly Role[] | undefined {
+  const record = system.find(recordOf(name));
+  return record && rolesOf(rightsIn(record.value));
+}
+
 /** Without `roles` the role is deleted, and its tokens lose these rights. */
 export function setRole(
   name: string,

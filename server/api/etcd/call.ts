@@ -112,6 +112,8 @@ export class EtcdCall implements Caller {
   #isOver = false;
   #isShed = false;
   #giveUp: (() => void) | undefined;
+  /** Continues a unary method that waits for its client to read. */
+  #resume: (() => void) | undefined;
   readonly #endings: (() => void)[] = [];
 
   /** `messages` have arrived already. */
@@ -213,6 +215,17 @@ export class EtcdCall implements Caller {
 
   drained(): void {
     this.#inlet?.drained();
+    const resume = this.#resume;
+    this.#resume = undefined;
+    resume?.();
+  }
+
+  sendAhead(message: Encoded, next: () => void): void {
+    if (this.#isOver || this.#responder.send(message)) next();
+    else {
+      this.#resume = next;
+      this.whenGivenUp(() => this.drained());
+    }
   }
 
   get address(): string {

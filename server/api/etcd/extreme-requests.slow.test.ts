@@ -33,6 +33,7 @@ const SEED = 3;
 const CALLS = 3_000;
 const METHODS: readonly (readonly [string, MessageType<unknown>])[] = [
   ["KV/Range", RANGE_REQUEST],
+  ["KV/RangeStream", RANGE_REQUEST],
   ["KV/Put", PUT_REQUEST],
   ["KV/DeleteRange", DELETE_REQUEST],
   ["KV/Txn", TRANSACTION_REQUEST],
@@ -154,6 +155,7 @@ test(`extreme numbers and keys leave all replicas equal (seed ${SEED})`, async (
         isWaiting: true,
         address: "",
         whenGivenUp: () => {},
+        sendAhead: (_message, next) => next(),
       });
     else {
       const inlet = method?.open(visitor, form, { address: "", send: count, end: count });

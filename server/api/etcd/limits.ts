@@ -11,6 +11,9 @@ const ANSWER_BYTES_MAX = Math.min(128 * MIB, scaled(256 * MIB));
 /** A shorter message uses the reserve of the account of memory. */
 export const SMALL_BYTES = 64 * KIB;
 
+/** By default, a quiet watch is told of its progress this often, if its client asked for it. */
+export const PROGRESS_MS = 60_000;
+
 export const ETCD_LIMITS = {
   keyBytesMax: LIMITS.keyBytesMax,
   /** The defaults of `RequestLimits`, as in etcd. */

@@ -1,6 +1,6 @@
 /**
  * A method of etcd's interface, independent of the form in which its messages arrive. A unary one
- * gets one message and gives one answer; a stream gets and gives any number.
+ * gets one message and ends with one answer; a stream gets and gives any number.
  */
 
 import type { WriteCaller } from "../../replica/outcome.ts";
@@ -28,6 +28,11 @@ export interface Caller {
   readonly forWrites?: WriteCaller | undefined;
   /** For a method that may wait for long. It must still answer. Replaces an earlier function. */
   whenGivenUp(run: () => void): void;
+  /**
+   * Sends a message before the answer, which must then be `Pieces`. Only for gRPC. Calls `next`
+   * once, when the client can take more or has given up.
+   */
+  sendAhead(message: Encoded, next: () => void): void;
   /** The caller may keep these keys of its request instead of the request. */
   keepOnly?(keys: readonly Keys[]): void;
 }

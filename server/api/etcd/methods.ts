@@ -118,7 +118,7 @@ export class Methods {
 
   #add(service: string, own: string, method: Method): void {
     const name = `${service}/${own}`;
-    const effect = WRITES.test(name) ? "write" : name === "KV/Range" ? "read" : "none";
+    const effect = WRITES.test(name) ? "write" : name.startsWith("KV/Range") ? "read" : "none";
     const listed = { method, meter: this.#activity.meters.named("etcd", name, effect) };
     this.#byPath.set(grpcPathOf(name), listed);
     for (const path of REST_PATHS[name] ?? []) this.#byPath.set(path, listed);

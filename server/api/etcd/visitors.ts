@@ -61,6 +61,11 @@ export class Visitor {
     return this.#caller === EVERYBODY ? undefined : this.#caller.name;
   }
 
+  /** The shared roles of the token. */
+  get roleNames(): readonly string[] {
+    return this.#caller === EVERYBODY ? [] : this.#caller.roleNames;
+  }
+
   get allowance(): RateAllowance | undefined {
     return this.#visitors.keyring.allowances.of(this.#caller);
   }

@@ -133,7 +133,10 @@ export const WATCHING: Readonly<Record<Protocol, string>> = {
   etcd: httpRequest("POST /v3/watch", '{"create_request":{"key":"YQ=="}}'),
 };
 
-function change(gateway: FakeGateway, decide: Decide<TokenRefusal>): Promise<unknown> {
+export function change(
+  gateway: FakeGateway,
+  decide: Decide<TokenRefusal | "no-such-role">,
+): Promise<unknown> {
   return new Promise((resolve) => changeSystem(asNode(gateway), true, decide, resolve));
 }
 

@@ -470,3 +470,11 @@ test("the limits of etcd's requests have etcd's names and defaults", () => {
   });
   assert.deepEqual([raised.maxRequestBytes, raised.maxTxnOps], [2_621_440, 4_096]);
 });
+
+test("the interval of progress for etcd's watches is a minute, or as given", () => {
+  const intervalOf = (...args: string[]): number =>
+    load({ args: ["--id", "1", ...args] }).watchProgressNotifyInterval;
+  assert.equal(intervalOf(), 60_000);
+  assert.equal(intervalOf("--watch-progress-notify-interval=5s"), 5_000);
+  assert.throws(() => intervalOf("--watch-progress-notify-interval=5"), /from 100ms/u);
+});

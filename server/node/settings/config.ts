@@ -12,7 +12,7 @@ import { BlockList } from "node:net";
 import * as z from "zod";
 import { isRefusedByFetch, LIMITS } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
-import { ETCD_LIMITS } from "../../api/etcd/limits.ts";
+import { ETCD_LIMITS, PROGRESS_MS } from "../../api/etcd/limits.ts";
 import {
   formatHostPort,
   type HostPort,
@@ -160,6 +160,10 @@ export const serverSchema = z.strictObject({
   maxTxnOps: integer(1, ETCD_LIMITS.listLengthMax)
     .default(ETCD_LIMITS.operationsMax)
     .meta({ title: "COUNT", description: "The most operations in an etcd transaction." }),
+  watchProgressNotifyInterval: milliseconds(100, 86_400_000).default(PROGRESS_MS).meta({
+    title: "TIME",
+    description: "How often an idle etcd watch is told the revision, if it asks for progress.",
+  }),
   httpFastPath: choice(["on", "off"]).default("on").meta({
     title: "MODE",
     description:

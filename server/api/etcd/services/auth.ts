@@ -12,6 +12,7 @@ import {
   AUTHENTICATE_RESPONSE,
 } from "../wire/cluster-messages.ts";
 import { NOTHING } from "../wire/kv-messages.ts";
+import { userMethods } from "./users.ts";
 
 const TOKENS = unimplemented("manage tokens with raft-kv token");
 const ROLES = unimplemented("manage roles with raft-kv role");
@@ -40,18 +41,15 @@ export function authMethods({ identity, visitors }: AuthParts): Record<string, M
     AuthStatus: unary(NOTHING, AUTH_STATUS_RESPONSE, (_visitor, _asked, answer) => {
       answer({ header: identity.header(), enabled: !visitors.keyring.isOpen });
     }),
+    ...userMethods(identity),
     AuthEnable: refused(REQUIRED),
     AuthDisable: refused(REQUIRED),
     UserAdd: refused(TOKENS),
-    UserGet: refused(TOKENS),
-    UserList: refused(TOKENS),
     UserDelete: refused(TOKENS),
     UserChangePassword: refused(TOKENS),
     UserGrantRole: refused(TOKENS),
     UserRevokeRole: refused(TOKENS),
     RoleAdd: refused(ROLES),
-    RoleGet: refused(ROLES),
-    RoleList: refused(ROLES),
     RoleDelete: refused(ROLES),
     RoleGrantPermission: refused(ROLES),
     RoleRevokePermission: refused(ROLES),

@@ -17,7 +17,7 @@ interface Named {
 }
 
 /** As the end of a range, it stands for "up to the last key". */
-const NO_END = "\0";
+export const NO_END = "\0";
 
 export function keysOf({ key, range_end: end }: Named): Keys {
   if (end === "") return { key };

@@ -9,11 +9,13 @@ import {
   PUT_RESPONSE,
   RANGE_REQUEST,
   RANGE_RESPONSE,
+  RANGE_STREAM_RESPONSE,
   TRANSACTION_REQUEST,
   TRANSACTION_RESPONSE,
 } from "../wire/kv-messages.ts";
 import { compact } from "./compaction.ts";
 import { type RangeParts, range } from "./range.ts";
+import { streamRange } from "./range-stream.ts";
 import { writerOf } from "./submit.ts";
 import { transact } from "./transaction.ts";
 import { deleteRange, put } from "./writes.ts";
@@ -23,6 +25,9 @@ export function kvMethods(parts: RangeParts): Record<string, Method> {
   return {
     Range: unary(RANGE_REQUEST, RANGE_RESPONSE, (visitor, asked, answer, long) =>
       range(parts, visitor, asked, answer, long),
+    ),
+    RangeStream: unary(RANGE_REQUEST, RANGE_STREAM_RESPONSE, (visitor, request, refuse, long) =>
+      streamRange({ ...parts, ...long, visitor, request, refuse }),
     ),
     Put: unary(PUT_REQUEST, PUT_RESPONSE, (visitor, asked, answer, { caller }) =>
       put(identity, writerOf(visitor, caller), asked, answer),

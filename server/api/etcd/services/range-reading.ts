@@ -51,6 +51,11 @@ export class RangeReading {
     return arranged(this.#kvs, this.#count, this.#request, this.#taken);
   }
 
+  /** Where the next step of an ascending range begins. */
+  get start(): ByteString {
+    return this.#start;
+  }
+
   get hasFound(): boolean {
     return this.#count > 0;
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../../kv/index.ts";
+import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import {
   PUT_REQUEST,
@@ -128,4 +129,27 @@ test("large values reach a slow client as they were when it asked", () =>
       response?.kvs.map((kv) => [kv.value === binary, kv.lease]),
       [[true, 7]],
     );
+  }));
+
+test("a range names the revision that it has read, also if a later write was answered", () =>
+  withPort(async (port) => {
+    const { client, gateway } = port;
+    await fill(
+      port,
+      Array.from({ length: 300 }, (_, at) => [`k${at}`, "-"]),
+    );
+    const { revision } = gateway.reader;
+    // A follower gets the result of a forwarded write before it has applied the write.
+    const leader = new FakeGateway();
+    await fill(
+      { ...port, gateway: leader },
+      Array.from({ length: revision }, () => ["k", "-"]),
+    );
+    gateway.submit = leader.submit.bind(leader);
+    const put = await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "k0" });
+    assert.equal("header" in put && put.header?.revision, revision + 1);
+    for (const request of [{ key: "k0" }, ALL]) {
+      const found = await client.call("KV/Range", RANGE, request);
+      assert.equal("header" in found && found.header?.revision, revision);
+    }
   }));

@@ -40,7 +40,7 @@ export function neededRecords(request: RangeRequest): number {
   return order === ORDER.none && !hasBounds(request) ? limit + 1 : Number.POSITIVE_INFINITY;
 }
 
-function hasBounds(request: RangeRequest): boolean {
+export function hasBounds(request: RangeRequest): boolean {
   return (
     request.min_mod_revision !== 0 ||
     request.max_mod_revision !== 0 ||

@@ -16,7 +16,7 @@ import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { isOver, LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { Bookmark, InterestIndex, isOfInterest, type Place, readOn } from "../../watch/index.ts";
-import { SMALL_BYTES } from "../limits.ts";
+import { PROGRESS_MS, SMALL_BYTES } from "../limits.ts";
 import { STOPPED } from "../status.ts";
 import { Change } from "./event.ts";
 import { SharedMessage } from "./shared-message.ts";
@@ -29,10 +29,9 @@ export interface WatchHubParts {
   /** Calls a step repeatedly, between other work, until it returns true. */
   readonly work: { add(step: () => boolean): void };
   readonly memory: MemoryAccount;
+  readonly progressMs?: number | undefined;
 }
 
-/** A quiet watch is told of its progress this often, if its client asked for it. */
-const PROGRESS_MS = 60_000;
 /** The delay before the next attempt after the node refused a read. */
 const RETRY_MS = 250;
 const NO_ROOM_PAUSE_MS = 20;
@@ -74,7 +73,8 @@ export class EtcdWatchHub {
     const { reader } = this.#parts.gateway;
     if (this.#watches.size === 0) {
       this.#place.moveToEnd(reader);
-      this.#timer = this.#parts.clock.every(PROGRESS_MS, () => this.#tellQuiet());
+      const { clock, progressMs = PROGRESS_MS } = this.#parts;
+      this.#timer = clock.every(progressMs, () => this.#tellQuiet());
     }
     this.#watches.add(watch);
     if (watch.next > reader.revision) this.#level.add(watch.wishes.interest, watch);

@@ -172,3 +172,23 @@ test("watches of one key in several streams each get the events that they asked 
     }
   });
 });
+
+test(
+  "a quiet watch that asks for progress gets it at the node's interval",
+  { timeout: 30_000 },
+  () =>
+    withPort(
+      async (port) => {
+        await put(port, "other", "1");
+        const stream = port.client.open("Watch/Watch");
+        watch(stream, { key: "a", watch_id: 1 });
+        watch(stream, { key: "a", watch_id: 2, progress_notify: true });
+        await stream.take(WATCH_RESPONSE, 2);
+        for (const { watch_id, header, events } of await stream.take(WATCH_RESPONSE, 2)) {
+          assert.deepEqual([watch_id, header?.revision, events], [2, 2, []]);
+        }
+        stream.cancel();
+      },
+      { progressMs: 10 },
+    ),
+);

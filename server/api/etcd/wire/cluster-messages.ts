@@ -69,3 +69,22 @@ export const AUTH_STATUS_RESPONSE = message({
   enabled: bool(2),
   authRevision: int(3),
 });
+
+export const USER_REQUEST = message({ name: text(1) });
+export const ROLE_REQUEST = message({ role: text(1) });
+export const NAMES_OF_USERS = message({ header: part(1, () => HEADER), users: list(text(2)) });
+export const NAMES_OF_ROLES = message({ header: part(1, () => HEADER), roles: list(text(2)) });
+
+export const PERMISSION_TYPES = ["READ", "WRITE", "READWRITE"] as const;
+const PERMISSION = message({
+  permType: choice(1, PERMISSION_TYPES),
+  key: bytes(2),
+  range_end: bytes(3),
+});
+
+export type Permission = (typeof PERMISSION)["message"];
+
+export const ROLE_RESPONSE = message({
+  header: part(1, () => HEADER),
+  perm: list(part(2, () => PERMISSION)),
+});
