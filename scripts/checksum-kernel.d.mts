@@ -1,3 +1,4 @@
 import type { Plugin } from "esbuild";
 
 export const withChecksumKernel: Plugin;
+export function assembleKernel(): Promise<string>;

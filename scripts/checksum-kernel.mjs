@@ -9,13 +9,14 @@ let assembled;
 export const withChecksumKernel = {
   name: "checksum-kernel",
   async setup({ initialOptions }) {
-    assembled ??= assemble();
+    assembled ??= assembleKernel();
     const CHECKSUM_KERNEL_BASE64 = JSON.stringify(await assembled);
     initialOptions.define = { ...initialOptions.define, CHECKSUM_KERNEL_BASE64 };
   },
 };
 
-async function assemble() {
+/** Resolves with the code as base64. */
+export async function assembleKernel() {
   const { default: loadWabt } = await import("wabt");
   const wabt = await loadWabt();
   const module = wabt.parseWat("checksum-kernel.wat", readFileSync(SOURCE, "utf8"));

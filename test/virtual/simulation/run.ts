@@ -5,7 +5,9 @@
  */
 import { writeFileSync } from "node:fs";
 import { count, list, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
+import { assembleKernel } from "../../../scripts/checksum-kernel.mjs";
 import { formatElle } from "../../judges/appends/append-history.ts";
+import { useKernel } from "./environment/kernel.ts";
 import { FAULT_KINDS } from "./faults/faults.ts";
 import { replayCommand, type SimulationRun, shrink, simulate } from "./simulation.ts";
 import { Tally } from "./tally.ts";
@@ -30,6 +32,7 @@ export const RUN = program({
     quiet: onOff("of many seeds, print only those that fail"),
   },
   run: async ({ seed, seeds, from, faults, duration, nodes, plainClients, trace, elle, quiet }) => {
+    useKernel(await assembleKernel());
     const kinds = faults?.flatMap((name) => (name === "none" ? [] : [name]));
     const isOne = seed !== undefined || seeds === undefined;
     const first = seed ?? from;

@@ -39,6 +39,7 @@ import { PlainStaging } from "../specification/staging.ts";
 import type { Page, PageRequest, ShownPage, ShownRecord } from "../specification/versions.ts";
 import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
 import { BANK, requireBalance } from "../workload/store-wishes.ts";
+import { AppliedBytes } from "./applied-bytes.ts";
 import type { EarlyExpiry } from "./early-expiry.ts";
 import { promised, require, Violation } from "./violation.ts";
 
@@ -67,6 +68,7 @@ const CLUSTER_TIME_SLACK_MS = 2;
 
 export class Ledger {
   readonly specification: Specification;
+  readonly appliedBytes = new AppliedBytes();
   readonly staging = new PlainStaging();
   readonly #limits: SessionLimits;
   readonly #earlyExpiry: EarlyExpiry | undefined;

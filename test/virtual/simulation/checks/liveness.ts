@@ -130,6 +130,7 @@ function whatDiffers(cluster: Cluster): string | undefined {
 /** Checks that all states are equal to a replay of the whole log, and that every node is ready. */
 function agree(cluster: Cluster): void {
   for (const node of cluster.nodes) node.observe();
+  cluster.ledger.appliedBytes.checkAll();
   const expected = hashOf(cluster.ledger.replay());
   for (const { id, process } of cluster.members) {
     if (process === undefined) continue;

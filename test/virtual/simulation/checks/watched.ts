@@ -131,6 +131,7 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     answer: OnResult<KvResult>,
     apply: (onResult: OnResult<KvResult>) => number,
   ): number {
+    for (const entry of offered) this.#ledger.appliedBytes.note(this.#nodeId, entry);
     let admitted = 0;
     const admitFirst = (count: number): void => {
       for (const entry of offered.slice(admitted, count)) this.#admit(entry);

@@ -3,9 +3,11 @@
  * decides about Ctrl+C, which a terminal sends to both.
  */
 
+import { useKernel } from "../environment/kernel.ts";
 import { simulate } from "../simulation.ts";
 import { resultOf, type SoakJob } from "./soak-job.ts";
 
+useKernel();
 process.on("message", async (job: SoakJob) => {
   const startedUs = process.cpuUsage();
   const run = await simulate(job);

@@ -9,7 +9,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { amount, count, program } from "../../../../loadtest/options.ts";
+import { assembleKernel, withChecksumKernel } from "../../../../scripts/checksum-kernel.mjs";
 import { V8_FLAGS } from "../../../runner/v8-flags.mjs";
+import { useKernel } from "../environment/kernel.ts";
 import { replayCommand, shrink, simulate } from "../simulation.ts";
 import type { SoakJob, SoakResult } from "./soak-job.ts";
 import { SoakReport } from "./soak-report.ts";
@@ -126,6 +128,7 @@ async function bundleWorker(outfile: string): Promise<void> {
     platform: "node",
     target: "node20",
     logLevel: "warning",
+    plugins: [withChecksumKernel],
     // The bundle lies outside the project, and must still find Lua's WebAssembly.
     define: { "import.meta.url": JSON.stringify(import.meta.url) },
     // CommonJS packages import Node's own modules with `require`.
@@ -161,6 +164,7 @@ export const RUN = program({
     nodes: count("nodes of each cluster (drawn)"),
   },
   run: async ({ minutes, seeds, operations, from, jobs, duration, nodes }) => {
+    useKernel(await assembleKernel());
     const isBounded = seeds !== undefined || operations !== undefined;
     const lastsMinutes = minutes ?? (isBounded ? Infinity : 10);
     const directory = mkdtempSync(join(tmpdir(), "raft-kv-soak-"));
