@@ -10,6 +10,8 @@ import { foundSchema } from "./found-options.ts";
 import { type Option, type OptionSchema, optionsOf } from "./options.ts";
 
 const WIDTH = 100;
+/** A longer option gets a line of its own, so that it does not narrow all descriptions. */
+const OPTION_WIDTH_MAX = 35;
 const INDENT = "  ";
 
 export interface CommandSummary {
@@ -150,12 +152,13 @@ function sourcesText(): readonly string[] {
 
 function optionLines(schema: OptionSchema): readonly string[] {
   const options = describedOptions(schema);
-  const width = Math.max(...options.map(({ typed }) => typed.length)) + 2;
-  const lines = options.flatMap(({ typed, text }) =>
-    wrap(text, WIDTH - INDENT.length - width).map(
-      (line, index) => INDENT + (index === 0 ? typed : "").padEnd(width) + line,
-    ),
-  );
+  const width = Math.min(OPTION_WIDTH_MAX, Math.max(...options.map(({ typed }) => typed.length)));
+  const lines = options.flatMap(({ typed, text }) => {
+    const wrapped = wrap(text, WIDTH - INDENT.length - width - 2);
+    return (typed.length > width ? ["", ...wrapped] : wrapped).map((line, index) =>
+      (INDENT + (index === 0 ? typed : "").padEnd(width + 2) + line).trimEnd(),
+    );
+  });
   return ["Options:", ...lines, ""];
 }
 

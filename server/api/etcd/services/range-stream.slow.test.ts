@@ -127,6 +127,8 @@ test("a stream has no other order, no bounds on revisions, and no JSON", () =>
     for (const option of [{ sort_order: 2 }, { sort_target: 1 }, { min_mod_revision: 1 }]) {
       assert.equal((await open(port, { ...SHOP, ...option }).ended).code, 12);
     }
+    const both = open(port, { ...SHOP, sort_order: 2, max_mod_revision: 9 });
+    assert.match((await both.ended).text, /sort orders/u);
     const init = { method: "POST", body: '{"key":"AA=="}' };
     const response = await fetch(`${port.url}/etcdserverpb.KV/RangeStream`, init);
     assert.match(await response.text(), /needs gRPC/u);

@@ -27,7 +27,7 @@ import type { Given } from "../wire/message.ts";
 import { refusalOfRange } from "./operations.ts";
 import { type RangeParts, readAt, recordsAt, refusalOfReader } from "./range.ts";
 import { RangeReading } from "./range-reading.ts";
-import { hasBounds, isInKeyOrder, ORDER } from "./sorting.ts";
+import { hasBounds, KEY, ORDER } from "./sorting.ts";
 
 const NO_JSON = unimplemented("RangeStream needs gRPC");
 const NO_SORTING = new Status(
@@ -59,8 +59,8 @@ export function streamRange(call: Call): void {
 
 function refusalOfOptions({ form, request }: Call): Status | undefined {
   if (form !== PROTOBUF) return NO_JSON;
-  if (hasBounds(request)) return NO_BOUNDS;
-  return isInKeyOrder(request) && request.sort_order !== ORDER.descending ? undefined : NO_SORTING;
+  if (request.sort_target !== KEY || request.sort_order === ORDER.descending) return NO_SORTING;
+  return hasBounds(request) ? NO_BOUNDS : undefined;
 }
 
 class RangeStream {

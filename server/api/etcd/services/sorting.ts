@@ -10,7 +10,7 @@ import {
 
 export const ORDER = { none: 0, ascending: 1, descending: 2 } as const;
 /** The places of the targets in `SORT_TARGETS`. */
-const KEY = 0;
+export const KEY = 0;
 export const VALUE = 4;
 const BY_TARGET: readonly ((a: KeyValue, b: KeyValue) => number)[] = [
   (a, b) => compareByteStrings(a.key, b.key),

@@ -32,7 +32,11 @@ export function userMethods(identity: Identity): Record<string, Method> {
   const reading = <Request, Response>(
     request: MessageType<Request>,
     response: MessageType<Response>,
-    show: (visitor: Visitor, system: SystemReader, asked: Request) => (Given<Response> & object) | Status,
+    show: (
+      visitor: Visitor,
+      system: SystemReader,
+      asked: Request,
+    ) => (Given<Response> & object) | Status,
   ): Method =>
     unary(request, response, (visitor, asked, answer) => {
       const { gateway } = visitor;
@@ -72,7 +76,7 @@ function isAdmin({ gateway }: Visitor): boolean {
 }
 
 function sortedOnce(names: readonly string[]): readonly string[] {
-  return [...new Set(names)].sort();
+  return [...new Set(names)].sort((one, other) => (one < other ? -1 : 1));
 }
 
 /** etcd has no words for other databases, or for other rights than to read and to write. */
