@@ -3,7 +3,7 @@
  * leader counts outages (outage-count.ts), and any node turns the time of scripts back after a
  * clock that was ahead. A node that needs neither sends nothing.
  */
-import type { Envelope, LogIndex, MonotonicMs, NodeId, Term } from "../../../raft/index.ts";
+import type { Envelope, LogIndex, MonotonicMs, NodeId } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { ClockAnswer, ClockQuestion } from "../peer/index.ts";
 import { ClockPoll, type PollDeps, SKEW_MS_MAX } from "./clock-poll.ts";
@@ -33,15 +33,10 @@ export class WallTime {
   /** The newest request of a follower for a read index includes its earlier ones. */
   readonly #heldReads = new Map<NodeId, Envelope>();
   #wasHolding = false;
-  /** Whether the applied state has `clock=wall`. */
-  #isOn: boolean;
-  /** The term in which this node leads without the setting. Spares each request the checks. */
-  #plainTerm: Term | undefined;
 
   constructor(deps: Deps, appliedIndex: LogIndex) {
     this.#deps = deps;
     this.#appliedIndex = appliedIndex;
-    this.#isOn = deps.rules.offsetMs !== undefined;
     this.#nextId = deps.firstId;
   }
 
@@ -50,7 +45,6 @@ export class WallTime {
    * because it may be the first event after a suspension.
    */
   holdsRequests(): boolean {
-    if (this.#plainTerm === this.#deps.node.term) return false;
     const isHolding = this.#look()?.isHolding === true;
     if (isHolding !== this.#wasHolding) this.#deps.askTurn();
     this.#wasHolding = isHolding;
@@ -66,13 +60,15 @@ export class WallTime {
   get dateMs(): number {
     const { node, wallClock } = this.#deps;
     const outages = this.#outages;
-    const isPolling = this.#isOn && outages?.term === node.term && node.role === "leader";
+    const isPolling = this.#isOn() && outages?.term === node.term && node.role === "leader";
     return isPolling ? outages.correct(wallClock()) : wallClock();
   }
 
   /** The same for scripts and requests. After a suspension, the last poll is too old for them. */
   get presentMs(): number {
-    return this.#isOn && this.#look()?.isMeasuring === false ? this.dateMs : this.#deps.wallClock();
+    return this.#isOn() && this.#look()?.isMeasuring === false
+      ? this.dateMs
+      : this.#deps.wallClock();
   }
 
   /** Whether this command may be proposed although requests are held. */
@@ -104,14 +100,12 @@ export class WallTime {
 
   applied(index: LogIndex): void {
     this.#appliedIndex = index;
-    this.#isOn = this.#deps.rules.offsetMs !== undefined;
-    if (this.#isOn) this.#plainTerm = undefined;
     if (this.#wasHolding) this.#deps.askTurn();
   }
 
   /** A turn after a rest stands in for a tick. Without the setting, most turns do nothing. */
   startTurn(isResting: boolean): void {
-    if (isResting || this.#wasHolding || this.#poll !== undefined || this.#isOn) this.advance();
+    if (isResting || this.#wasHolding || this.#poll !== undefined || this.#isOn()) this.advance();
   }
 
   /** Called at each tick. */
@@ -123,9 +117,13 @@ export class WallTime {
     else this.#poll = undefined;
     outages?.advance(clock.now(), this.#appliedIndex);
     if (this.holdsRequests()) return;
-    if (outages?.isMeasuring === false && !this.#isOn) this.#plainTerm = node.term;
     for (const envelope of this.#heldReads.values()) node.step(envelope, clock.now());
     this.#heldReads.clear();
+  }
+
+  /** Whether the applied state has `clock=wall`. */
+  #isOn(): boolean {
+    return this.#deps.rules.offsetMs !== undefined;
   }
 
   #look(): OutageCount | undefined {

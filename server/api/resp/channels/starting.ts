@@ -13,12 +13,11 @@ export function isPublishing([name = ""]: readonly ByteString[]): boolean {
 }
 
 export class StartWait {
-  /** Each command reads this field, and skips `holds` while it is true. */
-  isOver = true;
   readonly #clock: Pick<Clock, "after" | "now">;
   readonly #lacksNames: () => boolean;
   readonly #waiting = new Set<() => void>();
   readonly #deferred: (() => void)[] = [];
+  #isOver = true;
   #endsMs: MonotonicMs | undefined;
   #timer: Timer | undefined;
 
@@ -29,20 +28,20 @@ export class StartWait {
 
   /** The node begins to connect to the others. */
   restart(): void {
-    this.isOver = false;
+    this.#isOver = false;
     this.#endsMs = undefined;
   }
 
   /** Returns false if the command must not wait. Otherwise, `again` is called once. */
   holds(words: readonly ByteString[], again: () => void): boolean {
-    if (!this.#mustWait(isPublishing(words))) return false;
+    if (this.#isOver || !this.#mustWait(isPublishing(words))) return false;
     this.#waiting.add(again);
     return true;
   }
 
   /** Calls `send` for the messages of a script: now, or before the commands that wait. */
   defer(send: () => void): void {
-    if (!this.isOver && this.#mustWait(true)) this.#deferred.push(send);
+    if (!this.#isOver && this.#mustWait(true)) this.#deferred.push(send);
     else send();
   }
 
@@ -50,15 +49,15 @@ export class StartWait {
     // No message may overtake those that wait.
     if (this.#timer !== undefined) return hasMessages;
     const leftMs = this.#deadline() - this.#clock.now();
-    this.isOver ||= leftMs <= 0;
-    if (this.isOver || !hasMessages || !this.#lacksNames()) return false;
+    this.#isOver ||= leftMs <= 0;
+    if (this.#isOver || !hasMessages || !this.#lacksNames()) return false;
     this.#timer = this.#clock.after(leftMs, () => this.end());
     return true;
   }
 
   /** An attempt to connect has ended, or a node has sent its subscriptions. */
   progressed(): void {
-    if (this.isOver) return;
+    if (this.#isOver) return;
     this.#deadline();
     if (!this.#lacksNames()) this.end();
   }
@@ -70,7 +69,7 @@ export class StartWait {
   }
 
   end(): void {
-    this.isOver = true;
+    this.#isOver = true;
     this.#timer?.cancel();
     this.#timer = undefined;
     for (const send of this.#deferred.splice(0)) send();

@@ -418,7 +418,7 @@ export class Connection {
     const isEarly =
       isLong ||
       (table.needsLevel(command.words) && opening.wait(this.#continue)) ||
-      (!start.isOver && start.holds(command.words, this.#continue));
+      start.holds(command.words, this.#continue);
     this.#early = isEarly ? command : undefined;
     if (isLong && this.#waiting.length === 0) this.#announce();
     return isEarly;

@@ -62,8 +62,6 @@ const HAS_DEADLINE = 8;
 const DISTANCE_SHIFT = 4;
 const OTHER_FLAGS = 2 ** DISTANCE_SHIFT - 1;
 
-const NO_DEADLINE = { lease: 0, expiresAt: 0 } as const;
-
 export class Item implements StoredRecord {
   readonly chunk: Chunk;
   readonly offset: number;
@@ -248,8 +246,7 @@ export class Item implements StoredRecord {
   }
 
   #copyWith(value: ByteString | SharedValue): KvRecord {
-    const { type, revision, createRevision, version, time, principal } = this;
-    const { lease, expiresAt } = this.hasDeadline ? this : NO_DEADLINE;
+    const { type, revision, createRevision, version, lease, expiresAt, time, principal } = this;
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }
 
@@ -267,7 +264,7 @@ function flagsOf({ chunk, offset }: Item): number {
 }
 
 function keyOffsetOf(item: Item): number {
-  return item.offset + HEADER_BYTES + ((flagsOf(item) & HAS_DEADLINE) === 0 ? 0 : DEADLINE_BYTES);
+  return item.offset + HEADER_BYTES + (item.hasDeadline ? DEADLINE_BYTES : 0);
 }
 
 /** The numbers that records and deletions have in common. */
