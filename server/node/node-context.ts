@@ -1,7 +1,12 @@
 /** What the modes of a node share, made of its settings and of its surroundings. */
 import { randomBytes } from "node:crypto";
 import { SeededRandom } from "../../raft/index.ts";
-import { NodeFileSystem, type StorageOptions, type StorageReport } from "../../storage/index.ts";
+import {
+  copiesOnWrite,
+  NodeFileSystem,
+  type StorageOptions,
+  type StorageReport,
+} from "../../storage/index.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { mintFounding } from "../replica/members/cluster-id.ts";
@@ -55,6 +60,7 @@ export function nodeContext(
     mintFounding: members.length === 1 ? mintFounding : undefined,
     segmentBytes: [firstBytes, firstBytes, segmentBytes],
     keepsStartReserve: true,
+    keepsWriteReserve: copiesOnWrite(directory),
     onFailure: fail,
     onFlush: insight.flushed,
     onReport: (report) => logReport(log, report),

@@ -25,6 +25,7 @@ import type { Clock } from "../../raft/index.ts";
 import { DirectoryLockedError, errnoOf, isOutOfSpace, UnusableDirectoryError } from "../errors.ts";
 import { NodeFileSystem } from "../file-system/node-file-system.ts";
 import { dropStartReserve } from "../log/start-reserve.ts";
+import { dropWriteReserve } from "../log/write-reserve.ts";
 import {
   forgetOwner,
   judge,
@@ -174,11 +175,16 @@ async function makeLock(
   } catch (error) {
     if (Object(error).code === "ELOCKED") return undefined;
     // A directory takes a block, which a start on a full disk needs first.
-    if (isOutOfSpace(error) && dropStartReserve(new NodeFileSystem(), directory)) {
+    if (isOutOfSpace(error) && dropReserve(directory)) {
       return await makeLock(path, directory, options);
     }
     throw error;
   }
+}
+
+function dropReserve(directory: string): boolean {
+  const fileSystem = new NodeFileSystem();
+  return dropWriteReserve(fileSystem, directory) || dropStartReserve(fileSystem, directory);
 }
 
 function removeLock(path: string): void {

@@ -30,7 +30,12 @@ export function fillDirectory(
   const { fileSystem, directory } = options;
   fileSystem.makeDirectorySync(directory);
   clear(fileSystem, directory);
-  const storage = openStorage({ ...options, keepsStartReserve: false, isBeingFilled: true });
+  const storage = openStorage({
+    ...options,
+    keepsStartReserve: false,
+    keepsWriteReserve: false,
+    isBeingFilled: true,
+  });
   storage.saveSnapshot(description, chunks, (error) => {
     storage.close(() => {
       if (error === undefined) removeRestoreMark(fileSystem, directory);

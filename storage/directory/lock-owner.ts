@@ -69,6 +69,10 @@ export function forgetOwner(path: string): void {
   const file = openSync(path, constants.O_RDWR);
   try {
     writeSync(file, "-", 0);
+  } catch (error) {
+    // A file system that copies on write needs space even for this byte.
+    if (!isOutOfSpace(error)) throw error;
+    rmSync(path);
   } finally {
     closeSync(file);
   }

@@ -8,6 +8,7 @@
 import * as nodeFs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { errnoOf, FileSystemError } from "../errors.ts";
+import { spaceOf } from "./disk-facts.ts";
 import type { Done, File, FileSystem, OpenOptions } from "./file-system.ts";
 import { FileUse } from "./file-use.ts";
 
@@ -143,7 +144,7 @@ export class NodeFileSystem implements FileSystem {
 
   freeBytes(directory: string, done: (bytes: number) => void): void {
     nodeFs.statfs(directory, (error, found) => {
-      done(error === null ? found.bavail * found.bsize : Number.POSITIVE_INFINITY);
+      done(error === null ? spaceOf(found).freeBytes : Number.POSITIVE_INFINITY);
     });
   }
 

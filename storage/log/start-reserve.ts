@@ -35,7 +35,8 @@ export class StartReserve {
       this.#isFilling = false;
       if (error === undefined) this.fill();
     });
-    this.#make(`${this.#directory}/${name}`, made);
+    const zeros = ZEROS.subarray(0, RESERVE_BYTES);
+    makeReserveFile(this.#fileSystem, `${this.#directory}/${name}`, zeros, made);
   }
 
   /** Calls `done` when nothing accesses the directory any more. */
@@ -43,29 +44,34 @@ export class StartReserve {
     this.#isClosing = true;
     this.#jobs.end(done);
   }
+}
 
-  #make(path: string, made: Done): void {
-    const fileSystem = this.#fileSystem;
-    const temporary = `${path}.tmp`;
-    const giveUp = (error: FileSystemError): void => {
-      fileSystem.unlink(temporary, () => made(error));
-    };
-    fileSystem.open(temporary, { access: "create" }, (openError, file) => {
-      if (file === undefined) {
-        made(openError);
-        return;
-      }
-      file.write(ZEROS.subarray(0, RESERVE_BYTES), 0, (writeError) => {
-        file.sync((syncError) => {
-          file.close((closeError) => {
-            const error = writeError ?? syncError ?? closeError;
-            if (error !== undefined) giveUp(error);
-            else fileSystem.rename(temporary, path, made);
-          });
+/** Creates the file completely or not at all. */
+export function makeReserveFile(
+  fileSystem: FileSystem,
+  path: string,
+  bytes: Uint8Array,
+  made: Done,
+): void {
+  const temporary = `${path}.tmp`;
+  const giveUp = (error: FileSystemError): void => {
+    fileSystem.unlink(temporary, () => made(error));
+  };
+  fileSystem.open(temporary, { access: "create" }, (openError, file) => {
+    if (file === undefined) {
+      made(openError);
+      return;
+    }
+    file.write(bytes, 0, (writeError) => {
+      file.sync((syncError) => {
+        file.close((closeError) => {
+          const error = writeError ?? syncError ?? closeError;
+          if (error !== undefined) giveUp(error);
+          else fileSystem.rename(temporary, path, made);
         });
       });
     });
-  }
+  });
 }
 
 /** Renames one of the files to `path`. Returns false if none is left. */

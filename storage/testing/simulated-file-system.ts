@@ -28,6 +28,8 @@ export interface FaultPlan {
 }
 
 export class SimulatedFileSystem extends DiskFileSystem {
+  /** Every written byte takes room, and a removed file gives room back. */
+  copiesOnWrite = false;
   readonly #directories: Map<string, DiskDirectory>;
   readonly #plan: FaultPlan;
   /** By how many bytes files may still grow. */
@@ -86,7 +88,7 @@ export class SimulatedFileSystem extends DiskFileSystem {
     return new SimulatedFileSystem(plan, after);
   }
 
-  /** Limits the total growth of files. Overwriting existing bytes always works. */
+  /** Limits the total growth of files. Overwrites count only with `copiesOnWrite`. */
   limitRoom(bytes: number): void {
     this.#roomBytes = bytes;
   }
@@ -163,6 +165,7 @@ export class SimulatedFileSystem extends DiskFileSystem {
 
   override changeNames(call: string, path: string, change: () => void): void {
     this.#call(call, path);
+    if (this.copiesOnWrite && call === "unlink") this.#roomBytes += this.#find(path).current.length;
     change();
   }
 
@@ -172,7 +175,8 @@ export class SimulatedFileSystem extends DiskFileSystem {
       if (dies) file.write(bytes, position);
       else if (this.#plan.shortWrite === true) file.write(half, position);
     });
-    const grows = Math.max(0, position + bytes.length - file.current.length);
+    const added = Math.max(0, position + bytes.length - file.current.length);
+    const grows = this.copiesOnWrite ? bytes.length : added;
     if (grows > this.#roomBytes) throw new FileSystemError("write", path, "ENOSPC");
     this.#roomBytes -= grows;
     file.write(bytes, position);

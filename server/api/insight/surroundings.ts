@@ -3,16 +3,12 @@
  * hanging disk must not delay requests, so an answer contains the values of an earlier reading.
  */
 import { readdir, statfs } from "node:fs/promises";
-
-export interface Disk {
-  readonly freeBytes: number;
-  readonly bytes: number;
-}
+import { type DiskSpace, spaceOf } from "../../../storage/index.ts";
 
 export class Surroundings {
   readonly #directory: string;
   /** Undefined until it is known, or if the system does not provide it. */
-  disk: Disk | undefined;
+  disk: DiskSpace | undefined;
   openFiles: number | undefined;
   #isAsking = false;
 
@@ -29,10 +25,7 @@ export class Surroundings {
       readdir("/proc/self/fd"),
     ]);
     this.#isAsking = false;
-    if (disk.status === "fulfilled") {
-      const { bavail, blocks, bsize } = disk.value;
-      this.disk = { freeBytes: bavail * bsize, bytes: blocks * bsize };
-    }
+    if (disk.status === "fulfilled") this.disk = spaceOf(disk.value);
     if (files.status === "fulfilled") this.openFiles = files.value.length;
   }
 }
