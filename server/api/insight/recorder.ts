@@ -14,6 +14,28 @@ import {
 
 const EVENTS_MAX = 1_000;
 const UNKEPT: ReadonlySet<string> = new Set([...SECRET_FIELDS, "stack"]);
+/**
+ * The fields whose texts describe only nodes. Any other text may come from a client or name one, as
+ * in a script's line, an admin's call or an error. So the text of a new field is for admins, too.
+ */
+const PUBLIC_TEXTS: ReadonlySet<string> = new Set([
+  "role",
+  "cause",
+  "reason",
+  "members",
+  "before",
+  "protocol",
+  "advice",
+  "help",
+]);
+
+/** Returns the event as a token that is no admin's may see it. */
+export function publicEvent(event: NodeEvent): NodeEvent {
+  const shown = Object.entries(event.fields).filter(
+    ([name, value]) => value === null || typeof value === "number" || PUBLIC_TEXTS.has(name),
+  );
+  return { ...event, fields: Object.fromEntries(shown) };
+}
 
 export class Recorder {
   readonly #wallTimeMs: () => number;

@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { Redis } from "ioredis";
 import { KvClient, RefusedError } from "../../../clients/index.ts";
 import {
   ask,
@@ -155,6 +156,54 @@ function redis(address: string, lines: readonly string[]): Promise<string> {
     socket.on("close", () => resolve(text.trimEnd().split("\r\n").at(-2) ?? ""));
   });
 }
+
+test("no diagnostic route or command shows a token the data or the names of others", async () => {
+  await withGuardedCluster(async (cluster, admin, adminToken) => {
+    const tokenOf = async (name: string): Promise<string> => {
+      const roles = [{ prefix: `${name}/`, may: ["read", "write"] }] as const;
+      return (await admin.admin.createToken({ name, roles })).token;
+    };
+    const { token: boss } = await admin.admin.createToken({ name: "hush-boss", admin: true });
+    const other = await tokenOf("hush");
+    const own = await tokenOf("blog");
+    const { nodeId } = await cluster.leader();
+    const connectAs = (password: string) => new Redis(cluster.node(nodeId).redis, { password });
+    const theirs = connectAs(other);
+    const mine = connectAs(own);
+    try {
+      await ask(cluster, nodeId, "/v1/backup", bearer(boss));
+      await theirs.client("SETNAME", "hush-client");
+      await theirs.eval("redis.log(redis.LOG_WARNING, 'hush-line')", 0);
+      await admin.queue("hush/jobs").add("hush-job");
+      await theirs.subscribe("hush/news");
+      for (const path of ["events", "cluster?trend=0", "status", "members", "queues"]) {
+        const { status, body } = await ask(cluster, nodeId, `/v1/${path}`, bearer(own));
+        assert.equal(status, 200, path);
+        assert.doesNotMatch(body, /hush/u, path);
+      }
+      for (const path of ["/metrics", "/v1/clients", "/v1/tokens", "/v1/backups"]) {
+        assert.doesNotMatch((await ask(cluster, nodeId, path, bearer(own))).body, /hush/u, path);
+      }
+      for (const line of [
+        "INFO all",
+        "CLIENT LIST",
+        "SLOWLOG GET",
+        "PUBSUB CHANNELS",
+        "ACL USERS",
+      ]) {
+        const [name = "", ...words] = line.split(" ");
+        assert.doesNotMatch(String(await mine.call(name, ...words).catch(String)), /hush/u, line);
+      }
+    } finally {
+      for (const client of [theirs, mine]) client.disconnect();
+    }
+    const { body: all } = await ask(cluster, nodeId, "/v1/events", bearer(adminToken));
+    assert.match(all, /hush-boss.*hush-line/u);
+    const { body: shown } = await ask(cluster, nodeId, "/v1/events", bearer(own));
+    assert.match(shown, /"code":"other","message":"an admin call","fields":\{"status":200\}/u);
+    assert.match(shown, /"code":"leading",[^}]*"term":\d+,"role":"leader"/u);
+  });
+});
 
 /** Returns the rows of the table: the kind of token, with `yes` or `no` for each action. */
 function documented(): Readonly<Record<string, readonly string[]>> {

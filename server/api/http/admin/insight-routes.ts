@@ -3,6 +3,7 @@
  */
 import * as z from "zod";
 import type { Insight } from "../../insight/index.ts";
+import { publicEvent } from "../../insight/recorder.ts";
 import { json } from "../openapi/call.ts";
 import { clients, cluster, events } from "../openapi/insight-answers.ts";
 import { integer } from "../request/parameters.ts";
@@ -71,12 +72,16 @@ insightRoutes.add(
     query: z.object({
       after: integer(0).default(0).describe("Only events after the one with this id."),
     }),
-    answers: [json(events, "The newest thousand events, oldest first.")],
+    answers: [
+      json(events, "The newest thousand events, oldest first. Only admins get all fields."),
+    ],
   },
   (c) => {
     const { insight } = c.var.deps;
     if (insight === undefined) return notKept(insight);
-    return respondJson({ events: insight.eventsAfter(c.var.query.after) });
+    const found = insight.eventsAfter(c.var.query.after);
+    const isAdmin = c.var.gateway.guard?.missing("admin") === undefined;
+    return respondJson({ events: isAdmin ? found : found.map(publicEvent) });
   },
 );
 
