@@ -1,9 +1,10 @@
 # Alerts for raft-kv; docs/monitoring.md says what to do about each.
+# Every alert keeps the label namespace, by which the Prometheus Operator routes it.
 groups:
   - name: raft-kv
     rules:
       - alert: RaftKvNoLeader
-        expr: sum by (job) (raft_kv_role{role="leader"}) == 0
+        expr: sum by (namespace, job) (raft_kv_role{role="leader"}) == 0
         for: 15s
         labels: { severity: critical }
         annotations:
@@ -11,8 +12,8 @@ groups:
       - alert: RaftKvAllDown
         # The last hour counts, because service discovery drops the targets that are gone.
         expr: >-
-          count by (job) (last_over_time(up{job=~".*raft-kv.*"}[1h]))
-          unless count by (job) (up == 1)
+          count by (namespace, job) (last_over_time(up{job=~".*raft-kv.*"}[1h]))
+          unless count by (namespace, job) (up == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -25,7 +26,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
       - alert: RaftKvMemberMissing
         # A pod that is pending has no address, so Prometheus has no target that could be down.
-        expr: max by (job, peer) (raft_kv_peer_heard) == 0
+        expr: max by (namespace, job, peer) (raft_kv_peer_heard) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -49,15 +50,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $labels.state }}."
       - alert: RaftKvManyElections
-        expr: max by (job) (delta(raft_kv_term[10m])) > 3
+        expr: max by (namespace, job) (delta(raft_kv_term[10m])) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} elections in ten minutes."
       - alert: RaftKvSlowDisk
         expr: |
-          histogram_quantile(0.99, sum by (job, instance, le)
+          histogram_quantile(0.99, sum by (namespace, job, instance, le)
             (rate(raft_kv_flush_duration_seconds_bucket[5m])))
-          > on (job, instance) raft_kv_election_timeout_seconds / 2
+          > on (namespace, job, instance) raft_kv_election_timeout_seconds / 2
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -92,7 +93,7 @@ groups:
         annotations:
           summary: "The state of {{ $labels.instance }} is near its limit."
       - alert: RaftKvHistory
-        expr: max by (job) (raft_kv_history_fullness) > 0.8
+        expr: max by (namespace, job) (raft_kv_history_fullness) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -107,10 +108,10 @@ groups:
         # A node that lags reports too long a wait. Workers that reduce a backlog are no problem.
         # The sum of the unnamed queues moves with any busy one, so only the slowest one counts.
         expr: >-
-          min by (job, db, queue) (raft_kv_queue_longest_wait_seconds) > 600
-          unless on (job, db, queue)
+          min by (namespace, job, db, queue) (raft_kv_queue_longest_wait_seconds) > 600
+          unless on (namespace, job, db, queue)
           raft_kv_queue_jobs{state="waiting",queue!=""} < raft_kv_queue_jobs offset 10m
-          unless on (job, db, queue)
+          unless on (namespace, job, db, queue)
           raft_kv_queue_longest_wait_jobs < raft_kv_queue_longest_wait_jobs offset 10m
         for: 2m
         labels: { severity: warning }
@@ -118,13 +119,13 @@ groups:
           summary: 'Nobody works off {{ or $labels.queue "a queue" }}; see raft-kv queue.'
       - alert: RaftKvDeadLetters
         expr: >-
-          time() - max by (job, db, queue) (raft_kv_queue_last_dead_letter_timestamp_seconds > 0)
-          < 900
+          time() - max by (namespace, job, db, queue)
+          (raft_kv_queue_last_dead_letter_timestamp_seconds > 0) < 900
         labels: { severity: warning }
         annotations:
           summary: 'Jobs of {{ or $labels.queue "a queue" }} have failed for good; see raft-kv queue.'
       - alert: RaftKvBackup
-        expr: max by (job) (raft_kv_backups_missed) > 0
+        expr: max by (namespace, job) (raft_kv_backups_missed) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -143,16 +144,17 @@ groups:
           summary: "{{ $labels.instance }} turns clients away at its {{ $labels.protocol }} port."
       - alert: RaftKvRequestsFail
         expr: >-
-          sum by (job, protocol, error) (rate(raft_kv_command_errors_total{error!="invalid"}[5m]))
-          > on (job, protocol) group_left
-          0.05 * sum by (job, protocol) (rate(raft_kv_commands_total[5m]))
+          sum by (namespace, job, protocol, error)
+          (rate(raft_kv_command_errors_total{error!="invalid"}[5m]))
+          > on (namespace, job, protocol) group_left
+          0.05 * sum by (namespace, job, protocol) (rate(raft_kv_commands_total[5m]))
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "More than 5 % of the {{ $labels.protocol }} requests fail: {{ $labels.error }}."
       - alert: RaftKvSlowRequests
         expr: >-
-          histogram_quantile(0.99, sum by (job, protocol, le)
+          histogram_quantile(0.99, sum by (namespace, job, protocol, le)
           (rate(raft_kv_command_duration_seconds_bucket[5m]))) > 0.1
         for: 15m
         labels: { severity: warning }

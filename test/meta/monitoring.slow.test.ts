@@ -182,6 +182,24 @@ test("each alert fires for what it warns of, and is silent otherwise", { skip },
   promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "1m", tests });
 });
 
+test("each alert keeps the namespace of its targets", { skip }, (context) => {
+  const tests = Object.entries(CASES).map(([name, series]) => ({
+    interval: "1m",
+    input_series: series.map(([metric, , values]) => ({
+      series: metric.replace("{", '{namespace="kv",'),
+      values,
+    })),
+    promql_expr_test: [
+      {
+        expr: `count by (namespace) (ALERTS{alertname="${name}",alertstate="firing"})`,
+        eval_time: "30m",
+        exp_samples: [{ labels: '{namespace="kv"}', value: 1 }],
+      },
+    ],
+  }));
+  promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "1m", tests });
+});
+
 test("an outage is critical, also if the targets have vanished", { skip }, (context) => {
   const expr = 'count by (job) (ALERTS{severity="critical",alertstate="firing"})';
   const tests = ["1x10 0x20", "1x10 stale"].map((values) => ({
