@@ -334,6 +334,8 @@ export interface ImportOptions extends GuardedOptions {
   readonly database?: number | undefined;
   /** Leaves out the keys of such a snapshot that cannot be stored. Otherwise it is refused. */
   readonly skipUnsupported?: boolean | undefined;
+  /** Reads a bulk file of Cloudflare KV. All other formats are recognized by their content. */
+  readonly format?: "cloudflare" | undefined;
   /**
    * The snapshot is known to be intact, so its keys are written as they are read. Otherwise it is
    * held in memory until its checksum has come.

@@ -7,6 +7,7 @@ import type { ExportedLines } from "../calls/export-lines.ts";
 import { CompactedError, InvalidArgumentError, KvClientError } from "../errors.ts";
 import type { Line } from "../import/batch.ts";
 import { type ImportProgress, noProgress } from "../import/import-lines.ts";
+import { isOfCloudflare } from "../import/json-forms.ts";
 import { readImport } from "../import/read-import.ts";
 import {
   type ImportedPiece,
@@ -15,7 +16,7 @@ import {
   OWN_FORM,
   REDIS_FORM,
   type ReadItem,
-  type SnapshotSelection,
+  type ReadOptions,
   STRINGS_ALONE,
   UNSUPPORTED,
 } from "../import/record.ts";
@@ -104,6 +105,7 @@ const UNSUPPORTED_ADVICE = "--skip-unsupported leaves out such keys, and names e
 const EXISTING_ADVICE = "--existing skip keeps such keys, and --existing overwrite replaces them";
 const REDIS_ADVICE =
   "for expiry and outages as in Redis: raft-kv settings clock=wall outages=redis";
+const CLOUDFLARE_ADVICE = "; --format cloudflare reads the expiry and base64 of Cloudflare KV";
 const EXISTING = ["refuse", "skip", "overwrite"] as const;
 
 export async function importKeys(
@@ -146,12 +148,24 @@ export async function importKeys(
     const next = `continue with --from ${done.line + 1}${how}`;
     const rest = done.form === "" ? "" : `, ${behind}; ${next}`;
     await progress.end(`${told()}${rest}`, done);
+    await nameIgnored(context, done);
     if (!isRefused) throw error;
     return await refuseFile(context, error);
   }
   await progress.end(isEmpty(done.form) ? NO_KEYS : told(), done);
+  await nameIgnored(context, done);
   if (done.form === REDIS_FORM && !context.isJson) await say(io, REDIS_ADVICE);
   return EXIT.ok;
+}
+
+/** As JSON, the summary has the fields. */
+async function nameIgnored(
+  { io, isJson }: Context,
+  { form, ignoredFields }: Pick<ReadItem, "form" | "ignoredFields">,
+): Promise<void> {
+  if (isJson || ignoredFields === undefined) return;
+  const advice = form === OWN_FORM && ignoredFields.some(isOfCloudflare) ? CLOUDFLARE_ADVICE : "";
+  await say(io, `fields left out: ${shown(ignoredFields.join(", "))}${advice}`);
 }
 
 /** The export may have failed, and left an empty file. */
@@ -162,9 +176,14 @@ function isEmpty(form: string): boolean {
   return form === "" || form === "nothing";
 }
 
-function selectionOf(values: Values): SnapshotSelection {
+function selectionOf(values: Values): ReadOptions {
   const database = wholeNumber("database", values.database);
+  const { format } = values;
+  if (format !== undefined && format !== "cloudflare") {
+    throw new UsageError("--format must be cloudflare; other formats are recognized without it");
+  }
   return {
+    format,
     stringsOnly: values["strings-only"],
     database,
     skipUnsupported: values["skip-unsupported"],
@@ -188,7 +207,7 @@ function leftOut(counts: LeftOutCounts): string {
 async function checkInput(
   input: ClientIo["stdin"],
   progress: Progress,
-  options: SnapshotSelection & ImportTarget & { readonly fromLine: number },
+  options: ReadOptions & ImportTarget & { readonly fromLine: number },
 ): Promise<void> {
   const file = new FileCheck(options);
   for await (const item of readImport(input, options.fromLine, { ...options, checked: true })) {
@@ -199,7 +218,7 @@ async function checkInput(
 }
 
 /** Returns undefined if the import writes nothing for this item. */
-function lineOf({ record }: ReadItem, { stringsOnly }: SnapshotSelection): Line | undefined {
+function lineOf({ record }: ReadItem, { stringsOnly }: ReadOptions): Line | undefined {
   if (typeof record !== "object") return undefined;
   return stringsOnly && "elements" in record ? undefined : record;
 }
@@ -233,10 +252,12 @@ async function showImport(
   const cluster = new ClusterCheck(client, target, { lock: lockOf(values, io.env), signal });
   const left: { -readonly [Count in keyof LeftOutCounts]: LeftOutCounts[Count] } = { leased: 0 };
   let form = "";
+  let ignoredFields: ReadItem["ignoredFields"];
   let keys = 0;
   try {
     for await (const item of readImport(io.stdin, fromLine, selection)) {
       ({ form } = item);
+      ignoredFields = item.ignoredFields ?? ignoredFields;
       if (item.unsupported !== undefined) {
         await progress.end(`left out: ${shown(item.unsupported)}`, { leftOut: item.unsupported });
       }
@@ -260,7 +281,9 @@ async function showImport(
   const found = isEmpty(form) ? NO_KEYS : `${form}: ${counted(keys)}${leftOut(left)}`;
   const caveat =
     unchecked === undefined ? "" : `\nonly the file was checked, not the cluster: ${unchecked}`;
-  await progress.end(`${found}; nothing was written${caveat}`, { form, keys, ...left, unchecked });
+  const summary = { form, keys, ...left, unchecked, ignoredFields };
+  await progress.end(`${found}; nothing was written${caveat}`, summary);
+  await nameIgnored(context, summary);
   return EXIT.ok;
 }
 

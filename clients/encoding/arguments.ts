@@ -207,6 +207,7 @@ export const IMPORT = exact<ImportOptions>({
   stringsOnly: flag,
   database: whole,
   skipUnsupported: flag,
+  format: oneOf("cloudflare"),
   checked: flag,
 });
 export const BACKUP = exact<BackupOptions>({

@@ -43,6 +43,8 @@ export interface ImportProgress {
   readonly unsupported?: number;
   /** Reported once for each such key: its name, and why it cannot be stored. */
   readonly leftOut?: string | undefined;
+  /** The first 20 fields that JSON records have lost, if there are any. */
+  readonly ignoredFields?: readonly string[];
   /** Reported before an error if some keys after `line` may have been written. */
   readonly isAhead?: true;
 }
@@ -91,6 +93,7 @@ export async function* importLines(
     database,
     skipUnsupported,
     checked,
+    format,
   } = options;
   const { lock, signal, timeoutMs, timeout } = options;
   const call = { lock, signal, timeoutMs: inMs(timeoutMs, timeout) };
@@ -102,11 +105,9 @@ export async function* importLines(
   const { done } = run;
   let number = done.line;
   try {
-    for await (const { place, form, record, unsupported } of readImport(
-      source,
-      fromLine,
-      selection,
-    )) {
+    for await (const item of readImport(source, fromLine, { ...selection, format })) {
+      const { place, form, record, unsupported, ignoredFields } = item;
+      if (ignoredFields !== undefined) done.ignoredFields = ignoredFields;
       done.form = form;
       done.unit = place.unit;
       if (record === "leased") done.leased += 1;

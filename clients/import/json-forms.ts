@@ -2,12 +2,14 @@
  * Recognizes the store of a JSON record by its fields. Consul and etcd write values in base64,
  * which must not be stored as text.
  */
+import { wallTimeMs } from "../clock.ts";
 import { fromBase64 } from "../entry.ts";
 import type { CollectionPiece } from "./piece.ts";
 import {
   type Fields,
   type Given,
   invalid,
+  isCollection,
   type LeftOut,
   OWN_FORM,
   readOwn,
@@ -19,19 +21,54 @@ export interface JsonForm {
   readonly name: string;
   /** Undefined for a record that did not exist any more during the export. */
   readonly read: (record: Fields, json: string) => Given | CollectionPiece | LeftOut | undefined;
+  /** Whether the field is read, or is only the old store's bookkeeping, such as a revision. */
+  readonly covers: (field: string, record: Fields) => boolean;
 }
 
-const OWN: JsonForm = { name: OWN_FORM, read: readOwn };
+function among(names: string): (field: string) => boolean {
+  const known = new Set(names.split(" "));
+  return (field) => known.has(field);
+}
+
+const isOfEveryKey = among("key keyEncoding type database ttl ttlMs expiresAt piece more");
+const isOfValue = among("value text");
+const isOfCollection = among("elements stream groups consumers pending");
+const isOfExport = among("revision createRevision version time principal bytes length");
+const isOfConsulHttp = among("Key Value CreateIndex ModifyIndex LockIndex");
+const isOfRedisDump = among("db key ttl type value size");
+
+const OWN: JsonForm = {
+  name: OWN_FORM,
+  read: readOwn,
+  covers: (field, record) =>
+    isOfEveryKey(field) ||
+    (isCollection(record) ? isOfCollection(field) : isOfValue(field)) ||
+    // In a file from elsewhere, a `time` or a `version` is data.
+    ("createRevision" in record && isOfExport(field)),
+};
+
+/** The fields that only `CLOUDFLARE` reads. */
+export const isOfCloudflare = among("base64 expiration expiration_ttl");
+
+/** Its plain records look like our own, so this form is never recognized, only chosen. */
+export const CLOUDFLARE: JsonForm = {
+  name: "a bulk file of Cloudflare KV",
+  read: fromCloudflare,
+  covers: (field) => field === "key" || field === "value" || isOfCloudflare(field),
+};
 
 const CONSUL: JsonForm = {
   name: "consul kv export",
   read: ({ key, value }) => fromConsul(key, value),
+  covers: (field, { flags }) =>
+    field === "key" || field === "value" || (field === "flags" && flags === 0),
 };
 
 /** The HTTP answer of Consul: GET /v1/kv/?recurse. */
 const CONSUL_HTTP: JsonForm = {
   name: "Consul's GET /v1/kv",
   read: (record) => fromConsul(record["Key"], record["Value"]),
+  covers: (field, record) => isOfConsulHttp(field) || (field === "Flags" && record[field] === 0),
 };
 
 const ETCD: JsonForm = {
@@ -41,11 +78,12 @@ const ETCD: JsonForm = {
     if (String(lease) !== "0") return "leased";
     return { key: textOrBytes(decoded(key, "key")), ...decodedValue(value) };
   },
+  covers: among("key value lease create_revision mod_revision version"),
 };
 
 /** A different form for each database, because keys of two databases must not be mixed. */
 function redisDump(database: unknown): JsonForm {
-  return { name: `redis-dump of database ${database}`, read: fromRedisDump };
+  return { name: `redis-dump of database ${database}`, read: fromRedisDump, covers: isOfRedisDump };
 }
 
 /** Returns the form of a record. Two records have the same form if its name is the same. */
@@ -73,6 +111,33 @@ function fromRedisDump({ key, value, type, ttl, size }: Fields): Given | undefin
   // `redis-dump --base64` does not mark encoded values, but contains their original size.
   const isEncoded = typeof size === "number" && [...value].length > size;
   return { key, ...(isEncoded ? decodedValue(value) : { value, type: "text" }), ttlMs };
+}
+
+function fromCloudflare(record: Fields): Given | LeftOut {
+  const { key, value } = record;
+  const isEncoded = record["base64"] ?? false;
+  if (typeof key !== "string") return invalid("it has no key");
+  if (typeof value !== "string") return invalid("its value is not a string");
+  if (typeof isEncoded !== "boolean") return invalid("its base64 is not true or false");
+  const given: Given = { key, ...(isEncoded ? decodedValue(value) : { value, type: "text" }) };
+  // As at Cloudflare, `expiration` counts only without `expiration_ttl`.
+  const ttlMs = secondsInMs(record, "expiration_ttl");
+  const endsMs = ttlMs === undefined ? secondsInMs(record, "expiration") : undefined;
+  if (endsMs === undefined) return { ...given, ttlMs };
+  const leftMs = endsMs - wallTimeMs();
+  return leftMs > 0 ? { ...given, ttlMs: leftMs } : "expired";
+}
+
+/** In the year 2286. A larger date is one in milliseconds. */
+const SECONDS_MAX = 1e10;
+
+function secondsInMs(record: Fields, field: string): number | undefined {
+  const seconds = record[field] ?? undefined;
+  if (seconds === undefined) return undefined;
+  const isValid = typeof seconds === "number" && seconds > 0 && seconds < SECONDS_MAX;
+  return isValid
+    ? Math.ceil(seconds * 1000)
+    : invalid(`its ${field} is not a positive number of seconds`);
 }
 
 function decodedValue(value: unknown): Pick<Given, "value" | "type"> {

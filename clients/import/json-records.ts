@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError } from "../errors.ts";
 import { ArrayReader, type Element, linesIn } from "./json-array.ts";
-import { formOf } from "./json-forms.ts";
+import { formOf, type JsonForm } from "./json-forms.ts";
 import {
   badPlace,
   type Fields,
@@ -26,18 +26,26 @@ const NO_VALUES =
 /** The fields of the first line of GET /v1/export. */
 const HEADING = /^revision(?:,databases)?$/u;
 const COMMENT = /^(?:#|\/[/*])/u;
+/** A file may have other fields in every record. */
+const IGNORED_FIELDS_MAX = 20;
 
 class JsonRecords {
+  readonly #chosen: JsonForm | undefined;
+  #ignoredFields: readonly string[] | undefined;
   #form: string | undefined;
   /** The last piece of a collection that is not complete yet. */
   #open: { readonly key: unknown; readonly piece: number; readonly place: Place } | undefined;
+
+  constructor(chosen: JsonForm | undefined) {
+    this.#chosen = chosen;
+  }
 
   read(place: Place, json: string): ReadItem {
     try {
       const record = parseRecord(json);
       if (HEADING.test(Object.keys(record).join())) return this.skip(place);
       this.#follow(record, place);
-      const form = formOf(record);
+      const form = this.#chosen ?? formOf(record);
       if (this.#form === undefined && !("key" in record || "Key" in record)) {
         invalid(`it has no key; ${FORMS}`);
       }
@@ -50,9 +58,20 @@ class JsonRecords {
       const given = form.read(record, json);
       if (typeof given !== "object") return { place, form: form.name, record: given };
       const checked = "elements" in given ? toPiece(place, given) : toRecord(place, given);
-      return { place, form: form.name, record: checked };
+      this.#noteIgnored(form, record);
+      return { place, form: form.name, record: checked, ignoredFields: this.#ignoredFields };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
+    }
+  }
+
+  #noteIgnored(form: JsonForm, record: Fields): void {
+    for (const field of Object.keys(record)) {
+      if (form.covers(field, record) || record[field] === null) continue;
+      const known = this.#ignoredFields ?? [];
+      if (known.length < IGNORED_FIELDS_MAX && !known.includes(field)) {
+        this.#ignoredFields = [...known, field];
+      }
     }
   }
 
@@ -103,8 +122,8 @@ function whyNotJson(text: string): string {
   return isHalf ? "it is not JSON; each record must be on one line (jq -c)" : "it is not JSON";
 }
 
-export async function* lineItems(bytes: Bytes, from: number): ReadItems {
-  const records = new JsonRecords();
+export async function* lineItems(bytes: Bytes, from: number, chosen?: JsonForm): ReadItems {
+  const records = new JsonRecords(chosen);
   let number = 0;
   for await (const line of linesOf(bytes)) {
     number += 1;
@@ -117,8 +136,13 @@ export async function* lineItems(bytes: Bytes, from: number): ReadItems {
 }
 
 /** `opening` is the text before the first record. */
-export async function* arrayItems(bytes: Bytes, opening: string, from: number): ReadItems {
-  const records = new JsonRecords();
+export async function* arrayItems(
+  bytes: Bytes,
+  opening: string,
+  from: number,
+  chosen?: JsonForm,
+): ReadItems {
+  const records = new JsonRecords(chosen);
   const isAnswer = opening.includes('"kvs"');
   const array = new ArrayReader(linesIn(opening) + 1);
   let number = 0;

@@ -483,3 +483,53 @@ test("what is not known is refused by name", async () => {
     for (const step of [1, 100_000]) await assert.rejects(read(file, { step }), { message });
   }
 });
+
+async function itemOf(record: object, format?: "cloudflare") {
+  const items = readImport(Readable.from([JSON.stringify([record])]), 1, { format });
+  return (await items.next()).value ?? assert.fail("there is no record");
+}
+
+test("Cloudflare's expiry is in seconds, and its TTL goes before its date", async () => {
+  const ttlOf = async (fields: object) => {
+    const { record } = await itemOf({ key: "a", value: "b", ...fields }, "cloudflare");
+    return typeof record === "object" ? record.ttlMs : record;
+  };
+  assert.equal(await ttlOf({ expiration: null, base64: null }), undefined);
+  assert.equal(await ttlOf({ expiration: nowMs / 1000 + 90 }), 90_000);
+  assert.equal(await ttlOf({ expiration: nowMs / 1000 }), "expired");
+  assert.equal(await ttlOf({ expiration: 1, expiration_ttl: 600 }), 600_000);
+  for (const expiration of [nowMs, 0, "soon"]) {
+    await assert.rejects(ttlOf({ expiration }), /record 1 .*its expiration is not/u);
+  }
+  await assert.rejects(ttlOf({ base64: "false" }), /its base64 is not/u);
+  await assert.rejects(ttlOf({ base64: true }), /its value is not base64/u);
+  await assert.rejects(ttlOf({ value: {} }), /its value is not a string/u);
+});
+
+test("every JSON format names the fields that it leaves out, but no bookkeeping", async () => {
+  const pair = { key: "YQ==", value: "Yg==" };
+  const versions = { revision: 3, createRevision: 2, version: 2, time: 1, principal: "ann" };
+  const cases: readonly (readonly [whole: object, lost: object])[] = [
+    [
+      { ...pair, note: null },
+      { version: 2, groups: [] },
+    ],
+    [{ ...pair, ...versions }, { note: "" }],
+    [
+      { key: "a", type: "set", elements: [{ name: "b" }], bytes: 9, length: 1, ...versions },
+      { value: 1 },
+    ],
+    [{ ...pair, flags: 0 }, { flags: 7 }],
+    [
+      { Key: "a", Value: null, Flags: 0, LockIndex: 1 },
+      { Flags: 7, Session: "s" },
+    ],
+    [{ ...pair, create_revision: 1, mod_revision: 1, version: 1 }, { note: 0 }],
+    [{ ...pair, db: 0, ttl: -1, type: "string", size: 4 }, { expireat: 5 }],
+  ];
+  for (const [whole, lost] of cases) {
+    assert.equal((await itemOf(whole)).ignoredFields, undefined);
+    assert.deepEqual((await itemOf({ ...whole, ...lost })).ignoredFields, Object.keys(lost));
+  }
+  assert.equal((await itemOf({ ...pair, ...new Array(50).fill(1) })).ignoredFields?.length, 20);
+});

@@ -4,8 +4,9 @@
  */
 import { isSnapshot } from "../rdb/file.ts";
 import { findHeader } from "./csv.ts";
+import { CLOUDFLARE } from "./json-forms.ts";
 import { arrayItems, lineItems } from "./json-records.ts";
-import { FORMS, invalid, type ReadItems, type SnapshotSelection, TAKE_SNAPSHOT } from "./record.ts";
+import { FORMS, invalid, type ReadItems, type ReadOptions, TAKE_SNAPSHOT } from "./record.ts";
 import { snapshotItems } from "./redis-records.ts";
 import { tableItems } from "./table-records.ts";
 import { withBeginning } from "./text.ts";
@@ -38,7 +39,7 @@ const EMPTY_ANSWER = /^\s*\{\s*"header"\s*:\s*\{[^{}]*\}\s*\}\s*$/u;
 export async function* readImport(
   source: AsyncIterable<Uint8Array | string>,
   from = 1,
-  selection: SnapshotSelection = {},
+  options: ReadOptions = {},
 ): ReadItems {
   const { start, all } = await withBeginning(source, HEAD_BYTES);
   const head = new TextDecoder().decode(start.subarray(0, HEAD_BYTES));
@@ -47,10 +48,15 @@ export async function* readImport(
   if (other !== undefined) invalid(`this is ${other[2]}`);
   const [opening = ""] = ARRAY.exec(head) ?? ETCD_ANSWER.exec(head) ?? [];
   const header = findHeader(head, ["key", "value"]);
-  if (isSnapshot(first)) return yield* snapshotItems(all, from, selection);
+  const chosen = options.format === "cloudflare" ? CLOUDFLARE : undefined;
+  const isLines = opening === "" && /^\s*(?:\{|$)/u.test(head);
+  if (chosen !== undefined && !isLines && !ARRAY.test(head)) {
+    invalid(`this is not ${chosen.name}, which is a JSON array`);
+  }
+  if (isSnapshot(first)) return yield* snapshotItems(all, from, options);
   if (EMPTY_ANSWER.test(head)) return;
-  if (opening !== "") yield* arrayItems(all, opening, from);
-  else if (/^\s*(?:\{|$)/u.test(head)) yield* lineItems(all, from);
+  if (opening !== "") yield* arrayItems(all, opening, from, chosen);
+  else if (isLines) yield* lineItems(all, from, chosen);
   else if (COMMENTED.test(head)) invalid("line 1: JSON has no comments; remove it");
   else if (header !== undefined) yield* tableItems(all, header, from);
   else invalid(`unknown file format: ${FORMS}`);

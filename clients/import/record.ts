@@ -62,6 +62,8 @@ export interface ReadItem {
   readonly record: ImportedRecord | ImportedPiece | LeftOut | undefined;
   /** Names a key that is left out as unsupported, and says why. */
   readonly unsupported?: string;
+  /** The fields that JSON records have lost so far, if there are any. */
+  readonly ignoredFields?: readonly string[] | undefined;
 }
 
 export type ReadItems = AsyncGenerator<ReadItem, void, undefined>;
@@ -100,6 +102,8 @@ export type SnapshotSelection = Pick<
   ImportOptions,
   "stringsOnly" | "database" | "skipUnsupported" | "checked"
 >;
+
+export type ReadOptions = SnapshotSelection & Pick<ImportOptions, "format">;
 
 export function invalid(why: string): never {
   throw new InvalidArgumentError(why);
@@ -158,17 +162,20 @@ export function inOrder(bytes: Uint8Array): string {
 export function readOwn(record: Fields, json: string): Given | CollectionPiece | LeftOut {
   const key = keyOf(record);
   const ttlMs = timeLeft(record);
-  const { lease, leaseId, expiresAt, type, piece } = record;
+  const { lease, leaseId, expiresAt, piece } = record;
   if (lease !== undefined || leaseId !== undefined) return "leased";
-  const isCollection = COLLECTION_TYPES.some((each) => each === type);
   const db = databaseOf(record);
-  const given = { key, db, ...(isCollection ? contentsIn(record) : valueIn(record, json)) };
+  const given = { key, db, ...(isCollection(record) ? contentsIn(record) : valueIn(record, json)) };
   if (expiresAt === undefined) return { ...given, ttlMs };
   if (!Number.isSafeInteger(expiresAt)) invalid("its expiresAt is not in milliseconds since 1970");
   // `ttlMs` is the time that was left at the export, so a clock that is behind adds nothing to it.
   const leftMs = Math.min(Number(expiresAt) - wallTimeMs(), ttlMs ?? Number.POSITIVE_INFINITY);
   // The time may end between two pieces, so a collection of several is written, and expires then.
   return leftMs > 0 || piece !== undefined ? { ...given, ttlMs: leftMs } : "expired";
+}
+
+export function isCollection({ type }: Fields): boolean {
+  return COLLECTION_TYPES.some((each) => each === type);
 }
 
 /** An export has `ttlMs`. Records that were written by hand may have `ttl`, as in a transaction. */

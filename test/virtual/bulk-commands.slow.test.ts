@@ -163,6 +163,25 @@ test("an import says what it took the file for, and shows it before with --dry-r
   assert.match(why, /^unknown file format: import takes/u);
 });
 
+test("a bulk file of Cloudflare loses no field in silence, and is read with --format", async () => {
+  const file = JSON.stringify([
+    { key: "a", value: "aGVsbG8=", base64: true, metadata: { by: "ann" } },
+    { key: "b", value: "2", expiration: 1 },
+  ]);
+  const named = /\nfields left out: base64, metadata, expiration; --format cloudflare .*\n$/u;
+  assert.match((await run(["import", "--dry-run"], file))[2], named);
+  assert.match((await run(["import"], file))[2], named);
+  assert.deepEqual(await run(["get", "a"]), [0, "aGVsbG8=\n", ""]);
+  const again = ["import", "--format", "cloudflare", "--existing", "overwrite"];
+  const told = "1 key written up to record 2, 1 expired left out (a bulk file of Cloudflare KV)";
+  assert.deepEqual(await run(again, file), [0, "", `${told}\nfields left out: metadata\n`]);
+  assert.deepEqual(await run(["get", "a"]), [0, "hello\n", ""]);
+  const [, , summary] = await run([...again, "--output", "json"], file);
+  assert.deepEqual(JSON.parse(summary).ignoredFields, ["metadata"]);
+  assert.equal((await run(["import", "--format", "csv"], file))[0], 2);
+  assert.equal((await run(again, "key,value\na,1\n"))[0], 3);
+});
+
 test("a revision that deleted more keys than a transaction takes is taken back, too", async () => {
   const lines = Array.from({ length: 1_500 }, (_, at) => `{"key":"k${at}","value":"${at}"}`);
   const removed = async () => {
