@@ -30,7 +30,8 @@ COPY --from=build /build/dist/bin /raft-kv/dist/bin
 COPY --from=build /disk/node_modules /raft-kv/node_modules
 COPY --from=build /commands/ /usr/local/bin/
 COPY --from=build --chown=node:node /data /data
-USER node
+# The user node, by number: Kubernetes cannot check runAsNonRoot against a name.
+USER 1000:1000
 VOLUME /data
 EXPOSE 8001 9001 6379 26379 2379
 ENV RAFT_KV_ID=1 RAFT_KV_DATA=/data RAFT_KV_LISTEN=0.0.0.0:8001

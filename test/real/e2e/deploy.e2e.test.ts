@@ -124,6 +124,10 @@ test("the image is built for this machine without the variables of buildx", () =
   assert.equal(expanded({ TARGETARCH: "amd64" }), "x64\n");
 });
 
+test("the image names its user by number, as runAsNonRoot requires", () => {
+  assert.match(dockerfile, /^USER 1000:1000$/mu);
+});
+
 /** Runs the health check of the image as Docker does. */
 function isHealthy(env: NodeJS.ProcessEnv): boolean {
   const [, command = ""] = /^HEALTHCHECK .*?CMD (.*)$/mu.exec(dockerfile) ?? [];
