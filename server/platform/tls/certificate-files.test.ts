@@ -85,7 +85,9 @@ for (const [what, texts, file] of BAD) {
   });
 }
 
-test("a file that never ends is refused, and does not block the node", (t) => {
+test("a file that never ends is refused, and does not block the node", {
+  skip: process.platform === "win32" && "needs /dev/zero",
+}, (t) => {
   const { files, certificate, look } = serve(t);
   rmSync(files.key);
   symlinkSync("/dev/zero", files.key);
