@@ -10,12 +10,13 @@ import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import type { ClientIo } from "../../clients/cli/cli.ts";
 import { actualLimits, declareBytes, usableBytes } from "../platform/memory-limits.ts";
+import { webAssemblyProblem } from "../platform/web-assembly-problem.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
 import { runProgram } from "./program/run-program.ts";
 import type { OptionSources } from "./settings/options.ts";
 import { standardInput, standardInputAgain } from "./standard-input.ts";
-import { onStopSignal } from "./stop-signal.ts";
+import { exitAsProcessOne, onStopSignal } from "./stop-signal.ts";
 
 type ServerProcess = typeof import("./server-process.ts");
 
@@ -158,7 +159,16 @@ function interrupted(): AbortSignal {
 /** Node's own code for a program that waits for what never comes. */
 const NEVER_ENDED = 13;
 
-// What is thrown here ends the process with its stack, as it should.
+exitAsProcessOne((signal) => process.listenerCount(signal) === 1);
+// Node.js loads the WebAssembly of `fetch` in the background, where nothing can catch a failure.
+process.on("uncaughtExceptionMonitor", (error) => {
+  const problem = webAssemblyProblem(error);
+  if (problem === undefined) return;
+  process.stderr.write(`${problem}\n`);
+  process.exit(1);
+});
+
+// Whatever else is thrown here ends the process with its stack, as it should.
 process.exitCode = NEVER_ENDED;
 void main(process.argv.slice(2)).then((code) => {
   process.exitCode = code;

@@ -16,3 +16,21 @@ export function onStopSignal(run: (signal: string) => void): () => void {
     for (const signal of SIGNALS) process.off(signal, heard);
   };
 }
+
+/** What a shell reports for a process that the signal has ended. */
+const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
+
+/**
+ * The kernel gives process 1 of a container no default action for a signal. This supplies that
+ * action for each signal that `isDue`, until the function it returns is called.
+ */
+export function exitAsProcessOne(isDue = (_signal: string): boolean => true): () => void {
+  const signals = process.pid === 1 ? Object.keys(EXIT_CODES) : [];
+  const exit = (signal: keyof typeof EXIT_CODES): void => {
+    if (isDue(signal)) process.exit(EXIT_CODES[signal]);
+  };
+  for (const signal of signals) process.on(signal, exit);
+  return () => {
+    for (const signal of signals) process.off(signal, exit);
+  };
+}

@@ -19,6 +19,7 @@ import {
 import { LOGGED_REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
+import { webAssemblyProblem } from "../../../platform/web-assembly-problem.ts";
 import type { Call, CallRunner, CallsRun, Execution } from "../../../replica/index.ts";
 import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
@@ -339,8 +340,9 @@ export class ScriptHost implements CallRunner<KvResult> {
     } catch (error) {
       // Only the draft is affected, so the node need not end.
       log(`a script failed: ${error instanceof Error ? error.stack : error}`);
-      run.excess = BROKEN;
-      text = BROKEN;
+      const problem = webAssemblyProblem(error);
+      text = problem === undefined ? BROKEN : `${BROKEN.trimEnd()}. ${problem}\r\n`;
+      run.excess = text;
     }
     this.#steps += run.steps;
     return {

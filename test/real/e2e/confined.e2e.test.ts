@@ -1,0 +1,140 @@
+/** The command in unusual surroundings: as process 1, without WebAssembly, and on a full btrfs. */
+import assert from "node:assert/strict";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { Redis } from "ioredis";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
+import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+
+const home = mkdtempSync(join(tmpdir(), "raft-kv-confined-"));
+after(() => rmSync(home, { recursive: true, force: true }));
+
+function works(program: string, ...words: readonly string[]): boolean {
+  return spawnSync(program, words).status === 0;
+}
+
+/** `launcher` ends with Node.js and its flags. */
+function start(context: TestContext, launcher: readonly string[], words: readonly string[]) {
+  const [program = "", ...flags] = launcher;
+  const child = spawn(program, [...flags, serverScript(), ...words]);
+  const ended = once(child, "close").then(([code]) => code);
+  context.after(() => child.kill("SIGKILL") && ended);
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on("data", (bytes) => {
+      output += bytes;
+    });
+  }
+  const says = (what: string) =>
+    until({ what, limitMs: PATIENCE_MS }, async () => output.includes(what) || undefined);
+  return { child, ended, says, output: () => output };
+}
+
+async function singleNode() {
+  const [peer, client, redis] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const data = mkdtempSync(join(home, "data-"));
+  const ports = ["--cluster", `1=${peer}/${client}`, "--redis-listen", `${redis}`];
+  const words = ["server", "--id", "1", "--data", data, ...ports];
+  return { words, data, peer: `${peer}`, redis: `${redis}`, url: `http://${client}` };
+}
+
+const UNSHARE = ["--pid", "--fork", "--mount-proc", "--kill-child"];
+
+test("process 1 ends at SIGTERM while it waits, and stops gracefully once it serves", {
+  skip: !works("unshare", ...UNSHARE, "true") && "needs the right to make namespaces",
+}, async (context) => {
+  const stoppedAt = async (text: string, words: readonly string[]): Promise<unknown> => {
+    const { child, says, ended } = start(context, ["unshare", ...UNSHARE, process.execPath], words);
+    await says(text);
+    const inner = Number(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8"));
+    assert.ok(inner > 1);
+    process.kill(inner, "SIGTERM");
+    return await ended;
+  };
+  const { words, data, peer } = await singleNode();
+  execFileSync(process.execPath, [serverScript(), "init", join(home, "secrets")]);
+  const secret = ["--peer-secret-file", join(home, "secrets", "peer-secret")];
+  const found = ["found", "--nodes", "3", "--discover", peer, ...secret];
+  assert.equal(await stoppedAt("waiting", found), 143);
+  assert.equal(await stoppedAt('"serving"', words), 0);
+  mkdirSync(join(data, "lock"));
+  assert.equal(await stoppedAt("lock-awaited", words), 143);
+});
+
+test("without WebAssembly, a node names the cause, and prints no stack", async (context) => {
+  const node = start(context, [process.execPath, "--jitless"], (await singleNode()).words);
+  assert.equal(await node.ended, 1);
+  assert.match(node.output(), /^raft-kv needs WebAssembly.*--jitless$/mu);
+  assert.doesNotMatch(node.output(), /^ +at /mu);
+});
+
+test("a script says so if Lua gets no memory", async (context) => {
+  const { words, redis } = await singleNode();
+  // Whether `ulimit -v` has this effect depends on the version of Node.js.
+  const refusal = `WebAssembly.Instance = new Proxy(WebAssembly.Instance, { construct(Real, given) {
+    if (!given[1].wasi_snapshot_preview1) return new Real(...given);
+    throw new RangeError("WebAssembly.Instance(): Out of memory: Cannot allocate Wasm memory");
+  } });`;
+  const preload = join(home, "refusal.cjs");
+  writeFileSync(preload, refusal);
+  await start(context, [process.execPath, "--require", preload], words).says('"serving"');
+  const client = new Redis(redis);
+  try {
+    await assert.rejects(client.eval("return 1", 0), /too little address space/u);
+    assert.equal(await client.set("a", "1"), "OK");
+  } finally {
+    client.disconnect();
+  }
+});
+
+test("a full btrfs refuses writes, serves reads also after a kill, and heals", async (context) => {
+  const { words, data, url } = await singleNode();
+  const image = join(home, "btrfs");
+  writeFileSync(image, "");
+  truncateSync(image, 160 * 1024 * 1024);
+  if (!works("mkfs.btrfs", image) || !works("mount", "-o", "loop,compress", image, data)) {
+    context.skip("needs mkfs.btrfs, and the right to mount an image");
+    return;
+  }
+  context.after(() => execFileSync("umount", ["--lazy", data]));
+  const filler = join(data, "filler");
+  const fill = 'for n in 1M 4k 4k; do dd if=/dev/urandom bs=$n >>"$0"; sync -f "$0"; done';
+  const gets = (status: number, init: RequestInit = {}): Promise<string> =>
+    until({ what: `status ${status}`, limitMs: PATIENCE_MS }, async () => {
+      const response = await fetch(`${url}/v1/kv/a${init.method ? "" : "?raw"}`, init);
+      const body = await response.text();
+      return response.status === status ? body : undefined;
+    });
+  const put = { method: "PUT", body: "kept" };
+  let node = start(context, [process.execPath], words);
+  await node.says('"serving"');
+  await gets(200, put);
+  const hasReserve = async () => existsSync(join(data, "write-reserve-16")) || undefined;
+  await until({ what: "the reserve is complete", limitMs: PATIENCE_MS }, hasReserve);
+  for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+    spawnSync("sh", ["-c", fill, filler]);
+    await gets(507, put);
+    assert.equal(await gets(200), "kept");
+    node.child.kill(signal);
+    assert.equal(await node.ended, signal === "SIGTERM" ? 0 : null);
+    spawnSync("sh", ["-c", fill, filler]);
+    node = start(context, [process.execPath], words);
+    await node.says('"serving"');
+    assert.equal(await gets(200), "kept");
+  }
+  rmSync(filler);
+  execFileSync("sync", ["-f", data]);
+  await gets(200, put);
+});
