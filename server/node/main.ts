@@ -43,10 +43,12 @@ async function main(typed: readonly string[]): Promise<number> {
       return runInit(rest, (text) => process.stdout.write(text));
     }
     case "found": {
+      exitAsProcessOne();
       const { runFound } = await import("./found.ts");
       return await runFound(sourcesOf(rest));
     }
     case "recover": {
+      exitAsProcessOne();
       const { runRecover } = await import("./backup/run-recover.ts");
       return await runRecover(rest);
     }
@@ -159,6 +161,7 @@ function interrupted(): AbortSignal {
 /** Node's own code for a program that waits for what never comes. */
 const NEVER_ENDED = 13;
 
+// Commands that load the storage ask again without this condition: proper-lockfile listens, too.
 exitAsProcessOne((signal) => process.listenerCount(signal) === 1);
 // Node.js loads the WebAssembly of `fetch` in the background, where nothing can catch a failure.
 process.on("uncaughtExceptionMonitor", (error) => {

@@ -86,7 +86,6 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
     end = resolve;
   });
   try {
-    // Also if a library listens for signals, and relies on their default action.
     const stopExiting = exitAsProcessOne();
     const server = await startNode(config, { log, version: readVersion(), fail, removed: end });
     const clock = new SystemClock();

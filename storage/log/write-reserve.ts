@@ -116,7 +116,7 @@ export class WriteReserve implements SpaceSource {
     });
   }
 
-  /** Takes one step: ends the shortage, or creates a file, but never in the next segment's space. */
+  /** Ends the shortage, or creates a file, but never in the next segment's space. */
   #refill(): void {
     const { fileSystem, directory, segmentBytes, onReport } = this.#options;
     const name = NAMES.find((reserved) => !this.#present.includes(reserved));
