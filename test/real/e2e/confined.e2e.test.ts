@@ -56,12 +56,13 @@ test("process 1 ends at SIGTERM while it waits, and stops gracefully once it ser
   skip: !works("unshare", ...UNSHARE, "true") && "needs the right to make namespaces",
 }, async (context) => {
   const stoppedAt = async (text: string, words: readonly string[]): Promise<unknown> => {
-    const { child, says, ended } = start(context, ["unshare", ...UNSHARE, process.execPath], words);
+    const { child, says } = start(context, ["unshare", ...UNSHARE, process.execPath], words);
     await says(text);
     const inner = Number(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8"));
     assert.ok(inner > 1);
     process.kill(inner, "SIGTERM");
-    return await ended;
+    const patience = { what: "the process ends", limitMs: PATIENCE_MS };
+    return await until(patience, async () => child.exitCode ?? undefined);
   };
   const { words, data, peer } = await singleNode();
   execFileSync(process.execPath, [serverScript(), "init", join(home, "secrets")]);
@@ -99,42 +100,45 @@ test("a script says so if Lua gets no memory", async (context) => {
   }
 });
 
-test("a full btrfs refuses writes, serves reads also after a kill, and heals", async (context) => {
-  const { words, data, url } = await singleNode();
-  const image = join(home, "btrfs");
-  writeFileSync(image, "");
-  truncateSync(image, 160 * 1024 * 1024);
-  if (!works("mkfs.btrfs", image) || !works("mount", "-o", "loop,compress", image, data)) {
-    context.skip("needs mkfs.btrfs, and the right to mount an image");
-    return;
-  }
-  context.after(() => execFileSync("umount", ["--lazy", data]));
-  const filler = join(data, "filler");
-  const fill = 'for n in 1M 4k 4k; do dd if=/dev/urandom bs=$n >>"$0"; sync -f "$0"; done';
-  const gets = (status: number, init: RequestInit = {}): Promise<string> =>
-    until({ what: `status ${status}`, limitMs: PATIENCE_MS }, async () => {
-      const response = await fetch(`${url}/v1/kv/a${init.method ? "" : "?raw"}`, init);
-      const body = await response.text();
-      return response.status === status ? body : undefined;
-    });
-  const put = { method: "PUT", body: "kept" };
-  let node = start(context, [process.execPath], words);
-  await node.says('"serving"');
-  await gets(200, put);
-  const hasReserve = async () => existsSync(join(data, "write-reserve-16")) || undefined;
-  await until({ what: "the reserve is complete", limitMs: PATIENCE_MS }, hasReserve);
-  for (const signal of ["SIGKILL", "SIGTERM"] as const) {
-    spawnSync("sh", ["-c", fill, filler]);
-    await gets(507, put);
-    assert.equal(await gets(200), "kept");
-    node.child.kill(signal);
-    assert.equal(await node.ended, signal === "SIGTERM" ? 0 : null);
-    spawnSync("sh", ["-c", fill, filler]);
-    node = start(context, [process.execPath], words);
+for (const engine of ["memory", "disk"]) {
+  test(`a full btrfs refuses writes, serves reads, and heals: ${engine}`, async (context) => {
+    const { words, data, url } = await singleNode();
+    words.push("--engine", engine);
+    const image = join(home, `btrfs-${engine}`);
+    writeFileSync(image, "");
+    truncateSync(image, 160 * 1024 * 1024);
+    if (!works("mkfs.btrfs", image) || !works("mount", "-o", "loop,compress", image, data)) {
+      context.skip("needs mkfs.btrfs, and the right to mount an image");
+      return;
+    }
+    context.after(() => execFileSync("umount", ["--lazy", data]));
+    const filler = join(data, "filler");
+    const fill = 'for n in 1M 4k 4k; do dd if=/dev/urandom bs=$n >>"$0"; sync -f "$0"; done';
+    const gets = (status: number, init: RequestInit = {}): Promise<string> =>
+      until({ what: `status ${status}`, limitMs: PATIENCE_MS }, async () => {
+        const response = await fetch(`${url}/v1/kv/a${init.method ? "" : "?raw"}`, init);
+        const body = await response.text();
+        return response.status === status ? body : undefined;
+      });
+    const put = { method: "PUT", body: "kept" };
+    let node = start(context, [process.execPath], words);
     await node.says('"serving"');
-    assert.equal(await gets(200), "kept");
-  }
-  rmSync(filler);
-  execFileSync("sync", ["-f", data]);
-  await gets(200, put);
-});
+    await gets(200, put);
+    const hasReserve = async () => existsSync(join(data, "write-reserve-16")) || undefined;
+    await until({ what: "the reserve is complete", limitMs: PATIENCE_MS }, hasReserve);
+    for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+      spawnSync("sh", ["-c", fill, filler]);
+      await gets(507, put);
+      assert.equal(await gets(200), "kept");
+      node.child.kill(signal);
+      assert.equal(await node.ended, signal === "SIGTERM" ? 0 : null);
+      spawnSync("sh", ["-c", fill, filler]);
+      node = start(context, [process.execPath], words);
+      await node.says('"serving"');
+      assert.equal(await gets(200), "kept");
+    }
+    rmSync(filler);
+    execFileSync("sync", ["-f", data]);
+    await gets(200, put);
+  });
+}

@@ -23,6 +23,7 @@ import type { Database, open as openDatabase, RootDatabase } from "lmdb";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
+import { withLockInMemory } from "./lmdb-lock.ts";
 
 /** The part of the package that is used. */
 export interface Lmdb {
@@ -202,7 +203,9 @@ export class LmdbFiles implements EngineFiles {
   }
 
   open(number: number): DiskMap {
-    return new LmdbMap(this.#lmdb, join(this.#directory, String(number)));
+    const directory = join(this.#directory, String(number));
+    const lock = join(directory, `${FILE}-lock`);
+    return withLockInMemory(lock, LOCK_BYTES, () => new LmdbMap(this.#lmdb, directory));
   }
 
   remove(number: number): void {

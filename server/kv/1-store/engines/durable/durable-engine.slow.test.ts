@@ -263,6 +263,30 @@ test("changes stay in memory while the disk is too full to spill them", (context
   assert.equal(engine.beginKeeping()[0]?.byteCount, 0);
 });
 
+test("before the first save, a full disk ends the node only if the memory is full, too", (context) => {
+  const value = Buffer.alloc(1024 * 1024, "v");
+  const files = new TwinFiles(new TwinDisk(), (run) => run());
+  const file = new BlockFile(files.open(1), assert.ifError);
+  const onFailed = context.mock.fn();
+  const spilling = { ...spillingTo(files, 6 * value.length), onFailed };
+  const engine = new DurableEngine(file, false, () => {}, spilling);
+  const put = (keys: string): void => {
+    for (const key of keys) engine.put(bytesOf(key), value);
+  };
+  const fillDisk = () => context.mock.method(file, "load", () => assert.fail("no space"));
+  const full = fillDisk();
+  put("ab");
+  assert.deepEqual(
+    [onFailed.mock.callCount(), engine.get(bytesOf("a"))?.length],
+    [1, value.length],
+  );
+  full.mock.restore();
+  put("cd");
+  assert.deepEqual([engine.unkeptMemoryBytes, file.get(bytesOf("a"))?.length], [0, value.length]);
+  fillDisk();
+  assert.throws(() => put("efghijklmnop"), /no space/u);
+});
+
 test("a broken invariant while spilling is not taken for a full disk", (context) => {
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);

@@ -49,7 +49,7 @@ export class DurableEngine implements Engine {
   readonly #spilling: Spilling | undefined;
   /** The second layer, if it is spilled and no save is reading it. */
   #spilled: SpilledLayer | undefined;
-  /** The size of the newest layer when spilling it failed. */
+  /** The size of the newest layer when spilling or loading it failed. */
   #unspilledBytes = 0;
   readonly #gaps = new Gaps();
   #isLoading: boolean;
@@ -212,8 +212,18 @@ export class DurableEngine implements Engine {
   }
 
   #loadIfDue(newest: Layer): void {
-    if (newest.byteCount < LOADED_BYTES) return;
-    this.#file.load(newest.changes());
+    if (newest.byteCount < 2 * this.#unspilledBytes + LOADED_BYTES) return;
+    try {
+      this.#file.load(newest.changes());
+    } catch (error) {
+      // A full disk must not end the node, unless the layer outgrows the memory.
+      if (error instanceof RottenFileError || error instanceof InvariantError) throw error;
+      if (newest.byteCount >= (this.#spilling?.layerBytesMax ?? 0)) throw error;
+      this.#unspilledBytes = newest.byteCount;
+      this.#spilling?.onFailed(error);
+      return;
+    }
+    this.#unspilledBytes = 0;
     this.#loadedBytes += newest.byteCount;
     this.#layers = [new Layer()];
   }
