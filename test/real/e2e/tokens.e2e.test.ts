@@ -166,7 +166,8 @@ test("no diagnostic route or command shows a token the data or the names of othe
     const { token: boss } = await admin.admin.createToken({ name: "hush-boss", admin: true });
     const other = await tokenOf("hush");
     const own = await tokenOf("blog");
-    const { nodeId } = await cluster.leader();
+    const state = await ask(cluster, 1, "/v1/status", bearer(own));
+    const nodeId = Number(JSON.parse(state.body).leaderId);
     const connectAs = (password: string) => new Redis(cluster.node(nodeId).redis, { password });
     const theirs = connectAs(other);
     const mine = connectAs(own);
