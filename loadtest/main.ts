@@ -17,6 +17,7 @@ const BENCH = comparison(
   "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
+    "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
     "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
     "npm run bench -- restart measures starts with a million keys, beside Redis.\n\n" +
@@ -30,10 +31,11 @@ type Load = () => Promise<{ readonly RUN: Startable }>;
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   goals: ["the main figures, beside their goals", () => import("./runs/goals.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
+  full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
   million: ["a million keys under writes: memory, log, starts", () => import("./runs/million.ts")],
   restart: ["starts with many keys, beside Redis", () => import("./runs/restart.ts")],
-  sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes/sizes.ts")],
+  sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes.ts")],
   "--beyond-memory": [
     "four times the data that memory holds",
     () => import("./runs/beyond-memory.ts"),

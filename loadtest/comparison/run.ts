@@ -2,11 +2,10 @@
  * Measures one table: starts its systems without data, fills them, warms up each row, and then
  * measures the rows in rounds. Systems that cannot run on this machine are skipped with a message.
  */
-import { readFileSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
 import type { Load, Sample, Shot } from "../loads/load.ts";
 import { writeByRedis } from "../loads/redis-writes.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
+import { diskCounters } from "../processes/disk-counters.ts";
 import {
   guaranteeOf,
   type Places,
@@ -175,9 +174,9 @@ async function measure(
 ): Promise<Sample> {
   const address = await system.address(shot.load.via);
   const cpuBefore = cpuMicrosOf(system.pids());
-  const flushesBefore = diskFlushes();
+  const flushesBefore = diskCounters()?.flushes;
   const outcome = await clients.fire({ ...shot, address });
-  const flushesAfter = diskFlushes();
+  const flushesAfter = diskCounters()?.flushes;
   const cpuAfter = cpuMicrosOf(system.pids());
   system.assertAlive();
   return {
@@ -205,24 +204,4 @@ export async function httpRate(
 
 function difference(before: number | undefined, after: number | undefined): number | undefined {
   return before === undefined || after === undefined ? undefined : after - before;
-}
-
-/** The position of the number of flushes in Linux's statistics of a disk. */
-const FLUSHES_AT = 15;
-
-/**
- * Returns the number of flushes of the disk with the temporary files, or undefined if it is
- * unknown.
- */
-function diskFlushes(): number | undefined {
-  const { dev } = statSync(tmpdir());
-  const major = ((dev >> 8) & 0xfff) >>> 0;
-  const minor = ((dev & 0xff) | ((dev >> 12) & 0xfff00)) >>> 0;
-  try {
-    const figures = readFileSync(`/sys/dev/block/${major}:${minor}/stat`, "utf8").trim();
-    const flushes = Number(figures.split(/\s+/u)[FLUSHES_AT]);
-    return Number.isNaN(flushes) ? undefined : flushes;
-  } catch {
-    return undefined;
-  }
 }

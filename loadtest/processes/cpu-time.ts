@@ -27,10 +27,14 @@ function readStat(pid: number): readonly string[] | undefined {
   }
 }
 
-/** Returns the resident memory in bytes, or undefined if the system does not provide it. */
-export function residentBytesOf(pid: number): number | undefined {
+/**
+ * Returns the resident memory in bytes, or undefined if the system does not provide it. `RssAnon`
+ * leaves out mapped files.
+ */
+export function residentBytesOf(pid: number, field: "VmRSS" | "RssAnon" = "VmRSS"): number | undefined {
   try {
-    const kib = /^VmRSS:\s+(\d+) kB$/mu.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1];
+    const status = readFileSync(`/proc/${pid}/status`, "latin1");
+    const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, "mu").exec(status)?.[1];
     return kib === undefined ? undefined : Number(kib) * 1024;
   } catch {
     return undefined;

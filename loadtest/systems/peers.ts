@@ -101,10 +101,15 @@ const etcdStatusSchema = z.object({
   leader: z.string().optional(),
 });
 
-/** `standBefore` gets the address of a peer port, and resolves with that for the other members. */
+interface EtcdOptions {
+  /** Gets the address of a peer port, and resolves with that for the other members. */
+  readonly standBefore?: (listen: string) => Promise<string>;
+  readonly flags?: readonly string[];
+}
+
 export async function startEtcd(
   place: string | undefined,
-  standBefore = (listen: string): Promise<string> => Promise.resolve(listen),
+  { standBefore = (listen) => Promise.resolve(listen), flags = [] }: EtcdOptions = {},
 ): Promise<System & { readonly clients: readonly string[] }> {
   const directory = newDirectory();
   const ports = await freePorts(6);
@@ -137,6 +142,7 @@ export async function startEtcd(
         peer,
         "--initial-cluster",
         cluster,
+        ...flags,
       ],
       directory,
     });

@@ -43,7 +43,7 @@ export async function startOurs(proxies: PeerProxies): Promise<Store> {
 }
 
 export async function startTheirs(proxies: PeerProxies): Promise<Store> {
-  const etcd = await startEtcd(undefined, (listen) => proxies.standBefore(listen));
+  const etcd = await startEtcd(undefined, { standBefore: (listen) => proxies.standBefore(listen) });
   const nodes = etcd.pids().map((pid, at) => ({ pid, client: etcd.clients[at] ?? "" }));
   const bodyOf = (key: string): string => JSON.stringify({ key: btoa(key), value: btoa("1") });
   const range = z.object({ count: z.string().optional() });

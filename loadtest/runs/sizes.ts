@@ -2,18 +2,18 @@
  * Measures writes and reads of values from 1 KiB to 30 MiB, beside etcd, Redis and another build.
  * The nodes run as they are shipped, without a flag for Node.js.
  */
-import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { PLACE_OPTIONS } from "../../comparison/bench.ts";
-import { medianOf, spreadOf, spreadText } from "../../comparison/figures.ts";
-import { amount, count, countOf, list, oneOf, onOff, program } from "../../options.ts";
-import { createCluster } from "../../processes/cluster.ts";
-import { cpuMicrosOf } from "../../processes/cpu-time.ts";
-import { machineLine } from "../../processes/machine.ts";
-import { until } from "../../processes/until.ts";
-import { startEtcd, startRedis } from "../../systems/peers.ts";
-import { type Places, SERVER, type System, systemOf, whyMissing } from "../../systems/systems.ts";
-import { type Connection, PROTOCOLS } from "./connections.ts";
+import { PLACE_OPTIONS } from "../comparison/bench.ts";
+import { medianOf, spreadOf, spreadText } from "../comparison/figures.ts";
+import { valuesOf } from "../loads/values.ts";
+import { amount, count, countOf, list, oneOf, onOff, program } from "../options.ts";
+import { createCluster } from "../processes/cluster.ts";
+import { cpuMicrosOf } from "../processes/cpu-time.ts";
+import { machineLine } from "../processes/machine.ts";
+import { until } from "../processes/until.ts";
+import { startEtcd, startRedis } from "../systems/peers.ts";
+import { type Places, SERVER, type System, systemOf, whyMissing } from "../systems/systems.ts";
+import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -27,8 +27,6 @@ const ETCD_BYTES_MAX = 1.5 * MIB;
 const UNDER_WAY_BYTES_MAX = 32 * MIB;
 /** A round of the largest values would otherwise end after one. */
 const CALLS_MIN = 4;
-/** Each value begins one byte further in the same random text. */
-const SHIFTS = MIB;
 const SETTLE_MS = 200;
 /** A system that uses less of a core has ended its work. */
 const IDLE_SHARE = 0.3;
@@ -91,16 +89,6 @@ export const RUN = program({
     return 0;
   },
 });
-
-function valuesOf(valueBytes: number, isBinary: boolean): () => Buffer {
-  const random = randomBytes(valueBytes + SHIFTS);
-  const text = isBinary ? random : Buffer.from(random.toString("base64"));
-  let at = 0;
-  return () => {
-    at = (at + 1) % SHIFTS;
-    return text.subarray(at, at + valueBytes);
-  };
-}
 
 async function withSystems(
   via: Load["via"],
