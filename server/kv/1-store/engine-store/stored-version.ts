@@ -17,6 +17,7 @@
 import { assert } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf } from "../bytes/byte-range.ts";
+import { COPIED_BYTES_MAX } from "../engines/put-immutable.ts";
 import type { PieceNode } from "../pieces/piece-node.ts";
 import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { DeletionCause, KvRecord, ValueType } from "../records/record.ts";
@@ -54,6 +55,8 @@ export class StoredVersion implements Version {
   #key: ByteRange | Buffer;
   readonly #readValue: ReadValue | undefined;
   readonly #pieces: StoredPieces | undefined;
+  /** A snapshot asks for the value twice, to write it and to hash it. */
+  #apart: ApartValue | undefined;
 
   /** `key` is the record's key, or the encoded key of its entry. */
   constructor(
@@ -179,7 +182,10 @@ export class StoredVersion implements Version {
     if (root !== undefined) return new PiecedValue(root);
     const read = this.#readValue;
     assert(read !== undefined, "a value that is apart can be read");
-    return new ApartValue(this.bytes.readUInt32LE(HEADER_BYTES), () => read(key, revision));
+    this.#apart ??= new ApartValue(this.bytes.readUInt32LE(HEADER_BYTES), () =>
+      read(key, revision),
+    );
+    return this.#apart;
   }
 
   copy(): KvRecord {
@@ -244,7 +250,11 @@ export function newVersion(
   { place, previousRevision, wasApart }: VersionPlaces,
   pieces: StoredPieces | undefined,
 ): StoredVersion {
-  const bytes = Buffer.allocUnsafe(HEADER_BYTES + value.to - value.from);
+  const byteCount = HEADER_BYTES + value.to - value.from;
+  const bytes =
+    byteCount > COPIED_BYTES_MAX
+      ? Buffer.allocUnsafeSlow(byteCount)
+      : Buffer.allocUnsafe(byteCount);
   bytes.writeUInt32LE(code, 0);
   if (pieces !== undefined) bytes[FORM] = IN_PIECES;
   bytes[WAS_APART] = wasApart ? 1 : 0;

@@ -1,6 +1,7 @@
 /** Writes the entries of versions to an engine: a record with its value, or a deletion. */
 import { type ByteRange, lengthOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
+import { putImmutable } from "../engines/put-immutable.ts";
 import { setHash } from "../hashes/version-hash.ts";
 import { inPieces, rootOf } from "../pieces/pieced-value.ts";
 import type { RecordNumbers } from "../records/record-store.ts";
@@ -60,7 +61,7 @@ export class VersionWriter {
     } else {
       const { bytes, from, to } = version.valueBytes;
       this.#engine.put(recordKey(key), withoutValue(version));
-      this.#engine.put(valueKey(key, numbers.revision), bytes.subarray(from, to));
+      putImmutable(this.#engine, valueKey(key, numbers.revision), bytes.subarray(from, to));
     }
     return version;
   }

@@ -59,7 +59,7 @@ class LmdbMap implements DiskMap {
     this.#database = open<Buffer, Buffer>({
       path: this.#path,
       keyEncoding: "binary",
-      encoding: "binary",
+      encoder: { encode: (bytes: Buffer) => bytes, decode: copyOfValue },
       overlappingSync: false,
       eventTurnBatching: false,
       ...WITHOUT_READ_AHEAD,
@@ -72,12 +72,14 @@ class LmdbMap implements DiskMap {
   }
 
   get(key: Buffer): Buffer | undefined {
-    return this.#database.getBinary(key);
+    return this.#database.get(key);
   }
 
   last(key: Buffer, isBelow: boolean): DiskEntry | undefined {
     const range = { start: key, exclusiveStart: isBelow, reverse: true, limit: 1 };
-    for (const entry of entriesOf(this.#database, range)) return entry;
+    for (const entry of entriesOf(this.#database, range)) {
+      return { key: Buffer.from(entry.key), value: entry.value };
+    }
     return undefined;
   }
 
@@ -157,6 +159,16 @@ class LmdbMap implements DiskMap {
     // No caller needs the result any more.
     this.#database.close().catch(() => {});
   }
+}
+
+/**
+ * Copies into the pool of Node.js; the package would allocate a buffer for each block. It passes a
+ * longer buffer whose `length` it has overridden.
+ */
+function copyOfValue(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes.subarray(0, bytes.length));
+  return copy;
 }
 
 /** LMDB reports the reason of a failure in a separate promise, which is rejected, too. */

@@ -1,6 +1,9 @@
 /** A write that spares the built-in disk engine a copy. It is no part of the public interface. */
 import type { Engine, PassingBytes } from "./engine.ts";
 
+/** The engine keeps the buffer of a longer value, which should therefore be no part of a pool. */
+export const COPIED_BYTES_MAX = 4 * 1024;
+
 interface KeepingEngine extends Engine {
   putImmutable?(key: PassingBytes, value: Uint8Array): void;
 }

@@ -4,6 +4,7 @@ import { SeededRandom } from "../../../../../raft/index.ts";
 import { compareByteStrings } from "../../records/ordered-map.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
 import { BlockFile, RottenFileError } from "./block-file.ts";
+import type { DiskMap } from "./disk-map.ts";
 import { bytesOf, type Change, DELETED, textOf } from "./layer.ts";
 
 type Entries = Map<string, string>;
@@ -163,4 +164,23 @@ test("Long values are written in the background a few megabytes at a time", (con
     ({ arguments: [written] }) => written.filter(([, one]) => one?.length === value.length).length,
   );
   assert.deepEqual(counts, Array<number>(10).fill(2));
+});
+
+test("Reads are right before and after a write in the background has taken effect", (context) => {
+  const random = new SeededRandom(1);
+  const map = new TwinFiles(disk(), (run) => run()).open(1);
+  const file = new BlockFile(map, assert.ifError);
+  const write: DiskMap["write"] = (changes, done) => {
+    const keys = Array.from({ length: 4 }, () => bytesOf(drawKey(random)));
+    for (const key of keys) file.get(key);
+    map.writeSync(changes, true);
+    const uncached = new BlockFile(map, assert.ifError);
+    for (const key of keys) assert.deepEqual(file.get(key), uncached.get(key));
+    done(undefined);
+  };
+  context.mock.method(map, "write", write);
+  for (let pass = 0; pass < 200; pass += 1) {
+    const changes = drawChanges(random, new Map()).slice(random.below(100), random.below(300));
+    file.absorb(changes.values(), () => false, assert.ifError);
+  }
 });

@@ -14,7 +14,7 @@ import { progressed } from "../../../../platform/progress.ts";
 import { asBuffer } from "../../bytes/bytes.ts";
 import type { EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type ApartValue, type Block, encodeBlock, readBlock } from "./block.ts";
-import { BlockMerge, type BlockSource } from "./block-merge.ts";
+import { BlockMerge, type BlockSource, beginsIn, type Span } from "./block-merge.ts";
 import type { DiskDone, DiskMap } from "./disk-map.ts";
 import type { Change } from "./layer.ts";
 import { RecentBlocks } from "./recent-blocks.ts";
@@ -54,8 +54,8 @@ export class BlockFile implements BlockSource {
   readonly #onRot: (error: RottenFileError) => void;
   /** They are often read again, because a write of a record reads several kinds of keys in turn. */
   #recent = new RecentBlocks();
-  /** Blocks may be incomplete during a write, so they are not cached. */
-  #isWriting = false;
+  /** A write in the background may replace these blocks at any moment, so they are not cached. */
+  #changing: Span | undefined;
   #newestNumber: number;
   #isHurried = false;
 
@@ -103,9 +103,9 @@ export class BlockFile implements BlockSource {
 
   /**
    * Writes sorted changes in the background, in steps. Until `done`, some of them may be missing.
-   * Ends with an error if `isCancelled` returns true.
+   * Ends with an error if `isCancelled` returns true. `pace` multiplies the size of the steps.
    */
-  absorb(changes: Iterator<Change>, isCancelled: () => boolean, done: DiskDone): void {
+  absorb(changes: Iterator<Change>, isCancelled: () => boolean, done: DiskDone, pace = (): number => 1): void {
     const merge = new BlockMerge(this, changes);
     const turn = (): void => {
       if (isCancelled()) {
@@ -113,16 +113,16 @@ export class BlockFile implements BlockSource {
         return;
       }
       const isHurried = this.#isHurried;
-      merge.work(isHurried ? HURRIED_CHANGES : CHANGES_PER_TURN);
-      if (!merge.isDone && !isHurried && merge.unwritten < BLOCKS_PER_WRITE) {
+      merge.work(isHurried ? HURRIED_CHANGES : pace() * CHANGES_PER_TURN);
+      if (!merge.isDone && !isHurried && merge.unwritten < pace() * BLOCKS_PER_WRITE) {
         this.#map.after(0, turn);
         return;
       }
       this.#isHurried = false;
-      this.#isWriting = true;
+      this.#changing = merge.span;
       this.#recent = new RecentBlocks();
       this.#map.write(merge.take(), (error) => {
-        this.#isWriting = false;
+        this.#changing = undefined;
         if (error !== undefined || merge.isDone) done(error);
         else turn();
       });
@@ -210,7 +210,7 @@ export class BlockFile implements BlockSource {
   }
 
   #remember(key: Buffer, block: Block): void {
-    if (!this.#isWriting) this.#recent.add(key, block);
+    if (this.#changing === undefined || !beginsIn(block, this.#changing)) this.#recent.add(key, block);
   }
 
   #rot(what: string): never {

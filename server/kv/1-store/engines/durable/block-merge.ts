@@ -7,6 +7,7 @@
  */
 import { assert } from "../../../../../raft/index.ts";
 import { checksum } from "../../../../../storage/index.ts";
+import { compareRanges, wholeOf } from "../../bytes/byte-range.ts";
 import { asBuffer } from "../../bytes/bytes.ts";
 import { type ApartValue, Block, encodeBlock, encodeEntry, keyOfEntry } from "./block.ts";
 import type { DiskChange } from "./disk-map.ts";
@@ -32,14 +33,23 @@ export interface BlockSource {
   mintNumber(): number;
 }
 
+/** The ranges of consecutive blocks. */
+export type Span = Pick<Block, "start" | "end">;
+
+export function beginsIn(block: Block, { start, end }: Span): boolean {
+  return !isBefore(block, start) && (end === undefined || isBefore(block, end));
+}
+
 export class BlockMerge {
   readonly #source: BlockSource;
   readonly #changes: Iterator<Change>;
   #next: Change | undefined;
+  #nextKey = bytesOf("");
   /** Sorted blocks that later changes may affect, and that cannot be read yet. */
   #written: Block[] = [];
   #toWrite: DiskChange[] = [];
   #extraUnwritten = 0;
+  #firstStart: Buffer | undefined;
 
   constructor(source: BlockSource, changes: Iterator<Change>) {
     this.#source = source;
@@ -56,6 +66,11 @@ export class BlockMerge {
     return this.#toWrite.length + this.#extraUnwritten;
   }
 
+  /** The changes that `take` would return leave all blocks outside of it as they are. */
+  get span(): Span | undefined {
+    return this.#firstStart && { start: this.#firstStart, end: this.#written.at(-1)?.end };
+  }
+
   work(countMax: number): void {
     for (let left = countMax; left > 0 && !this.isDone; ) left -= this.#run(left);
   }
@@ -66,14 +81,16 @@ export class BlockMerge {
     this.#toWrite = [];
     this.#extraUnwritten = 0;
     this.#written = [];
+    this.#firstStart = undefined;
     return taken;
   }
 
   /** Changes a block, and the following ones as long as it is too short. */
   #run(countMax: number): number {
     let left = countMax;
-    let block = this.#blockOf(bytesOf(this.#next?.[0] ?? ""));
+    let block = this.#blockOf(this.#nextKey);
     const { start } = block;
+    this.#firstStart ??= start;
     const entries: Buffer[] = [];
     let byteCount = 0;
     for (let joined = 0; ; joined += 1) {
@@ -94,8 +111,8 @@ export class BlockMerge {
     let at = 0;
     let count = 0;
     while (count < countMax && this.#next !== undefined) {
-      const [text, value] = this.#next;
-      const key = bytesOf(text);
+      const key = this.#nextKey;
+      const value = this.#next[1];
       if (!block.isBeforeEnd(key)) break;
       const found = block.search(key);
       for (; at < found; at += 1) entries.push(block.entryAt(at));
@@ -173,6 +190,7 @@ export class BlockMerge {
     const next = this.#changes.next();
     const before = this.#next;
     this.#next = next.done === true ? undefined : next.value;
+    if (this.#next !== undefined) this.#nextKey = bytesOf(this.#next[0]);
     if (before === undefined || this.#next === undefined) return;
     assert(before[0] < this.#next[0], "the changes of a merge are sorted");
   }
@@ -183,5 +201,5 @@ function extraChangesOf(value: Uint8Array): number {
 }
 
 function isBefore({ start }: Block, key: Buffer): boolean {
-  return start.compare(key) < 0;
+  return compareRanges(wholeOf(start), wholeOf(key)) < 0;
 }

@@ -324,3 +324,18 @@ test("The pieces of a large value are not copied on their way into an engine", (
   const copy = pieces.write(stored, undefined, 2);
   assert.ok(firstPieceOf(pieces.rootAt(copy.bytes, copy.from)) !== firstPieceOf(root));
 });
+
+test("The steps of a save grow with the writes since it began, up to a limit", () => {
+  const stepsAfter = (mib: number): number => {
+    const file = new BlockFile(new TwinFiles(new TwinDisk(), (run) => run()).open(1), () => {});
+    const engine = new DurableEngine(file, true, () => {});
+    for (let n = 0; n < 5_999; n += 1) engine.put(bytesOf(`key ${n}`), bytesOf("value"));
+    const closed = engine.beginKeeping();
+    const value = Buffer.alloc(1024 * 1024);
+    for (let n = 0; n < mib; n += 1) engine.putImmutable(bytesOf("later"), value);
+    let steps = 0;
+    engine.absorb(closed, LAST, () => ++steps < 0, assert.ifError);
+    return steps;
+  };
+  assert.deepEqual([0, 3, 8, 20, 100].map(stepsAfter), [30, 30, 10, 5, 5]);
+});

@@ -32,6 +32,12 @@ import {
 import { SpilledLayer } from "./spilled-layer.ts";
 
 const LOADED_BYTES = 1024 * 1024;
+/**
+ * A busy event loop has few passes, in which a save of fixed steps would fall behind the writes. So
+ * its steps grow with what was written since it began.
+ */
+const BYTES_PER_PACE = 4 * 1024 * 1024;
+const PACE_MAX = 6;
 
 export interface Spilling {
   /** The size at which the newest layer leaves the memory. */
@@ -191,10 +197,13 @@ export class DurableEngine implements Engine {
     isCancelled: () => boolean,
     done: (error: Error | undefined) => void,
   ): void {
-    this.#file.absorb(withLast(changesOf(closed), last), isCancelled, (error) => {
+    const absorbed = (error: Error | undefined): void => {
       if (error === undefined) this.#drop(closed);
       done(error);
-    });
+    };
+    const pace = (): number =>
+      Math.min(PACE_MAX, 1 + Math.floor(this.#layers[0].byteCount / BYTES_PER_PACE));
+    this.#file.absorb(withLast(changesOf(closed), last), isCancelled, absorbed, pace);
   }
 
   /** Too much data is in memory: uses larger steps and waits for the disk. */

@@ -13,13 +13,16 @@ import {
   type StateFile,
   saveStateFile,
 } from "../../../../../storage/index.ts";
+import { wholeOf } from "../../bytes/byte-range.ts";
+import { asBuffer, FieldWriter } from "../../bytes/bytes.ts";
 import { bytesOf, type Change, DELETED } from "./layer.ts";
 
 const MARK = 1;
 const STATE = 2;
 const CHANGES = 3;
 /** Large, because each chunk waits for a turn of the loop. */
-const CHUNK_BYTES = 512 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
+const FIRST_BUFFER_BYTES = 16 * 1024;
 /** A few milliseconds, unless the list must hurry. Longer steps would delay an election. */
 const CHANGES_PER_CHUNK = 2_000;
 /** Each portion that a start reads costs a flush. */
@@ -82,35 +85,30 @@ export function saveKept(
   saveStateFile(file, writer, keeping.description, chunksOf(keeping), isCancelled, done);
 }
 
+/** The chunks of changes share one buffer, because the file's writer copies each at once. */
 function* chunksOf({ mark, state, changes, mustHurry }: Keeping): IterableIterator<Uint8Array> {
-  yield chunk(MARK, [bytesOf(mark)]);
-  for (const bytes of state) yield chunk(STATE, [bytes]);
-  let pieces: Uint8Array[] = [];
-  let byteCount = 0;
+  yield Buffer.concat([Buffer.of(MARK), bytesOf(mark)]);
+  for (const bytes of state) yield Buffer.concat([Buffer.of(STATE), bytes]);
+  const writer = new FieldWriter(FIRST_BUFFER_BYTES);
+  const chunk = (): Buffer => {
+    const { bytes, from, to } = writer.since(0);
+    return bytes.subarray(from, to);
+  };
+  writer.u8(CHANGES);
+  let count = 0;
   for (const [key, value] of changes) {
-    const head = encodeHead(key, value);
-    pieces.push(head, value);
-    byteCount += head.length + value.length;
-    const isEnough = pieces.length === 2 * CHANGES_PER_CHUNK && !mustHurry();
-    if (!isEnough && byteCount < CHUNK_BYTES) continue;
-    yield chunk(CHANGES, pieces);
-    pieces = [];
-    byteCount = 0;
+    writer.u16(key.length);
+    writer.u32(value === DELETED ? IS_DELETED : value.length);
+    writer.rawLatin1(key);
+    if (value !== DELETED) writer.range(wholeOf(asBuffer(value)));
+    count += 1;
+    const isEnough = count === CHANGES_PER_CHUNK && !mustHurry();
+    if (!isEnough && writer.length < CHUNK_BYTES) continue;
+    yield chunk();
+    writer.truncate(1);
+    count = 0;
   }
-  yield chunk(CHANGES, pieces);
-}
-
-function chunk(kind: number, pieces: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat([Buffer.of(kind), ...pieces]);
-}
-
-/** Returns the bytes of a change before its value. */
-function encodeHead(key: string, value: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(CHANGE_HEADER_BYTES + key.length);
-  bytes.writeUInt16LE(key.length, 0);
-  bytes.writeUInt32LE(value === DELETED ? IS_DELETED : value.length, 2);
-  bytes.write(key, CHANGE_HEADER_BYTES, "latin1");
-  return bytes;
+  yield chunk();
 }
 
 function* changesIn(bytes: Buffer): IterableIterator<Change> {

@@ -160,16 +160,20 @@ export class LayersScan {
  */
 function firstOf(heads: readonly (Change | undefined)[], isReverse: boolean): number {
   let first = -1;
-  for (const [at, head] of heads.entries()) {
-    if (head === undefined) continue;
-    const best = heads[first]?.[0];
-    if (best === undefined || (head[0] !== best && head[0] < best !== isReverse)) first = at;
+  let best = "";
+  for (let at = 0; at < heads.length; at += 1) {
+    const key = heads[at]?.[0];
+    if (key === undefined || (first >= 0 && (isReverse ? key <= best : key >= best))) continue;
+    first = at;
+    best = key;
   }
   return first;
 }
 
 /** Returns each key of the layers once, sorted, with its newest change. */
 export function changesOf(layers: readonly ReadableLayer[]): IterableIterator<Change> {
+  const [only] = layers;
+  if (only !== undefined && layers.length === 1) return only.changes();
   return merged(layers.map((layer) => layer.changes()));
 }
 
@@ -181,8 +185,8 @@ export function* merged(sources: readonly Iterator<Change, undefined>[]): Iterab
     if (next === undefined) return;
     progressed();
     yield next;
-    for (const [at, source] of sources.entries()) {
-      if (heads[at]?.[0] === next[0]) heads[at] = source.next().value;
+    for (let at = 0; at < sources.length; at += 1) {
+      if (heads[at]?.[0] === next[0]) heads[at] = sources[at]?.next().value;
     }
   }
 }

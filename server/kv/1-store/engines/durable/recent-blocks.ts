@@ -15,7 +15,7 @@ export class RecentBlocks {
   find(key: Buffer): Block | undefined {
     const blocks = this.#blocks.get(kindOf(key));
     const at = blocks?.findIndex((block) => block.covers(key)) ?? -1;
-    const found = blocks?.[at];
+    const found = at < 0 ? undefined : blocks?.[at];
     if (at > 0 && blocks !== undefined && found !== undefined) {
       blocks.splice(at, 1);
       blocks.unshift(found);
@@ -35,6 +35,6 @@ export class RecentBlocks {
 }
 
 function kindOf(key: Buffer): number {
-  const [first = 0, second = 0] = key;
-  return first < FIRST_SHARED ? first : first * 256 + second;
+  const first = key[0] ?? 0;
+  return first < FIRST_SHARED ? first : first * 256 + (key[1] ?? 0);
 }

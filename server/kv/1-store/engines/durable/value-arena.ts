@@ -5,10 +5,10 @@
 import { assert } from "../../../../../raft/index.ts";
 import { asBuffer, ownCopyOf } from "../../bytes/bytes.ts";
 import type { PassingBytes } from "../engine.ts";
+import { COPIED_BYTES_MAX } from "../put-immutable.ts";
 
-const CHUNK_BYTES = 32 * 1024;
 /** A longer value has a buffer to itself, so that little of a chunk stays empty. */
-const SHARED_BYTES_MAX = CHUNK_BYTES / 8;
+const CHUNK_BYTES = 8 * COPIED_BYTES_MAX;
 const LENGTH_BYTES = 4;
 
 export class ValueArena {
@@ -21,7 +21,7 @@ export class ValueArena {
   /** Stores a copy, unless the value is long and immutable. Returns its position. */
   add(value: PassingBytes, isImmutable: boolean): number {
     const byteCount = LENGTH_BYTES + value.length;
-    if (byteCount > SHARED_BYTES_MAX) {
+    if (byteCount > COPIED_BYTES_MAX) {
       return -this.#longValues.push(isImmutable ? asBuffer(value) : ownCopyOf(value));
     }
     const position = this.#reserve(byteCount);
