@@ -37,9 +37,16 @@ test("The heap may grow by as much as the node holds in buffers, if its memory a
   assert.deepEqual(orders(512, true, [IDLE, WITH_VALUES]), []);
 });
 
-test("Buffers may double only up to an eighth of the memory, and up to 1 GiB", () => {
+test("Buffers count as heap only up to an eighth of the memory, and up to 1 GiB", () => {
   const sizes = [IDLE, WITH_VALUES, [24, 513], WITH_VALUES] as const;
   assert.deepEqual(orders(4096, true, sizes), [100, true, false, 400, true, 100]);
-  assert.deepEqual(orders(65_536, true, [[24, 1024]]), [100, true]);
+  assert.deepEqual(orders(65_536, true, [[96, 1024]]), [100, true]);
   assert.deepEqual(orders(65_536, true, [[24, 1025]]), [100, 400]);
+});
+
+test("Above 512 MiB, buffers grow by a small part only, unless the heap is large, too", () => {
+  assert.deepEqual(orders(65_536, true, [[24, 512]]), [100, true]);
+  assert.deepEqual(orders(65_536, true, [[24, 513], WITH_VALUES]), [100, true, 12, 100]);
+  assert.deepEqual(orders(65_536, true, [[96, 513]]), [100, true]);
+  assert.deepEqual(orders(65_536, false, [[24, 513]]), [100, 400]);
 });

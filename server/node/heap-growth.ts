@@ -28,14 +28,17 @@ const LOOK_MS = 2_000;
 const DOUBLE_PERCENT = 100;
 const FLOOR_BYTES = 96 * MIB;
 const FLOOR_SHARE = 1 / 16;
-/** Buffers may double only up to this size, which includes their garbage. */
+/** Buffers count as heap only up to this size, which includes their garbage. */
 const INCLUDED_BYTES_MAX = 1024 * MIB;
 const INCLUDED_SHARE = 1 / 8;
+/** More buffers are mostly data. They may only grow a little while the heap is quick to collect. */
+const DOUBLED_BYTES_MAX = 512 * MIB;
+const DATA_PERCENT = 12;
 
 /**
- * The heap may double, and so may the buffers while they are a small part of the memory. Otherwise
- * the heap may also grow by as much as the node holds in buffers, up to a floor. Returns a function
- * that ends it.
+ * The heap may double, and so may the buffers while they are few. If they are a large part of the
+ * memory, the heap may also grow by as much as the node holds in buffers, up to a floor. Returns a
+ * function that ends it.
  */
 export function letHeapGrow(parts: GrowthParts): () => void {
   const { clock, memoryBytes, sizes, setPercent, includeBuffers } = parts;
@@ -51,7 +54,8 @@ export function letHeapGrow(parts: GrowthParts): () => void {
     if (areIncluded !== wereIncluded) includeBuffers?.(areIncluded);
     wereIncluded = areIncluded;
     const times = areIncluded ? 1 : Math.floor(Math.min(floorBytes, bufferBytes) / heapBytes);
-    const wanted = Math.max(1, times) * DOUBLE_PERCENT;
+    const isData = areIncluded && bufferBytes > DOUBLED_BYTES_MAX && heapBytes < floorBytes;
+    const wanted = isData ? DATA_PERCENT : Math.max(1, times) * DOUBLE_PERCENT;
     if (wanted !== percent) setPercent(wanted);
     percent = wanted;
   });

@@ -52,6 +52,12 @@ test("several chunks that take little time wait for one pass of the event loop",
   assert.ok(passes < CHUNKS / 2, `${passes} passes for ${CHUNKS} chunks, with reading them back`);
 });
 
+test("chunks of long values, which take very little time, still fill the time of a step", () => {
+  const stepsMs: number[] = [];
+  passesFor(0.25, 0, stepsMs);
+  assert.equal(Math.max(...stepsMs), 2);
+});
+
 test("a chunk that takes long is the only one of its step", () => {
   const passes = passesFor(5);
   assert.ok(passes > CHUNKS, `${passes} passes for ${CHUNKS} chunks`);

@@ -25,7 +25,7 @@ const READ_BACK_BYTES = 2 * 1024 * 1024;
  * So a step writes several chunks, but begins none after this time.
  */
 const STEP_MS = 2;
-const STEP_CHUNKS_MAX = 4;
+const STEP_CHUNKS_MAX = 10;
 /**
  * After a long wait for its write, a step is up to so many times longer: a third of the wait. With
  * the chunk that passes this time, a step still ends within 20 ms.

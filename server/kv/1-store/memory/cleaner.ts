@@ -20,9 +20,14 @@ import type { Items } from "./items.ts";
 /**
  * Cleaning begins if more than this part of the settled chunks is empty, plus a few chunks. A lower
  * value would save memory but cause more copies: with random overwrites, a limit of 1/3 costs about
- * one copy for each write, and 1/5 costs more than two.
+ * one copy for each write, and 1/5 more than two.
  */
-const EMPTY_PART_MAX = 1 / 3;
+const EMPTY_PART_MAX = 1 / 4;
+/**
+ * The versions that a snapshot or a reader pins take the place of empty space, down to this part.
+ * They become empty space at their release, so their copies are mostly made early, not in addition.
+ */
+const EMPTY_PART_MIN = 1 / 8;
 const EMPTY_PART_MUCH = 0.4;
 const SPARE_CHUNKS = 4;
 /** The number of examined bytes for each written byte, normally and if much space is empty. */
@@ -44,8 +49,10 @@ export class Cleaner implements ItemSpace {
   #pace = PACE;
   /** Empty space that is not worth a copy. */
   readonly #spare: number;
+  readonly #pinnedBytes: () => number;
 
-  constructor(chunks: Chunks, items: Items) {
+  constructor(chunks: Chunks, items: Items, pinnedBytes: () => number) {
+    this.#pinnedBytes = pinnedBytes;
     this.#chunks = chunks;
     this.#items = items;
     this.#spare = SPARE_CHUNKS * chunks.limits.chunkBytesMax;
@@ -118,7 +125,9 @@ export class Cleaner implements ItemSpace {
       empty += chunk.empty;
       if (best === undefined || chunk.empty > best.empty) best = chunk;
     }
-    this.#source = empty > taken * EMPTY_PART_MAX + this.#spare ? best : undefined;
+    const pinned = this.#pinnedBytes();
+    const emptyMax = Math.max((taken + pinned) * EMPTY_PART_MAX - pinned, taken * EMPTY_PART_MIN);
+    this.#source = empty > emptyMax + this.#spare ? best : undefined;
     this.#cleaned = 0;
     this.#pace = empty > taken * EMPTY_PART_MUCH ? PACE_WHEN_MUCH : PACE;
   }

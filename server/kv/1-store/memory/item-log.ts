@@ -65,6 +65,16 @@ export class ItemLog implements ItemSpace {
     return bytes;
   }
 
+  /** Returns the size of the chunks that begin at or before `revision`, without long values. */
+  bytesUpTo(revision: number): number {
+    let bytes = 0;
+    for (const chunk of this.#log) {
+      if (new Item(chunk, 0).revision > revision) break;
+      bytes += chunk.used;
+    }
+    return bytes;
+  }
+
   /** Returns the oldest revision after which at most this many bytes of items followed. */
   revisionBefore(byteCount: number): number {
     let bytes = 0;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
 import { sized } from "../../../../raft/testing/sized.ts";
 import { rangeOf } from "../bytes/byte-range.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
@@ -85,6 +86,33 @@ test("held versions are freed soon after the release, and deleted keys leave not
   for (let n = 0; n < 1_000; n += 1) write(store, n, undefined);
   assert.equal(store.size, 0);
   assert.equal(store.recordBytes, 0);
+  store.check();
+});
+
+test("held versions take the place of dead ones, and cause a limited number of copies", (context) => {
+  const limits = {
+    chunkBytesMin: 16_384,
+    chunkBytesMax: 16_384,
+    chunksMax: 999,
+    longValueBytes: 999,
+  };
+  const store = new MemoryStore(new HashSum(), { limits });
+  const random = new SeededRandom(1);
+  const keys = 10_000;
+  const overwrite = (count: number): void => {
+    for (let n = 0; n < count; n += 1) {
+      write(store, random.below(keys), "v".repeat(200));
+      if (n % 100 === 0) store.tick();
+    }
+  };
+  overwrite(5 * keys);
+  const before = store.memoryBytes;
+  const copies = context.mock.method(Items.prototype, "relink").mock;
+  store.hold(store.revision);
+  overwrite(keys / 6);
+  assert.ok(store.memoryBytes < 1.03 * before, `${store.memoryBytes} bytes after ${before}`);
+  overwrite(2 * keys);
+  assert.ok(copies.callCount() < 0.75 * keys, `${copies.callCount()} copies`);
   store.check();
 });
 

@@ -114,7 +114,11 @@ export class MemoryStore implements LoadedStore {
     this.#items = new Items(this.#chunks, slots);
     this.#keys = new Keys(slots, this.#items);
     this.#log = new ItemLog(this.#chunks);
-    this.#cleaner = new Cleaner(this.#chunks, this.#items);
+    this.#cleaner = new Cleaner(this.#chunks, this.#items, () =>
+      this.#holds.oldest < this.#compactedRevision
+        ? this.#log.bytesUpTo(this.#compactedRevision)
+        : 0,
+    );
     this.#images = images;
     const image = images?.get(FIRST_STORE);
     if (image !== undefined) this.resume(image);
