@@ -37,6 +37,7 @@ stage_whole_values() {
 stage_loadtest() {
   npm run loadtest -- --quick
   npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
+  npm run bench -- full --keys 500 --rounds 1 --warm 0.5 --seconds 1
 }
 
 # The last release and this build take turns, so a busy machine slows both. The figures are only

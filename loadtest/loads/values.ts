@@ -13,4 +13,3 @@ export function valuesOf(valueBytes: number, isBinary: boolean): () => Buffer {
     return text.subarray(at, at + valueBytes);
   };
 }
-

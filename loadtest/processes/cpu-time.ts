@@ -31,7 +31,10 @@ function readStat(pid: number): readonly string[] | undefined {
  * Returns the resident memory in bytes, or undefined if the system does not provide it. `RssAnon`
  * leaves out mapped files.
  */
-export function residentBytesOf(pid: number, field: "VmRSS" | "RssAnon" = "VmRSS"): number | undefined {
+export function residentBytesOf(
+  pid: number,
+  field: "VmRSS" | "RssAnon" = "VmRSS",
+): number | undefined {
   try {
     const status = readFileSync(`/proc/${pid}/status`, "latin1");
     const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, "mu").exec(status)?.[1];

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { PLACE_OPTIONS } from "../comparison/bench.ts";
 import { medianOf, spreadOf, spreadText } from "../comparison/figures.ts";
+import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 import { valuesOf } from "../loads/values.ts";
 import { amount, count, countOf, list, oneOf, onOff, program } from "../options.ts";
 import { createCluster } from "../processes/cluster.ts";
@@ -13,7 +14,6 @@ import { machineLine } from "../processes/machine.ts";
 import { until } from "../processes/until.ts";
 import { startEtcd, startRedis } from "../systems/peers.ts";
 import { type Places, SERVER, type System, systemOf, whyMissing } from "../systems/systems.ts";
-import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
