@@ -91,6 +91,16 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
         "filling the engine again from the snapshot and the log",
       );
     },
+    onShrunk: (fileBytes, error) => {
+      if (error === undefined) {
+        log.info({ event: "engine-shrunk", directory, fileBytes }, "shrank the file of the engine");
+        return;
+      }
+      log.warn(
+        { event: "engine-not-shrunk", directory, fileBytes, error: String(error) },
+        "could not shrink the file of the engine; the next start tries again",
+      );
+    },
     fail: (error) => {
       log.error(
         { event: "engine-damaged", directory, reason: error.message },

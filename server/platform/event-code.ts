@@ -86,7 +86,9 @@ export type EventCode =
   | "clock-restored"
   | "etcd-users-left-out"
   | "restored-before"
+  | "engine-not-shrunk"
   | "engine-refilled"
+  | "engine-shrunk"
   | "engine-damaged"
   // Damage and repair.
   | "damaged"

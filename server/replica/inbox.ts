@@ -70,7 +70,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     commits.tick(requestMs, node.commitIndex, node.lastIndex);
     snapshotter.tick();
     this.#parts.nextStart.tick(this.#loop, requests.reads.isCaughtUp && stateGuard.trustsState);
-    const isDue = this.#loop.isApplyPostponed || this.#parts.checkpoints?.isRetryDue === true;
+    const isDue = this.#parts.checkpoints?.tick() === true || this.#loop.isApplyPostponed;
     if (isDue || node.hasReady()) this.#begin(isResting);
   }
 
@@ -139,6 +139,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   get isAtRest(): boolean {
     const { node, requests, members, longWork } = this.#parts;
     if (!longWork.isAtRest || this.#parts.wallTime?.isAtRest === false) return false;
+    if (this.#parts.checkpoints?.isAtRest === false) return false;
     if (node.leaderId === 0 || node.lastIndex !== this.#loop.appliedIndex) return false;
     const isAlone = node.configuration.members.length === 1;
     const quietMs = this.#clock.now() - this.#heardAtMs;

@@ -32,6 +32,12 @@ const PAUSE_MS_MAX = 30_000;
 const PAUSE_AFTER_FAILURE_MS = 1_000;
 /** How much longer than a checkpoint the pause after it is. */
 const PAUSE_PER_KEEPING = 4;
+/**
+ * Changes are also saved when they stop coming. Old versions are removed without any command, and
+ * their pages are free only after a checkpoint.
+ */
+const STILL_MS = 1_000;
+const FEW_BYTES = 64 * 1024;
 
 interface Deps {
   readonly checkpointer: Checkpointer;
@@ -54,6 +60,8 @@ export class Checkpoints {
   #lastBeganMs: MonotonicMs;
   #lastTookMs = 0;
   #notBeforeMs = 0;
+  #still = { bytes: 0, sinceMs: 0 };
+  #isGrowing = false;
   readonly #pause = new RetryPause(PAUSE_AFTER_FAILURE_MS);
 
   constructor(deps: Deps) {
@@ -81,9 +89,20 @@ export class Checkpoints {
     return this.#isFailing && this.#usedShare > FOLLOWER_SHARE;
   }
 
-  /** A node without writes has no turns in which it would try again. */
-  get isRetryDue(): boolean {
-    return this.#isFailing && this.#isDue();
+  /** Returns whether a checkpoint needs a turn, of which a node without writes has none. */
+  tick(): boolean {
+    const { checkpointer, now } = this.#deps;
+    const bytes = checkpointer.unkeptBytes;
+    this.#isGrowing = bytes > this.#still.bytes;
+    if (bytes !== this.#still.bytes) this.#still = { bytes, sinceMs: now() };
+    const isStill = now() - this.#still.sinceMs >= (bytes < FEW_BYTES ? PAUSE_MS_MAX : STILL_MS);
+    if (isStill && bytes > 0 && !this.#isKeeping) this.#isWanted = true;
+    return this.#isWanted && this.#isDue();
+  }
+
+  /** Each tick removes a few old versions, so a node must not rest until their pages are free. */
+  get isAtRest(): boolean {
+    return !this.#isGrowing;
   }
 
   get #usedShare(): number {

@@ -3,10 +3,11 @@
  * same state.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { writeByRedis } from "../../../loadtest/loads/redis-writes.ts";
 import { chooseEngine } from "../../../server/kv/1-store/engines/choose-engine.ts";
 import { BlockFile } from "../../../server/kv/1-store/engines/durable/block-file.ts";
 import { readKept } from "../../../server/kv/1-store/engines/durable/kept-file.ts";
@@ -173,4 +174,40 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   assert.equal(await write(10, 90), undefined);
   assert.equal(file.get(Buffer.from("key 000007"))?.length, 90);
   file.close();
+});
+
+test("a start gives the space of deleted keys back, although no write has followed", async () => {
+  const cluster = await startCluster({ nodes: 1, flags: ["--engine", "disk"] });
+  try {
+    const { redis: address, directory } = cluster.node(1);
+    const choice = chooseEngine("disk", join(directory, "engine"));
+    assert.ok(choice.kind === "durable");
+    const { files } = choice;
+    const kv = clientOf(cluster);
+    await writeByRedis({ address, count: 400, valueBytes: 50_000 });
+    const map = files.open(Math.max(...files.numbers));
+    const untilUsed = (what: string, isReached: (bytes: number) => boolean): Promise<true> =>
+      until({ what, limitMs: PATIENCE_MS }, () => isReached(map.space.usedBytes) || undefined);
+    await untilUsed("the file has the values", (bytes) => bytes > 20e6);
+    await writeByRedis({ address, count: 399, valueBytes: undefined });
+    const settings = {
+      method: "PATCH",
+      headers: { "Content-Type": "application/json" },
+      body: '{"historyMs":1000}',
+    };
+    assert.equal((await ask(cluster, 1, "/v1/cluster/settings", settings)).status, 200);
+    await untilUsed("their pages are free", (bytes) => bytes < 2e6);
+    map.close();
+    await cluster.end(1, "SIGKILL");
+    cluster.start(1);
+    await untilLogged(cluster, 1, "continuing with the saved state");
+    await cluster.settled(PATIENCE_MS);
+    const { size } = statSync(join(directory, "engine", files.numbers.join(), "data.mdb"));
+    assert.ok(size < 3e6, `${size} bytes`);
+    assert.equal((await kv.get("key:000000000399"))?.value, "v".repeat(50_000));
+    await kv.close();
+  } finally {
+    await cluster.endAll("SIGKILL");
+    cluster.dispose();
+  }
 });

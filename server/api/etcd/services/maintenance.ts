@@ -62,7 +62,7 @@ export function maintenanceMethods(parts: MaintenanceParts): Record<string, Meth
         answer(refusalOfTransfer(outcome) ?? { header: identity.header() });
       });
     }),
-    // Memory is cleaned up all the time, so there is nothing left to do.
+    // Memory is cleaned up all the time, and the disk engine's file shrinks at a start.
     Defragment: unary(NOTHING, HEADER_ONLY, (_visitor, _asked, answer) => {
       answer({ header: identity.header() });
     }),

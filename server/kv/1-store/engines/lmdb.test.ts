@@ -14,7 +14,8 @@ import { test } from "node:test";
 import { chooseEngine } from "./choose-engine.ts";
 import { BlockFile } from "./durable/block-file.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
-import { bytesOf, type Change } from "./durable/layer.ts";
+import { bytesOf, type Change, DELETED } from "./durable/layer.ts";
+import { copyEntries } from "./durable/shrinking.ts";
 
 const CHANGES: readonly Change[] = Array.from({ length: 5_000 }, (_, n) => [
   `key ${String(n).padStart(5, "0")}`,
@@ -48,4 +49,25 @@ test("A truncated or foreign file is refused without crashing the process", (t) 
   assert.throws(() => open(filesIn(directory), 3), /the end of the file is missing/u);
   writeFileSync(copy(5), Buffer.alloc(100_000, "something else"));
   assert.throws(() => open(filesIn(directory), 5), Error);
+});
+
+test("A file knows its used part, and its copy has about that size and values of any length", (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const lengths = [0, 1, 1_301, 10_000, 20_000, 2_000_000, 70_000, 5];
+  const kept = lengths.map((length, at): Change => [`key ${at}`, Buffer.alloc(length, at)]);
+  const file = open(filesIn(directory), 1);
+  file.load([...kept, ["old", Buffer.alloc(4_000_000)] as const].values());
+  file.load([["old", DELETED] as const].values());
+  const copy = open(filesIn(directory), 2);
+  copyEntries(file, copy);
+  assert.deepEqual(
+    kept.map(([key]) => [key, copy.get(bytesOf(key))]),
+    kept,
+  );
+  const sizes = [file.space.fileBytes, file.space.usedBytes, copy.space.fileBytes];
+  assert.deepEqual(
+    sizes.map((bytes) => Math.round(bytes / 1e6)),
+    [6, 2, 2],
+  );
 });

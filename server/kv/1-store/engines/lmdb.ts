@@ -16,12 +16,13 @@ import {
   readdirSync,
   read as readFile,
   rmSync,
+  statfsSync,
   statSync,
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
 import { SystemClock } from "../../../platform/clock.ts";
-import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "./durable/disk-map.ts";
+import type { DiskChange, DiskDone, DiskEntry, DiskMap, DiskSpace } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
 import { withLockInMemory } from "./lmdb-lock.ts";
 
@@ -64,11 +65,18 @@ class LmdbMap implements DiskMap {
       eventTurnBatching: false,
       ...WITHOUT_READ_AHEAD,
     });
-    const { lastPageNumber, pageSize } = statsOf(this.#database);
-    if (statSync(this.#path).size < (lastPageNumber + 1) * pageSize) {
+    if (statSync(this.#path).size < this.space.fileBytes) {
       this.close();
       throw new Error("the end of the file is missing");
     }
+  }
+
+  get space(): DiskSpace {
+    const freeDiskBytes = (): number => {
+      const { bavail, bsize } = statfsSync(this.#path);
+      return bavail * bsize;
+    };
+    return { ...sizesOf(this.#database), freeDiskBytes };
   }
 
   get(key: Buffer): Buffer | undefined {
@@ -183,11 +191,14 @@ async function settled(part: Promise<boolean>): Promise<void> {
 }
 
 /** The types of the package lack the result of this call. */
-function statsOf(
-  database: Database<Buffer, Buffer>,
-): Record<"lastPageNumber" | "pageSize", number> {
-  const { lastPageNumber = 0, pageSize = 0 } = database.getStats() as Record<string, number>;
-  return { lastPageNumber, pageSize };
+function sizesOf(database: Database<Buffer, Buffer>): Omit<DiskSpace, "freeDiskBytes"> {
+  const stats = database.getStats() as Record<string, number>;
+  const { lastPageNumber = 0, pageSize = 0 } = stats;
+  const { treeBranchPageCount = 0, treeLeafPageCount = 0, overflowPages = 0 } = stats;
+  return {
+    fileBytes: (lastPageNumber + 1) * pageSize,
+    usedBytes: (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize,
+  };
 }
 
 function entriesOf(

@@ -15,7 +15,7 @@ import { asBuffer } from "../../bytes/bytes.ts";
 import type { EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type ApartValue, type Block, encodeBlock, readBlock } from "./block.ts";
 import { BlockMerge, type BlockSource, beginsIn, type Span } from "./block-merge.ts";
-import type { DiskDone, DiskMap } from "./disk-map.ts";
+import type { DiskDone, DiskMap, DiskSpace } from "./disk-map.ts";
 import type { Change } from "./layer.ts";
 import { RecentBlocks } from "./recent-blocks.ts";
 
@@ -76,6 +76,10 @@ export class BlockFile implements BlockSource {
     this.#newestNumber = newest?.[0] === VALUE ? newest.readUIntBE(1, NUMBER_BYTES) : 0;
   }
 
+  get space(): DiskSpace {
+    return this.#map.space;
+  }
+
   get(key: PassingBytes): Uint8Array | undefined {
     const sought = asBuffer(key);
     const block = this.blockOf(sought);
@@ -105,7 +109,12 @@ export class BlockFile implements BlockSource {
    * Writes sorted changes in the background, in steps. Until `done`, some of them may be missing.
    * Ends with an error if `isCancelled` returns true. `pace` multiplies the size of the steps.
    */
-  absorb(changes: Iterator<Change>, isCancelled: () => boolean, done: DiskDone, pace = (): number => 1): void {
+  absorb(
+    changes: Iterator<Change>,
+    isCancelled: () => boolean,
+    done: DiskDone,
+    pace = (): number => 1,
+  ): void {
     const merge = new BlockMerge(this, changes);
     const turn = (): void => {
       if (isCancelled()) {
@@ -210,7 +219,8 @@ export class BlockFile implements BlockSource {
   }
 
   #remember(key: Buffer, block: Block): void {
-    if (this.#changing === undefined || !beginsIn(block, this.#changing)) this.#recent.add(key, block);
+    if (this.#changing === undefined || !beginsIn(block, this.#changing))
+      this.#recent.add(key, block);
   }
 
   #rot(what: string): never {

@@ -13,7 +13,15 @@ export interface DiskEntry {
 
 export type DiskDone = (error: Error | undefined) => void;
 
+export interface DiskSpace {
+  readonly fileBytes: number;
+  /** The part of the file that has entries. */
+  readonly usedBytes: number;
+  readonly freeDiskBytes: () => number;
+}
+
 export interface DiskMap {
+  readonly space: DiskSpace;
   get(key: Buffer): Buffer | undefined;
   /**
    * Returns the entry with the highest key that is not above this one, or with `isBelow`, that is
@@ -25,7 +33,7 @@ export interface DiskMap {
    * is. Only one call at a time. The bytes must not change any more.
    */
   write(changes: readonly DiskChange[], done: DiskDone): void;
-  /** Writes synchronously. Without `isDurable`, the changes become durable with `flush`. */
+  /** Writes synchronously. Without `isDurable`, the changes become durable with the next flush. */
   writeSync(changes: readonly DiskChange[], isDurable: boolean): void;
   flush(done: DiskDone): void;
   /** Waits until the disk has finished its writes. */

@@ -6,6 +6,8 @@ import type { CrashKeeps } from "../../../../../storage/testing/simulated-disk.t
 import { SimulatedFileSystem } from "../../../../../storage/testing/simulated-file-system.ts";
 import type { Engine } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
+import { BlockFile } from "./block-file.ts";
+import type { DiskSpace } from "./disk-map.ts";
 import { DurableEngines } from "./durable-engines.ts";
 import { readChanges, saveKept } from "./kept-file.ts";
 import { bytesOf, type Change, textOf } from "./layer.ts";
@@ -14,6 +16,8 @@ const WRITER = { clusterId: "test", nodeId: 1, incarnation: 1 };
 const KEEPS: readonly CrashKeeps[] = ["everything", "nothing", "prefix", "subset"];
 const EVERYTHING = { start: bytesOf(""), end: bytesOf("\xff"), reverse: false };
 const SPILLING = { layerBytesMax: 1_000, onFailed: assert.ifError };
+const MIB = 1024 * 1024;
+const MOSTLY_FREE = { fileBytes: 90 * MIB, usedBytes: 30 * MIB, freeDiskBytes: () => 60 * MIB };
 
 /** A machine on which one process runs after another. */
 class Machine {
@@ -33,6 +37,7 @@ class Machine {
   start(): DurableEngines {
     const due: (() => void)[] = [];
     this.#due = due;
+    for (const [number, file] of this.#disk.held) if (number % 2 === 0) file.space = MOSTLY_FREE;
     return new DurableEngines({
       fileSystem: this.#fileSystem,
       directory: "/engine",
@@ -188,6 +193,7 @@ class Starts {
       spilling: SPILLING,
       ...(isRead ? {} : { blocksAtStart: 1 }),
       onPassedOver: (reason) => this.said.push(reason),
+      onShrunk: (_bytes, error) => this.said.push(String(error ?? "shrunk")),
       fail: (error) => this.said.push(`the process ends: ${error.message}`),
     });
   }
@@ -199,6 +205,10 @@ class Starts {
     for (let n = 0; n < count; n += 1) engine.put(keyOf(n), bytesOf(`value ${n}`));
     engines.keep(describe(1), [][Symbol.iterator](), assert.ifError);
     this.fileSystem.run();
+  }
+
+  setSpace(space: DiskSpace): void {
+    for (const file of this.disk.held.values()) file.space = space;
   }
 }
 
@@ -340,4 +350,64 @@ test("The changes of failed checkpoints leave the memory, and a later checkpoint
   assert.deepEqual([errors.at(-1), starts.disk.held.size], [undefined, 1]);
   assert.equal(contentOf(starts.next().resume().engine), content);
   assert.equal(content.split(" key").length, 100);
+});
+
+test("A second checkpoint at one index saves what was removed since the first", () => {
+  const starts = new Starts();
+  starts.keep(2);
+  const engines = starts.next();
+  engines.resume().engine.delete(keyOf(1));
+  engines.keep(describe(1), [].values(), assert.ifError);
+  starts.fileSystem.run();
+  assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
+});
+
+test("A start replaces a file that is mostly free, if that gains much and a copy has room", () => {
+  for (const [space, said] of [
+    [{}, "shrunk"],
+    [{ fileBytes: 89 * MIB }, ""],
+    [{ fileBytes: 16 * MIB, usedBytes: MIB }, ""],
+    [{ freeDiskBytes: () => 59 * MIB }, "Error: a copy needs 62914560 free bytes"],
+  ] as const) {
+    const starts = new Starts();
+    starts.keep(500);
+    const content = contentOf(starts.next().resume().engine);
+    starts.setSpace({ ...MOSTLY_FREE, ...space });
+    assert.equal(contentOf(starts.next().resume().engine), content);
+    assert.equal(starts.said.join(), said);
+    assert.deepEqual([...starts.disk.held.keys()], [said === "shrunk" ? 2 : 1]);
+    starts.disk.cutPower();
+    assert.equal(contentOf(starts.next().resume().engine), content);
+  }
+});
+
+test("A copy that fills the disk is removed, and the start uses the old file", (context) => {
+  const starts = new Starts();
+  starts.keep(1);
+  starts.setSpace(MOSTLY_FREE);
+  context.mock.method(BlockFile.prototype, "absorbSync", () => {
+    throw new Error("ENOSPC");
+  });
+  assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
+  assert.deepEqual([starts.said, [...starts.disk.held.keys()]], [["Error: ENOSPC"], [1]]);
+});
+
+test("After a kill between a copy and the removal of the old file, a start uses the copy", (context) => {
+  const starts = new Starts();
+  starts.keep(1);
+  starts.setSpace(MOSTLY_FREE);
+  context.mock.method(TwinFiles.prototype, "remove", () => assert.fail("killed"), { times: 1 });
+  assert.throws(() => starts.next(), /killed/u);
+  assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
+  assert.deepEqual([starts.said, [...starts.disk.held.keys()]], [["shrunk"], [2]]);
+});
+
+test("Damage is not copied to a smaller file", () => {
+  const starts = new Starts();
+  starts.keep(500);
+  starts.setSpace(MOSTLY_FREE);
+  starts.disk.rot((limit) => limit >> 1);
+  assert.equal(starts.next({ isRead: false }).found, undefined);
+  assert.match(starts.said.join(), /^its file cannot be used: a block is/u);
+  assert.equal(starts.disk.held.size, 0);
 });

@@ -22,11 +22,12 @@ import {
   type SnapshotDescription,
   type StateFile,
 } from "../../../../../storage/index.ts";
-import { BlockFile } from "./block-file.ts";
+import { BlockFile, RottenFileError } from "./block-file.ts";
 import type { DiskMap } from "./disk-map.ts";
 import { DurableEngine, type Spilling } from "./durable-engine.ts";
 import { type Kept, readChanges, readKept, saveKept } from "./kept-file.ts";
-import { bytesOf, changesOf, textOf } from "./layer.ts";
+import { bytesOf, changesOf, DELETED, textOf } from "./layer.ts";
+import { copyEntries, isWorthShrinking, requireRoomForCopy } from "./shrinking.ts";
 import { SpilledLayer } from "./spilled-layer.ts";
 
 /** The files of the engines. */
@@ -50,6 +51,8 @@ export interface DurableOptions {
   readonly spilling: Omit<Spilling, "open">;
   /** Reports why a saved state is not used. */
   readonly onPassedOver: (reason: string) => void;
+  /** Reports an attempt to shrink a file of this size. After an error, the old file is used. */
+  readonly onShrunk?: (fileBytes: number, error: unknown) => void;
   /** The file in use was damaged and has been removed. The process must end and start again. */
   readonly fail: (error: Error) => void;
 }
@@ -71,6 +74,7 @@ interface Found extends Kept {
 /** After all keys of a store: the mark of this engine, and the last complete list in it. */
 const MARK_KEY = Buffer.of(255);
 const DONE_KEY = Buffer.of(255, 1);
+const NOT_DONE = [textOf(DONE_KEY), DELETED] as const;
 const KEPT_NAME = /^(state|trial)-(\d+)$/u;
 /** About twenty milliseconds. */
 const BLOCKS_AT_START = 4_000;
@@ -174,11 +178,6 @@ export class DurableEngines {
   ): void {
     const current = this.#current;
     if (current === undefined) throw new Error("an engine is in use");
-    // A start could not tell a second list of this name from the first, which serves as well.
-    if (hasAbsorbed(current.file, { description })) {
-      tell(undefined);
-      return;
-    }
     this.#isKeeping = true;
     const { engine, mark, number } = current;
     const closed = engine.beginKeeping();
@@ -213,18 +212,18 @@ export class DurableEngines {
         } else done(error);
       });
     };
-    if (current.isFlushed) {
-      save();
-      return;
-    }
-    engine.flush((error) => {
+    const prepared = (error: Error | undefined): void => {
       if (error !== undefined) {
         done(error);
         return;
       }
       current.isFlushed = true;
       save();
-    });
+    };
+    if (!current.isFlushed) engine.flush(prepared);
+    else if (!hasAbsorbed(current.file, { description })) save();
+    // A start could not tell a second list of this name from the first, so it must apply either.
+    else current.file.absorb([NOT_DONE].values(), isCancelled, prepared);
   }
 
   /** Too much data is in memory: waits until the disk has some of it. */
@@ -270,6 +269,8 @@ export class DurableEngines {
       const mark = file.get(MARK_KEY);
       if (mark === undefined || textOf(mark) !== kept.mark) throw new Error("it is another one");
       if (!hasAbsorbed(file, kept)) this.#complete(file, number);
+      const shrunk = isWorthShrinking(file.space) ? this.#shrink(file, number) : undefined;
+      if (shrunk !== undefined) return { ...kept, ...shrunk };
       const { blocksAtStart = BLOCKS_AT_START } = this.#options;
       if (file.isProvenWithin(blocksAtStart)) this.#markVerified();
       return { ...kept, number, file };
@@ -279,6 +280,34 @@ export class DurableEngines {
       file?.close();
       return undefined;
     }
+  }
+
+  /**
+   * The list moves to a copy once that is durable. A start removes the file without a list, which
+   * is the copy before that moment, and the old file after it.
+   */
+  #shrink(old: BlockFile, oldNumber: number): Pick<Found, "number" | "file"> | undefined {
+    const { files, onShrunk } = this.#options;
+    const { space } = old;
+    this.#newest += 1;
+    const number = this.#newest;
+    let map: DiskMap | undefined;
+    let file: BlockFile;
+    try {
+      requireRoomForCopy(space);
+      map = files.open(number);
+      file = this.#fileOf(number, map);
+      copyEntries(old, file);
+    } catch (error) {
+      map?.close();
+      if (error instanceof RottenFileError) throw error;
+      onShrunk?.(space.fileBytes, error);
+      return undefined;
+    }
+    this.#rename("trial", "state", oldNumber, number);
+    old.close();
+    onShrunk?.(space.fileBytes, undefined);
+    return { number, file };
   }
 
   /** Applies the list whose changes the file may lack. */
@@ -342,9 +371,9 @@ export class DurableEngines {
     this.#unverified = undefined;
   }
 
-  #rename(from: "state" | "trial", to: "state" | "trial", number: number): void {
+  #rename(from: "state" | "trial", to: "state" | "trial", number: number, toNumber = number): void {
     const { fileSystem, directory } = this.#options;
-    fileSystem.renameSync(`${directory}/${from}-${number}`, `${directory}/${to}-${number}`);
+    fileSystem.renameSync(`${directory}/${from}-${number}`, `${directory}/${to}-${toNumber}`);
     fileSystem.syncDirectorySync(directory);
   }
 
@@ -373,7 +402,7 @@ function hasAbsorbed(file: BlockFile, list: Pick<Kept, "description">): boolean 
   return last !== undefined && textOf(last) === nameOf(list);
 }
 
-/** Returns a unique name for each list of an engine. */
+/** Returns the name of a list, which only a list of the same entry shares. */
 function nameOf({ description: { metadata } }: Pick<Kept, "description">): string {
   return `${metadata.term}-${metadata.index}`;
 }

@@ -3,13 +3,15 @@
  * failure loses unflushed data, and bits can flip.
  */
 
-import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "../durable/disk-map.ts";
+import type { DiskChange, DiskDone, DiskEntry, DiskMap, DiskSpace } from "../durable/disk-map.ts";
 import type { EngineFiles } from "../durable/durable-engines.ts";
 import { BtreeEngine } from "./btree.ts";
 
 interface Held {
   entries: BtreeEngine;
   isFlushed: boolean;
+  /** What the file reports, whatever its entries are. */
+  space?: DiskSpace;
 }
 
 const ALL = { start: Buffer.alloc(0), end: Buffer.of(255, 255), reverse: false };
@@ -85,6 +87,10 @@ class TwinMap implements DiskMap {
     this.#after = after;
   }
 
+  get space(): DiskSpace {
+    return this.#held.space ?? { fileBytes: 0, usedBytes: 0, freeDiskBytes: () => 0 };
+  }
+
   get(key: Buffer): Buffer | undefined {
     const value = this.#held.entries.get(key);
     return value === undefined ? undefined : Buffer.from(value);
@@ -102,12 +108,13 @@ class TwinMap implements DiskMap {
 
   write(changes: readonly DiskChange[], done: DiskDone): void {
     this.#after(() => {
-      this.writeSync(changes);
+      this.writeSync(changes, true);
       done(undefined);
     });
   }
 
-  writeSync(changes: readonly DiskChange[]): void {
+  writeSync(changes: readonly DiskChange[], isDurable: boolean): void {
+    this.#held.isFlushed ||= isDurable;
     for (const [key, value] of changes) {
       if (value === undefined) this.#held.entries.delete(key);
       else this.#held.entries.put(key, value);
