@@ -187,43 +187,27 @@ test("a failed checkpoint is tried again a second later, and less often on a ful
   }
 });
 
-/** Returns when checkpoints of `tookMs` begin within 70 s, if each tick of 100 ms calls `change`. */
-function beginnings(
-  tookMs: number,
-  change: (nowMs: number) => Readonly<Record<"bytes" | "commands", number>>,
-): readonly number[] {
-  const checkpointer = new FakeCheckpointer();
-  let nowMs = 0;
-  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
-  const parts = { checkpointer, node, log: LOG, everyCommands: 100 };
-  const checkpoints = new Checkpoints({ ...parts, now: () => nowMs });
-  const times: number[] = [];
-  for (nowMs = 100; nowMs <= 70_000; nowMs += 100) {
-    if (times.includes(nowMs - tookMs)) checkpointer.end(undefined);
-    const { bytes, commands } = change(nowMs);
-    checkpointer.unkeptBytes += bytes;
-    checkpoints.applied(commands);
-    if (checkpoints.tick() || commands > 0) checkpoints.takeIfDue(1, 0);
-    assert.equal(checkpoints.isAtRest, bytes === 0 || times.includes(nowMs - 100));
-    if (checkpointer.told.pop() === undefined) continue;
-    times.push(nowMs);
-    checkpointer.unkeptBytes = 0;
-  }
-  return times;
-}
-
-test("Checkpoints that take much of the time become larger, and quick ones do not", () => {
-  const writes = () => ({ bytes: 2 * 1024 * 1024, commands: 1 });
-  assert.deepEqual(beginnings(100, writes).slice(0, 3), [400, 800, 1_200]);
-  assert.equal(beginnings(400, writes)[1], 400 + 100 * scaled(16));
-  assert.equal(beginnings(600, writes)[1], 400 + 100 * Math.max(6, scaled(16)));
-});
-
 test("Changes without a command are saved once they stop coming, and few of them later", () => {
-  const trimming = (bytes: number) => (nowMs: number) => ({
-    bytes: nowMs <= 2_500 ? bytes : 0,
-    commands: 0,
-  });
-  assert.deepEqual(beginnings(100, trimming(10_000)), [3_500]);
-  assert.deepEqual(beginnings(100, trimming(1_000)), [32_500]);
+  for (const [bytesPerTick, expected] of [
+    [10_000, ["keep 3500"]],
+    [1_000, ["keep 32500"]],
+    [0, []],
+  ] as const) {
+    const checkpointer = new FakeCheckpointer();
+    let nowMs = 0;
+    const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+    const parts = { checkpointer, node, log: LOG, everyCommands: 100 };
+    const checkpoints = new Checkpoints({ ...parts, now: () => nowMs });
+    for (; nowMs < 70_000; nowMs += 100) {
+      const bytes = nowMs <= 2_500 ? bytesPerTick : 0;
+      checkpointer.unkeptBytes += bytes;
+      const isDue = checkpoints.tick();
+      assert.equal(checkpoints.isAtRest, bytes === 0);
+      if (!isDue) continue;
+      checkpoints.takeIfDue(nowMs, 0);
+      checkpointer.unkeptBytes = 0;
+      checkpointer.end(undefined);
+    }
+    assert.deepEqual(checkpointer.told, expected);
+  }
 });

@@ -13,8 +13,6 @@ import { RetryPause } from "./retry-pause.ts";
 
 /** Data after the last checkpoint is in memory. */
 const BYTES_MAX = 8 * 1024 * 1024;
-/** While checkpoints take much of the time, larger ones write each changed page less often. */
-const BUSY_BYTES_MAX = scaled(4 * BYTES_MAX);
 /** Above this size, the disk is too slow for the incoming data. */
 const BEHIND_BYTES = 32 * 1024 * 1024;
 /**
@@ -167,10 +165,9 @@ export class Checkpoints {
     if (this.#isKeeping || this.#deps.now() < this.#notBeforeMs) return false;
     if (this.#isWanted || this.#commands === 0) return this.#isWanted;
     const { checkpointer, now, everyCommands } = this.#deps;
-    if (checkpointer.unkeptBytes >= BUSY_BYTES_MAX) return true;
+    if (checkpointer.unkeptBytes >= BYTES_MAX) return true;
     const elapsedMs = now() - this.#lastBeganMs;
     if (elapsedMs < PAUSE_PER_KEEPING * this.#lastTookMs) return false;
-    if (checkpointer.unkeptBytes >= BYTES_MAX) return true;
     return this.#commands >= everyCommands || elapsedMs >= PAUSE_MS_MAX;
   }
 }

@@ -179,6 +179,7 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
 test("a start gives the space of deleted keys back, although no write has followed", async () => {
   const cluster = await startCluster({ nodes: 1, flags: ["--engine", "disk"] });
   try {
+    await cluster.settled(PATIENCE_MS);
     const { redis: address, directory } = cluster.node(1);
     const choice = chooseEngine("disk", join(directory, "engine"));
     assert.ok(choice.kind === "durable");
