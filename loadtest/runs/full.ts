@@ -60,7 +60,7 @@ export const RUN = program({
   details:
     "Prints the rate, the small writer's p99, the bytes that the block device writes for each byte " +
     "of a value and each node, and the peak of the leader's anonymous memory. Other programs must " +
-    "leave the disk alone. Takes about ten minutes.",
+    "leave the disk alone. Takes about twenty minutes.",
   options: {
     stores: list(`raft-kv's engines, and etcd (${STORES.join()})`, oneOf(STORES)),
     keys: count("keys", 50_000),
