@@ -124,10 +124,13 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 
   rested(): void {
     const { heartbeatMs } = this.#timing;
-    const untilMs = Math.min(this.#clock.now(), this.#restEndsMs);
+    const nowMs = this.#clock.now();
+    const untilMs = Math.min(nowMs, this.#restEndsMs);
     while (this.#tickedAtMs + heartbeatMs <= untilMs) {
       this.#passTime(this.#tickedAtMs + heartbeatMs);
     }
+    // The time beyond the rest was a pause, and stays one when a message begins the next rest.
+    if (untilMs < nowMs) this.#tickedAtMs = nowMs;
   }
 
   get #restEndsMs(): MonotonicMs {

@@ -55,3 +55,16 @@ for (const tickMs of [10, 25]) {
     }
   });
 }
+
+// Its last heartbeats would make the followers wait for it once more.
+test("An idle leader does not take its own pause for the silence of its followers", () => {
+  // One follower cannot elect another leader, but its pre-votes wait for the end of the pause.
+  const cluster = idleCluster(1, 2);
+  const { leader, ledger, scheduler } = cluster;
+  const { terms } = ledger;
+  for (let pauses = 0; pauses < 20; pauses += 1) {
+    leader?.stall(3_000);
+    scheduler.runFor(4_010);
+    assert.ok(leader?.isLeader === true && ledger.terms === terms, `after ${pauses} pauses`);
+  }
+});
