@@ -21,6 +21,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
+import { spaceOf } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { DiskChange, DiskDone, DiskEntry, DiskMap, DiskSpace } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
@@ -72,10 +73,7 @@ class LmdbMap implements DiskMap {
   }
 
   get space(): DiskSpace {
-    const freeDiskBytes = (): number => {
-      const { bavail, bsize } = statfsSync(this.#path);
-      return bavail * bsize;
-    };
+    const freeDiskBytes = (): number => spaceOf(statfsSync(this.#path)).freeBytes;
     return { ...sizesOf(this.#database), freeDiskBytes };
   }
 
