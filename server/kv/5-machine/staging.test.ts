@@ -42,7 +42,7 @@ for (const [what, encode] of Object.entries(COMMANDS)) {
           if (restarts && at === 2) restoreFrom(log.machine, captureChunks(log.machine));
           log.apply(part);
         }
-        assert.ok(log.machine.reader.get("k")?.value === VALUE, `seed ${SEED}`);
+        assert.ok(log.machine.reader.get("k")?.value.toString() === VALUE, `seed ${SEED}`);
         return { hash: log.machine.hash, snapshot: Buffer.concat(captureChunks(log.machine)) };
       });
       assert.deepEqual(steady?.hash, restarted?.hash);
