@@ -256,7 +256,8 @@ test("a client that reads too slowly for the writes receives that cause", async 
     const kv = clientOf(cluster);
     const parser = new ArchiveParser("the backup");
     const read = async (): Promise<void> => {
-      let rounds = 5;
+      // More than the 128 MiB of old versions, and the reserve of twice the state.
+      let rounds = 8;
       for await (const bytes of kv.backup()) {
         parser.feed(bytes);
         for (; rounds > 0; rounds -= 1) await writeByRedis(writes);
