@@ -71,10 +71,18 @@ function lazyList(): Machine<string, readonly string[]> & { readonly calls: read
 function filesOpenIn(directory: string): readonly string[] {
   if (!existsSync(OPEN_FILES)) return [];
   return readdirSync(OPEN_FILES)
-    .map((name) => join(OPEN_FILES, name))
-    .filter((link) => existsSync(link))
-    .map((link) => readlinkSync(link))
+    .flatMap((name) => pathOf(name) ?? [])
     .filter((path) => path.startsWith(directory));
+}
+
+/** Another thread may close a descriptor at any moment. */
+function pathOf(descriptor: string): string | undefined {
+  try {
+    return readlinkSync(join(OPEN_FILES, descriptor));
+  } catch (error) {
+    if (Object(error).code === "ENOENT") return undefined;
+    throw error;
+  }
 }
 
 function timerCount(): number {
