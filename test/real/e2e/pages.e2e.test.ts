@@ -183,7 +183,8 @@ test("client.md: each program has the effect that the page describes", { skip },
   write("watch.mjs", connect + block("kv.watch"));
   start(1, `'${process.execPath}' watch.mjs > changes`);
   await machines.runUntil(`curl -s -X PUT -d blue ${url}/v1/kv/config/a; cat changes`, /'blue'/u);
-  assert.match(untyped().join(""), /^npm install git\+\S+\n$/u, "only this line needs a network");
+  const install = /^npm install "\$\(npm pack --allow-git=all git\+\S+ \| tail -n 1\)"\n$/u;
+  assert.match(untyped().join(""), install, "only this line needs a network");
 });
 
 test("engines.md: a module passes the check, and stores a node's keys", { skip }, async () => {
