@@ -43,7 +43,10 @@ export class EarlyExpiry {
   }
 
   sent(attempt: number): void {
-    this.#sentMs.set(attempt, this.#nowMs);
+    // The next observation may leave out the time since the last one, and must not date the
+    // request in the future.
+    const atMs = this.#outageMs > OUTAGE_MS_MAX ? this.#observedAtMs : this.#scheduler.nowMs;
+    this.#sentMs.set(attempt, atMs - this.#uncountedMs);
   }
 
   stamped(attempt: number, entry: Entry): void {
