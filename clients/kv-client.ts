@@ -610,10 +610,9 @@ export class KvClient {
   }
 
   /**
-   * Refuses further calls, ends the waits for locks and jobs, and fires the signals of locks,
-   * leases and handlers. Then waits for the writes in progress, and closes the session. With an
-   * edition, it also releases locks, leases and claimed jobs. Never rejects. Further calls wait for
-   * the same end.
+   * Refuses further calls, waits for the writes in progress, and closes the session. With an
+   * edition, it also ends the waits for locks and jobs, fires all signals at once, and releases
+   * locks, leases and claimed jobs. Never rejects. Further calls wait for the same end.
    */
   close(): Promise<void> {
     return this.#databases.close((client) => client.#caller);

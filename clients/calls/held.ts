@@ -7,16 +7,17 @@ import type { ClientClock } from "../clock.ts";
 import { ClientClosedError, KvClientError, RefusedError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
+import type { Shutdown } from "../transport/shutdown.ts";
 
-/** The lock or lease no longer exists, and no renewal restores it. */
-const LOSSES: ReadonlySet<string> = new Set(["LOCK_LOST", "NO_SUCH_LEASE"]);
+/** After these errors, no renewal can succeed. */
+const LOSSES: ReadonlySet<string> = new Set(["LOCK_LOST", "NO_SUCH_LEASE", "CLIENT_CLOSED"]);
 
 export interface Keeping {
   /** The error code when it is lost. */
   readonly loss: "LOCK_LOST" | "NO_SUCH_LEASE";
   readonly clock: ClientClock;
-  /** Fires when the client closes, which counts as a loss. */
-  readonly closing: AbortSignal;
+  /** The close of the client counts as a loss. */
+  readonly shutdown: Shutdown;
   readonly ttlMs: number;
   readonly renew: (options: CallOptions) => Promise<unknown>;
 }
@@ -47,7 +48,7 @@ export class Held {
    * already, and rejects if the client has closed.
    */
   async begin(sentMs: number, options: CallOptions): Promise<boolean> {
-    const { clock, closing, ttlMs, renew } = this.#keeping;
+    const { clock, shutdown, ttlMs, renew } = this.#keeping;
     let renewedMs = sentMs;
     if (clock.now() - sentMs > ttlMs / 3) {
       renewedMs = clock.now();
@@ -58,8 +59,8 @@ export class Held {
         throw error;
       }
     }
-    if (closing.aborted) throw new ClientClosedError();
-    this.#ignoreClose = onAbort(closing, () => this.#lose(new ClientClosedError()));
+    shutdown.checkOpen();
+    this.#ignoreClose = onAbort(shutdown.interrupting, () => this.#lose(new ClientClosedError()));
     this.#renewedAt(renewedMs);
     return !this.signal.aborted;
   }
@@ -96,10 +97,13 @@ export class Held {
 
   /** Renews repeatedly as long as it is held. */
   async #renew(): Promise<void> {
-    const { clock, closing, ttlMs, renew } = this.#keeping;
+    const { clock, shutdown, ttlMs, renew } = this.#keeping;
     const sentMs = clock.now();
     try {
-      await renew({ timeoutMs: Math.max(0, this.#lostAtMs - sentMs), signal: closing });
+      await renew({
+        timeoutMs: Math.max(0, this.#lostAtMs - sentMs),
+        signal: shutdown.interrupting,
+      });
       this.#renewedAt(sentMs);
     } catch (error) {
       if (isLoss(error)) this.#lose(error);

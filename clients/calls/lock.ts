@@ -35,7 +35,7 @@ export interface Lock {
   readonly name: string;
   /** Higher than the tokens of all previous holders. */
   readonly token: number;
-  /** Fires when the lock is lost or the client closes. Stop the work that needs it. */
+  /** Fires when the lock is lost or the client has closed. Stop the work that needs it. */
   readonly signal: AbortSignal;
   /** Releases the lock. Also resolves if it is lost already. */
   release(): Promise<void>;
@@ -43,7 +43,7 @@ export interface Lock {
 
 export interface Lease {
   readonly id: number;
-  /** Fires when the lease and its keys have ended, or the client closes. */
+  /** Fires when the lease and its keys have ended, or the client has closed. */
   readonly signal: AbortSignal;
   /** Ends the lease and deletes its keys. */
   revoke(): Promise<void>;
@@ -151,14 +151,14 @@ function releaseOf(name: string, token: number): Release {
 
 function hold(
   caller: ClusterCaller,
-  keeping: Omit<Keeping, "closing" | "renew">,
+  keeping: Omit<Keeping, "shutdown" | "renew">,
   renewal: ApiCall,
   release: Release,
 ): Held {
   const keep = () => caller.holdings?.keep(release, keeping.ttlMs);
   keep();
   const renew = (options: CallOptions) => ask(caller, renewal, options).then(keep);
-  return new Held({ ...keeping, closing: caller.closing, renew });
+  return new Held({ ...keeping, shutdown: caller.shutdown, renew });
 }
 
 /**

@@ -151,7 +151,7 @@ export class ClusterCaller {
     this.holdings = options.edition && new Holdings(clock);
     const heartbeats = new Heartbeats(clock);
     this.#heartbeats = heartbeats;
-    this.shutdown = new Shutdown(heartbeats);
+    this.shutdown = new Shutdown(heartbeats, options.edition !== undefined);
     this.#slots = new CallSlots(heartbeats);
     this.#anyNodeSlots = new CallSlots(heartbeats);
     this.#waitingSlots = new CallSlots(heartbeats);

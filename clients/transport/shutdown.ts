@@ -6,12 +6,18 @@ import { onAbort } from "./aborts.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 export class Shutdown {
+  /**
+   * Ends the waits for locks and jobs, and the locks and leases themselves. It never fires without
+   * an edition, since such a program may not catch these errors while it stops.
+   */
+  readonly interrupting: AbortSignal;
   readonly #heartbeats: Heartbeats;
   readonly #begun = new AbortController();
   #worksUnderWay = 0;
   readonly #onDrained: (() => void)[] = [];
 
-  constructor(heartbeats: Heartbeats) {
+  constructor(heartbeats: Heartbeats, hasEdition: boolean) {
+    this.interrupting = (hasEdition ? this.#begun : new AbortController()).signal;
     this.#heartbeats = heartbeats;
   }
 
@@ -34,7 +40,7 @@ export class Shutdown {
     });
   }
 
-  /** `wait` gets a signal that also fires at the close, which then causes a ClientClosedError. */
+  /** `wait` gets a signal that also fires with `interrupting`, which causes a ClientClosedError. */
   async endAtClose<Result>(
     signal: AbortSignal | undefined,
     wait: (signal: AbortSignal) => Promise<Result>,
@@ -42,7 +48,7 @@ export class Shutdown {
     this.checkOpen();
     const ending = new AbortController();
     if (signal?.aborted) ending.abort(signal.reason);
-    const ignore = [signal, this.signal].map((each) =>
+    const ignore = [signal, this.interrupting].map((each) =>
       onAbort(each, () => ending.abort(each?.reason)),
     );
     try {

@@ -14,25 +14,38 @@ function codeOf(error: unknown): unknown {
   return Object(error).code ?? Object(error).message;
 }
 
-test("Close fires the signals at once, stops the renewals and releases nothing", async () => {
-  const client = new ObservedClient();
-  const { kv, store, clock } = client;
+async function holdAll({ kv }: ObservedClient) {
   const lock = await kv.elect("l");
   const lease = await kv.lease();
   await kv.put("leased", "1", { lease });
   await kv.queue("q").add(1);
   const signals = [lock.signal, lease.signal];
   await kv.queue("q").work((_, signal) => signals.push(signal) && never(), { timeLimit: "1h" });
+  return { lock, lease, reasons: () => signals.map(({ reason }) => codeOf(reason)) };
+}
+
+test("With the edition, close fires the signals at once, and stops the renewals", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = client;
+  const { reasons } = await holdAll(client);
+  const closed = kv.close();
+  assert.deepEqual(reasons(), ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"]);
+  await clock.settle(closed);
+  assert.deepEqual([clock.timerCount, client.open.size], [0, 0]);
+});
+
+test("Without an edition, close releases nothing, and holders learn of it at their next renewal", async () => {
+  const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  const { lock, lease, reasons } = await holdAll(client);
   client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
   const write = kv.put("slow", "1");
-  const closed = kv.close();
-  assert.deepEqual(
-    signals.map(({ reason }) => codeOf(reason)),
-    ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"],
-  );
-  await clock.settle(closed);
+  await clock.settle(kv.close());
   assert.equal((await write).ok, true);
-  assert.deepEqual([clock.now(), clock.timerCount, client.open.size], [500, 0, 0]);
+  assert.deepEqual([clock.now(), ...reasons()], [500, undefined, undefined, "CLIENT_CLOSED"]);
+  await client.pass(3_000);
+  assert.deepEqual(reasons(), ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"]);
+  assert.deepEqual([clock.timerCount, client.open.size], [0, 0]);
   await lock.release();
   await lease.revoke();
   assert.equal(await client.isLocked("l"), true);
@@ -40,8 +53,21 @@ test("Close fires the signals at once, stops the renewals and releases nothing",
   assert.equal((await store.queue("q").counts()).claimed, 1);
 });
 
-test("Close ends the waits for locks and jobs, and lets a read finish", async () => {
+test("Without an edition, a wait does not fail while its program stops, and gets no lock", async () => {
   const client = new ObservedClient();
+  const { kv, store, clock } = client;
+  const theirs = await store.elect("l");
+  const elected = kv.elect("l");
+  const jobs = kv.queue("q").receive({ wait: "1m" });
+  while (![...client.open].some(({ url }) => url.includes("/ready"))) await clock.idle();
+  const stopped = kv.close().then(() => client.sleep(1_000).then(() => "stopped"));
+  assert.equal(await clock.settle(Promise.race([elected, jobs, stopped])), "stopped");
+  await theirs.release();
+  await assert.rejects(elected, CLOSED);
+});
+
+test("With the edition, close ends the waits for locks and jobs, and lets a read finish", async () => {
+  const client = new ObservedClient({ edition: 2027 });
   const { kv, store, clock } = client;
   const theirs = await store.elect("l");
   client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
@@ -70,7 +96,7 @@ test("A lock or a lease whose answer meets the close is not handed out", async (
 });
 
 test("A listener of a signal may close the client again", async () => {
-  const { kv, clock } = new ObservedClient();
+  const { kv, clock } = new ObservedClient({ edition: 2027 });
   const closings: Promise<void>[] = [];
   (await kv.elect("l")).signal.addEventListener("abort", () => closings.push(kv.close()));
   await clock.settle(Promise.all([kv.put("a", "1"), kv.close(), ...closings]));

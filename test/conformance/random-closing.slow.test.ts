@@ -113,7 +113,8 @@ class Program {
 
 async function closeAtRandom(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const program = new Program(random, seed % 2 === 0 ? { edition: 2027 } : {});
+  const hasEdition = seed % 2 === 0;
+  const program = new Program(random, hasEdition ? { edition: 2027 } : {});
   const { client } = program;
   const steps = 1 + random.below(25);
   const failingStep = random.below(2 * steps);
@@ -124,13 +125,12 @@ async function closeAtRandom(seed: number): Promise<void> {
   }
   for (let ticks = random.below(60); ticks > 0; ticks -= 1) await Promise.resolve();
   const closed = client.kv.close();
-  assert.ok(program.signals.every(({ aborted }) => aborted));
-  const handedOut = program.signals.length;
+  if (hasEdition) assert.ok(program.signals.every(({ aborted }) => aborted));
   await client.clock.settle(closed);
-  // Reads under way may use their whole time limit.
-  await client.pass(11_000);
+  // Reads under way may use their whole time limit. Without an edition, so may a wait of a minute.
+  await client.pass(hasEdition ? 11_000 : 71_000);
   assert.deepEqual(program.leftovers, { timers: 0, sockets: [], calls: [], errors: [] });
-  assert.ok(program.signals.slice(handedOut).every(({ aborted }) => aborted));
+  assert.ok(program.signals.every(({ aborted }) => aborted));
 }
 
 // The test runner fails a test that leaves an unhandled rejection.
