@@ -33,7 +33,6 @@ export type {
 } from "./calls/queue-worker.ts";
 export {
   type ListedSchedule,
-  type RunningSchedule,
   type Schedule,
   type ScheduleEnd,
   SKIP,

@@ -14,7 +14,7 @@ import { collectionPath } from "./elements.ts";
 import { encodeJob } from "./job-values.ts";
 import type { QueueTarget } from "./jobs.ts";
 import { listEntries, scan } from "./listing.ts";
-import type { ListedSchedule, RunningSchedule, ScheduleEnd } from "./schedule-types.ts";
+import type { ListedSchedule, Schedule, ScheduleEnd } from "./schedule-types.ts";
 import { Scheduler } from "./scheduler.ts";
 
 interface Running {
@@ -37,7 +37,7 @@ export async function schedule(
   name: string,
   job: unknown,
   options: ScheduleOptions,
-): Promise<RunningSchedule> {
+): Promise<Schedule> {
   SCHEDULE.check(options, "queue.schedule", queue.caller);
   const key = keyOfQueue(queue, "schedule", name);
   if (typeof job !== "function") encodeJob(job, queue.serializer);

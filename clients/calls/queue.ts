@@ -31,7 +31,7 @@ import { claimOrWait, keyOfQueue, queuePath } from "./claims.ts";
 import { encodeJob, withCheckedValue } from "./job-values.ts";
 import type { AddedOnce, ClaimedJob, Job, ListedJob, QueueTarget } from "./jobs.ts";
 import type { QueueWorker, TransactionHandler, WorkOptions } from "./queue-worker.ts";
-import type { JobOfDate, ListedSchedule, RunningSchedule } from "./schedule-types.ts";
+import type { JobOfDate, ListedSchedule, Schedule } from "./schedule-types.ts";
 import { Transaction, transactionWrite } from "./transaction.ts";
 
 const jobsAddedSchema = object({ results: optional(listOf(object({ id: optional(text) }))) });
@@ -118,10 +118,10 @@ export class Queue<Value = unknown> {
    * const cron = new Cron("0 9 * * 1"); // from croner
    * await mails.schedule("weekly", { to: "team" }, { next: (after) => cron.nextRun(after) });
    */
-  schedule(name: string, job: JobOfDate<Value>, options: ScheduleOptions): Promise<RunningSchedule>;
+  schedule(name: string, job: JobOfDate<Value>, options: ScheduleOptions): Promise<Schedule>;
   /** Adds the same job at each date. */
-  schedule(name: string, job: Value, options: ScheduleOptions): Promise<RunningSchedule>;
-  async schedule(name: string, job: unknown, options: ScheduleOptions): Promise<RunningSchedule> {
+  schedule(name: string, job: Value, options: ScheduleOptions): Promise<Schedule>;
+  async schedule(name: string, job: unknown, options: ScheduleOptions): Promise<Schedule> {
     return (await import("./job-schedule.ts")).schedule(this.#queue, name, job, options);
   }
 

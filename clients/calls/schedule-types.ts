@@ -9,6 +9,11 @@ export type JobOfDate<Value> = (date: Date) => Value | typeof SKIP | Promise<Val
 export interface Schedule {
   /** Resolves when this process adds no more jobs. Other processes go on. */
   stop(): Promise<void>;
+  /**
+   * Resolves with the reason when this process adds no more jobs. Never rejects. The client always
+   * sets it; it is optional so that a program's own stand-in for a schedule still compiles.
+   */
+  readonly ended?: Promise<ScheduleEnd>;
 }
 
 /**
@@ -17,11 +22,6 @@ export interface Schedule {
  * - "finished": `next` has no further date.
  */
 export type ScheduleEnd = "stopped" | "deleted" | "finished";
-
-export interface RunningSchedule extends Schedule {
-  /** Resolves with the reason when this process adds no more jobs. Never rejects. */
-  readonly ended: Promise<ScheduleEnd>;
-}
 
 export interface ListedSchedule {
   readonly name: string;

@@ -177,10 +177,13 @@ export class Scheduler {
       void this.#report(new MissedDateError(message, date, cause));
       return moving;
     }
+    // A pause must not cost a later date its job, so a try comes just before that date merges.
+    const mergedUpToMs = stored.nowMs + PAUSE_MS - LATE_MS;
+    const spareMs = (this.#next(Math.max(dateMs, mergedUpToMs)) ?? Infinity) - mergedUpToMs;
     void this.#report(cause);
     const doubledMs = this.#failed?.dateMs === dateMs ? 2 * this.#failed.pauseMs : PAUSE_MS;
     this.#failed = { dateMs, pauseMs: Math.min(doubledMs, BACKOFF_MS_MAX) };
-    return Math.min(this.#failed.pauseMs, leftMs);
+    return Math.min(this.#failed.pauseMs, Math.max(PAUSE_MS, spareMs), leftMs);
   }
 
   /** Rejects when the schedule stops, since the function may hang, or itself wait for `stop`. */

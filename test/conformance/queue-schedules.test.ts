@@ -265,13 +265,23 @@ test("A failing date blocks the later ones, and is tried less and less often", a
   };
   await kv.queue("q").schedule("s", job, { every: "100s", onError: () => {} });
   for (seconds = 1; seconds <= 290; seconds += 1) await kv.advance(1_000);
-  assert.deepEqual(triedAt, [100, 101, 103, 107, 115, 131, 163, 223, 283]);
+  assert.deepEqual(triedAt, [100, 101, 103, 107, 115, 131, 163, 223, 259]);
   isFailing = false;
   assert.deepEqual(await jobsAfter(60), [100, 300]);
   isFailing = true;
   triedAt.length = 0;
   await kv.advance(53_000);
   assert.equal(triedAt.length, 3);
+});
+
+test("The pauses of a failing date do not make a later date lose its job", async () => {
+  let isFailing = true;
+  const job = (date: Date) =>
+    isFailing ? assert.fail("no rates") : (date.getTime() - beganMs) / 1_000;
+  await kv.queue("q").schedule("s", job, { every: "50s", onError: () => {} });
+  await kv.advance(150_000);
+  isFailing = false;
+  assert.deepEqual(await jobsAfter(60), [50, 100, 150, 200]);
 });
 
 const FAILURES: Readonly<Record<string, () => unknown>> = {

@@ -18,10 +18,9 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * docs/stability.md permits belongs here, such as a new error code.
  */
 const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
-  // A result has a further field, and a callback may return `SKIP`, too.
+  // A callback may return `SKIP`, too.
   "0.7.0": [
     "raft-kv Queue.schedule(job)(): new member unique symbol",
-    "raft-kv Queue.schedule(): new required field ended",
     "raft-kv Queue.schedule(job)(): Value became union",
   ],
 };
