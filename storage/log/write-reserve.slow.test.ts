@@ -42,11 +42,18 @@ class CopyingRun extends ScriptedRun {
   }
 }
 
-function begin(roomBytes = 100 * MIB): CopyingRun {
+/** Only a start's first segment is too small for the largest entry, as in production. */
+class LargeRun extends CopyingRun {
+  override get options(): StorageOptions {
+    return { ...super.options, segmentBytes: [MIB, 8 * MIB] };
+  }
+}
+
+function begin(roomBytes = 100 * MIB, Run = CopyingRun): CopyingRun {
   const disk = new SimulatedFileSystem();
   disk.copiesOnWrite = true;
   disk.limitRoom(roomBytes);
-  const run = new CopyingRun(disk, 1);
+  const run = new Run(disk, 1);
   run.step(() => run.open());
   run.step(() => run.vote(1, 1));
   return run;
@@ -56,10 +63,10 @@ test("the write that finds the disk full is completed, and others are refused un
   const run = begin();
   run.appendWhileFull(1);
   run.wait();
-  assert.deepEqual([run.failures, run.storage.hasRoom(0), run.reserve.length], [[], false, 15]);
+  assert.deepEqual([run.failures, run.storage.hasRoom(0), run.reserve.length], [[], false, 21]);
   run.fileSystem.limitRoom(2 * MIB);
   run.wait();
-  assert.deepEqual([run.storage.hasRoom(0), run.reserve.length], [true, 16]);
+  assert.deepEqual([run.storage.hasRoom(0), run.reserve.length], [true, 22]);
   const reported = run.reports.map(({ kind }) => kind);
   assert.deepEqual(reported, ["allocation-failed", "allocation-recovered"]);
   assert.equal(run.restart().model.lastIndex, 1);
@@ -82,11 +89,22 @@ test("a follower's entries leave a reserve for starts, and wait for space", () =
   const run = begin();
   run.appendWhileFull(20);
   run.wait();
-  assert.deepEqual([run.failures, run.reserve.length], [[], 4]);
+  assert.deepEqual([run.failures, run.reserve.length], [[], 10]);
   run.fileSystem.limitRoom(100 * MIB);
   run.wait();
   assert.equal(run.storage.hasRoom(0), true);
   assert.equal(run.restart().model.lastIndex, 20);
+});
+
+test("a start has room to write the largest entry again", () => {
+  const run = begin(100 * MIB, LargeRun);
+  const appendLargest = (): void =>
+    run.step(() => run.append(1, run.model.lastIndex + 1, 1, 4 * MIB + 20 * 1024));
+  appendLargest();
+  run.appendWhileFull(7);
+  run.fileSystem.limitRoom(0);
+  appendLargest();
+  assert.equal(run.restart().model.lastIndex, 9);
 });
 
 test("a close does not wait for space, and the next start can still vote", () => {
@@ -109,7 +127,7 @@ test("a sync that fails for lack of space is not repeated", (context) => {
   run.step(() => run.append(1, 1, 1));
   run.pause();
   run.fileSystem.run();
-  assert.deepEqual([sync.mock.callCount(), run.failures.length, run.reserve.length], [1, 1, 16]);
+  assert.deepEqual([sync.mock.callCount(), run.failures.length, run.reserve.length], [1, 1, 22]);
 });
 
 test("a disk without space for the reserve takes writes, and gets the reserve later", () => {
@@ -119,7 +137,7 @@ test("a disk without space for the reserve takes writes, and gets the reserve la
   assert.deepEqual([run.storage.hasRoom(1000), run.reserve, run.reports], [true, [], []]);
   run.fileSystem.limitRoom(100 * MIB);
   run.wait();
-  assert.equal(run.reserve.length, 16);
+  assert.equal(run.reserve.length, 22);
   const bytes = run.fileSystem.bytesOf(`${DIRECTORY}/write-reserve-1`);
   assert.ok(deflateSync(bytes).length >= MIB, "compression saves nothing");
 });
