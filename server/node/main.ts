@@ -43,12 +43,10 @@ async function main(typed: readonly string[]): Promise<number> {
       return runInit(rest, (text) => process.stdout.write(text));
     }
     case "found": {
-      exitAsProcessOne();
       const { runFound } = await import("./found.ts");
       return await runFound(sourcesOf(rest));
     }
     case "recover": {
-      exitAsProcessOne();
       const { runRecover } = await import("./backup/run-recover.ts");
       return await runRecover(rest);
     }
@@ -161,8 +159,7 @@ function interrupted(): AbortSignal {
 /** Node's own code for a program that waits for what never comes. */
 const NEVER_ENDED = 13;
 
-// Commands that load the storage ask again without this condition: proper-lockfile listens, too.
-exitAsProcessOne((signal) => process.listenerCount(signal) === 1);
+exitAsProcessOne();
 // Node.js loads the WebAssembly of `fetch` in the background, where nothing can catch a failure.
 process.on("uncaughtExceptionMonitor", (error) => {
   const problem = webAssemblyProblem(error);

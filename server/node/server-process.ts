@@ -31,7 +31,7 @@ import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
 import { adviceFor } from "./start-advice.ts";
 import { type RunningNode, startNode } from "./start-node.ts";
-import { exitAsProcessOne, onStopSignal } from "./stop-signal.ts";
+import { onStopSignal } from "./stop-signal.ts";
 import { readVersion } from "./version.ts";
 
 /** A second signal, or this long after the time for a hand-over, ends the process without grace. */
@@ -86,7 +86,6 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
     end = resolve;
   });
   try {
-    const stopExiting = exitAsProcessOne();
     const server = await startNode(config, { log, version: readVersion(), fail, removed: end });
     const clock = new SystemClock();
     const stopGrowing = letHeapGrow({ clock, memoryBytes: MEMORY_BYTES, ...HEAP });
@@ -105,7 +104,6 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
     });
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node
     // would hear of it only afterwards, and a start may be cut short anywhere.
-    stopExiting();
     await Promise.race([stopSignal(log), removed]);
     stopShrinking();
     stopGrowing();

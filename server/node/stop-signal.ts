@@ -22,15 +22,18 @@ const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
  * The kernel gives process 1 of a container no default action for a signal. This supplies that
- * action for each signal that `isDue`, until the function it returns is called.
+ * action for a signal that the running command does not listen for.
  */
-export function exitAsProcessOne(isDue = (_signal: string): boolean => true): () => void {
-  const signals = process.pid === 1 ? Object.keys(EXIT_CODES) : [];
-  const exit = (signal: keyof typeof EXIT_CODES): void => {
-    if (isDue(signal)) process.exit(EXIT_CODES[signal]);
-  };
-  for (const signal of signals) process.on(signal, exit);
-  return () => {
-    for (const signal of signals) process.off(signal, exit);
-  };
+export function exitAsProcessOne(): void {
+  if (process.pid !== 1) return;
+  for (const [signal, code] of Object.entries(EXIT_CODES)) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1 + cleanupListenerCount()) process.exit(code);
+    });
+  }
+}
+
+/** proper-lockfile listens through signal-exit, which only cleans up, and counts its copies. */
+function cleanupListenerCount(): number {
+  return Reflect.get(process, "__signal_exit_emitter__")?.count ?? 0;
 }

@@ -72,6 +72,10 @@ test("process 1 ends at SIGTERM while it waits, and stops gracefully once it ser
   assert.equal(await stoppedAt('"serving"', words), 0);
   mkdirSync(join(data, "lock"));
   assert.equal(await stoppedAt("lock-awaited", words), 143);
+  const source = await singleNode();
+  await start(context, [process.execPath], source.words).says('"serving"');
+  const backups = ["--to", join(home, "backups"), "--every", "1h", "--endpoint", source.url];
+  assert.equal(await stoppedAt("at revision", ["backup", ...backups]), 143);
 });
 
 test("without WebAssembly, a node names the cause, and prints no stack", async (context) => {
@@ -124,7 +128,7 @@ for (const engine of ["memory", "disk"]) {
     let node = start(context, [process.execPath], words);
     await node.says('"serving"');
     await gets(200, put);
-    const hasReserve = async () => existsSync(join(data, "write-reserve-16")) || undefined;
+    const hasReserve = async () => existsSync(join(data, "write-reserve-22")) || undefined;
     await until({ what: "the reserve is complete", limitMs: PATIENCE_MS }, hasReserve);
     for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       spawnSync("sh", ["-c", fill, filler]);
