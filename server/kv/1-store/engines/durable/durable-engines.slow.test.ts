@@ -7,7 +7,7 @@ import { SimulatedFileSystem } from "../../../../../storage/testing/simulated-fi
 import type { Engine } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
 import { BlockFile } from "./block-file.ts";
-import type { DiskSpace } from "./disk-map.ts";
+import type { DiskDone, DiskSpace } from "./disk-map.ts";
 import { DurableEngines } from "./durable-engines.ts";
 import { readChanges, saveKept } from "./kept-file.ts";
 import { bytesOf, type Change, textOf } from "./layer.ts";
@@ -410,4 +410,22 @@ test("Damage is not copied to a smaller file", () => {
   assert.equal(starts.next({ isRead: false }).found, undefined);
   assert.match(starts.said.join(), /^its file cannot be used: a block is/u);
   assert.equal(starts.disk.held.size, 0);
+});
+
+test("A failed fsync of a new file ends the process, but a failure to open it does not", (context) => {
+  for (const [syscall, said, files] of [
+    ["fdatasync", ["the process ends: EIO"], 0],
+    ["open", [], 1],
+  ] as const) {
+    const starts = new Starts();
+    const error = Object.assign(new Error("EIO"), { syscall });
+    context.mock.method(BlockFile.prototype, "flush", (done: DiskDone) => done(error), {
+      times: 1,
+    });
+    const engines = starts.next();
+    engines.open();
+    const told: unknown[] = [];
+    engines.keep(describe(1), [][Symbol.iterator](), (result) => told.push(result));
+    assert.deepEqual([told, starts.said, starts.disk.held.size], [[error], said, files]);
+  }
 });

@@ -23,7 +23,7 @@ import {
   type StateFile,
 } from "../../../../../storage/index.ts";
 import { BlockFile, RottenFileError } from "./block-file.ts";
-import type { DiskMap } from "./disk-map.ts";
+import type { DiskDone, DiskMap } from "./disk-map.ts";
 import { DurableEngine, type Spilling } from "./durable-engine.ts";
 import { type Kept, readChanges, readKept, saveKept } from "./kept-file.ts";
 import { bytesOf, changesOf, DELETED, textOf } from "./layer.ts";
@@ -220,10 +220,20 @@ export class DurableEngines {
       current.isFlushed = true;
       save();
     };
-    if (!current.isFlushed) engine.flush(prepared);
+    if (!current.isFlushed) this.#flush(current, prepared);
     else if (!hasAbsorbed(current.file, { description })) save();
     // A start could not tell a second list of this name from the first, so it must apply either.
     else current.file.absorb([NOT_DONE].values(), isCancelled, prepared);
+  }
+
+  /** After a failed fsync, the kernel may drop the pages, and report success for the next one. */
+  #flush({ engine, number }: Current, done: DiskDone): void {
+    engine.flush((error) => {
+      if (error !== undefined && "syscall" in error && error.syscall === "fdatasync") {
+        this.#onDamage(number, error);
+      }
+      done(error);
+    });
   }
 
   /** Too much data is in memory: waits until the disk has some of it. */
@@ -337,12 +347,14 @@ export class DurableEngines {
   }
 
   #fileOf(number: number, map: DiskMap = this.#options.files.open(number)): BlockFile {
-    return new BlockFile(map, (error) => {
-      // Until then, other processes ignore it.
-      if (this.#current?.number !== number) return;
-      this.#remove(number);
-      this.#options.fail(error);
-    });
+    return new BlockFile(map, (error) => this.#onDamage(number, error));
+  }
+
+  #onDamage(number: number, error: Error): void {
+    // A start passes over a damaged file that is not in use yet.
+    if (this.#current?.number !== number) return;
+    this.#remove(number);
+    this.#options.fail(error);
   }
 
   #use(number: number, mark: string, file: BlockFile, isKept: boolean): DurableEngine {
