@@ -211,3 +211,20 @@ test("Changes without a command are saved once they stop coming, and few of them
     assert.deepEqual(checkpointer.told, expected);
   }
 });
+
+test("Slow checkpoints of occasional changes keep to their share of the time", () => {
+  const checkpointer = new FakeCheckpointer();
+  let nowMs = 0;
+  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+  const parts = { checkpointer, node, log: LOG, everyCommands: 100 };
+  const checkpoints = new Checkpoints({ ...parts, now: () => nowMs });
+  for (; nowMs < 10_000; nowMs += 100) {
+    checkpointer.unkeptBytes ||= 100_000 + nowMs;
+    if (!checkpoints.tick()) continue;
+    checkpoints.takeIfDue(nowMs, 0);
+    nowMs += 1_000;
+    checkpointer.unkeptBytes = 0;
+    checkpointer.end(undefined);
+  }
+  assert.deepEqual(checkpointer.told, ["keep 1000", "keep 5000", "keep 9000"]);
+});

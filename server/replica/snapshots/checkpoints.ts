@@ -94,7 +94,7 @@ export class Checkpoints {
     this.#isGrowing = bytes > this.#still.bytes;
     if (bytes !== this.#still.bytes) this.#still = { bytes, sinceMs: now() };
     const isStill = now() - this.#still.sinceMs >= (bytes < FEW_BYTES ? PAUSE_MS_MAX : STILL_MS);
-    if (isStill && bytes > 0 && !this.#isKeeping) this.#isWanted = true;
+    if (isStill && bytes > 0 && !this.#isKeeping && this.#hasPaused) this.#isWanted = true;
     return this.#isWanted && this.#isDue();
   }
 
@@ -166,8 +166,11 @@ export class Checkpoints {
     if (this.#isWanted || this.#commands === 0) return this.#isWanted;
     const { checkpointer, now, everyCommands } = this.#deps;
     if (checkpointer.unkeptBytes >= BYTES_MAX) return true;
-    const elapsedMs = now() - this.#lastBeganMs;
-    if (elapsedMs < PAUSE_PER_KEEPING * this.#lastTookMs) return false;
-    return this.#commands >= everyCommands || elapsedMs >= PAUSE_MS_MAX;
+    if (!this.#hasPaused) return false;
+    return this.#commands >= everyCommands || now() - this.#lastBeganMs >= PAUSE_MS_MAX;
+  }
+
+  get #hasPaused(): boolean {
+    return this.#deps.now() - this.#lastBeganMs >= PAUSE_PER_KEEPING * this.#lastTookMs;
   }
 }
