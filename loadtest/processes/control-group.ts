@@ -9,6 +9,8 @@ export interface ControlGroup {
    * Counts what the process takes from now on. Memory includes the page cache of its files.
    */
   add(pid: number): void;
+  /** Runs the command that follows in the group, so that a node finds the limit at its start. */
+  readonly enter: readonly string[];
   /** Removes the group. Its processes are no longer limited. */
   remove(): void;
 }
@@ -53,6 +55,7 @@ function createGroup(
   const members = join(directory, "cgroup.procs");
   return {
     add: (pid) => writeFileSync(members, String(pid)),
+    enter: ["sh", "-c", 'echo $$ > "$0" && exec "$@"', members],
     remove: () => {
       for (const pid of wordsOf(members)) writeFileSync(join(parent, "cgroup.procs"), pid);
       rmdirSync(directory);

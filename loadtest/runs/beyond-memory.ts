@@ -11,7 +11,7 @@ import { writeByRedis } from "../loads/redis-writes.ts";
 import { count, onOff, program } from "../options.ts";
 import { loopSightOf, PROBE } from "../probes/loop-sight.ts";
 import { type Cluster, createCluster } from "../processes/cluster.ts";
-import { type ControlGroup, limitMemory } from "../processes/control-group.ts";
+import { limitMemory } from "../processes/control-group.ts";
 import { machineLine } from "../processes/machine.ts";
 import { until } from "../processes/until.ts";
 import { SERVER, systemOf } from "../systems/systems.ts";
@@ -32,7 +32,7 @@ const RESTART_MS_MAX = 2_000;
 export const RUN = program({
   details: "Makes a control group, as root, and does nothing where it may not.",
   options: {
-    limit: count("MiB of memory", 256),
+    limit: count("MiB of memory", 512),
     rounds: count("rounds by turns", 3),
     seconds: count("length of each measurement", 5),
     check: onOff("end with code 1 when something is missed"),
@@ -47,12 +47,11 @@ export const RUN = program({
     console.log(machineLine());
     const keyCount = Math.ceil((TIMES_THE_MEMORY * limitBytes) / VALUE_BYTES);
     console.log(`${keyCount} values of ${VALUE_BYTES} bytes, ${limit} MiB of memory`);
-    const disk = await startOne(["--engine", "disk"]);
-    const memory = await startOne([]);
+    const disk = await startOne(["--engine", "disk"], group.enter);
+    const memory = await startOne([], []);
     const clients = new Clients();
     try {
-      group.add(disk.process(1).pid);
-      const areMet = await compare({ disk, memory, clients, group, keyCount }, rounds, seconds);
+      const areMet = await compare({ disk, memory, clients, keyCount }, rounds, seconds);
       return areMet || !check ? 0 : 1;
     } finally {
       clients.end();
@@ -64,10 +63,11 @@ export const RUN = program({
   },
 });
 
-async function startOne(flags: readonly string[]): Promise<Cluster> {
+async function startOne(flags: readonly string[], enter: readonly string[]): Promise<Cluster> {
   const cluster = await createCluster({
     script: SERVER,
     nodes: 1,
+    hosts: { address: () => "127.0.0.1", enter: () => enter },
     nodeFlags: ["--import", PROBE],
     flags: ["--state-bytes-max", "8GiB", ...flags],
   });
@@ -80,12 +80,11 @@ interface Compared {
   readonly disk: Cluster;
   readonly memory: Cluster;
   readonly clients: Clients;
-  readonly group: ControlGroup;
   readonly keyCount: number;
 }
 
 async function compare(compared: Compared, rounds: number, seconds: number): Promise<boolean> {
-  const { disk, memory, keyCount, group } = compared;
+  const { disk, memory, keyCount } = compared;
   for (const [name, cluster] of Object.entries({ disk, memory })) {
     const keyOf = (n: number): string => keyName((n * STRIDE) % keyCount);
     const address = cluster.node(1).redis;
@@ -106,7 +105,7 @@ async function compare(compared: Compared, rounds: number, seconds: number): Pro
   }
   const { longestMs } = await loopSightOf(disk.process(1));
   console.log(`longest turn of the loop: ${longestMs.toFixed(0)} ms`);
-  const restartMs = await restart(disk, group);
+  const restartMs = await restart(disk);
   return report(medianOf(shares.put.slice(1)), restartMs);
 }
 
@@ -121,11 +120,10 @@ async function rate(
   return await httpRate(clients, systemOf(cluster), { operation, ...size }, seconds);
 }
 
-async function restart(cluster: Cluster, group: ControlGroup): Promise<number> {
+async function restart(cluster: Cluster): Promise<number> {
   await cluster.end(1, "SIGKILL");
   const startedMs = performance.now();
   cluster.start(1);
-  group.add(cluster.process(1).pid);
   const url = `http://${cluster.node(1).client}/v1/kv/${keyName(0)}`;
   await until({ what: "the node reads", limitMs: RESTART_LIMIT_MS, everyMs: 10 }, async () => {
     cluster.assertAlive();
