@@ -186,7 +186,7 @@ export async function claimOrWait<Value>(
     if (jobs.length > 0 || leftMs <= 0) return jobs;
     const wait = (signal: AbortSignal) => waitForJob(queue, leftMs, { ...options, signal });
     try {
-      if (!(await shutdown.endAtClose(options.signal, wait))) return jobs;
+      if (!(await shutdown.endAtClose(options.signal, wait)) || closing.aborted) return jobs;
     } catch (error) {
       // A loop that ends at its next round must not fail because its program closes the client.
       if (error instanceof ClientClosedError) return jobs;

@@ -64,6 +64,8 @@ test("Without an edition, a wait does not fail while its program stops, and gets
   assert.equal(await clock.settle(Promise.race([elected, jobs, stopped])), "stopped");
   await theirs.release();
   await assert.rejects(elected, CLOSED);
+  await store.queue("q").add(1);
+  assert.deepEqual(await clock.settle(jobs), []);
 });
 
 test("With the edition, close ends the waits for locks and jobs, and lets a read finish", async () => {
