@@ -107,6 +107,8 @@ const FIRST_LEVELS = {
   // Provisional.
   /** A hand-over of a lock skips the waiters whose wait has ended, and who only keep a place. */
   hasSkippedWaiters: 11,
+  /** The answer to a write with an Idempotency-Key is remembered with its database. */
+  hasAnswerDatabases: 11,
 } as const;
 
 type Feature = keyof typeof FIRST_LEVELS;

@@ -15,7 +15,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.7.0.
   [10, 1001],
   // Provisional: until its release, each change of its meaning raises the number.
-  [11, 1101],
+  [11, 1102],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -73,9 +73,8 @@ export class GuardedGateway implements Gateway {
     const { caller } = this;
     // The leader checks what a call does.
     if (caller !== EVERYBODY && !caller.isAdmin && !isCall(command)) {
-      const unmet = this.#unmet(caller, command);
-      if (unmet !== undefined) {
-        const missing = missingText(caller, unmet);
+      const missing = this.#missing(caller, command);
+      if (missing !== undefined) {
         done({ kind: "not-applied", reason: "forbidden", leader: undefined, missing });
         return;
       }
@@ -112,15 +111,16 @@ export class GuardedGateway implements Gateway {
     this.#gateway.submit(signed, forward, isGuarded ? unwrap : done, milestones, call);
   }
 
-  #unmet(principal: Principal, data: Uint8Array): Need | undefined {
+  #missing(principal: Principal, data: Uint8Array): string | undefined {
     const command = decodeCommand(data);
     const isMet = (need: Need): boolean => may(principal, need);
+    const unmet = unmetNeed(command, isMet);
+    if (unmet !== undefined) return missingText(principal, unmet);
     const ended = leaseEndedBy(command);
-    if (ended === undefined) return unmetNeed(command, isMet);
-    // Its keys go with it.
-    const keys = this.reader.lease(ended) === undefined ? [] : this.reader.leasedKeys(ended);
-    const needs = keys.map((key): Need => ({ right: "write", key }));
-    return unmetNeed(command, isMet) ?? needs.find((need) => !isMet(need));
+    if (ended === undefined || this.reader.lease(ended) === undefined) return undefined;
+    // The keys end with the lease. They may be another application's, so the text names none.
+    const mayEnd = this.reader.leasedKeys(ended).every((key) => isMet({ right: "write", key }));
+    return mayEnd ? undefined : `${principal.name} may not write all keys of this lease.`;
   }
 
   read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {

@@ -85,7 +85,7 @@ test("level 10 is refused with any other meaning than its final one", () => {
 });
 
 test("level 11 is refused with any other meaning than that of this build", () => {
-  const own = 1101;
+  const own = 1102;
   assert.equal(swapProvisional(LEVEL_11), own);
   checkFeatureLevel(swapProvisional(own), LEVEL_11);
   for (const stored of [own - 1, own + 1, LEVEL_11]) {

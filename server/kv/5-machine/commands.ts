@@ -75,9 +75,10 @@ export class Commands {
       const { result, bytes } = withRoom(this.roomBytes, () => this.#execute(command, entry));
       return bytes > this.roomBytes ? withBlanks(result) : result;
     }
+    const { keyedAnswers, executor } = this.#state;
     return command.kind === "settle"
-      ? this.#state.keyedAnswers.settle(command.requestKey, entry)
-      : this.#state.keyedAnswers.once(command, command.requestKey, entry, () =>
+      ? keyedAnswers.settle(command.requestKey, entry)
+      : keyedAnswers.once(command, command.requestKey, entry, executor.features, () =>
           this.#execute(command, entry),
         );
   }

@@ -1,15 +1,21 @@
 /**
- * What the entries of feature level 11 do with locks. Other entries do what those of level 9 do
- * (level-9-meaning.test.ts). No digest here may change, for the reasons and with the exception in
- * level-8-meaning.test.ts.
+ * What the entries of feature level 11 do with locks and remembered answers. Other entries do what
+ * those of level 9 do (level-9-meaning.test.ts). No digest here may change, for the reasons and
+ * with the exception in level-8-meaning.test.ts.
  */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { keyIn } from "../1-store/records/database.ts";
 import type { Coordination } from "../2-commands/command/coordination.ts";
-import { encodeCoordination } from "../2-commands/command/wide-command.ts";
+import {
+  encodeCoordination,
+  encodeOperation,
+  encodeTransaction,
+} from "../2-commands/command/wide-command.ts";
+import { captureChunks, restoreFrom } from "../testing/entries.ts";
 import { LEVEL_10, LEVEL_11 } from "../testing/levels.ts";
-import { type Digests, RecordedLog, STORES } from "../testing/recorded-log.ts";
+import { type Digests, PUT, RecordedLog, STORES } from "../testing/recorded-log.ts";
 import { Samples } from "../testing/samples.ts";
 
 /** Release 0.7.0 gives these digests, too. */
@@ -36,12 +42,36 @@ function contend(log: RecordedLog, s: Samples): Digests {
   return log.digests();
 }
 
+const REQUESTS = ["put 0", "range 0", "put 3", "range 3"];
+
+function rememberAnswers(log: RecordedLog): string {
+  const named = (name: string) => ({ requestKey: { name, source: 1, keepMs: 60_000 } });
+  for (const database of [0, 3]) {
+    const key = keyIn(database, "k");
+    log.apply(encodeOperation({ ...PUT, key, value: "v" }, named(`put ${database}`)));
+    const range = { kind: "range", start: key, end: undefined, limit: 9 } as const;
+    const transaction = { compares: [], whenMet: [range], otherwise: [] };
+    log.apply(encodeTransaction(transaction, named(`range ${database}`)));
+  }
+  return log.digests().states;
+}
+
 for (const [store, openStore] of Object.entries(STORES)) {
   test(`Locks keep their results and states at levels 10 and 11 (${store}, seed 1)`, () => {
     const digests = [LEVEL_10, LEVEL_11].map((level) =>
       contend(new RecordedLog(openStore, level), new Samples(1)),
     );
     assert.deepEqual(digests, [AT_LEVEL_10, AT_LEVEL_11]);
+  });
+
+  test(`From level 11 on, an answer keeps its database, also in a snapshot (${store})`, () => {
+    const found = [LEVEL_10, LEVEL_11].map((level) => {
+      const log = new RecordedLog(openStore, level);
+      const states = rememberAnswers(log);
+      restoreFrom(log.machine, captureChunks(log.machine));
+      return `${states} ${REQUESTS.map((name) => log.machine.reader.databaseOfFate(name))}`;
+    });
+    assert.deepEqual(found, ["551c0db2c1fc34cd 0,0,0,0", "30c80eb9b4029a2d 0,0,3,3"]);
   });
 
   test(`An upgrade to level 11 adds nothing to the state (${store})`, () => {

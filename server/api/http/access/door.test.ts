@@ -191,14 +191,36 @@ test("ending a lease needs the right to write all its keys, and unreadable keys 
   await ask(`PUT /v1/kv/bank/leased?lease=${lease}`, "root", "1");
   const shown = JSON.parse((await ask(`GET /v1/leases/${lease}`, "shop")).body);
   assert.deepEqual(shown.keys, [{ key: "shop/leased" }]);
-  assert.equal((await ask(`DELETE /v1/leases/${lease}`, "shop")).status, 403);
+  const refusal = await ask(`DELETE /v1/leases/${lease}`, "shop");
+  assert.equal(refusal.status, 403);
+  assert.doesNotMatch(refusal.body, /bank/u);
   assert.equal((await ask(`DELETE /v1/leases/${lease}`, "root")).status, 200);
 });
 
 test("the answer to a write is shown only to callers that may read its keys", async () => {
-  await ask("PUT /v1/kv/bank/b?prev=true", "root", "1", ["Idempotency-Key: k1"]);
-  assert.equal((await ask("GET /v1/requests/k1", "shop")).status, 403);
-  assert.equal((await ask("GET /v1/requests/k1", "reader")).status, 200);
+  await create("third", { roles: [{ db: 3, prefix: "shop/", may: ["read"] }] }, "root");
+  const after = (step: object): string =>
+    `{"then":[{"op":"put","key":"shop/b","value":"1"},${JSON.stringify(step)}]}`;
+  const writes = [
+    ["PUT /v1/kv/bank/b?prev=true", "1", ["reader"]],
+    ["POST /v1/txn", after({ op: "range", prefix: "bank/" }), ["reader"]],
+    ["POST /v1/txn", after({ op: "range", prefix: "shop/" }), ["reader", "shop"]],
+    ["PUT /v1/kv/shop/a?db=3", "1", ["third"]],
+    ["POST /v1/txn?db=3", after({ op: "get", key: "shop/a" }), ["third"]],
+    ["POST /v1/txn?db=3", after({ op: "range", prefix: "shop/" }), ["third"]],
+  ] as const;
+  for (const [at, [line, body, readers]] of writes.entries()) {
+    assert.equal((await ask(line, "root", body, [`Idempotency-Key: k${at}`])).status, 200);
+    for (const question of [`GET /v1/requests/k${at}`, `POST /v1/requests/k${at}/settle`]) {
+      const told: string[] = [];
+      for (const who of ["root", "reader", "shop", "third"]) {
+        const answer = await ask(question, who);
+        if (answer.status === 200) told.push(who);
+        else assert.match(answer.body, /"FORBIDDEN","message":"[^/]*$/u, "no key is named");
+      }
+      assert.deepEqual(told, ["root", ...readers], question);
+    }
+  }
 });
 
 test("records, their history and their deletions say whose they are", async () => {

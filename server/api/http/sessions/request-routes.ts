@@ -3,8 +3,14 @@
  * repeat the write.
  */
 import * as z from "zod";
-import { encodeSettle, type KvResult, keyFromUrl } from "../../../kv/index.ts";
-import type { Need } from "../../access/principal.ts";
+import {
+  type ByteString,
+  encodeSettle,
+  type KvReader,
+  type KvResult,
+  keyFromUrl,
+  keyIn,
+} from "../../../kv/index.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
 import { resultAnswer, submit } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -19,11 +25,10 @@ import {
   toResponse,
   writeHeaders,
 } from "../response/answer.ts";
-import { writeFailedResponse } from "../response/error-response.ts";
+import { forbidden, writeFailedResponse } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
-import { lacking } from "../routing/validator.ts";
 import { parseRequestName, requestKeyOf } from "./repeats.ts";
 
 /** These requests have no body. */
@@ -44,7 +49,7 @@ requestRoutes.add(
     path: "/v1/requests/:key",
     id: "getRequest",
     summary: "Read the outcome of a write with an Idempotency-Key",
-    // `fateAnswer` checks the right to read the keys of the write.
+    // `guardedAnswer` checks the right to read the keys of the write.
     right: "token",
     param: requestName,
     query: forwardQuery,
@@ -54,7 +59,7 @@ requestRoutes.add(
   async (c) => {
     const { gateway, param: name, query } = c.var;
     const answer = await runRead(gateway, { ...DEFAULT_READ, ...query }, (reader, used) =>
-      fateAnswer(c.var, reader.fateOf(name), readHeaders(reader.revision, used)),
+      guardedAnswer(c.var, reader, name, readHeaders(reader.revision, used)),
     );
     return toResponse(answer);
   },
@@ -72,20 +77,50 @@ requestRoutes.add(
     query: forwardQuery,
     body: ignoredBody(BODY_BYTES_MAX),
     answers: [json(schemas.requestFate, "A write that was not applied by now never will be.")],
-    errors: ["REQUESTS_FULL", ...WRITING],
+    errors: ["REQUESTS_FULL", "READ_TIMEOUT", ...WRITING],
   },
   async (c) => {
     const { deps, gateway, request, param: name, query } = c.var;
     const command = encodeSettle(requestKeyOf(name, request, deps.repeats));
     const outcome = await submit(gateway, command, query.forward);
     if (outcome.kind !== "applied") return toResponse(writeFailedResponse(outcome));
-    return respond(fateAnswer(c.var, outcome.result, writeHeaders(gateway.reader.revision)));
+    const headers = writeHeaders(gateway.reader.revision);
+    if (outcome.result.kind !== "keyed" || gateway.guard === undefined) {
+      return respond(fateAnswer(c.var, outcome.result, headers));
+    }
+    // Only the state knows the database of the answer, and a follower may not have it yet.
+    const read = { ...DEFAULT_READ, ...query };
+    return respond(runRead(gateway, read, (reader) => guardedAnswer(c.var, reader, name, headers)));
   },
 );
 
+/** The write may be another application's, so a refusal names none of its keys. */
+async function guardedAnswer(
+  call: RouteCall,
+  reader: KvReader,
+  name: ByteString,
+  headers: Record<string, string>,
+): Promise<PlainResponse> {
+  const fate = reader.fateOf(name);
+  const database = reader.databaseOfFate(name);
+  const mayRead = (key: ByteString): boolean =>
+    call.gateway.guard?.missing({ right: "read", key: keyIn(database, key) }) === undefined;
+  if (keysOf(fate).every(mayRead)) return fateAnswer(call, fate, headers);
+  return forbidden("This token may not read all keys in the answer to that write.");
+}
+
+function keysOf(fate: KvResult | undefined): readonly ByteString[] {
+  if (fate?.kind !== "keyed") return [];
+  const { answer, keys } = fate;
+  const results =
+    answer.kind === "transaction" && answer.results !== "omitted" ? answer.results : [];
+  const items = results.flatMap((result) => (result.kind === "range" ? result.items : []));
+  return [...keys.filter((key) => key !== ""), ...items.map(({ key }) => key)];
+}
+
 /** `answer` contains the answer to the write, together with its status. */
 async function fateAnswer(
-  { deps: { answers }, gateway, request }: RouteCall,
+  { deps: { answers }, request }: RouteCall,
   fate: KvResult | undefined,
   headers: Record<string, string>,
 ): Promise<PlainResponse> {
@@ -95,10 +130,6 @@ async function fateAnswer(
   }
   if (fate.kind !== "keyed") return resultAnswer(fate, { request, answers, key: "" });
   const { answer, keys, leftMs } = fate;
-  // A result without a key shows no record.
-  const needs = keys.filter((key) => key !== "").map((key): Need => ({ right: "read", key }));
-  const refusal = lacking(gateway, needs);
-  if (refusal !== undefined) return refusal;
   const shownKeys = { whenMet: keys, otherwise: keys };
   const told = resultAnswer(answer, { request, answers, key: keys[0] ?? "", shownKeys });
   const outcome = told.status < 300 ? "applied" : "not_applied";

@@ -29,3 +29,15 @@ export function shownKeysOf(command: WideCommand, answer: KeyedAnswer): readonly
   const { whenMet, otherwise } = command.transaction;
   return (answer.succeeded ? whenMet : otherwise).map(shownKey);
 }
+
+/** Returns the database of the keys that an answer shows. A request over HTTP has only one. */
+export function shownDatabaseOf(command: WideCommand): number {
+  if (command.kind === "operation") return databaseOfOperation(command.operation);
+  if (command.kind !== "transaction") return 0;
+  const first = command.transaction.whenMet[0] ?? command.transaction.otherwise[0];
+  return first === undefined ? 0 : databaseOfOperation(first);
+}
+
+function databaseOfOperation(operation: Operation): number {
+  return ("key" in operation ? operation.key : operation.start).database ?? 0;
+}

@@ -10,6 +10,7 @@
  *   no room on the heap, and a snapshot contains them like other records.
  */
 import { assert } from "../../../../raft/index.ts";
+import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, rangeOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
@@ -20,7 +21,7 @@ import type { RequestKey } from "../../2-commands/command/request-key.ts";
 import type { WideCommand } from "../../2-commands/command/wide-command.ts";
 import type { KeyedAnswer, KvResult, RequestFate } from "../../2-commands/results/result.ts";
 import { isFate, isWriteResult } from "../../2-commands/results/result-codec.ts";
-import { shownKeysOf } from "../../2-commands/results/shown-keys.ts";
+import { shownDatabaseOf, shownKeysOf } from "../../2-commands/results/shown-keys.ts";
 import { type Fingerprints, isRetryOf } from "./fingerprints.ts";
 import { KeyedIndex } from "./keyed-index.ts";
 import { withoutRecords } from "./remembered-result.ts";
@@ -96,7 +97,13 @@ export class KeyedAnswers {
   }
 
   /** Executes a command unless its key is remembered. */
-  once(command: WideCommand, key: RequestKey, place: Place, execute: () => KvResult): KvResult {
+  once(
+    command: WideCommand,
+    key: RequestKey,
+    place: Place,
+    features: Features,
+    execute: () => KvResult,
+  ): KvResult {
     const known = this.#find(key.name, place.time);
     if (known !== undefined) {
       const isSame = isSettled(known) || isRetryOf(readFingerprints(known), command);
@@ -106,7 +113,8 @@ export class KeyedAnswers {
     const answer = execute();
     assert(!isFate(answer), "a command is executed under one key");
     const keys = shownKeysOf(command, answer);
-    const value = encodeValue(command, answer, keys);
+    const database = features.hasAnswerDatabases ? shownDatabaseOf(command) : 0;
+    const value = encodeValue(command, { answer, keys, database });
     const { expiresAt } = this.#keep(key, place, value);
     return { kind: "keyed", answer, keys, leftMs: expiresAt - place.time };
   }
@@ -123,6 +131,12 @@ export class KeyedAnswers {
   fateOf(name: ByteString, now: number): RequestFate | undefined {
     const known = this.#find(name, now);
     return known === undefined ? undefined : fate(known, now);
+  }
+
+  /** Returns the database of the keys in a remembered answer. */
+  databaseOf(name: ByteString, now: number): number {
+    const known = this.#find(name, now);
+    return known === undefined || isSettled(known) ? 0 : decodeValue(known).database;
   }
 
   /** An expired answer counts as removed. */
@@ -159,14 +173,19 @@ export class KeyedAnswers {
 
 const NOTHING = Buffer.alloc(0);
 
+interface Remembered {
+  readonly answer: KeyedAnswer;
+  readonly keys: readonly ByteString[];
+  readonly database: number;
+}
+
 /**
- * Encodes the fingerprints, the answer with its length, then each key with its length. If the keys
- * alone are too long, the results are omitted, too.
+ * Encodes the fingerprints, the answer with its length, each key with its length, and one byte for
+ * a database other than 0. If the keys alone are too long, the results are omitted, too.
  */
 function encodeValue(
   { fingerprint, requestFingerprint = 0 }: Fingerprints,
-  answer: KeyedAnswer,
-  keys: readonly ByteString[],
+  { answer, keys, database }: Remembered,
 ): Buffer {
   const isShort = keys.reduce((bytes, key) => bytes + key.length, 0) <= ANSWER_BYTES_MAX;
   const encoded = encodeAnswer(isShort || !isWriteResult(answer) ? answer : withoutRecords(answer));
@@ -175,6 +194,7 @@ function encodeValue(
   writer.u32(encoded.length);
   writer.range(wholeOf(encoded));
   for (const key of isShort ? keys : []) writer.latin1(key);
+  if (database !== 0) writer.u8(database);
   return writer.shift(writer.length);
 }
 
@@ -194,11 +214,16 @@ function readFingerprints({ valueBytes: { bytes, from, to } }: StoredRecord): Fi
 function fate(known: StoredRecord, now: number): RequestFate {
   const leftMs = known.expiresAt - now;
   if (isSettled(known)) return { kind: "request-settled", leftMs };
+  const { answer, keys } = decodeValue(known);
+  return { kind: "keyed", answer, keys, leftMs };
+}
+
+function decodeValue(known: StoredRecord): Remembered {
   readFingerprints(known);
   const answer = decodeAnswer(reader.range(reader.u32()));
   const keys: ByteString[] = [];
-  while (reader.remaining > 0) keys.push(reader.latin1());
-  return { kind: "keyed", answer, keys, leftMs };
+  while (reader.remaining > 1) keys.push(reader.latin1());
+  return { answer, keys, database: reader.remaining === 0 ? 0 : reader.u8() };
 }
 
 /** Reserves four bytes for a principal's number, so that keys of principals can never collide. */

@@ -228,6 +228,8 @@ export interface KvReader extends RevisionReader {
   locksAfter(name: ByteString, limit: number): readonly ListedLock[];
   /** Returns the outcome of a write with this idempotency key; undefined if it is unknown. */
   fateOf(requestKey: ByteString): RequestFate | undefined;
+  /** The database of the keys in that outcome; 0 for any write before feature level 11. */
+  databaseOfFate(requestKey: ByteString): number;
   /** The oldest revision that can be read. Changes after it can be watched. */
   readonly compactedRevision: number;
   /** A record of an earlier revision may lack its value: see `KvRecord.isDropped`. */

@@ -175,6 +175,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.fateOf(requestKey);
   }
 
+  databaseOfFate(requestKey: string): number {
+    return this.#reader.databaseOfFate(requestKey);
+  }
+
   get keptFrom(): number {
     return this.#reader.keptFrom;
   }
