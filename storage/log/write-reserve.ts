@@ -19,7 +19,7 @@ const FILE_BYTES = 1024 * 1024;
 const NAMES = Array.from({ length: 22 }, (_, at) => `write-reserve-${at + 1}`);
 /**
  * A follower gets entries although its disk is full, and would leave nothing for a start. A start
- * writes the last batch, up to about 4 MiB, over the zeros of a new segment, so it needs that twice.
+ * writes the last batch, up to about 4 MiB, over the zeros of a new segment. Both need space.
  */
 const FILES_FOR_STARTS = 10;
 const RETRY_MS = 1000;
