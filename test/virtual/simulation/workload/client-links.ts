@@ -7,6 +7,7 @@
  */
 
 import type { ClientClock, Fetch, FetchInit } from "../../../../clients/index.ts";
+import { unlessAborted } from "../../../../clients/transport/aborts.ts";
 import type { FetchResponse } from "../../../../clients/transport/http-try.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { require } from "../checks/violation.ts";
@@ -95,7 +96,8 @@ export class ClientLinks {
           // The client has given up the request.
           if (signal.aborted) opened.finish();
         }
-        this.#answer(response, opened, pending);
+        const sent = opened ? streamed(response, opened) : abortable(response, signal);
+        this.#answer(sent, opened, pending);
       });
       const hangUp = (): void => {
         leave();
@@ -105,11 +107,11 @@ export class ClientLinks {
     });
   }
 
-  #answer(response: Response, stream: SimulatedStream | undefined, pending: Pending): void {
+  #answer(response: FetchResponse, stream: SimulatedStream | undefined, pending: Pending): void {
     const isLost = this.#isLost("answer lost");
     this.#later(() => {
       if (!isLost) {
-        pending.resolve(stream === undefined ? response : streamed(response, stream));
+        pending.resolve(response);
         return;
       }
       pending.reject(BROKEN);
@@ -139,6 +141,16 @@ export class ClientLinks {
       run();
     });
   }
+}
+
+/** As in `fetch`, an abort ends the wait for a body that a killed node never completes. */
+function abortable(response: Response, signal: AbortSignal): FetchResponse {
+  const { status, headers } = response;
+  const read = <Body>(begin: () => Promise<Body>): Promise<Body> =>
+    unlessAborted(signal, begin, () => signal.reason);
+  const text = () => read(() => response.text());
+  const arrayBuffer = () => read(() => response.arrayBuffer());
+  return { status, headers, text, arrayBuffer };
 }
 
 function streamed({ status, headers }: Response, stream: SimulatedStream): FetchResponse {
