@@ -104,7 +104,7 @@ const FIRST_LEVELS = {
   /** Every member obeys the settings `outages` and `legacy-xinfo`. */
   hasRedisSettings: 10,
 
-  // Provisional.
+  // Release 0.8.0.
   /** A hand-over of a lock skips the waiters whose wait has ended, and who only keep a place. */
   hasSkippedWaiters: 11,
   /** The answer to a write with an Idempotency-Key is remembered with its database. */

@@ -14,8 +14,9 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [9, 905],
   // Final: release 0.7.0.
   [10, 1001],
-  // Provisional: until its release, each change of its meaning raises the number.
+  // Final: release 0.8.0.
   [11, 1102],
+  // The next level begins at 1201. Until its release, each change of its meaning raises the number.
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -84,7 +84,7 @@ test("level 10 is refused with any other meaning than its final one", () => {
   }
 });
 
-test("level 11 is refused with any other meaning than that of this build", () => {
+test("level 11 is refused with any other meaning than its final one", () => {
   const own = 1102;
   assert.equal(swapProvisional(LEVEL_11), own);
   checkFeatureLevel(swapProvisional(own), LEVEL_11);

@@ -14,6 +14,7 @@ export const LEVEL_8 = 8;
 export const LEVEL_9 = 9;
 /** The level of release 0.7.0. */
 export const LEVEL_10 = 10;
+/** The level of release 0.8.0. */
 export const LEVEL_11 = 11;
 
 /**
