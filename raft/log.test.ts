@@ -270,6 +270,21 @@ test("what is not applied stays in memory, however much it is", () => {
   assert.deepEqual([truncatedFrom, log.term(5), log.term(4)], [5, 3, 1]);
 });
 
+test("A long backlog leaves the memory in few steps, and applied entries keep their limit", () => {
+  const entries = commands(new Array<Term>(2_000).fill(1));
+  const bytesOf = (some: readonly Entry[]): number =>
+    some.reduce((bytes, entry) => bytes + entryBytes(entry), 0);
+  const tailBytesMax = bytesOf(entries) / 10;
+  const log = restore({ entries, tailBytesMax });
+  const tails = new Set<number>();
+  for (const { index } of entries) {
+    applyTo(log, index);
+    tails.add(log.tailIndex);
+    assert.ok(bytesOf(entries.slice(log.tailIndex - 1, index)) <= tailBytesMax, `at ${index}`);
+  }
+  assert.ok(tails.size <= 40, `${tails.size} steps, each of which moves all other entries`);
+});
+
 test("Only committed and durable entries are skipped, and the later ones stay in the log", () => {
   const log = logOf(1, 1, 2, 2);
   log.append(command(5, 2));

@@ -52,6 +52,8 @@ export class RaftLog {
   #base: Base;
   /** The total size of the entries in memory, by `entryBytes`. */
   #bytes = 0;
+  /** The size of the entries that must be applied before `#shorten` runs again. */
+  #bytesUntilShortening = 0;
   /** The index before the first entry that the disk retains. */
   #floorIndex: LogIndex;
   #terms: TermRuns;
@@ -262,8 +264,12 @@ export class RaftLog {
   appliedTo(index: LogIndex): void {
     if (index <= this.#appliedIndex) return;
     assert(index <= this.#emittedIndex, "only emitted entries are applied");
+    for (let at = index; at > this.#appliedIndex && this.#bytesUntilShortening > 0; at -= 1) {
+      const entry = this.entry(at);
+      if (entry !== undefined) this.#bytesUntilShortening -= entryBytes(entry);
+    }
     this.#appliedIndex = index;
-    if (this.#bytes > this.#tailBytesMax) this.#shorten();
+    if (this.#bytes > this.#tailBytesMax && this.#bytesUntilShortening <= 0) this.#shorten();
   }
 
   /** Whether this entry is committed and durable here, and not applied yet. */
@@ -344,10 +350,11 @@ export class RaftLog {
   }
 
   /**
-   * Removes applied entries from memory, since they are on the disk. It frees a quarter of the
-   * limit, so that this happens rarely.
+   * Removes applied entries from memory, since they are on the disk. That moves all other entries,
+   * so it happens once for each quarter of the limit, even if a backlog alone exceeds the limit.
    */
   #shorten(): void {
+    this.#bytesUntilShortening = this.#tailBytesMax * 0.25;
     let bytes = this.#bytes;
     let index = this.#base.index;
     while (bytes > this.#tailBytesMax * 0.75 && index < this.#appliedIndex) {

@@ -34,6 +34,7 @@ const LEFT_OUT = new Set([
   "clientAddress",
   "incarnation",
   "$bytes",
+  "$bytesUntilShortening",
   "$initialTime",
   "$tailBytesMax",
 ]);
