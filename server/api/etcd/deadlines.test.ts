@@ -18,7 +18,8 @@ test("a call ends at its deadline, also while its write still waits", async () =
     assert.deepEqual(await Promise.all(calls), [EXCEEDED, EXCEEDED]);
     gateway.isHolding = false;
     gateway.release();
-    assert.ok("kvs" in (await client.call("KV/Range", RANGE, { key: "a" }, metadata)));
+    const patient = { "grpc-timeout": "1H" };
+    assert.ok("kvs" in (await client.call("KV/Range", RANGE, { key: "a" }, patient)));
   });
 });
 

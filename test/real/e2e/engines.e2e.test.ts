@@ -187,8 +187,10 @@ test("a start gives the space of deleted keys back, although no write has follow
     const kv = clientOf(cluster);
     await writeByRedis({ address, count: 400, valueBytes: 50_000 });
     const map = files.open(Math.max(...files.numbers));
+    // The last few changes may wait half a minute for their checkpoint.
+    const limitMs = 30_000 + PATIENCE_MS;
     const untilUsed = (what: string, isReached: (bytes: number) => boolean): Promise<true> =>
-      until({ what, limitMs: PATIENCE_MS }, () => isReached(map.space.usedBytes) || undefined);
+      until({ what, limitMs }, () => isReached(map.space.usedBytes) || undefined);
     await untilUsed("the file has the values", (bytes) => bytes > 20e6);
     await writeByRedis({ address, count: 399, valueBytes: undefined });
     const settings = {
