@@ -53,10 +53,11 @@ export interface StorageStatistics {
 export type Integrity = "unchecked" | "damaged" | "intact";
 
 export interface Storage {
-  /** Log, hard state and snapshot as found at the start. */
   readonly identity: Identity;
-  /** It has the entries only until something is persisted; from then on they belong to the core. */
+  /** Log, hard state and snapshot as found at the start. */
   readonly restored: RestoredState;
+  /** Removes the entries from `restored`, so that the core can free them once they are applied. */
+  releaseRestoredEntries(): void;
   /**
    * Set if `restored` continues from a state that was saved beside the log: the weight of the
    * entries that this state has applied since the newest snapshot.

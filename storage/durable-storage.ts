@@ -168,6 +168,10 @@ export class DurableStorage implements Storage {
     return this.#restored;
   }
 
+  releaseRestoredEntries(): void {
+    this.#restored = { ...this.#restored, entries: [] };
+  }
+
   get statistics(): StorageStatistics {
     const { syncs, batches, bytesWritten } = this.#wal.statistics;
     const fsyncs = syncs + this.#hardStateFile.writes;
@@ -210,7 +214,6 @@ export class DurableStorage implements Storage {
   /** Fills `encoded` of every entry before it returns, so that peers can get the same bytes. */
   persist(batch: PersistBatch, done: () => void): void {
     if (this.#failed) return;
-    if (this.#restored.entries.length > 0) this.#restored = { ...this.#restored, entries: [] };
     for (const entry of batch.entries) {
       if (!this.#encode(entry)) return;
     }

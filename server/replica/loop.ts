@@ -38,7 +38,6 @@ import type { MembershipView, ReplicaOptions } from "./options.ts";
 import type { Parts } from "./parts.ts";
 import type { Transport } from "./peer/index.ts";
 import { PersistQueue } from "./persist-queue.ts";
-import { EntryChain } from "./requests/entry-chain.ts";
 import type { ExplainedWrites } from "./requests/explained-writes.ts";
 import { logRole } from "./role-log.ts";
 import { commandsWithin } from "./snapshots/snapshot-due.ts";
@@ -66,7 +65,6 @@ export class Loop<Result> {
   readonly #persists = new PersistQueue();
   readonly #explained: ExplainedWrites;
   readonly #now: () => MonotonicMs;
-  readonly #chain: EntryChain;
   readonly #committed: CommittedEntries;
   readonly #inbox: Inbox<Result>;
   readonly #ticker: Ticker;
@@ -106,7 +104,6 @@ export class Loop<Result> {
     this.#announcedIndex = this.#appliedIndex;
     this.#replayedTo = restored.hardState.commitIndex;
     this.#endReplayAt(this.#appliedIndex);
-    this.#chain = new EntryChain(restored);
     const applier = {
       isLong: (entry: Entry) => options.machine.isLong?.(entry) === true,
       apply: (entries: readonly Entry[], isLong: boolean) => this.#apply(entries, isLong),
@@ -258,7 +255,7 @@ export class Loop<Result> {
   #handle(ready: Ready): void {
     const { node, requests } = this.#parts;
     if (ready.softState !== undefined) logRole(this.#options.log, node, ready.softState);
-    this.#chain.append(ready.entries);
+    this.#parts.chain.append(ready.entries);
     this.#send(ready.messages);
     // The followers begin first, since their way to the disk is longer than this node's.
     if (ready.entries.length > 0 && this.#hasLoneWrites) this.transport.flush?.();
@@ -383,7 +380,7 @@ export class Loop<Result> {
     const received: ReceivedSnapshot = snapshotter.claim(index);
     const { metadata } = received.description;
     this.#restoring();
-    this.#chain.restart(metadata);
+    this.#parts.chain.restart(metadata);
     this.#committed.clear();
     this.#persists.push({
       start: (done) => snapshotter.install(received, done),

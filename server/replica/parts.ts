@@ -16,6 +16,7 @@ import type { ReplicaOptions } from "./options.ts";
 import type { ReplicaMessage, Vouching } from "./peer/index.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Lender } from "./repair/lender.ts";
+import { EntryChain } from "./requests/entry-chain.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
 import { CatchUpOffers, CatchUpRequests } from "./snapshots/catch-up.ts";
@@ -47,8 +48,9 @@ export interface Parts<Result> {
   readonly lag: LagWatch;
   readonly catchUp: { readonly requests: CatchUpRequests; readonly offers: CatchUpOffers };
   readonly checkpoints: Checkpoints | undefined;
-  /** The state with which this process starts. */
-  readonly restored: RestoredState;
+  readonly chain: EntryChain;
+  /** The state with which this process starts. Only `node` has its entries, and can free them. */
+  readonly restored: Pick<RestoredState, "hardState" | "snapshot">;
   /** The members to which this node has a connection. */
   readonly linked: Set<NodeId>;
 }
@@ -71,12 +73,13 @@ export interface Owner {
 export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner): Parts<Result> {
   const { storage, machine, checkpointer, log, snapshots: policy } = options;
   const { askTurn, tell } = owner;
-  const restored = restoreState(options);
+  const state = restoreState(options);
+  const restored = { hardState: state.hardState, snapshot: state.snapshot };
   // A vote is sent only after this mark is durable: see bootstrap.ts.
   const mayVote = storage.isRecovering || storage.mayVote;
   const now = (): MonotonicMs => options.clock.now();
   const startedAtMs = now();
-  const node = new RaftNode(raftConfig(options, mayVote), restored, options.random, startedAtMs);
+  const node = new RaftNode(raftConfig(options, mayVote), state, options.random, startedAtMs);
   const linked = new Set<NodeId>();
   const checkpoints =
     checkpointer &&
@@ -124,6 +127,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     commits,
     wallTime,
     checkpoints,
+    chain: new EntryChain(state),
     restored,
     linked,
   };
@@ -210,6 +214,7 @@ function restoreState<Result>(options: ReplicaOptions<Result>): RestoredState {
   const { storage, machine, log } = options;
   const checkpointer = options.checkpointer ?? options.images;
   const { restored, aheadOfSnapshot } = storage;
+  storage.releaseRestoredEntries();
   const index = checkpointer?.found?.index;
   machine.setStarting?.(true);
   if (checkpointer !== undefined && aheadOfSnapshot !== undefined) {

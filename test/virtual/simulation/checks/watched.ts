@@ -306,6 +306,10 @@ export class WatchedStorage implements Storage {
     return this.#storage.restored;
   }
 
+  releaseRestoredEntries(): void {
+    this.#storage.releaseRestoredEntries();
+  }
+
   get aheadOfSnapshot(): Storage["aheadOfSnapshot"] {
     return this.#storage.aheadOfSnapshot;
   }
