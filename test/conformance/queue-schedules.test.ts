@@ -447,13 +447,14 @@ test("During and after a rolling change, the key names the next date of the runn
 
 test("The date of a rule that has stopped gives way to that of the running rule", async () => {
   await start({ every: "1d" });
-  const old = await start({ every: "50m" });
+  // Intervals count from 1970, so only one that divides a day has the same dates on every day.
+  const old = await start({ every: "48m" });
   await kv.advance(3_700_000);
   await old.stop();
-  assert.equal(await nextSeconds(), 6_000);
-  await kv.advance(2_305_000);
+  assert.equal(await nextSeconds(), 5_760);
+  await kv.advance(2_065_000);
   assert.equal(await nextSeconds(), 86_400);
-  assert.deepEqual(await jobsAfter(0), [3_000]);
+  assert.deepEqual(await jobsAfter(0), [2_880]);
 });
 
 test("A schedule starts in the hour that autumn repeats, if next returns its first pass", async () => {
