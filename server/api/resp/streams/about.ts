@@ -273,7 +273,8 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
     answer: ofAll(function* answer([found], reply): Steps {
       const items = yield* collect(itemsOf(found));
       const isLegacy = node.hasLegacyXinfo();
-      const since = (time: number): number => Math.max(0, node.clocks.clusterTime - time);
+      const { clusterTime } = node.clocks;
+      const since = (time: number): number => Math.max(0, clusterTime - time);
       reply.list(items.length);
       for (const { name, value } of items) {
         const { pending, seen, active } = consumerIn(rangeOf(value));

@@ -234,13 +234,14 @@ function listPending(
     answer: ofAll(function* answer([found], reply): Steps {
       // How many have been idle for so long is only known at the end.
       const entries = yield* collect(itemsOf(found));
+      const answeredAt = node.clocks.clusterTime;
       reply.list(entries.length);
       yield* eachOf(entries, ({ name, value }) => {
         const delivery = deliveryIn(rangeOf(value));
         reply.list(4);
         bulkId(name, reply);
         reply.bulk(value.slice(DELIVERY_BYTES));
-        reply.integer(Math.max(0, node.clocks.clusterTime - delivery.time));
+        reply.integer(Math.max(0, answeredAt - delivery.time));
         reply.integer(delivery.count);
         return value.length;
       });

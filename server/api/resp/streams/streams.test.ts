@@ -98,6 +98,28 @@ test("a consumer is inactive since it last got a pending entry, and idle since i
   );
 });
 
+for (const [command, equalTimes] of [
+  ["XINFO CONSUMERS s g", /ann pending :1 idle (:\d+) inactive \1 .* idle \1 inactive \1$/u],
+  ["XPENDING s g - + 2", /^1-0 ann (:\d+) :1 2-0 bob \1 :1$/u],
+  ["XINFO STREAM s FULL", /1-0 ann (:\d+) :1 2-0 bob \1 :1 .* bob seen-time \1 .*-time \1$/u],
+] as const) {
+  test(`${command} gives all times as of one moment`, async () => {
+    const client = await withGroup(LEVEL_9);
+    for (const [at, name] of ["ann", "bob"].entries()) {
+      await ask(client, `XADD s ${at + 1} f v`);
+      await ask(client, `XREADGROUP GROUP g ${name} STREAMS s >`);
+    }
+    const { clocks } = client.gateway;
+    let { clusterTime } = clocks;
+    const tick = (): number => {
+      clusterTime += 1_000;
+      return clusterTime;
+    };
+    Object.defineProperty(clocks, "clusterTime", { get: tick });
+    assert.match(await wordsOf(client, command), equalTimes);
+  });
+}
+
 for (const levels of [[LEVEL_8], [LEVEL_8, LEVEL_9], [LEVEL_9]]) {
   test(`only a new cluster has the fields of Redis 7.2 at once: levels ${levels}`, async () => {
     const client = await withGroup(...levels);
