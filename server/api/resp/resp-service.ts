@@ -144,7 +144,9 @@ export class RespService {
     const { gateway } = options;
     const clients = (): readonly ClientInfo[] => this.clients;
     return {
-      clocks: gateway.clocks,
+      get clocks() {
+        return gateway.clocks;
+      },
       clockOffset: new ClockOffset(() => gateway.reader.system.setting(WALL_OFFSET)),
       version: REDIS_VERSION,
       hasLegacyXinfo: () => hasLegacyXinfo(gateway.reader),

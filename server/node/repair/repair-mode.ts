@@ -20,6 +20,7 @@ import {
   surveyDamage,
 } from "../../../storage/index.ts";
 import { type KvResult, KvStateMachine } from "../../kv/index.ts";
+import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Mode, NodeContext } from "../mode.ts";
 import { PeerPort } from "../peer-port.ts";
@@ -98,7 +99,12 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
     replica: new NoReplica("repairing"),
     // This reader is empty and never used, because all reads are refused.
     reader: new KvStateMachine().reader,
-    clocks: { clusterTime: 0, wallTimeMs: 0 },
+    clocks: {
+      clusterTime: 0,
+      get wallTimeMs() {
+        return wallTimeMs();
+      },
+    },
     status: () => ({
       ...statusOfSurvey(survey),
       state: "repairing",

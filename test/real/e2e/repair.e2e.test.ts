@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
+import { Redis } from "ioredis";
 import type { KvClient } from "../../../clients/index.ts";
 import {
   damageSnapshots,
@@ -119,6 +120,16 @@ describe("three nodes, whose log has several segments", () => {
     await untilLogged(cluster, 2, "repaired the log");
   });
 
+  test("the Redis port of the repaired node knows the time", async (context) => {
+    const redis = new Redis(cluster.node(2).redis, { db: 1 });
+    context.after(() => redis.disconnect());
+    await redis.set("lock", "mine", "PXAT", Date.now() + 600_000);
+    const minutesLeft = Math.round((await redis.ttl("lock")) / 60);
+    const [seconds] = await redis.time();
+    const minutesBehind = Math.round(Math.abs(Date.now() / 1_000 - Number(seconds)) / 60);
+    assert.deepEqual({ minutesLeft, minutesBehind }, { minutesLeft: 10, minutesBehind: 0 });
+  });
+
   test("a deleted segment in the middle of the leader's log", async () => {
     const { nodeId } = await cluster.leader();
     await damageWhileDown([nodeId], deleteMiddleSegment);
@@ -195,6 +206,9 @@ test("while its peers are away a damaged node waits, says so, and can be stopped
       assert.equal(code, 503);
       assert.match(body, /repairing/u);
     }
+    const redis = new Redis(cluster.node(2).redis, { enableReadyCheck: false });
+    const [seconds] = await redis.time().finally(() => redis.disconnect());
+    assert.ok(Math.abs(Date.now() / 1_000 - Number(seconds)) < 60, `TIME is ${seconds}`);
     assert.equal((await cluster.end(2, "SIGTERM")).code, 0);
     cluster.startAll();
     await expectRepaired(cluster);

@@ -80,11 +80,12 @@ export class Caller {
 
   async #ask(parts: { sequence: number; json: string; timeoutMs: number }): Promise<MachineAnswer> {
     const { timeoutMs, ...rest } = parts;
-    const { clocks } = this.#gateway;
     const untilMs = this.#clock.now() + timeoutMs;
-    const sentAt = clocks.clusterTime;
+    let sentAt = 0;
     let outcome: "not_applied" | "unknown" = "not_applied";
     for (;;) {
+      // A node that repairs its log lacks the time. A call that may be applied must keep its time.
+      if (outcome === "not_applied") sentAt = this.#gateway.clocks.clusterTime;
       const [lowestUnanswered = rest.sequence] = this.#underWay;
       const result = await this.#send({ ...rest, caller: this.#id, lowestUnanswered, sentAt });
       if (result.kind === "applied") return answerOf(result.result);
