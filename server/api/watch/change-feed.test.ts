@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { EngineStore } from "../../kv/1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../kv/1-store/engines/index.ts";
 import { openMemoryStore } from "../../kv/1-store/memory/memory-store.ts";
@@ -7,6 +8,7 @@ import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
 import { encodeCompaction } from "../../kv/2-commands/command/wide-command.ts";
 import { DATABASES, databaseOf, KvStateMachine, nameOf } from "../../kv/index.ts";
 import { captureChunks, restoreFrom } from "../../kv/testing/entries.ts";
+import { collectGarbage } from "../../node/garbage.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Talker } from "../resp/testing/talker.ts";
 import { ChangeFeed } from "./index.ts";
@@ -28,9 +30,9 @@ function follow(changesMax: number, openStore = openMemoryStore) {
     state.advance = listener;
   };
   const { reader } = gateway;
-  const read = gateway.read.bind(gateway);
+  const source = { reader, read: gateway.read.bind(gateway), onAdvance };
   const feed = new ChangeFeed<string>(
-    { gateway: { reader, read, onAdvance }, work: (step) => void steps.push(step) },
+    { gateway: source, work: (step) => void steps.push(step) },
     {
       isIdle: () => state.isIdle,
       pick: (key) => `${databaseOf(key)}:${nameOf(key)}`,
@@ -55,7 +57,7 @@ function follow(changesMax: number, openStore = openMemoryStore) {
     for (const step of steps.splice(0)) while (!step());
     return heard.splice(0);
   };
-  return { gateway, state, portions, start, write, compact, drain };
+  return { gateway, source, state, portions, start, write, compact, drain };
 }
 
 for (const [where, store] of STORES) {
@@ -124,4 +126,20 @@ test("A feed pins no history that it has read, and none while it is idle", async
     const { records, collections } = gateway.machine.stores;
     assert.equal(records.historyBytes + collections.heads.historyBytes, 0);
   }
+});
+
+test("An idle feed frees a state that a repair has replaced, and follows the new one", async () => {
+  const { gateway, source, state, start, write, drain } = follow(10);
+  source.reader = new KvStateMachine().reader;
+  const replaced = new WeakRef(source.reader);
+  start();
+  state.isIdle = true;
+  source.reader = gateway.reader;
+  assert.deepEqual(drain(), []);
+  await nextTurn();
+  collectGarbage();
+  assert.ok(replaced.deref() === undefined, "the feed keeps the replaced state");
+  start();
+  await write("SET k 1");
+  assert.deepEqual(drain(), ["0:k"]);
 });

@@ -55,6 +55,7 @@ export class ChangeFeed<Item> {
   /** Where the last portion has ended within the next revision. */
   #within: ChangeScope | undefined;
   #held: { readonly after: number; readonly changes: HeldChanges } | undefined;
+  #isSubscribed = false;
   #isWorking = false;
 
   constructor(parts: FeedParts, listener: ChangeListener<Item>) {
@@ -65,7 +66,8 @@ export class ChangeFeed<Item> {
   /** Must be called before the listener adds keys, in the turn in which it has seen their state. */
   follow(databases: Iterable<number>): void {
     const { gateway } = this.#parts;
-    if (this.#reader === undefined) gateway.onAdvance(() => this.#advance());
+    if (!this.#isSubscribed) gateway.onAdvance(() => this.#advance());
+    this.#isSubscribed = true;
     if (this.#listener.isIdle()) {
       this.#databases.clear();
       this.#moveTo(gateway.reader.revision);
@@ -105,6 +107,8 @@ export class ChangeFeed<Item> {
     }
     if (this.#listener.isIdle()) this.#release();
     else this.#hold();
+    // A replaced reader would keep its whole state in memory.
+    if (this.#held === undefined && reader !== this.#reader) this.#reader = undefined;
     return isDone;
   }
 

@@ -122,7 +122,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     this.#limit = new WorkLimit(parts.workClock);
     this.#limitTogether = new WorkLimit(parts.workClock);
     this.#table = new CommandTable(() => parts.reader.featureLevel);
-    parts.channels.others.onScriptFlush(() => this.#scripts.clear());
+    // The channels outlive a replica, and a closure would keep its whole state in memory.
+    parts.channels.others.onScriptFlush(this.#scripts.clear.bind(this.#scripts));
   }
 
   /** On a busy machine, loading Lua takes longer than peers wait for a heartbeat. */
