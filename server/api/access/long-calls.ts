@@ -39,6 +39,11 @@ export class LongCalls {
     };
   }
 
+  /** A call asks this before it sends data, since an empty state admits callers without a token. */
+  isAllowed(caller: Caller): boolean {
+    return this.#keyring.isCurrent(caller);
+  }
+
   #look(): void {
     this.#timer = undefined;
     for (const call of [...this.#calls]) {

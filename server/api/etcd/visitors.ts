@@ -66,6 +66,11 @@ export class Visitor {
     return this.#caller === EVERYBODY ? [] : this.#caller.roleNames;
   }
 
+  /** Whether the current state admits the caller. */
+  get isAllowed(): boolean {
+    return this.#visitors.keyring.isCurrent(this.#caller);
+  }
+
   get allowance(): RateAllowance | undefined {
     return this.#visitors.keyring.allowances.of(this.#caller);
   }

@@ -82,13 +82,19 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
-  /** The subscriber is never called before this returns. */
-  join(wanted: Wanted, start: Start, subscriber: Subscriber): Watcher {
+  /** The subscriber is never called before this returns, and gets data only while `isAllowed`. */
+  join(
+    wanted: Wanted,
+    start: Start,
+    subscriber: Subscriber,
+    isAllowed = (): boolean => true,
+  ): Watcher {
     const { clock } = this.#parts;
     if (this.#watchers.size === 0) this.#start();
     const watcher: Watcher = new Watcher(this.#feedFor(wanted), start, subscriber, {
       nowMs: clock.now(),
       drained: () => this.#drained(watcher),
+      isAllowed,
     });
     watcher.feed.watchers.add(watcher);
     this.#watchers.add(watcher);

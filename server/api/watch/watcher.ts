@@ -51,6 +51,13 @@ interface HistoryReading {
 
 type Reading = HistoryReading | { readonly kind: "snapshot"; readonly snapshot: SnapshotReading };
 
+interface WatcherParts {
+  readonly nowMs: number;
+  readonly drained: () => void;
+  /** Whether the current state admits the caller. */
+  readonly isAllowed: () => boolean;
+}
+
 /** A sign of life is sent after this time, because proxies close silent connections. */
 export const SILENCE_MS = 9_000;
 
@@ -61,6 +68,7 @@ export class Watcher {
   /** The watcher waits for the current round of its feed. */
   isInRound = false;
   readonly #drained: () => void;
+  readonly #isAllowed: () => boolean;
   #hasBegun = false;
   #isBlocked = false;
   #toldAtMs: number;
@@ -78,13 +86,14 @@ export class Watcher {
     feed: Feed,
     start: Start,
     subscriber: Subscriber,
-    { nowMs, drained }: { readonly nowMs: number; readonly drained: () => void },
+    { nowMs, drained, isAllowed }: WatcherParts,
   ) {
     this.feed = feed;
     this.start = start;
     this.subscriber = subscriber;
     this.#toldAtMs = nowMs;
     this.#drained = drained;
+    this.#isAllowed = isAllowed;
   }
 
   get hasBegun(): boolean {
@@ -137,6 +146,7 @@ export class Watcher {
     if (this.#isBlocked) return "done";
     const { reader, nowMs } = present;
     const canRead = this.#hasBegun && reader !== undefined;
+    if (canRead && !this.#isAllowed()) return "ended";
     const served = canRead ? this.#tellNext(reader, present.head, nowMs) : "done";
     if (this.isSilentSince(nowMs - SILENCE_MS)) this.#beat(present, canRead);
     return served;
@@ -144,7 +154,7 @@ export class Watcher {
 
   /** Tells a watcher that has caught up the newest revision to resume from. Reads no state. */
   tellProgress({ head, hasLeader, nowMs }: Present): void {
-    if (!this.#isSynced || this.#isBlocked || this.isCatchingUp) return;
+    if (!this.#isSynced || this.#isBlocked || this.isCatchingUp || !this.#isAllowed()) return;
     this.#tellTail(head, nowMs);
     if (!this.#isBlocked) this.#told(this.subscriber.progress(this.#revision, hasLeader), nowMs);
   }

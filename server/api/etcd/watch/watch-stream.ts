@@ -4,7 +4,14 @@ import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { bytesOf, type Encoded, type Inlet, type Outlet, read } from "../method.ts";
 import { keysOf, needOf } from "../services/keys.ts";
-import { COMPACTED, PERMISSION_DENIED, reasonOf, Status, TOO_MANY_REQUESTS } from "../status.ts";
+import {
+  COMPACTED,
+  PERMISSION_DENIED,
+  RIGHTS_CHANGED,
+  reasonOf,
+  Status,
+  TOO_MANY_REQUESTS,
+} from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { Form } from "../wire/form.ts";
 import { WATCH_REQUEST, type WatchCreate } from "../wire/watch-messages.ts";
@@ -224,6 +231,11 @@ export class WatchStream implements Inlet {
 
   #write(message: Encoded): void {
     const { outlet, visitor } = this.#parts;
+    if (!visitor.isAllowed) {
+      // The hub may be in the middle of its watches.
+      queueMicrotask(() => outlet.end(RIGHTS_CHANGED));
+      return;
+    }
     visitor.spend(bytesOf(message));
     if (!outlet.send(message)) this.#isFull = true;
   }

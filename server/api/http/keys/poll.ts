@@ -71,7 +71,8 @@ export function poll(
     const drained = (): void => watcher.drained();
     const subscriber = new LongPoll({ start, bytesMax, reserve, answer, drained });
     const timer = clock.after(waitMs, () => hub.finish(watcher));
-    const watcher = hub.join({ interest, types, previous, format: POLL_FORMAT }, start, subscriber);
+    const wanted = { interest, types, previous, format: POLL_FORMAT };
+    const watcher = hub.join(wanted, start, subscriber, () => longCalls.isAllowed(caller));
     const forget = longCalls.add(caller, () => subscriber.end());
     request.whenGone?.(() => hub.finish(watcher));
   });

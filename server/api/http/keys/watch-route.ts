@@ -200,7 +200,7 @@ function stream(
   const { interest, types, previous, start } = asked;
   const wanted = { interest, types, previous, format: EVENT_FORMAT };
   events = new EventStream(opened.sink);
-  watcher = hub.join(wanted, start, events);
+  watcher = hub.join(wanted, start, events, () => longCalls.isAllowed(caller));
   forget = longCalls.add(caller, () => events?.end());
   if (ticket !== undefined) stopKeeping = tickets.keep(ticket);
   return opened.response;
