@@ -47,6 +47,9 @@ export class AdminToken {
   readonly #clock: Pick<Clock, "after">;
   readonly #log: Pick<Logger, "info">;
   #timer: Timer | undefined;
+  #isStopped = false;
+  /** The state that has the token. A node that returns to its old cluster gets another state. */
+  #recordedIn: SystemReader | undefined;
 
   constructor(
     token: string,
@@ -59,19 +62,29 @@ export class AdminToken {
     this.#clock = clock;
     this.#log = log;
     this.#wait();
+    gateway.onAdvance(() => {
+      if (this.#recordedIn === undefined || this.#recordedIn === gateway.reader.system) return;
+      this.#recordedIn = undefined;
+      this.#wait();
+    });
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
   }
 
   #wait(): void {
+    if (this.#isStopped) return;
     this.#timer = this.#clock.after(AGAIN_MS, () => this.#look());
   }
 
   #look(): void {
     const { reader } = this.#gateway;
-    if (reader.system.find(markOf(this.#token)) !== undefined) return;
+    if (reader.system.find(markOf(this.#token)) !== undefined) {
+      this.#recordedIn = reader.system;
+      return;
+    }
     if (!this.#gateway.isReady()) {
       this.#wait();
       return;

@@ -28,7 +28,8 @@ export class Keyring {
   readonly #named: NamedRoles;
   readonly #gateway: Pick<Gateway, "reader" | "clocks">;
   /** A record that must exist before requests are served; "" for none. */
-  #awaited: string;
+  readonly #awaited: string;
+  #hasAwaited = false;
   readonly #known = new Map<string, Principal>();
   readonly #byName = new Map<string, Principal | undefined>();
   readonly #numbered = new Map<number, Principal>();
@@ -47,15 +48,15 @@ export class Keyring {
 
   /** Whether requests without a token are allowed. */
   get isOpen(): boolean {
-    return !this.#gateway.reader.system.needsTokens && this.#awaited === "";
+    return !this.#gateway.reader.system.needsTokens && this.isReady;
   }
 
-  /** Whether this node already knows the rights of clients. */
+  /** Whether this node knows the rights of clients. A node that replaces its state forgets them. */
   get isReady(): boolean {
-    if (this.#awaited !== "" && this.#gateway.reader.system.find(this.#awaited) !== undefined) {
-      this.#awaited = "";
-    }
-    return this.#awaited === "";
+    if (this.#awaited === "") return true;
+    this.#refresh();
+    this.#hasAwaited ||= this.#gateway.reader.system.find(this.#awaited) !== undefined;
+    return this.#hasAwaited;
   }
 
   find(token: string): Principal | undefined {
@@ -134,6 +135,7 @@ export class Keyring {
     if (system === this.#system && system.version === this.#version) return;
     this.#system = system;
     this.#version = system.version;
+    this.#hasAwaited = false;
     this.#known.clear();
     this.#byName.clear();
     this.#names.clear();

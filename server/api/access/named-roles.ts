@@ -21,7 +21,7 @@ export const storedRights = z.array(
 );
 
 interface Known {
-  readonly revision: number;
+  readonly value: string;
   readonly roles: readonly Role[];
 }
 
@@ -38,10 +38,10 @@ export class NamedRoles {
     const record = this.#gateway.reader.system.find(recordOf(name));
     if (record === undefined) return NOTHING;
     const known = this.#known.get(name);
-    if (known?.revision === record.revision) return known.roles;
+    if (known?.value === record.value) return known.roles;
     const roles = rolesOf(rightsIn(record.value));
     if (this.#known.size >= ROLES_MAX) this.#known.clear();
-    this.#known.set(name, { revision: record.revision, roles });
+    this.#known.set(name, { value: record.value, roles });
     return roles;
   }
 

@@ -30,17 +30,20 @@ export class Identity {
    * node has applied it, and what the client asks next must not seem older.
    */
   get revision(): number {
+    // Only a revision above the state's can stem from a cluster that this node has left.
+    if (this.#told > this.#gateway.reader.revision) this.#refresh();
     return Math.max(this.#told, this.#gateway.reader.revision);
   }
 
   header(revision = this.revision): Header {
-    if (this.#clock.now() - this.#askedMs > FRESH_MS) this.#ask();
+    this.#refresh();
     this.#told = Math.max(this.#told, revision);
     const { cluster_id, member_id, raft_term } = this.#known;
     return { cluster_id, member_id, revision, raft_term };
   }
 
-  #ask(): void {
+  #refresh(): void {
+    if (this.#clock.now() - this.#askedMs <= FRESH_MS) return;
     this.#askedMs = this.#clock.now();
     const { clusterId, nodeId, term } = this.#gateway.status();
     const isSame = clusterId === this.#clusterId;

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { KvClient } from "../../../clients/index.ts";
+import { newToken } from "../../../server/api/access/token.ts";
 import { Machines, memberText, type Place } from "../runs/grow/machines.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
@@ -20,13 +21,17 @@ async function isReady(machines: Machines, place: Place): Promise<void> {
 }
 
 /** Creates a cluster of three machines, which the first one founded. */
-async function grown(machines: Machines): Promise<readonly Place[]> {
+async function grown(
+  machines: Machines,
+  flags: readonly string[] = [],
+  token?: string,
+): Promise<readonly Place[]> {
   const places = [machines.place(), machines.place(), machines.place()];
   const [first] = places;
   assert.ok(first !== undefined);
-  machines.found(new Map([[1, first]]));
+  machines.found(new Map([[1, first]]), flags);
   await isReady(machines, first);
-  const kv = new KvClient({ endpoints: [first.clientAddress] });
+  const kv = new KvClient({ endpoints: [first.clientAddress], token });
   for (const [at, place] of places.entries()) {
     if (at === 0) continue;
     const { peerAddress, clientAddress } = place;
@@ -82,4 +87,45 @@ test("a first member that lost its disk founds no second cluster, and can come b
   } finally {
     await machines.close();
   }
+});
+
+test("a founder that leaves its second cluster admits no token of that cluster", async (context) => {
+  const machines = await Machines.at(3);
+  context.after(() => machines.close());
+  const file = join(machines.directory, "admin-token");
+  const oldAdmin = newToken();
+  const newAdmin = newToken();
+  writeFileSync(file, oldAdmin);
+  const [first, second] = await grown(machines, ["--admin-token-file", file], oldAdmin);
+  assert.ok(first !== undefined && second !== undefined);
+  const statusWith = async (token: string): Promise<number> => {
+    const headers = { authorization: `Bearer ${token}` };
+    const answer = await fetch(`${machines.urlOf(first)}/v1/events`, { headers });
+    await answer.arrayBuffer();
+    return answer.status;
+  };
+  const untilStatus = (token: string, status: number): Promise<true> =>
+    until({ what: `node 1 answers ${status}`, limitMs: PATIENCE_MS }, async () => {
+      // The node hangs up when it leaves a cluster.
+      return (await statusWith(token).catch(() => undefined)) === status || undefined;
+    });
+
+  for (const id of [2, 3]) await machines.stop(id);
+  writeFileSync(file, newAdmin);
+  await machines.startAgain(1, { isWiped: true });
+  await untilStatus(newAdmin, 200);
+  const kv = new KvClient({ endpoints: [first.clientAddress], token: newAdmin });
+  const { token: stray } = await kv.admin.createToken({ name: "stray", admin: true });
+  await kv.close();
+  assert.equal(await statusWith(stray), 200);
+
+  for (const id of [2, 3]) await machines.startAgain(id, { isWiped: false });
+  await untilStatus("", 503);
+  await isReady(machines, second);
+  const replace = ["member", "replace", "1", memberText(1, first), "-e", machines.endpoints.join()];
+  const env = { ...process.env, RAFT_KV_TOKEN: oldAdmin };
+  await promisify(execFile)(process.execPath, [serverScript(), ...replace], { env });
+  await untilStatus(newAdmin, 200);
+  assert.deepEqual([await statusWith(oldAdmin), await statusWith(stray)], [200, 401]);
+  machines.assertAlive();
 });

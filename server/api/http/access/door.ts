@@ -6,6 +6,7 @@
  */
 import { TUNNEL_PATH } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
+import type { SystemReader } from "../../../kv/index.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
 import type { Tickets } from "../../access/tickets.ts";
@@ -49,6 +50,8 @@ export class Door {
   readonly everybodys: Deps;
   /** By the unchanged header: the rights of a token do not change while it is valid. */
   readonly #known = new Map<string, Deps>();
+  /** The state of the known tokens. In another cluster's state, other tokens have their numbers. */
+  #system: SystemReader | undefined;
 
   constructor(gateway: Gateway, papers: Papers, bind: Bind) {
     const { keyring, tickets, clock, addressOf } = papers;
@@ -67,24 +70,25 @@ export class Door {
       request.record.forwardedFor = this.#addressOf(request);
     }
     if (this.#keyring.isOpen) return this.everybodys;
+    const { system } = this.#gateway.reader;
+    if (system !== this.#system) this.#known.clear();
+    this.#system = system;
     const known = this.#known.get(request.header("authorization") ?? "");
     if (known !== undefined && this.#keyring.isCurrent(known.caller)) return noted(known, request);
     if (!this.#keyring.isReady) return this.#withoutTokens(request);
-    // The record that this node waited for may have arrived, and say that no token is needed.
-    if (this.#keyring.isOpen) return this.everybodys;
     return this.#find(request) ?? this.#lookAgain(request);
   }
 
   /**
-   * A node that repairs its log cannot check tokens, and would seem down to Prometheus. So its
-   * metrics say what /readyz tells everybody, and nothing else.
+   * A node that repairs its log or its state cannot check tokens, and would seem down to
+   * Prometheus. So its metrics say that, and nothing else.
    */
   #withoutTokens({ method, target }: RequestView): PlainResponse {
     const isScrape = method === "GET" && pathOf(target) === "/metrics";
-    if (!isScrape || this.#gateway.status().state !== "repairing")
-      return readRefusedResponse(NOT_KNOWN_YET);
+    const state = isScrape ? this.#gateway.status().state : undefined;
+    if (state !== "repairing" && state !== "recovering") return readRefusedResponse(NOT_KNOWN_YET);
     const headers = { ...plainHeaders(), "Content-Type": "text/plain; version=0.0.4" };
-    return { status: 200, headers, body: 'raft_kv_state{state="repairing"} 1\n' };
+    return { status: 200, headers, body: `raft_kv_state{state="${state}"} 1\n` };
   }
 
   #find(request: RequestView): Deps | undefined {

@@ -31,6 +31,7 @@ export interface Fixture {
 export type FixtureOptions = Partial<Omit<HttpServerOptions, "app" | "logger" | "node">> & {
   readonly valueBytesMax?: number;
   readonly memory?: AppOptions["memory"];
+  readonly keyring?: AppOptions["keyring"];
   readonly fastPath?: AppOptions["fastPath"];
 };
 
@@ -48,7 +49,8 @@ export async function startFixture(
       errors.push(`${message} ${JSON.stringify(fields)}`);
     },
   };
-  const { valueBytesMax, memory, fastPath, clock = new SystemClock(), ...serverOptions } = options;
+  const { valueBytesMax, memory, fastPath, keyring, ...serverOptions } = options;
+  const { clock = new SystemClock() } = options;
   const redis = new RespService({
     gateway,
     clock,
@@ -66,6 +68,7 @@ export async function startFixture(
     version: "0.0.0",
     valueBytesMax,
     fastPath,
+    keyring,
   });
   const server = createHttpServer({
     app,
