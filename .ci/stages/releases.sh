@@ -1,9 +1,9 @@
 # This build beside earlier releases.
 
-# The commits of the releases 0.7.0 and 0.6.0, and of 0.5.0, 0.4.0 and 0.3.0.
-LAST_RELEASE=0eff49d8
-SECOND_LAST_RELEASE=d76f16b7
-EARLIER_RELEASES=(e063208e 78ae7040 51669621)
+# The commits of the releases 0.8.0 and 0.7.0, and of 0.6.0 down to 0.3.0.
+LAST_RELEASE=c37f10f6
+SECOND_LAST_RELEASE=0eff49d8
+EARLIER_RELEASES=(d76f16b7 e063208e 78ae7040 51669621)
 
 # upgrade_from COMMIT [options]
 upgrade_from() {
@@ -12,7 +12,7 @@ upgrade_from() {
 }
 
 # Needs --same-level while this build has the feature level of the last release.
-stage_upgrade() { upgrade_from $LAST_RELEASE; }
+stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
 
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {

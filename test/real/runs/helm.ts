@@ -18,7 +18,7 @@ import { withChart, withManifest } from "./helm/stories.ts";
 import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
-const RELEASE = "0eff49d8";
+const RELEASE = "c37f10f6";
 const NEEDED = [
   ...PROGRAMS,
   "kube-scheduler",
