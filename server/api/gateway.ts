@@ -205,6 +205,12 @@ export interface NodeGateway extends Gateway {
    */
   shedWrite?(connection: SharedConnection, isLate: boolean): boolean;
 
+  /**
+   * False while the local state says nothing about the cluster, because this node began without its
+   * data and has not caught up yet. See access/state-gate.ts.
+   */
+  hasState(): boolean;
+
   /** True when a write sent now can be expected to commit. */
   isReady(): boolean;
 

@@ -1,26 +1,30 @@
 /**
  * The ports of clients: HTTP, unless they come through a program, and those of Redis, Sentinel
- * and etcd if they are asked for.
+ * and etcd if they are asked for. They stay open when the node replaces its state, and then serve
+ * the protocols of the new state.
  */
 
-import type { MemberView, Protocol } from "../../clients/contract.ts";
-import type { Keyring } from "../api/access/keyring.ts";
-import { valueAdvice, valueLimit } from "../api/access/value-limit.ts";
-import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
-import { createApp, createHttpServer, type HttpServer, NodeHeaders } from "../api/http/index.ts";
-import type { Insight } from "../api/insight/index.ts";
-import { type Channels, RespServer, RespService, SentinelService } from "../api/resp/index.ts";
+import type { Protocol } from "../../clients/contract.ts";
+import { valueAdvice } from "../api/access/value-limit.ts";
+import { EtcdServer } from "../api/etcd/index.ts";
+import {
+  type App,
+  createHttpServer,
+  type HttpServer,
+  NodeHeaders,
+  presentApp,
+} from "../api/http/index.ts";
+import { RespServer } from "../api/resp/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
-import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { PortLimits } from "../platform/places.ts";
 import { Certificate, type CertificateStatus } from "../platform/tls/certificate.ts";
 import { completion } from "./completion.ts";
 import type { Modes } from "./modes.ts";
 import { openFilesLimit, type Shares, shareFiles } from "./open-files.ts";
 import type { PausingClock } from "./pausing-clock.ts";
-import { readPage } from "./read-page.ts";
+import { type ProtocolParts, Protocols, type RedisAddresses } from "./protocols.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** The expected size of a cluster that this node joins, to reserve open files for its members. */
@@ -28,38 +32,55 @@ const MEMBERS_EXPECTED = 5;
 const FEWER =
   "accepting fewer client connections than configured, because of the limit on open files (ulimit -n)";
 
-export interface ClientPortParts {
-  readonly config: ServerConfig;
+export interface ClientPortParts extends Omit<ProtocolParts, "limitsOf" | "advertised"> {
   readonly modes: Modes;
-  readonly keyring: Keyring;
-  readonly insight: Insight;
-  readonly channels: Channels;
-  readonly memory: MemoryAccount;
-  readonly log: Logger;
-  readonly version: string;
   /** False: clients come through the program that the node is a part of. */
   readonly hasHttp: boolean;
 }
 
 export class ClientPorts {
-  /** Executes Redis commands, which also arrive over HTTP. */
-  readonly redisService: RespService;
+  /** The HTTP API of whichever state the node has, also for a program that embeds the node. */
+  readonly app: App;
+  readonly headers: NodeHeaders;
   readonly #parts: ClientPortParts;
   readonly #shares: Shares;
   readonly #certificate: Certificate | undefined;
   readonly #http: HttpServer | undefined;
+  #protocols: Protocols;
+  /** Known once the ports listen. */
+  #redisAddresses: RedisAddresses | undefined;
   #redis: RespServer | undefined;
   #sentinel: RespServer | undefined;
   #etcd: EtcdServer | undefined;
 
   constructor(parts: ClientPortParts) {
-    const { config, log, hasHttp } = parts;
+    const { config, modes, log, hasHttp } = parts;
     this.#parts = parts;
     this.#shares = sharesOf(config, hasHttp, log);
     this.#certificate =
       config.certificate && new Certificate(config.certificate, new SystemClock(), log);
-    this.redisService = this.#createRedisService();
+    this.#protocols = this.#createProtocols();
+    this.app = presentApp(() => this.#protocols.app);
+    this.headers = new NodeHeaders(modes, () => modes.present.gateway.reader.revision);
     this.#http = hasHttp ? this.#createHttp() : undefined;
+    modes.onEntered(() => this.#replaceProtocols());
+  }
+
+  #createProtocols(): Protocols {
+    const { config, modes } = this.#parts;
+    const parts: ProtocolParts = {
+      ...this.#parts,
+      limitsOf: (protocol) => this.#limitsOf(protocol),
+      advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
+    };
+    return new Protocols(parts, modes.present);
+  }
+
+  #replaceProtocols(): void {
+    this.#protocols.end();
+    this.#etcd?.hangUp();
+    this.#protocols = this.#createProtocols();
+    if (this.#redisAddresses !== undefined) this.#protocols.announce(this.#redisAddresses);
   }
 
   /** Resolves when clients are being answered. */
@@ -67,14 +88,7 @@ export class ClientPorts {
     const { listen, redisListen, sentinelListen, etcdListen } = this.#parts.config;
     const http = this.#http;
     if (http !== undefined) await completion((done) => http.listen(listen.port, done));
-    if (redisListen !== undefined) {
-      const redis = this.#createRedis(redisListen.host);
-      await completion((done) => redis.listen(redisListen.port, done));
-      this.#redis = redis;
-      const address = this.#announced({ host: redisListen.host, port: redis.port });
-      this.#parts.channels.others.announce(address);
-      if (sentinelListen !== undefined) await this.#openSentinel(sentinelListen, address);
-    }
+    if (redisListen !== undefined) await this.#openRedis(redisListen, sentinelListen);
     if (etcdListen !== undefined) {
       const etcd = this.#createEtcd(etcdListen.host);
       await completion((done) => etcd.listen(etcdListen.port, done));
@@ -82,21 +96,22 @@ export class ClientPorts {
     }
   }
 
-  async #openSentinel(listen: HostPort, redis: HostPort): Promise<void> {
-    const { config, modes, channels } = this.#parts;
+  async #openRedis(listen: HostPort, sentinelListen: HostPort | undefined): Promise<void> {
+    const server = this.#createRedis(listen.host);
+    await completion((done) => server.listen(listen.port, done));
+    this.#redis = server;
+    const { port } = server;
+    const sentinel = sentinelListen && (await this.#openSentinel(sentinelListen));
+    this.#redisAddresses = { port, redis: this.#announced({ host: listen.host, port }), sentinel };
+    this.#protocols.announce(this.#redisAddresses);
+  }
+
+  /** Resolves with the address at which clients find the port. */
+  async #openSentinel(listen: HostPort): Promise<HostPort> {
     const server = this.#createRedis(listen.host, true);
     await completion((done) => server.listen(listen.port, done));
     this.#sentinel = server;
-    const sentinel = { host: this.#announced(listen).host, port: server.port };
-    this.redisService.sentinel = new SentinelService({
-      own: { id: config.id, redis, sentinel },
-      gateway: modes.gateway,
-      others: channels.others,
-      clock: new SystemClock(),
-      electionTimeoutMs: config.electionTimeoutMs,
-      clients: () => this.redisService.clients,
-      onLeft: () => this.redisService.paceAll(),
-    });
+    return { host: this.#announced(listen).host, port: server.port };
   }
 
   get certificateEndsAt(): number | undefined {
@@ -126,7 +141,8 @@ export class ClientPorts {
 
   /** Whether a certificate with the name of an admin's token has its rights. */
   get admitsAdminsByName(): boolean {
-    const { config, keyring } = this.#parts;
+    const { config } = this.#parts;
+    const { keyring } = this.#protocols;
     const hasNames = config.etcdListen !== undefined && config.tlsClientCa !== undefined;
     return hasNames && config.etcdCertificateTokens === "all" && !keyring.isOpen;
   }
@@ -134,13 +150,6 @@ export class ClientPorts {
   /** The watches of etcd's clients. */
   get etcdWatches(): number {
     return this.#etcd?.watchCount ?? 0;
-  }
-
-  /** Ends all connections now. */
-  hangUp(): void {
-    this.#http?.hangUp();
-    this.#redis?.hangUp();
-    this.#etcd?.hangUp();
   }
 
   /** Sends clients away from a node that is about to stop. */
@@ -155,7 +164,7 @@ export class ClientPorts {
     else this.#http.dismiss(oneDone);
     // Some libraries drop their connections at a switch, and repeat what was not answered yet.
     const drained = (): void => {
-      this.redisService.sentinel?.choice.leave();
+      this.#protocols.redis.sentinel?.choice.leave();
       oneDone();
     };
     if (this.#redis === undefined) oneDone();
@@ -165,11 +174,11 @@ export class ClientPorts {
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
   close(graceMs: number, done: () => void, clock: PausingClock): void {
     this.#certificate?.close();
+    this.#protocols.stop();
     if (this.#http === undefined) done();
     else this.#http.drain(graceMs, done, clock);
     // Nothing waits for these ports, because an idle client may take seconds to notice its end.
     this.#redis?.close(graceMs, undefined, clock);
-    this.redisService.sentinel?.close();
     this.#sentinel?.close(graceMs, undefined, clock);
     this.#etcd?.close(graceMs, undefined, clock);
   }
@@ -189,40 +198,24 @@ export class ClientPorts {
       connectionsMax: this.#shares.connections,
       connectionsPerAddressMax: config.maxConnectionsPerAddress,
       watchesMax: config.maxWatches,
-      accepted: () => modes.gateway.connectionAccepted(),
+      accepted: () => modes.present.gateway.connectionAccepted(),
       refused: (reason) => insight.refusals.add(protocol, reason),
     };
   }
 
   #createHttp(): HttpServer {
-    const { config, modes, keyring, insight, log, version } = this.#parts;
-    const { gateway } = modes;
-    const { valueBytesMax, trustedProxies, answersKeptMs } = config;
-    const clock = new SystemClock();
+    const { config, modes, insight, log } = this.#parts;
     return createHttpServer({
-      app: createApp({
-        gateway,
-        keyring,
-        clock,
-        logger: log,
-        version,
-        valueBytesMax,
-        answersKeptMs,
-        trustedProxies,
-        readPage,
-        insight,
-        redis: this.redisService,
-        fastPath: config.httpFastPath,
-      }),
-      clock,
+      app: this.app,
+      clock: new SystemClock(),
       logger: log,
-      node: new NodeHeaders(modes, () => gateway.reader.revision),
+      node: this.headers,
       bindAddress: config.listen.host,
       ownHost: parseHostPort(config.own.client)?.host,
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
-      bodyBytesMax: valueLimit(gateway, valueBytesMax),
-      bodyAdvice: (most) => valueAdvice(most, gateway.reader),
+      bodyBytesMax: () => this.#protocols.valueBytesMax(),
+      bodyAdvice: (most) => valueAdvice(most, modes.present.gateway.reader),
       ...this.#limitsOf("http"),
       watchesMax: this.#shares.watches,
       certificate: this.#certificate,
@@ -230,27 +223,10 @@ export class ClientPorts {
     });
   }
 
-  #createRedisService(): RespService {
-    const { config, modes, keyring, channels, insight, version } = this.#parts;
-    const { gateway } = modes;
-    return new RespService({
-      gateway,
-      channels,
-      memory: this.#parts.memory,
-      keyring,
-      clock: new SystemClock(),
-      version,
-      ...this.#limitsOf("redis"),
-      activity: insight.activity,
-      advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
-      valueBytesMax: valueLimit(gateway, config.valueBytesMax),
-    });
-  }
-
   #createRedis(bindAddress: string, isSentinel = false): RespServer {
     return new RespServer({
       isSentinel,
-      service: this.redisService,
+      service: () => this.#protocols.redis,
       clock: new SystemClock(),
       logger: this.#parts.log,
       bindAddress,
@@ -260,38 +236,15 @@ export class ClientPorts {
   }
 
   #createEtcd(bindAddress: string): EtcdServer {
-    const { config, modes, keyring, insight, log, version } = this.#parts;
     return new EtcdServer({
-      version,
-      gateway: modes.gateway,
-      memory: this.#parts.memory,
-      keyring,
+      service: () => this.#protocols.etcd,
       clock: new SystemClock(),
-      logger: log,
+      logger: this.#parts.log,
       bindAddress,
-      ownHost: (config.etcdAdvertise ?? parseHostPort(config.own.client))?.host,
-      allowedHosts: config.allowedHosts,
-      allowedOrigins: config.allowedOrigins,
       ...this.#limitsOf("etcd"),
-      activity: insight.activity,
-      certificateTokens: config.etcdCertificateTokens,
-      requestBytesMax: config.maxRequestBytes,
-      operationsMax: config.maxTxnOps,
-      progressMs: config.watchProgressNotifyInterval,
-      valueLimit: valueLimit(modes.gateway, config.valueBytesMax),
       certificate: this.#certificate,
-      members: (done) => {
-        void insight.cluster().then((view) => done((view?.members ?? []).map(etcdMemberOf)));
-      },
-      metrics: () => insight.metrics(),
     });
   }
-}
-
-function etcdMemberOf({ id, role, peerAddress, report }: MemberView): EtcdMember {
-  const clientUrl = report?.etcdUrl;
-  const isFull = report?.isFull === true;
-  return { id, peerUrl: `http://${peerAddress}`, clientUrl, hasVote: role === "voter", isFull };
 }
 
 /** A client checks the certificate against the host that a Sentinel names. */

@@ -10,6 +10,7 @@ import {
   findIdentity,
   isUnassigned,
 } from "../../storage/index.ts";
+import type { NodeGateway } from "../api/gateway.ts";
 import { formatHostPort } from "../platform/address.ts";
 import { type DiscoveringNode, Discovery } from "../replica/discovery/discovery.ts";
 import { Surveyor } from "../replica/discovery/survey.ts";
@@ -59,9 +60,9 @@ export class Discovering {
 }
 
 function nodeOf({ config }: NodeContext, modes: Modes): DiscoveringNode {
-  const { gateway } = modes;
+  const gateway = (): NodeGateway => modes.present.gateway;
   const standing = (): Standing => {
-    const status = gateway.status();
+    const status = gateway().status();
     return {
       id: status.nodeId,
       incarnation: status.incarnation,
@@ -70,13 +71,13 @@ function nodeOf({ config }: NodeContext, modes: Modes): DiscoveringNode {
       token: config.token,
       clusterId: isUnassigned(status) ? undefined : status.clusterId,
       hasData: status.lastLogIndex > 0 || status.state !== "running",
-      leader: gateway.leader()?.peerAddress,
+      leader: gateway().leader()?.peerAddress,
     };
   };
   return {
     standing,
-    isReady: () => gateway.isReady(),
-    hasBegun: () => gateway.status().term > 0,
+    isReady: () => gateway().isReady(),
+    hasBegun: () => gateway().status().term > 0,
     admit: (applicant) => modes.admit(applicant),
     join: (clusterId, done) => {
       const assign = async (context: NodeContext): Promise<NodeContext> => {

@@ -3,9 +3,10 @@
  */
 import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
+import { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX, historyLimits, type KvResult, KvStateMachine } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
-import { wallTimeMs } from "../platform/clock.ts";
+import { SystemClock, wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
 import { MEMORY_BYTES } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
@@ -17,6 +18,7 @@ import { floorShareFor, STATE_SHARE } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
+import { ReplicaGateway } from "./replica-gateway.ts";
 
 /**
  * Members that know this node call it at least every half second, and a handshake takes two round
@@ -38,7 +40,7 @@ interface Served {
    */
   readonly store: KvStateMachine;
   /** Undefined if `machine` is not the key-value store. */
-  readonly kv?: KvParts;
+  readonly kv?: Omit<KvParts, "scripts">;
 }
 
 export const serve: Serve = (context, storage, { openStore, engines, image }, ends) => {
@@ -59,7 +61,7 @@ export const serve: Serve = (context, storage, { openStore, engines, image }, en
     checkpointer: engines && new KeptState(machine, engines),
     images: image.of(machine),
     store: machine,
-    kv: { store: machine, stateBytesMax, scripts: scriptPartsOf(context) },
+    kv: { store: machine, stateBytesMax },
   });
 };
 
@@ -72,7 +74,16 @@ export function serveMachine(
   const { config, clock, random, log, insight, discovery } = context;
   const { identity } = storage;
   const { isUnpacked } = store;
-  const port = new PeerPort({ ...context, isUnpacked, identity, snapshots: storage });
+  const channels = new Channels(new SystemClock());
+  const needsTokens = (): boolean => store.reader.system.needsTokens;
+  const port = new PeerPort({
+    ...context,
+    isUnpacked,
+    needsTokens,
+    channels,
+    identity,
+    snapshots: storage,
+  });
   const options: ReplicaParts = {
     initialConfiguration: { members: config.members },
     absentFounders: config.absentFounders,
@@ -103,22 +114,32 @@ export function serveMachine(
     onDiverged: diverged,
     onCalledBack: calledBack,
   };
-  const { replica, clocks, quota } = assembleReplica(options, kv);
+  const scripts = scriptPartsOf(context, channels);
+  const { replica, clocks, quota } = assembleReplica(options, kv && { ...kv, scripts });
   const stateBytesMax = kv?.stateBytesMax;
-  return {
+  const gateway = new ReplicaGateway({
     replica,
     reader: store.reader,
     clocks,
     readLog: (from, done) => replica.readLog(from, done),
     status: statusSource({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
+    alwaysForwards: context.alwaysForwards,
+  });
+  return {
+    gateway,
+    channels,
+    peerNeedsTokens: port.peerNeedsTokens,
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),
     close: (done) => replica.close(GRACE_MS, done),
   };
 }
 
-function scriptPartsOf({ channels, memory, clock, log }: NodeContext): KvParts["scripts"] {
+function scriptPartsOf(
+  { memory, clock, log }: NodeContext,
+  channels: Channels,
+): KvParts["scripts"] {
   return {
     channels,
     memory,

@@ -4,16 +4,15 @@
  */
 import type { Clock, Random } from "../../raft/index.ts";
 import type { DurableStorage, Recall, StorageOptions } from "../../storage/index.ts";
-import type { NodeGateway, ReplicaStatus } from "../api/gateway.ts";
 import type { Insight } from "../api/insight/index.ts";
 import type { Channels } from "../api/resp/index.ts";
-import type { KvResult } from "../kv/index.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { MemoryAccount } from "../platform/memory-account.ts";
-import type { CalledBack, Divergence, Replica, StartDoubt } from "../replica/index.ts";
+import type { CalledBack, Divergence, StartDoubt } from "../replica/index.ts";
 import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
 import type { Reachability } from "./reachability.ts";
+import type { ReplicaGateway } from "./replica-gateway.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 export type Close = (done: () => void) => void;
@@ -58,26 +57,16 @@ export interface NodeContext {
   };
   readonly reachability: Reachability;
   readonly insight: Insight;
-  readonly channels: Channels;
   readonly memory: MemoryAccount;
 }
 
-/** The functions of the replica that clients need. A node that is not a member has a substitute. */
-export type Answering = Pick<
-  Replica<KvResult>,
-  "submit" | "read" | "askMembers" | "onAdvance" | "leader" | "isReady"
-> &
-  Partial<
-    Pick<
-      Replica<KvResult>,
-      "shedWrite" | "connectionAccepted" | "doLongWork" | "longWorkMs" | "admit" | "stopPausedMs"
-    >
-  >;
-
-/** A mode, to which the gateway of the node passes requests. */
-export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "onHandOver"> {
-  readonly replica: Answering;
-  readonly status: () => ReplicaStatus;
+/** A mode has one state. Whatever depends on that state ends with the mode (protocols.ts). */
+export interface Mode {
+  readonly gateway: ReplicaGateway;
+  /** The channels of Redis clients, connected to the other members of this mode. */
+  readonly channels: Channels;
+  /** See `StateGate`. */
+  readonly peerNeedsTokens?: () => boolean;
   /** Opens the port for other members. */
   listen(done: (error: Error | undefined) => void): void;
   /** Transfers leadership, if this node leads, and continues to serve clients. */

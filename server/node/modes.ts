@@ -17,18 +17,16 @@ import { answerCall } from "./called-back.ts";
 import { distrustImage } from "./image-file.ts";
 import { type ChosenStore, chooseStore } from "./kept-state.ts";
 import type { MemberEnds, Mode, NodeContext } from "./mode.ts";
-import { ModeGateway } from "./mode-gateway.ts";
 import { type Opened, openOrSurvey, repair } from "./repair/repair-mode.ts";
 import { serveSurvivor } from "./repair/survivor-mode.ts";
 
 export class Modes implements NodeName {
-  readonly gateway: ModeGateway;
   #context: NodeContext;
   #present: Mode;
   /** The mode in which the stop began. Its pause still counts if another mode follows. */
   #leaving: Mode | undefined;
   #clusterId: string;
-  #onRecalled: () => void = () => {};
+  #onEntered: () => void = () => {};
   #isClosing = false;
   #hasReseeded = false;
   /** Set while `startAgain` changes the directory. */
@@ -37,8 +35,7 @@ export class Modes implements NodeName {
   constructor(context: NodeContext) {
     this.#context = context;
     this.#present = this.#first(context);
-    this.gateway = new ModeGateway(this.#present, context.alwaysForwards);
-    this.#clusterId = this.#present.status().clusterId;
+    this.#clusterId = this.#present.gateway.status().clusterId;
   }
 
   #first(context: NodeContext): Mode {
@@ -61,9 +58,13 @@ export class Modes implements NodeName {
     return repair(context, opened.survey, () => this.#serve());
   }
 
-  /** `listener` is called when the node has changed to another cluster. */
-  onRecalled(listener: () => void): void {
-    this.#onRecalled = listener;
+  get present(): Mode {
+    return this.#present;
+  }
+
+  /** `listener` is called when the node has entered another mode, and so has another state. */
+  onEntered(listener: () => void): void {
+    this.#onEntered = listener;
   }
 
   /** The id of the cluster, which every answer contains. */
@@ -85,7 +86,7 @@ export class Modes implements NodeName {
   }
 
   get stopPausedMs(): number {
-    return this.#leaving?.replica.stopPausedMs ?? 0;
+    return this.#leaving?.gateway.replica.stopPausedMs ?? 0;
   }
 
   close(done: () => void): void {
@@ -95,7 +96,7 @@ export class Modes implements NodeName {
   }
 
   admit(applicant: Applicant): Admission {
-    return this.#present.replica.admit?.(applicant) ?? "pending";
+    return this.#present.gateway.replica.admit?.(applicant) ?? "pending";
   }
 
   /** Ends the present mode, lets `change` work on the closed directory, and serves again. */
@@ -118,8 +119,8 @@ export class Modes implements NodeName {
     // After an exact repair, the files that it replaced are not needed as evidence.
     if (!storage.isRecovering) storage.markWhole(() => {});
     this.#present = this.#context.serve(this.#context, storage, store, this.#ends);
-    this.#clusterId = this.#present.status().clusterId;
-    this.gateway.enter(this.#present);
+    this.#clusterId = this.#present.gateway.status().clusterId;
+    this.#onEntered();
     this.#present.listen((error) => {
       if (error !== undefined) this.#context.fail(error);
       else this.#context.log.info({ event: "serving" }, "serving");
@@ -159,7 +160,6 @@ export class Modes implements NodeName {
       return;
     }
     this.#serve();
-    if (call.kind === "recalled") this.#onRecalled();
   };
 
   readonly #ends: MemberEnds = { diverged: this.#diverged, calledBack: this.#calledBack };

@@ -43,7 +43,7 @@ export function nodeContext(
   config: ServerConfig,
   directory: string,
   surroundings: Surroundings,
-  parts: Pick<NodeContext, "insight" | "channels" | "memory" | "stateBytesMax">,
+  parts: Pick<NodeContext, "insight" | "memory" | "stateBytesMax">,
 ): NodeContext {
   const { log, fail, removed = () => {}, serve: own = serve, hasClientPort = true } = surroundings;
   const { insight } = parts;

@@ -1,6 +1,7 @@
 /** The network between members, as a mode of the node opens it. */
 
 import type { Identity } from "../../storage/index.ts";
+import type { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX } from "../kv/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -23,9 +24,11 @@ const ELSEWHERE =
 
 export interface PeerPortParts extends NodeContext {
   readonly identity: Identity;
+  readonly channels: Channels;
   readonly snapshots: SnapshotDestination;
   /** See `PeerInfo`. */
   readonly isUnpacked?: boolean;
+  readonly needsTokens?: () => boolean;
 }
 
 /** A replica opens its transport itself, because each knows the other. */
@@ -55,6 +58,7 @@ export class PeerPort {
         featureLevel: FEATURE_LEVEL_MAX,
         resultBytesMax: RESULT_BYTES_MAX,
         isUnpacked: this.#parts.isUnpacked,
+        needsTokens: this.#parts.needsTokens,
         secrets: this.#secrets,
       },
       network: this.#network,
@@ -84,6 +88,8 @@ export class PeerPort {
     if (config.redisListen !== undefined) channels.others.connect(transport.asides);
     return transport;
   };
+
+  readonly peerNeedsTokens = (): boolean => this.#transport?.peerNeedsTokens === true;
 
   /**
    * Nobody named the secret's file, and a member has another one: its data is in another folder. It

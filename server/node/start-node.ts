@@ -4,12 +4,10 @@
  */
 import { resolve } from "node:path";
 import type { DirectoryLock } from "../../storage/index.ts";
-import { AdminToken, markOf, readAdminToken } from "../api/access/admin-token.ts";
-import { Keyring } from "../api/access/keyring.ts";
+import { readAdminToken } from "../api/access/admin-token.ts";
 import type { NodeGateway } from "../api/gateway.ts";
-import type { NodeName } from "../api/http/index.ts";
+import type { App, NodeHeaders } from "../api/http/index.ts";
 import { Insight } from "../api/insight/index.ts";
-import { Channels, type RespService } from "../api/resp/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -30,17 +28,15 @@ import { openFilesLimit } from "./open-files.ts";
 import { type PausingClock, pausingClock } from "./pausing-clock.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
-/** What was under way is answered by then. */
-const LAST_ANSWERS_MS = 100;
 /** Clients must get the last answers, which the replica gives in a tick after its grace. */
 const PORTS_GRACE_MS = GRACE_MS + 500;
 
 export interface RunningNode {
-  readonly gateway: NodeGateway;
-  readonly name: NodeName;
-  readonly insight: Insight;
-  readonly keyring: Keyring;
-  readonly redis: RespService;
+  /** Returns the gateway of the current state, which a repair replaces. */
+  readonly gateway: () => NodeGateway;
+  /** The HTTP API, and the headers of its answers. Both last as long as the node. */
+  readonly app: App;
+  readonly headers: NodeHeaders;
   /** The clock for the deadlines of a stop, which pauses during long work. */
   readonly stopClock: PausingClock;
   /** Answers what is under way, hands leadership over, closes everything. */
@@ -51,7 +47,7 @@ export interface RunningNode {
 export async function startNode(config: ServerConfig, given: Surroundings): Promise<RunningNode> {
   const { fail, version, hasClientPort = true } = given;
   const directory = resolve(config.data);
-  const admin = config.adminTokenFile && readAdminToken(config.adminTokenFile);
+  const adminToken = config.adminTokenFile ? readAdminToken(config.adminTokenFile) : undefined;
   const clock = new SystemClock();
   const insight = insightOf(config, directory, given);
   const { log } = insight;
@@ -63,10 +59,9 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const plan = planMemory(config);
   warnOfMemory(config, plan, log);
   const wasNew = isNew(directory) && !config.survivor;
-  const channels = new Channels(clock);
   // No client can send or read while the event loop is blocked, so that time is no stall.
   const memory = new MemoryAccount(pausingClock(clock, () => insight.blockedMs));
-  const connected = { insight, channels, memory, stateBytesMax: plan.stateBytesMax };
+  const connected = { insight, memory, stateBytesMax: plan.stateBytesMax };
   const discovering = new Discovering();
   const own = nodeContext(config, directory, { ...given, log }, connected);
   const context = calledBack(discovering.prepare(own));
@@ -75,18 +70,15 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
 
   const modes = new Modes(context);
   context.closeIfStartFails((done) => modes.close(done));
-  const { gateway } = modes;
+  const gateway = (): NodeGateway => modes.present.gateway;
   const stopClock = pausingClock(clock, () => modes.stopPausedMs);
-  const keyring = new Keyring(gateway, admin && markOf(admin));
-  const shared = { config, modes, keyring, insight, channels, memory, log, version };
+  const shared = { config, modes, adminToken, insight, memory, log, version };
   const clients = new ClientPorts({ ...shared, hasHttp: hasClientPort });
   context.closeIfStartFails((done) => clients.close(0, done, stopClock));
   await completion((done) => modes.listen(done));
   discovering.start(context, modes);
   await clients.open();
   given.onListening?.();
-  // Watches would go on with the changes of another cluster.
-  modes.onRecalled(() => clock.after(LAST_ANSWERS_MS, () => clients.hangUp()));
   insight.start({
     gateway,
     memory,
@@ -98,12 +90,11 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
     admitsAdminsByName: () => clients.admitsAdminsByName,
     etcdUrl: () => clients.etcdUrl,
   });
-  insight.addAdviser((id) => context.reachability.advice(id, gateway.leader() !== undefined));
+  insight.addAdviser((id) => context.reachability.advice(id, gateway().leader() !== undefined));
   logStart(config, { log, hasClientPort, gateway });
-  const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
-  const running = { clients, modes, lock, adminToken, insight, discovering, stopClock };
-  const parts = { gateway, name: modes, insight, keyring, redis: clients.redisService };
-  return { ...parts, stopClock, stop: (done) => stop(running, done) };
+  const running = { clients, modes, lock, insight, discovering, stopClock };
+  const { app, headers } = clients;
+  return { gateway, app, headers, stopClock, stop: (done) => stop(running, done) };
 }
 
 function insightOf(
@@ -138,7 +129,7 @@ function logStart(
   },
 ): void {
   const { listen, peerListen, redisListen, sentinelListen, etcdListen, members } = config;
-  const isServing = gateway.status().state !== "repairing";
+  const isServing = gateway().status().state !== "repairing";
   log.info(
     {
       event: isServing ? "serving" : "repairing",
@@ -159,7 +150,6 @@ interface Running {
   readonly discovering: Discovering;
   readonly lock: DirectoryLock;
   readonly insight: Insight;
-  readonly adminToken: AdminToken | undefined;
   readonly stopClock: PausingClock;
 }
 
@@ -174,9 +164,8 @@ function stop(running: Running, done: () => void): void {
 }
 
 function end(running: Running, done: () => void): void {
-  const { clients, modes, lock, insight, adminToken, stopClock } = running;
+  const { clients, modes, lock, insight, stopClock } = running;
   insight.stop();
-  adminToken?.stop();
   let left = 2;
   const oneDone = () => {
     left--;

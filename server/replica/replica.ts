@@ -29,11 +29,14 @@ export class Replica<Result> implements MembershipView {
   readonly #loop: Loop<Result>;
   readonly #ending: Ending<Result>;
   readonly #startedAtMs: number;
+  /** Whether the disk had all the data of a member at the start. */
+  readonly #hadData: boolean;
 
   /** Restores the state machine from the newest snapshot, then starts following the log. */
   constructor(options: ReplicaOptions<Result>) {
     this.#options = options;
     this.#startedAtMs = options.clock.now();
+    this.#hadData = options.storage.mayVote && !options.storage.isRecovering;
     this.#parts = buildParts(options, {
       askTurn: () => this.#loop.askTurn(),
       wake: () => {
@@ -93,10 +96,8 @@ export class Replica<Result> implements MembershipView {
   }
 
   /** Nothing is answered after the last turn, so requests that come later are refused at once. */
-  get #endReason(): "fenced" | "stopping" | "starting" {
-    if (this.trust === "fenced") return "fenced";
-    // Otherwise the node was called back, and starts again at once.
-    return this.#parts.requests.service.isStopping ? "stopping" : "starting";
+  get #endReason(): "fenced" | "stopping" {
+    return this.trust === "fenced" ? "fenced" : "stopping";
   }
 
   /** See Gateway. */
@@ -220,6 +221,19 @@ export class Replica<Result> implements MembershipView {
 
   get isCaughtUp(): boolean {
     return this.#parts.requests.reads.isCaughtUp;
+  }
+
+  /**
+   * Whether the state is one that the cluster has had. The state of a disk may be old, but a node
+   * without a majority has nothing better. Without a snapshot, that state needs the whole replay.
+   */
+  get hasState(): boolean {
+    const { featureLevels, restored } = this.#parts;
+    if (this.isCaughtUp) return !featureLevels.isRising;
+    if (!this.#hadData || this.#options.machine.featureLevel === 0) return false;
+    return (
+      restored.snapshot !== undefined || this.#loop.appliedIndex >= restored.hardState.commitIndex
+    );
   }
 
   get isStopping(): boolean {

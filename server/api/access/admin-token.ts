@@ -2,7 +2,7 @@
  * The token in --admin-token-file, with which its holder is an admin of a new cluster. The first
  * node that can write records the token's hash, and that each call needs a token from then on. A
  * node with such a file serves no requests before it has read this in its log, because it does not
- * know the rights of clients until then.
+ * know the rights of clients until then (state-gate.ts).
  *
  * Each token is recorded only once. A revoked one stays revoked, whichever file contains it. If all
  * admin tokens are lost, a new one in the file restores access.
@@ -48,8 +48,6 @@ export class AdminToken {
   readonly #log: Pick<Logger, "info">;
   #timer: Timer | undefined;
   #isStopped = false;
-  /** The state that has the token. A node that returns to its old cluster gets another state. */
-  #recordedIn: SystemReader | undefined;
 
   constructor(
     token: string,
@@ -62,11 +60,6 @@ export class AdminToken {
     this.#clock = clock;
     this.#log = log;
     this.#wait();
-    gateway.onAdvance(() => {
-      if (this.#recordedIn === undefined || this.#recordedIn === gateway.reader.system) return;
-      this.#recordedIn = undefined;
-      this.#wait();
-    });
   }
 
   stop(): void {
@@ -80,11 +73,7 @@ export class AdminToken {
   }
 
   #look(): void {
-    const { reader } = this.#gateway;
-    if (reader.system.find(markOf(this.#token)) !== undefined) {
-      this.#recordedIn = reader.system;
-      return;
-    }
+    if (this.#gateway.reader.system.find(markOf(this.#token)) !== undefined) return;
     if (!this.#gateway.isReady()) {
       this.#wait();
       return;

@@ -23,7 +23,6 @@ const BURST_MS = 1_000;
 
 export class Allowances {
   readonly #gateway: Pick<Gateway, "reader">;
-  #system: SystemReader | undefined;
   #version = -1;
   #byNumber: ReadonlyMap<number, RateAllowance> = new Map();
 
@@ -35,13 +34,12 @@ export class Allowances {
   of(caller: Caller): RateAllowance | undefined {
     if (typeof caller === "string") return undefined;
     const { system } = this.#gateway.reader;
-    if (system !== this.#system || system.version !== this.#version) this.#refresh(system);
+    if (system.version !== this.#version) this.#refresh(system);
     return this.#byNumber.size === 0 ? undefined : this.#byNumber.get(caller.number);
   }
 
   /** A change of the limits does not reset their use. */
   #refresh(system: SystemReader): void {
-    this.#system = system;
     this.#version = system.version;
     this.#byNumber = new Map(
       system.list(LIMITS_OF_TOKENS).map((record) => {

@@ -1,10 +1,9 @@
 /**
  * Finds the owner of a token in this node's state. A token is looked up by its hash, so the time of
  * the look-up reveals nothing about existing tokens. Results are remembered until anything in the
- * system space changes.
+ * system space changes, which a snapshot counts as, too.
  */
 
-import type { SystemReader } from "../../kv/index.ts";
 import type { Gateway } from "../gateway.ts";
 import { Allowances } from "./allowances.ts";
 import { NamedRoles } from "./named-roles.ts";
@@ -27,36 +26,22 @@ export class Keyring {
   readonly strangers = new Strangers();
   readonly #named: NamedRoles;
   readonly #gateway: Pick<Gateway, "reader" | "clocks">;
-  /** A record that must exist before requests are served; "" for none. */
-  readonly #awaited: string;
-  #hasAwaited = false;
   readonly #known = new Map<string, Principal>();
   readonly #byName = new Map<string, Principal | undefined>();
   readonly #numbered = new Map<number, Principal>();
   /** There are few authors among the records that are read. */
   readonly #names = new Map<number, string>();
-  #system: SystemReader | undefined;
   #version = -1;
 
-  /** See admin-token.ts for `awaited`. */
-  constructor(gateway: Pick<Gateway, "reader" | "clocks">, awaited = "") {
+  constructor(gateway: Pick<Gateway, "reader" | "clocks">) {
     this.#gateway = gateway;
     this.allowances = new Allowances(gateway);
     this.#named = new NamedRoles(gateway);
-    this.#awaited = awaited;
   }
 
   /** Whether requests without a token are allowed. */
   get isOpen(): boolean {
-    return !this.#gateway.reader.system.needsTokens && this.isReady;
-  }
-
-  /** Whether this node knows the rights of clients. A node that replaces its state forgets them. */
-  get isReady(): boolean {
-    if (this.#awaited === "") return true;
-    this.#refresh();
-    this.#hasAwaited ||= this.#gateway.reader.system.find(this.#awaited) !== undefined;
-    return this.#hasAwaited;
+    return !this.#gateway.reader.system.needsTokens;
   }
 
   find(token: string): Principal | undefined {
@@ -132,10 +117,8 @@ export class Keyring {
 
   #refresh(): void {
     const { system } = this.#gateway.reader;
-    if (system === this.#system && system.version === this.#version) return;
-    this.#system = system;
+    if (system.version === this.#version) return;
     this.#version = system.version;
-    this.#hasAwaited = false;
     this.#known.clear();
     this.#byName.clear();
     this.#names.clear();

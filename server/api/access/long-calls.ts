@@ -39,7 +39,7 @@ export class LongCalls {
     };
   }
 
-  /** A call asks this before it sends data, since an empty state admits callers without a token. */
+  /** A call asks this before it sends data, so that no data follows a revocation. */
   isAllowed(caller: Caller): boolean {
     return this.#keyring.isCurrent(caller);
   }

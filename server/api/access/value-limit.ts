@@ -18,12 +18,16 @@ interface Cluster {
   readonly budget: CommandBudget | undefined;
 }
 
-/** `own` is the node's option. The result may change with the state. */
+/**
+ * `own` is the node's option. The result may change with the state. A port checks sizes before a
+ * request reaches the gate, so a node without a state names only the limit of its memory.
+ */
 export function valueLimit(
-  gateway: { readonly reader: Pick<KvReader, "system" | "budget"> },
+  gateway: { readonly reader: Pick<KvReader, "system" | "budget">; hasState(): boolean },
   own: number | undefined,
 ): () => number {
   return () => {
+    if (!gateway.hasState()) return MEMORY_BYTES_MAX;
     const { system, budget } = gateway.reader;
     const explicit = system.setting(VALUE_RECORD) ?? own;
     if (budget === undefined)

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { type TestContext, test } from "node:test";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
-import type { EtcdServerOptions } from "./etcd-server.ts";
+import type { PortOptions } from "./testing/etcd-port.ts";
 import { closeServer, startServer, withPort } from "./testing/etcd-port.ts";
 import { PUT_REQUEST, PUT_RESPONSE } from "./wire/kv-messages.ts";
 
@@ -11,7 +11,7 @@ const CALLS = [PUT, "POST /v3/kv/range", "POST /v3/watch", "POST /v3/auth/authen
 const KEY = '{"key":"YQ=="}';
 const REBOUND = ["Host: page.example:23791", "Origin: http://page.example:23791"];
 
-async function start(context: TestContext, options: Partial<EtcdServerOptions> = {}) {
+async function start(context: TestContext, options: PortOptions = {}) {
   const gateway = new FakeGateway();
   const server = await startServer(gateway, options);
   context.after(() => closeServer(server));

@@ -15,14 +15,18 @@ const DIGITS = 13;
 export class Identity {
   readonly #gateway: Pick<Gateway, "status" | "reader">;
   readonly #clock: Pick<Clock, "now">;
-  #clusterId = "";
+  readonly #clusterNumber: number;
+  readonly #nodeId: number;
   #told = 0;
-  #known = { cluster_id: 0, member_id: 0, raft_term: 0 };
+  #term = 0;
   #askedMs = Number.NEGATIVE_INFINITY;
 
   constructor(gateway: Pick<Gateway, "status" | "reader">, clock: Pick<Clock, "now">) {
     this.#gateway = gateway;
     this.#clock = clock;
+    const { clusterId, nodeId } = gateway.status();
+    this.#clusterNumber = numberOf(clusterId);
+    this.#nodeId = nodeId;
   }
 
   /**
@@ -30,27 +34,20 @@ export class Identity {
    * node has applied it, and what the client asks next must not seem older.
    */
   get revision(): number {
-    // Only a revision above the state's can stem from a cluster that this node has left.
-    if (this.#told > this.#gateway.reader.revision) this.#refresh();
     return Math.max(this.#told, this.#gateway.reader.revision);
   }
 
   header(revision = this.revision): Header {
     this.#refresh();
     this.#told = Math.max(this.#told, revision);
-    const { cluster_id, member_id, raft_term } = this.#known;
-    return { cluster_id, member_id, revision, raft_term };
+    const raft_term = this.#term;
+    return { cluster_id: this.#clusterNumber, member_id: this.#nodeId, revision, raft_term };
   }
 
   #refresh(): void {
     if (this.#clock.now() - this.#askedMs <= FRESH_MS) return;
     this.#askedMs = this.#clock.now();
-    const { clusterId, nodeId, term } = this.#gateway.status();
-    const isSame = clusterId === this.#clusterId;
-    const cluster_id = isSame ? this.#known.cluster_id : numberOf(clusterId);
-    if (!isSame) this.#told = 0;
-    this.#clusterId = clusterId;
-    this.#known = { cluster_id, member_id: nodeId, raft_term: term };
+    this.#term = this.#gateway.status().term;
   }
 }
 

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { SystemClock } from "../../platform/clock.ts";
 import { Keyring } from "../access/keyring.ts";
 import { setLimits } from "../access/limits.ts";
+import { StateGate } from "../access/state-gate.ts";
 import { asNode, changeSystem, type Decide } from "../access/system-change.ts";
 import { newToken } from "../access/token.ts";
 import { revoke, type TokenRefusal } from "../access/tokens.ts";
@@ -124,7 +125,9 @@ test("the common name of a checked certificate selects a token", async () => {
     await closed(gateway);
     const keyring = new Keyring(gateway);
     const opening = { isOpen: true, open: () => {} };
-    const parts = { gateway, keyring, clock: new SystemClock(), opening };
+    const clock = new SystemClock();
+    const gate = new StateGate({ gateway, keyring, clock });
+    const parts = { gateway, gate, keyring, clock, opening };
     const admitted = (certificateName: string | undefined, certificateTokens?: CertificateTokens) =>
       new Promise((resolve) => {
         const visitors = new Visitors({ ...parts, certificateTokens });

@@ -11,6 +11,7 @@ import { GuardedGateway } from "../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
 import type { Principal } from "../access/principal.ts";
+import type { StateGate } from "../access/state-gate.ts";
 import { isToken } from "../access/token.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Opening } from "./opening.ts";
@@ -96,6 +97,7 @@ export type CertificateTokens = "all" | "no-admins" | "none";
 export interface VisitorParts extends RequestLimitOptions {
   readonly certificateTokens?: CertificateTokens | undefined;
   readonly gateway: Gateway;
+  readonly gate: StateGate;
   readonly keyring: Keyring;
   readonly clock: Pick<Clock, "after" | "now">;
   readonly opening: Pick<Opening, "isOpen" | "open">;
@@ -107,6 +109,7 @@ export class Visitors {
   readonly #longCalls: LongCalls;
   readonly #staying = new Set<(status: Status) => void>();
   readonly #gateway: Gateway;
+  readonly #gate: StateGate;
   readonly #clock: VisitorParts["clock"];
   readonly #opening: VisitorParts["opening"];
   /** For calls that need no token. */
@@ -119,6 +122,7 @@ export class Visitors {
     this.limits = new RequestLimits(parts);
     this.#certificateTokens = certificateTokens;
     this.#gateway = gateway;
+    this.#gate = parts.gate;
     this.keyring = keyring;
     this.#clock = clock;
     this.#opening = opening;
@@ -145,30 +149,44 @@ export class Visitors {
     for (const end of [...this.#staying]) end(STOPPED);
   }
 
-  /** `done` is called once, now or later. */
-  admit(papers: Papers, done: (visitor: Visitor | Status) => void): void {
-    if (this.#opening.isOpen) {
-      this.identify(papers, done);
-      return;
-    }
-    // Nobody without a token can open the port.
-    this.identify(papers, (visitor) => {
-      if (visitor instanceof Status) done(visitor);
-      else this.#opening.open((refusal) => done(refusal ?? visitor));
-    });
+  /** Calls `done` once, now or later: without a refusal if this node has its state. */
+  passGate(done: (refusal: Status | undefined) => void): void {
+    if (this.#gate.isOpen) done(undefined);
+    else this.#gate.wait((refusal) => done(refusal && statusOfRefusal(refusal)));
   }
 
-  /** Like `admit`, for a caller that is no client of etcd, and so does not open the port. */
-  identify(papers: Papers, done: (visitor: Visitor | Status) => void): void {
+  /** `done` is called once, now or later. */
+  admit(papers: Papers, done: (visitor: Visitor | Status) => void): void {
+    if (!this.#gate.isOpen) {
+      this.passGate((refusal) =>
+        refusal === undefined ? this.admit(papers, done) : done(refusal),
+      );
+    } else if (this.#opening.isOpen) this.#identify(papers, done);
+    else {
+      // Nobody without a token can open the port.
+      this.#identify(papers, (visitor) => {
+        if (visitor instanceof Status) done(visitor);
+        else this.#opening.open((refusal) => done(refusal ?? visitor));
+      });
+    }
+  }
+
+  /** Like `admit`, for a reader of metrics, who is no client of etcd and does not open the port. */
+  admitObserver(papers: Papers, done: (visitor: Visitor | Status) => void): void {
+    if (this.#gate.isOpen) {
+      this.#identify(papers, done);
+      return;
+    }
+    const caller = this.#gate.observerOf(tokenIn(papers));
+    done(caller === undefined ? statusOfRefusal(this.#gate.refusal) : this.#visitorOf(caller));
+  }
+
+  #identify(papers: Papers, done: (visitor: Visitor | Status) => void): void {
     if (this.keyring.isOpen) {
       done(this.stranger);
       return;
     }
-    if (!this.keyring.isReady) {
-      done(statusOfRefusal("starting"));
-      return;
-    }
-    const token = papers.token?.replace(BEARER, "") ?? "";
+    const token = tokenIn(papers);
     const { certificateName: name } = papers;
     const isNamed = token === "" && name !== undefined;
     const principal = isNamed ? this.#named(name) : this.keyring.find(token);
@@ -215,4 +233,9 @@ export class Visitors {
   #visitorOf(caller: Caller): Visitor {
     return new Visitor(caller, new GuardedGateway(this.#gateway, this.keyring, caller), this);
   }
+}
+
+/** Returns an empty text if there is none. */
+function tokenIn({ token = "" }: Papers): string {
+  return token.replace(BEARER, "");
 }

@@ -12,6 +12,7 @@ import { SlicedWork } from "../../platform/sliced-work.ts";
 import { type Caller, Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
 import { settingOr } from "../access/settings.ts";
+import { StateGate } from "../access/state-gate.ts";
 import { Tickets } from "../access/tickets.ts";
 import { valueLimit } from "../access/value-limit.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
@@ -119,14 +120,18 @@ api.notFound((c) => {
 });
 api.onError((error, c) => toResponse(handlerFailed(error, c.env.services, c.env.request)));
 
-/** The application with the bindings of one node. */
+/** The application with the bindings of one state of a node. */
 export interface App {
   fetch(request: Request, view: RequestView): Awaitable<Response>;
   /** Undefined if the fast path is off. */
-  readonly accelerator: Accelerator | undefined;
+  readonly accelerator: Pick<Accelerator, "routeOf" | "answer"> | undefined;
   readonly memory: MemoryAccount;
+  /** For each request that may wait for long, a function that sends its client to another node. */
+  readonly waiting: Set<() => void>;
   /** Tells all watchers the revision from which they can resume at another node. */
   tellProgress(): void;
+  /** Ends all watches and waits, because the node has given up this state. */
+  end(): void;
 }
 
 export interface AppOptions {
@@ -134,6 +139,7 @@ export interface AppOptions {
   readonly gateway: NodeGateway;
   /** By default, the rights depend on the gateway's state. */
   readonly keyring?: Keyring | undefined;
+  readonly gate?: StateGate | undefined;
   readonly logger: HttpLogger;
   /** The version of this software, for /v1/status. */
   readonly version: string;
@@ -170,11 +176,17 @@ export function createApp(options: AppOptions): App {
   });
   const door = createDoor(options, memory, hub);
   const services = { door, audit: new Audit(logger, clock), logger };
+  const waiting = new Set<() => void>();
   return {
     fetch: (request, view) => api.fetch(request, { services, request: view }),
     accelerator: fastPath === "off" ? undefined : new Accelerator(PATHS, services),
     memory,
+    waiting,
     tellProgress: () => hub.tellProgress(),
+    end: () => {
+      hub.endAll();
+      for (const stop of waiting) stop();
+    },
   };
 }
 
@@ -182,6 +194,7 @@ function createDoor(options: AppOptions, memory: MemoryAccount, hub: WatchHub): 
   const { gateway, clock, insight, version, trustedProxies = new BlockList() } = options;
   const { keyring = new Keyring(gateway), answersKeptMs: keptMs = LIMITS.answersKeptMsDefault } =
     options;
+  const { gate = new StateGate({ gateway, keyring, clock }) } = options;
   const work = new SlicedWork(clock);
   const shared = {
     clock,
@@ -209,5 +222,5 @@ function createDoor(options: AppOptions, memory: MemoryAccount, hub: WatchHub): 
     return { ...shared, caller, ticket, gateway: own, repeats };
   };
   const addressOf = (request: RequestView) => clientAddressOf(request, trustedProxies);
-  return new Door(gateway, { keyring, tickets: shared.tickets, clock, addressOf }, bind);
+  return new Door(gateway, { gate, keyring, tickets: shared.tickets, clock, addressOf }, bind);
 }

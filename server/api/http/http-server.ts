@@ -120,8 +120,6 @@ export class HttpServer {
   /** Reading or ending a thousand connections at once would hold the event loop. */
   readonly #work: SlicedWork;
   readonly #pipelines: Pipelines;
-  /** Callbacks of requests whose answer may take long. */
-  readonly #waiting = new Set<() => void>();
   #isDraining = false;
 
   constructor(options: HttpServerOptions) {
@@ -188,11 +186,6 @@ export class HttpServer {
     look();
   }
 
-  /** Ends all open watches, because their data is gone. */
-  hangUp(): void {
-    this.#streams.end();
-  }
-
   /**
    * Accepts no more connections, completes requests in progress, and closes idle connections. After
    * `deadlineMs` the rest is cut off. `done` is called once nothing is left.
@@ -202,7 +195,7 @@ export class HttpServer {
     this.#portSockets.close(deadlineMs, done, clock);
     this.#options.app.tellProgress();
     this.#streams.end();
-    for (const stop of this.#waiting) stop();
+    for (const stop of this.#options.app.waiting) stop();
     for (const socket of this.#connections.all()) this.#retire(socket);
     this.#direct?.retire();
   }
@@ -230,7 +223,6 @@ export class HttpServer {
       origins: this.#origins,
       memory: app.memory,
       streams: this.#streams,
-      waiting: this.#waiting,
       checkCertificate: ({ socket, url }) => this.#checkCertificate(socket, url),
     });
   }

@@ -12,5 +12,6 @@ export {
   type HttpServer,
   type HttpServerOptions,
 } from "./http-server.ts";
+export { presentApp } from "./present-app.ts";
 export { answerFetch, type Received } from "./request/fetch-request.ts";
 export { NodeHeaders, type NodeName } from "./response/node-headers.ts";

@@ -97,7 +97,7 @@ describe("the figures", () => {
     const gateway = new FakeGateway();
     insight.start({
       ...NOTHING,
-      gateway,
+      gateway: () => gateway,
     });
     const get = insight.activity.meters.named("redis", "get", "read");
     get.count = 7;
@@ -154,7 +154,7 @@ test("announced work is not reported as a stall", () => {
   const log = { ...SILENT, warn: (fields: object) => stalls.push(Reflect.get(fields, "stallMs")) };
   const clock = new ManualClock();
   const insight = newInsight(log, clock);
-  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()) });
   for (const otherMs of [10, 200]) {
     const dueMs = clock.now();
     clock.advance(3_000 + otherMs);
@@ -184,7 +184,7 @@ test("The blocked time grows during a block of the event loop, and only then", (
   const clock = new ManualClock();
   const insight = newInsight(SILENT, clock);
   clock.advance(5_000);
-  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()) });
   for (let seconds = 0; seconds < 20; seconds++) clock.advance(1_000);
   assert.equal(insight.blockedMs, 0);
   clock.nowMs += 30_000;
@@ -205,7 +205,7 @@ test("A slow disk and a process that stood still are logged, but not each time",
   };
   const clock = new ManualClock();
   const insight = newInsight(log, clock);
-  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()) });
   insight.flushed(149);
   for (let times = 0; times < 3; times++) insight.flushed(150);
   const fireTimer = (lateMs: number): void => {
@@ -238,7 +238,7 @@ test("A slow disk and a process that stood still are logged, but not each time",
 
 test("The advice of a part of the node is in its report", () => {
   const insight = newInsight();
-  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()) });
   insight.addAdviser((id) => [{ code: "dust", text: `Node ${id} is dusty.`, advice: "Wipe it." }]);
   assert.deepEqual(JSON.parse(insight.reportText()).advice, [
     { level: "warning", nodeId: 1, code: "dust", text: "Node 1 is dusty.", advice: "Wipe it." },
@@ -250,7 +250,7 @@ test("The advice of a part of the node is in its report", () => {
 function reportAfterFlushes(pausedMs: number, isSeenBeforeTimers: boolean): Report {
   const clock = new ManualClock();
   const insight = newInsight(SILENT, clock);
-  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()) });
   for (let flushes = 0; flushes < 20; flushes++) {
     clock.advance(250);
     if (isSeenBeforeTimers) insight.flushed(250);
@@ -286,7 +286,7 @@ test("advice about a certificate's files fits into a header, whatever their name
     refusal: "cannot read ключ.pem",
     clientAuthorityProblem: "no root",
   });
-  insight.start({ ...NOTHING, gateway: new FakeGateway(), certificateStatus });
+  insight.start({ ...NOTHING, gateway: constant(new FakeGateway()), certificateStatus });
   insight.addAdviser(() => [{ code: "long", text: "x".repeat(16_000), advice: "" }]);
   assert.match(insight.reportText(), /^[ -~]+$/u);
   assert.deepEqual(
@@ -304,7 +304,7 @@ test("The limit of leases is named in the advice, and once in the log", async (t
   const gateway = new FakeGateway();
   const insight = newInsight(SILENT, clock);
   const { mock } = t.mock.method(SILENT, "warn");
-  insight.start({ ...NOTHING, gateway });
+  insight.start({ ...NOTHING, gateway: () => gateway });
   t.after(() => insight.stop());
   const others = { keys: 0, locks: 0, sessions: 0, memoryBytes: 0, stateBytes: 0 };
   for (const [leases, isAdvised, lines] of [
@@ -327,3 +327,7 @@ test("The limit of leases is named in the advice, and once in the log", async (t
     assert.equal(logged.length, lines, `at ${leases} leases`);
   }
 });
+
+function constant(gateway: FakeGateway): () => FakeGateway {
+  return () => gateway;
+}

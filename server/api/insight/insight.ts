@@ -52,7 +52,8 @@ const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
 export interface Served extends Pick<Sources, "certificateStatus" | "connections" | "memory"> {
-  readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks">;
+  /** Returns the gateway of the node's current state. */
+  readonly gateway: () => Pick<NodeGateway, "status" | "isReady" | "reader" | "clocks">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;
@@ -87,7 +88,8 @@ export class Insight {
   readonly #quotas: QuotaWatch;
   #transport: PeerTransport | undefined;
   #watches: () => number = () => 0;
-  #queues: QueueCensus | undefined;
+  /** A census belongs to one state, and is freed with it. */
+  readonly #queues = new WeakMap<object, QueueCensus>();
 
   constructor(options: InsightOptions) {
     const { clock, log, dataDirectory } = options;
@@ -106,12 +108,12 @@ export class Insight {
       this.#trend?.sample(nowMs, lateMs);
       const { disk } = this.#surroundings;
       if (disk !== undefined) this.#runway.see(disk.freeBytes, nowMs);
-      const status = this.#served?.gateway.status();
+      const status = this.#served?.gateway().status();
       leaseLimit.look(status?.holdings?.leases ?? 0);
       saturation.look(status?.saturatedMs ?? 0);
       if (nowMs - this.#lookedMs < LOOK_MS) return;
       this.#lookedMs = nowMs;
-      if (this.#served !== undefined) this.#quotas.look(this.#served.gateway.reader.quotas);
+      if (this.#served !== undefined) this.#quotas.look(this.#served.gateway().reader.quotas);
       void this.#surroundings.refresh();
     };
     // After half an election timeout, other nodes may soon consider this one dead.
@@ -135,21 +137,21 @@ export class Insight {
   start(served: Served): void {
     this.#served = served;
     const { clock } = this.#options;
-    const status = () => served.gateway.status();
+    const status = () => served.gateway().status();
     const counted = { meters: this.activity.meters, flushes: this.#flushes };
     const revision = () => status().revision;
     this.#trend = new Trend({ ...counted, revision, wallTimeMs }, clock.now());
     const report = () => this.#report(served);
-    const backups = () => backupsIn(served.gateway.reader.system);
-    const quotasWarned = () => this.#quotas.look(served.gateway.reader.quotas);
-    const sessionCrowdedness = () => served.gateway.reader.sessionCrowdedness;
-    const historyFullness = () => served.gateway.reader.historyFullness;
+    const backups = () => backupsIn(served.gateway().reader.system);
+    const quotasWarned = () => this.#quotas.look(served.gateway().reader.quotas);
+    const sessionCrowdedness = () => served.gateway().reader.sessionCrowdedness;
+    const historyFullness = () => served.gateway().reader.historyFullness;
     const known = {
       backups,
       quotasWarned,
       sessionCrowdedness,
       historyFullness,
-      hasInheritedErrors: () => hasInheritedErrors(served.gateway.reader.system),
+      hasInheritedErrors: () => hasInheritedErrors(served.gateway().reader.system),
     };
     this.#cluster = new ClusterWatch({ clock, wallTimeMs, status, report, ...known });
     if (this.#transport !== undefined) this.#cluster.connect(this.#transport);
@@ -213,8 +215,10 @@ export class Insight {
     const served = this.#served;
     if (served === undefined) return undefined;
     void this.#surroundings.refresh();
-    this.#queues ??= new QueueCensus(served.gateway, this.#options.clock);
-    const queues = await this.#queues.series(mayRead);
+    const gateway = served.gateway();
+    const census = this.#queues.get(gateway) ?? new QueueCensus(gateway, this.#options.clock);
+    this.#queues.set(gateway, census);
+    const queues = await census.series(mayRead);
     const { exposition } = await import("./exposition.ts");
     return await exposition(this.#sources(served, queues));
   }
@@ -236,7 +240,7 @@ export class Insight {
 
   /** Asks all members what their clients do. Resolves with undefined before the node serves. */
   async clients(): Promise<readonly NodeClients[] | undefined> {
-    const status = this.#served?.gateway.status();
+    const status = this.#served?.gateway().status();
     if (status === undefined) return undefined;
     const own = { nodeId: status.nodeId, activity: this.activity.view(), reason: null };
     const reports = this.#transport?.reports;
@@ -259,7 +263,8 @@ export class Insight {
   }
 
   #report(served: Served): Report {
-    const { gateway, certificateEndsAt, etcdUrl, admitsAdminsByName, memoryOverestimate } = served;
+    const { certificateEndsAt, etcdUrl, admitsAdminsByName, memoryOverestimate } = served;
+    const gateway = served.gateway();
     const status = gateway.status();
     const { holdings, members, nodeId } = status;
     const { version, electionTimeoutMs, openFilesMax } = this.#options;
@@ -314,7 +319,7 @@ export class Insight {
   ): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
-      gateway,
+      gateway: gateway(),
       queues,
       version,
       openFilesMax,

@@ -41,7 +41,8 @@ async function start(connectionsMax: number) {
     connectionsMax,
     valueBytesMax: () => 1024,
   };
-  const server = new RespServer({ ...options, service: new RespService(options) });
+  const service = new RespService(options);
+  const server = new RespServer({ ...options, service: () => service });
   const error = await new Promise<Error | undefined>((resolve) => server.listen(0, resolve));
   assert.equal(error, undefined, PORT_BUSY);
   return { server, closed, cutOff: () => cutOff() };
@@ -86,7 +87,7 @@ test("a client that does not close after the end is cut off", async () => {
 async function listening({ service, gateway: { clock } }: PortNode, isSentinel: boolean) {
   const logger = createLogger({ level: "error", format: "json", nodeId: 1 });
   const place = { bindAddress: "127.0.0.1", connectionsMax: 10, isSentinel };
-  const server = new RespServer({ service, clock, logger, ...place });
+  const server = new RespServer({ service: () => service, clock, logger, ...place });
   const error = await new Promise<Error | undefined>((resolve) => server.listen(0, resolve));
   assert.equal(error, undefined, PORT_BUSY);
   return server;

@@ -12,10 +12,12 @@ import { NO_LEADER_TEXT } from "./commands/sentinel.ts";
 import type { Connection } from "./connection/connection.ts";
 import type { Port } from "./connection/output.ts";
 import type { ClientInfo } from "./connection/session.ts";
+import { refusalText } from "./execution/refusals.ts";
 import type { RespService } from "./resp-service.ts";
 
 export interface RespServerOptions extends PortLimits {
-  readonly service: RespService;
+  /** Returns the service of the node's current state. */
+  readonly service: () => RespService;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly bindAddress: string;
@@ -61,7 +63,7 @@ export class RespServer {
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
     server.on("secureConnection", connected);
-    const { activity } = this.#options.service;
+    const { activity } = this.#options.service();
     onRefusedCertificate(server, (socket) => activity.refusedCertificate("redis", socket));
     // node:tls reports a handshake that takes too long, but leaves its socket open.
     server.on("tlsClientError", (_error, socket) => socket.destroy());
@@ -76,9 +78,6 @@ export class RespServer {
 
   listen(port: number, done: (error: Error | undefined) => void): void {
     const { bindAddress: host, logger } = this.#options;
-    this.#server.once("listening", () => {
-      if (this.#options.isSentinel !== true) this.#options.service.port = this.port;
-    });
     listenAt(this.#server, { host, port }, done, (error) => {
       logger.error(
         { event: "redis-problem", error: error.message },
@@ -97,11 +96,6 @@ export class RespServer {
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Ends all connections, because their data is gone. */
-  hangUp(): void {
-    for (const socket of this.#connections.keys()) endSoon(socket, this.#options.clock);
-  }
-
   /**
    * Accepts no more connections, and closes each one when it has answered what it has received.
    * `done` is called when all are answered, or out of time. `clock` pauses during long work.
@@ -112,7 +106,7 @@ export class RespServer {
     const endsMs = clock.now() + DRAIN_MS_MAX;
     const look = (): void => {
       const isAnswering = [...this.#connections.keys()].some(({ writable }) => writable);
-      if (!isAnswering) this.#options.service.drained();
+      if (!isAnswering) this.#options.service().drained();
       if (isAnswering && clock.now() < endsMs) clock.after(LOOK_MS, look);
       else done();
     };
@@ -137,10 +131,12 @@ export class RespServer {
       socket.destroy();
       return;
     }
-    const { service, isSentinel = false } = this.#options;
+    const { isSentinel = false } = this.#options;
+    const service = this.#options.service();
     // Lettuce asks the next Sentinel only if it cannot connect to this one.
-    if (isSentinel && service.sentinel?.choice.isCutOff !== false) {
-      socket.write(`-${NO_LEADER_TEXT}\r\n`);
+    const refusal = isSentinel ? refusalOfSentinel(service) : undefined;
+    if (refusal !== undefined) {
+      socket.write(`-${refusal}\r\n`);
       endSoon(socket, this.#options.clock);
       return;
     }
@@ -160,7 +156,7 @@ export class RespServer {
     const connection = service.connect({
       client,
       observed: service.activity.clientOf("redis", socket),
-      port: portOf(socket, client, this.#options),
+      port: portOf(socket, client, service, this.#options),
       isSocket: true,
       destroy: () => socket.destroy(),
     });
@@ -173,6 +169,11 @@ export class RespServer {
       service.closed(connection);
     });
   }
+}
+
+function refusalOfSentinel({ sentinel, gate }: RespService): string | undefined {
+  if (sentinel?.choice.isCutOff !== false) return NO_LEADER_TEXT;
+  return gate.isOpen ? undefined : refusalText(gate.refusal);
 }
 
 function readInput(socket: Socket, connection: Connection, { traffic }: RespService): void {
@@ -188,9 +189,12 @@ function readInput(socket: Socket, connection: Connection, { traffic }: RespServ
   });
 }
 
-function portOf(socket: Socket, client: ClientInfo, options: RespServerOptions): Port {
-  const { clock, logger } = options;
-  const { traffic } = options.service;
+function portOf(
+  socket: Socket,
+  client: ClientInfo,
+  { traffic }: RespService,
+  { clock, logger }: RespServerOptions,
+): Port {
   const write = (data: string | Buffer): boolean => {
     traffic.writes += 1;
     traffic.outputBytes += data.length;

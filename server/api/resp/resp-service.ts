@@ -1,5 +1,5 @@
 /**
- * What all Redis connections of a node share: commands, scripts and waiting clients.
+ * What all Redis connections to one state share: commands, scripts and waiting clients.
  * A connection is a socket of the Redis or Sentinel port (resp-server.ts), or an HTTP request.
  */
 import type { Clock } from "../../../raft/index.ts";
@@ -11,6 +11,7 @@ import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import { Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
+import { StateGate } from "../access/state-gate.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
 import { Activity, type Client, policyOf } from "../insight/index.ts";
 import { Waiting } from "./blocking/waiting.ts";
@@ -45,6 +46,7 @@ export interface RespServiceOptions extends PortLimits {
   readonly channels: Channels;
   /** By default, the rights depend on the gateway's state. */
   readonly keyring?: Keyring | undefined;
+  readonly gate?: StateGate | undefined;
   readonly clock: Clock;
   /** The version of this software. */
   readonly version: string;
@@ -76,6 +78,7 @@ export class RespService {
   /** Undefined without a Sentinel port. */
   sentinel: SentinelService | undefined;
   readonly memory: MemoryAccount;
+  readonly gate: StateGate;
   readonly #options: RespServiceOptions;
   readonly #table: CommandTable;
   readonly #meters: CommandMeters;
@@ -99,6 +102,7 @@ export class RespService {
     options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
     this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
     const keyring = options.keyring ?? new Keyring(gateway);
+    this.gate = options.gate ?? new StateGate({ gateway, keyring, clock });
     const longCalls = new LongCalls(keyring, clock);
     const onLost = (): void => void this.#accounts.outage.noticed();
     const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
@@ -123,6 +127,7 @@ export class RespService {
       gateway,
       clock,
       workClock,
+      gate: this.gate,
       keyring,
       longCalls,
       waiting,
@@ -288,6 +293,11 @@ export class RespService {
   /** The node stops, and has answered all commands of its Redis port. */
   drained(): void {
     this.#options.channels.others.finish();
+  }
+
+  /** Closes all connections after their commands in progress: the node has given up this state. */
+  end(): void {
+    for (const connection of this.#connections.keys()) connection.stop();
   }
 
   closed(connection: Connection): void {

@@ -8,6 +8,7 @@ import { createLogger } from "../../platform/logger.ts";
 import type { PortLimits } from "../../platform/places.ts";
 import { StillClock } from "../../platform/testing/still-clock.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
+import type { StateGate } from "../access/state-gate.ts";
 import { asNode, changeSystem, type Decide } from "../access/system-change.ts";
 import { type Grant, newToken } from "../access/token.ts";
 import { issue, requireTokens, type TokenRefusal } from "../access/tokens.ts";
@@ -24,6 +25,7 @@ export const PROTOCOLS: readonly Protocol[] = ["http", "redis", "etcd"];
 export interface PortOptions extends Partial<PortLimits> {
   readonly certificate?: PortCertificate;
   readonly handshakeMs?: number;
+  readonly gate?: StateGate;
   /** For the routes of HTTP. */
   readonly valueBytesMax?: number;
 }
@@ -56,7 +58,7 @@ export async function openPorts(
     channels: gateway.channels,
     valueBytesMax: () => 1_024,
   });
-  const redis = new RespServer({ ...shared, service });
+  const redis = new RespServer({ ...shared, service: () => service });
   const app = createApp({ ...shared, redis: service });
   const timeouts = { ...HTTP_TIMEOUTS, headersMs: options.handshakeMs ?? HTTP_TIMEOUTS.headersMs };
   const node = nodeHeadersOf(gateway);
@@ -64,6 +66,7 @@ export async function openPorts(
   for (const server of [redis, http]) {
     assert.equal(await new Promise((resolve) => server.listen(0, resolve)), undefined);
   }
+  service.port = redis.port;
   const servers = { http, redis, etcd };
   context.after(async () => {
     await new Promise<void>((resolve) => http.drain(0, resolve));

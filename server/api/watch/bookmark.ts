@@ -13,8 +13,6 @@ export function wholeAfter({ compactedRevision, droppedRevision }: KvReader): nu
 
 interface Hold {
   readonly changes: HeldChanges;
-  /** The state to which the changes belong. */
-  readonly reader: KvReader;
   bookmarks: number;
 }
 
@@ -53,15 +51,15 @@ export class Bookmark {
   /** Whether all changes from here on can be read. A hub's changes then have all their values. */
   isIn(reader: KvReader): boolean {
     const { revision } = this.#place;
-    // Changes of a state that differed from the majority's do not count.
+    // A client may name a revision of another cluster.
     if (revision > reader.revision) return false;
-    return revision >= wholeAfter(reader) || this.#heldIn(reader) !== undefined;
+    return revision >= wholeAfter(reader) || this.#readable !== undefined;
   }
 
   /** Reads the next portion. */
   readOn(reader: KvReader, visitor: HistoryVisitor): void {
     const isCompacted = this.#place.revision < reader.compactedRevision;
-    const held = this.#place.revision < wholeAfter(reader) ? this.#heldIn(reader) : undefined;
+    const held = this.#place.revision < wholeAfter(reader) ? this.#readable : undefined;
     const source = isCompacted ? held : (held ?? reader);
     if (source === undefined) throw new Error("a place that was lost is not read on from");
     const { revision } = reader;
@@ -73,7 +71,7 @@ export class Bookmark {
 
   /** Holds the changes from here on, unless they are held already. */
   keep(reader: KvReader): void {
-    if (this.#heldIn(reader) === undefined) this.#hold(reader);
+    if (this.#readable === undefined) this.#hold(reader);
   }
 
   /** The changes from here on may be compacted. */
@@ -85,13 +83,12 @@ export class Bookmark {
     if (held.bookmarks === 0) held.changes.release();
   }
 
-  #heldIn(reader: KvReader): HeldChanges | undefined {
-    const held = this.#held;
-    return held?.reader === reader && held.changes.isReadable ? held.changes : undefined;
+  get #readable(): HeldChanges | undefined {
+    return this.#held?.changes.isReadable === true ? this.#held.changes : undefined;
   }
 
   #hold(reader: KvReader): void {
     this.release();
-    this.#held = { changes: reader.holdChanges(this.#place.revision), reader, bookmarks: 1 };
+    this.#held = { changes: reader.holdChanges(this.#place.revision), bookmarks: 1 };
   }
 }

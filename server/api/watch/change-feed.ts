@@ -50,8 +50,6 @@ export class ChangeFeed<Item> {
   readonly #parts: FeedParts;
   readonly #listener: ChangeListener<Item>;
   readonly #databases = new Set<number>();
-  /** A node that repairs itself gets a new reader. */
-  #reader: KvReader | undefined;
   /** Where the last portion has ended within the next revision. */
   #within: ChangeScope | undefined;
   #held: { readonly after: number; readonly changes: HeldChanges } | undefined;
@@ -95,10 +93,7 @@ export class ChangeFeed<Item> {
     const { gateway } = this.#parts;
     const { reader } = gateway;
     let isDone = true;
-    if (
-      !this.#listener.isIdle() &&
-      (reader !== this.#reader || reader.revision !== this.revision)
-    ) {
+    if (!this.#listener.isIdle() && reader.revision !== this.revision) {
       gateway.read(STALE, ({ kind }) => {
         if (kind === "granted") this.#read(reader);
         else this.#listener.gap();
@@ -107,17 +102,14 @@ export class ChangeFeed<Item> {
     }
     if (this.#listener.isIdle()) this.#release();
     else this.#hold();
-    // A replaced reader would keep its whole state in memory.
-    if (this.#held === undefined && reader !== this.#reader) this.#reader = undefined;
     return isDone;
   }
 
   #read(reader: KvReader): void {
-    const isForeign = reader !== this.#reader || this.revision > reader.revision;
     const isCompacted = this.revision < reader.compactedRevision;
     const held = this.#held?.changes.isReadable === true ? this.#held.changes : undefined;
-    if (isForeign || (isCompacted && held === undefined)) {
-      this.#moveTo(isForeign ? reader.revision : reader.compactedRevision);
+    if (isCompacted && held === undefined) {
+      this.#moveTo(reader.compactedRevision);
       this.#listener.gap();
     }
     const source = this.revision < reader.compactedRevision ? held : undefined;
@@ -159,21 +151,17 @@ export class ChangeFeed<Item> {
   }
 
   #moveTo(revision: number): void {
-    const { reader } = this.#parts.gateway;
-    if (reader !== this.#reader) this.#release();
-    this.#reader = reader;
     this.revision = revision;
     this.#within = undefined;
   }
 
   /** An older pin serves as well, until it keeps versions that could be removed. */
   #hold(): void {
-    const reader = this.#reader;
+    const { reader } = this.#parts.gateway;
     const { revision } = this;
-    if (reader === undefined || revision < reader.compactedRevision) return;
+    if (revision < reader.compactedRevision) return;
     if (this.#held?.changes.isReadable === true && this.#held.after >= wholeAfter(reader)) return;
     this.#release();
-    if (reader !== this.#parts.gateway.reader || revision > reader.revision) return;
     this.#held = { after: revision, changes: reader.holdChanges(revision, true) };
   }
 

@@ -130,6 +130,11 @@ export class WatchHub {
     if (this.#watchers.has(watcher)) this.#end(watcher);
   }
 
+  /** Ends all watches without a revision to resume from, since this state may be wrong. */
+  endAll(): void {
+    for (const watcher of this.#watchers) this.#end(watcher);
+  }
+
   /** The client of a blocked watcher has read so much of its messages. */
   progressed(watcher: Watcher, bytes: number): void {
     this.#backlog.progressed(watcher, bytes);
@@ -216,7 +221,7 @@ export class WatchHub {
     gateway.read(STALE, (outcome) => {
       if (outcome.kind === "granted") hasMore = this.#advance() || this.#serve();
       else if (outcome.reason === "stopping") for (const one of this.#watchers) this.finish(one);
-      else if (isOver(outcome)) this.#endAll();
+      else if (isOver(outcome)) this.endAll();
       else hasMore = this.#keepAlive();
     });
     return hasMore;
@@ -383,9 +388,5 @@ export class WatchHub {
   #end(watcher: Watcher): void {
     this.leave(watcher);
     watcher.subscriber.end();
-  }
-
-  #endAll(): void {
-    for (const watcher of this.#watchers) this.#end(watcher);
   }
 }

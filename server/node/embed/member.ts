@@ -39,7 +39,7 @@ export class EmbeddedMember {
   /** Resolves once writes can be expected to succeed. */
   async ready(): Promise<void> {
     const { gateway } = await this.server;
-    while (!gateway.isReady()) {
+    while (!gateway().isReady()) {
       if (this.#closing !== undefined) throw new Error("closed before it was ready");
       await new Promise<void>((next) => void this.clock.after(LOOK_MS, next));
     }

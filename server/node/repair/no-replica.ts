@@ -1,14 +1,16 @@
 /** Replaces the replica while a node is not a member. It refuses all requests, and says why. */
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
-import type { Answering } from "../mode.ts";
+import type { Answering } from "../replica-gateway.ts";
 
 export class NoReplica implements Answering {
   readonly leader = undefined;
   readonly isReady = false;
+  readonly hasState: boolean;
   readonly #reason: "repairing" | "survivor";
 
   constructor(reason: "repairing" | "survivor") {
+    this.hasState = reason === "survivor";
     this.#reason = reason;
   }
 

@@ -19,12 +19,14 @@ import {
   type StorageOptions,
   surveyDamage,
 } from "../../../storage/index.ts";
+import { Channels } from "../../api/resp/index.ts";
 import { type KvResult, KvStateMachine } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Mode, NodeContext } from "../mode.ts";
 import { PeerPort } from "../peer-port.ts";
 import { endAsRemoved } from "../removal.ts";
+import { ReplicaGateway } from "../replica-gateway.ts";
 import { NoReplica } from "./no-replica.ts";
 import { configurationOf, RepairingReplica, rebuildOf } from "./repairing-replica.ts";
 import { statusOfSurvey } from "./survey-status.ts";
@@ -69,7 +71,8 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
     receiveSnapshot: () => receiveRepairSnapshot(storage, identity),
     discardSnapshot: ({ path }: ReceivedSnapshot) => storage.fileSystem.unlinkSync(path),
   };
-  const port = new PeerPort({ ...context, identity, snapshots });
+  const channels = new Channels(clock);
+  const port = new PeerPort({ ...context, channels, identity, snapshots });
   const replica = new RepairingReplica<KvResult>({
     survey,
     initialConfiguration: { members: config.members },
@@ -95,9 +98,9 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
     file: basename(file),
     offset,
   }));
-  return {
+  const gateway = new ReplicaGateway({
     replica: new NoReplica("repairing"),
-    // This reader is empty and never used, because all reads are refused.
+    // Only the diagnostics see this empty state, because the gate stays closed.
     reader: new KvStateMachine().reader,
     clocks: {
       clusterTime: 0,
@@ -112,7 +115,12 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
       members: replica.configuration.members,
       uptimeMs: clock.now() - startedAtMs,
     }),
-    onHandOver: () => {},
+    alwaysForwards: context.alwaysForwards,
+  });
+  return {
+    gateway,
+    channels,
+    peerNeedsTokens: port.peerNeedsTokens,
     listen: (listening) => port.listen(listening),
     leave: (left) => left(),
     close: (closed) => replica.close(closed),

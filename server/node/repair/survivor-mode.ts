@@ -7,15 +7,17 @@
  * damage. It is unknown whether the last of them were committed. So each answer says that it comes
  * from a survivor, and linearizable reads are refused.
  */
+import { Channels } from "../../api/resp/index.ts";
 import type { KvReader } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { Mode, NodeContext } from "../mode.ts";
+import { ReplicaGateway } from "../replica-gateway.ts";
 import { NoReplica } from "./no-replica.ts";
 import { statusOfSurvey } from "./survey-status.ts";
 import { readSurvivor } from "./survivor-state.ts";
 
-export function serveSurvivor({ storage, clock, log }: NodeContext): Mode {
+export function serveSurvivor({ storage, clock, log, alwaysForwards }: NodeContext): Mode {
   const { survey, machine, lastIndex } = readSurvivor(storage);
   for (const { file, offset, reason } of survey.places)
     log.error({ event: "damaged", file, offset, reason }, "damage");
@@ -29,7 +31,7 @@ export function serveSurvivor({ storage, clock, log }: NodeContext): Mode {
   const { clusterTime } = reader;
   const known = { ...statusOfSurvey(survey), lastApplied: lastIndex, revision, hash, clusterTime };
   const status = { ...known, state: "survivor" } as const;
-  return {
+  const gateway = new ReplicaGateway({
     replica: new StandingState(reader),
     reader,
     clocks: {
@@ -39,7 +41,11 @@ export function serveSurvivor({ storage, clock, log }: NodeContext): Mode {
       },
     },
     status: () => ({ ...status, uptimeMs: clock.now() - startedAtMs }),
-    onHandOver: () => {},
+    alwaysForwards,
+  });
+  return {
+    gateway,
+    channels: new Channels(clock),
     listen: (done) => done(undefined),
     leave: (done) => done(),
     close: (done) => done(),

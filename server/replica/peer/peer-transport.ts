@@ -122,6 +122,7 @@ export class PeerTransport implements Transport {
   #flushes = 0;
   #ticks = 0;
   #isClosed = false;
+  #peerNeedsTokens = false;
 
   constructor(options: PeerTransportOptions) {
     const {
@@ -162,6 +163,11 @@ export class PeerTransport implements Transport {
       options.notice({ kind: "cannot-vouch", id: self.id, reason });
     this.#voucher = events.vouched && new Voucher({ network, caller, heartbeatMs, failed });
     this.#ticker = clock.every(TICK_MS, () => this.#tick());
+  }
+
+  /** Whether a member has said in a handshake that clients need tokens. */
+  get peerNeedsTokens(): boolean {
+    return this.#peerNeedsTokens;
   }
 
   get statistics(): TransportStatistics {
@@ -318,6 +324,7 @@ export class PeerTransport implements Transport {
       if (this.#filled.length === 1) this.#options.network.afterCallback(this.#endCallback);
     },
     up: (member, info) => {
+      this.#peerNeedsTokens ||= info.needsTokens === true;
       this.#voucher?.peerUp(member, info);
       this.#options.events.peerUp(info);
     },

@@ -20,6 +20,8 @@ export interface PeerInfo {
   readonly resultBytesMax?: number | undefined;
   /** Its engine does not pack the elements of collections. */
   readonly isUnpacked?: boolean | undefined;
+  /** Its state says that clients need tokens. Releases up to 0.8.0 do not say. */
+  readonly needsTokens?: boolean | undefined;
 }
 
 /** The facts that a caller names about itself in its handshake. */

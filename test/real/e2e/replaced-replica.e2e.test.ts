@@ -26,11 +26,11 @@ test("A node frees the state of a replica that it has replaced", (context) =>
         200,
       );
 
-      const replaced = new WeakRef(modes.gateway.reader);
+      const replaced = new WeakRef(modes.present.gateway.reader);
       await new Promise<void>((done) => modes.startAgain(async (same) => same, done));
       await until(
         { what: "the node is ready", limitMs: PATIENCE_MS },
-        () => modes.gateway.isReady() || undefined,
+        () => modes.present.gateway.isReady() || undefined,
       );
       assert.equal(await redis.incr("key"), 2);
       await until({ what: "the replaced state is freed", limitMs: PATIENCE_MS }, () => {

@@ -177,6 +177,7 @@ export function gatewayOf(node: GuardedNode): NodeGateway {
       return replica.longWorkMs;
     },
     leader: () => replica.leader,
+    hasState: () => replica.hasState,
     isReady: () => replica.isReady,
     onAdvance: (listener) => replica.onAdvance(listener),
     onHandOver: (listener) => machine.onHandOver(listener),

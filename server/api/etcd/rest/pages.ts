@@ -18,7 +18,7 @@ const CLUSTER_VERSION = ETCD_VERSION.replace(/\d+$/u, "0");
 
 interface PageParts {
   readonly gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">;
-  readonly visitors: Pick<Visitors, "identify">;
+  readonly visitors: Pick<Visitors, "admitObserver">;
   readonly logger: Pick<Logger, "error">;
   readonly sites: SiteCheck;
   readonly metrics: () => Promise<string | undefined>;
@@ -64,7 +64,7 @@ export class StatusPages {
       sendStatus(response, refusal);
       return;
     }
-    visitors.identify({ token, ...client }, (visitor) => {
+    visitors.admitObserver({ token, ...client }, (visitor) => {
       if (visitor instanceof Status) {
         // Prometheus expects 401, and etcd's status for a missing token is 400.
         sendStatus(response, visitor === USER_EMPTY ? INVALID_TOKEN : visitor);

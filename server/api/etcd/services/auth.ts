@@ -28,11 +28,14 @@ export function authMethods({ identity, visitors }: AuthParts): Record<string, M
     AUTHENTICATE_REQUEST,
     AUTHENTICATE_RESPONSE,
     (_visitor, { name, password: token }, answer, { caller: { address } }) => {
-      if (visitors.keyring.isOpen) return answer(AUTH_NOT_ENABLED);
-      visitors.admit({ token, address, certificateName: undefined }, (visitor) => {
-        if (visitor instanceof Status) answer(visitor.isAboutToken ? AUTH_FAILED : visitor);
-        else if (visitor.name !== name) answer(AUTH_FAILED);
-        else answer({ header: identity.header(), token });
+      visitors.passGate((refusal) => {
+        if (refusal !== undefined) return answer(refusal);
+        if (visitors.keyring.isOpen) return answer(AUTH_NOT_ENABLED);
+        visitors.admit({ token, address, certificateName: undefined }, (visitor) => {
+          if (visitor instanceof Status) answer(visitor.isAboutToken ? AUTH_FAILED : visitor);
+          else if (visitor.name !== name) answer(AUTH_FAILED);
+          else answer({ header: identity.header(), token });
+        });
       });
     },
   );

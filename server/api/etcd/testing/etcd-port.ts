@@ -3,9 +3,12 @@ import { SystemClock } from "../../../platform/clock.ts";
 import { createLogger } from "../../../platform/logger.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { EtcdServer, type EtcdServerOptions } from "../etcd-server.ts";
+import { EtcdService, type EtcdServiceOptions } from "../etcd-service.ts";
 import { STATUS_RESPONSE } from "../wire/cluster-messages.ts";
 import { NOTHING } from "../wire/kv-messages.ts";
 import { GrpcClient } from "./grpc-client.ts";
+
+export type PortOptions = Partial<EtcdServerOptions & EtcdServiceOptions>;
 
 export interface EtcdPort {
   readonly gateway: FakeGateway;
@@ -16,9 +19,9 @@ export interface EtcdPort {
 
 export async function startServer(
   gateway: FakeGateway,
-  options: Partial<EtcdServerOptions> = {},
+  options: PortOptions = {},
 ): Promise<EtcdServer> {
-  const server = new EtcdServer({
+  const all: Omit<EtcdServerOptions, "service"> & EtcdServiceOptions = {
     gateway,
     clock: new SystemClock(),
     logger: createLogger({ level: "error", format: "json", nodeId: 1 }),
@@ -32,7 +35,9 @@ export async function startServer(
     },
     metrics: () => Promise.resolve("raft_kv_up 1\n"),
     ...options,
-  });
+  };
+  const service = new EtcdService(all);
+  const server = new EtcdServer({ service: () => service, ...all });
   await new Promise<void>((resolve, reject) => {
     server.listen(0, (error) => (error === undefined ? resolve() : reject(error)));
   });
@@ -46,7 +51,7 @@ export function closeServer(server: EtcdServer, graceMs = 0): Promise<void> {
 /** Runs `use` with a client, and closes everything behind it. */
 export async function withPort(
   use: (port: EtcdPort) => Promise<void>,
-  options: Partial<EtcdServerOptions> = {},
+  options: PortOptions = {},
   gateway = new FakeGateway(),
 ): Promise<void> {
   const server = await startServer(gateway, options);

@@ -4,6 +4,7 @@ import { SystemClock } from "../../../platform/clock.ts";
 import { watchPlaces } from "../../../platform/places.ts";
 import { SlicedWork } from "../../../platform/sliced-work.ts";
 import { Keyring } from "../../access/keyring.ts";
+import { StateGate } from "../../access/state-gate.ts";
 import { SiteCheck } from "../../http/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Activity } from "../../insight/index.ts";
@@ -18,7 +19,9 @@ import { EtcdWatchHub } from "../watch/watch-hub.ts";
 export function openInnerPort(gateway = new FakeGateway()) {
   const clock = new SystemClock();
   const opening = { isOpen: true, open: () => {} };
-  const visitors = new Visitors({ gateway, keyring: new Keyring(gateway), clock, opening });
+  const keyring = new Keyring(gateway);
+  const gate = new StateGate({ gateway, keyring, clock });
+  const visitors = new Visitors({ gateway, gate, keyring, clock, opening });
   const work = new SlicedWork(clock);
   const hub = new EtcdWatchHub({ gateway, clock, work, memory: gateway.memory });
   const identity = new Identity(gateway, clock);

@@ -6,9 +6,9 @@
  */
 import { TUNNEL_PATH } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
-import type { SystemReader } from "../../../kv/index.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
+import type { GateRefusal, StateGate } from "../../access/state-gate.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import { isToken } from "../../access/token.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -16,7 +16,12 @@ import type { Deps } from "../deps.ts";
 import { DEFAULT_READ } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type PlainResponse, plainHeaders } from "../response/answer.ts";
-import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../response/error-response.ts";
+import {
+  NEEDS_TOKEN,
+  noStateResponse,
+  readRefusedResponse,
+  refuse,
+} from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import type { Awaitable } from "../routing/awaitable.ts";
 import { pathOf } from "../routing/path-pattern.ts";
@@ -25,6 +30,7 @@ import { tooManyGuesses } from "./limited.ts";
 type Bind = (gateway: Gateway, caller: Caller, ticket?: string) => Deps;
 
 interface Papers {
+  readonly gate: StateGate;
   readonly keyring: Keyring;
   readonly tickets: Tickets;
   readonly clock: Pick<Clock, "now" | "after">;
@@ -37,10 +43,12 @@ const KNOWN_MAX = 10_000;
 const TICKET_OVER =
   "This ticket, or the token that created it, is no longer valid. Create another ticket.";
 const BEARER = /^Bearer +/iu;
-const NOT_KNOWN_YET = { kind: "refused", reason: "starting", leader: undefined } as const;
+/** As long as a request waits for a leader at a node that has its state. */
+const LEADERLESS_MS = 1_000;
 
 export class Door {
   readonly #gateway: Gateway;
+  readonly #gate: StateGate;
   readonly #keyring: Keyring;
   readonly #tickets: Tickets;
   readonly #clock: Papers["clock"];
@@ -50,11 +58,10 @@ export class Door {
   readonly everybodys: Deps;
   /** By the unchanged header: the rights of a token do not change while it is valid. */
   readonly #known = new Map<string, Deps>();
-  /** The state of the known tokens. In another cluster's state, other tokens have their numbers. */
-  #system: SystemReader | undefined;
 
   constructor(gateway: Gateway, papers: Papers, bind: Bind) {
-    const { keyring, tickets, clock, addressOf } = papers;
+    const { gate, keyring, tickets, clock, addressOf } = papers;
+    this.#gate = gate;
     this.#gateway = gateway;
     this.#keyring = keyring;
     this.#tickets = tickets;
@@ -69,24 +76,42 @@ export class Door {
     if (request.record !== undefined && request.header("x-forwarded-for") !== undefined) {
       request.record.forwardedFor = this.#addressOf(request);
     }
+    if (!this.#gate.isOpen) return this.#awaitGate(request);
     if (this.#keyring.isOpen) return this.everybodys;
-    const { system } = this.#gateway.reader;
-    if (system !== this.#system) this.#known.clear();
-    this.#system = system;
     const known = this.#known.get(request.header("authorization") ?? "");
     if (known !== undefined && this.#keyring.isCurrent(known.caller)) return noted(known, request);
-    if (!this.#keyring.isReady) return this.#withoutTokens(request);
     return this.#find(request) ?? this.#lookAgain(request);
+  }
+
+  /** Like `identify`, for a route that only describes this node, and so waits for no state. */
+  identifyObserver(request: RequestView): Awaitable<Deps | PlainResponse> {
+    if (this.#gate.isOpen) return this.identify(request);
+    const caller = this.#gate.observerOf(tokenIn(request));
+    return caller === undefined ? this.#toStranger(request) : noted(this.#bound(caller), request);
+  }
+
+  #awaitGate(request: RequestView): Promise<Deps | PlainResponse> {
+    return new Promise((resolve) => {
+      this.#gate.wait((refusal) => {
+        resolve(refusal === undefined ? this.identify(request) : this.#refuse(request, refusal));
+      }, LEADERLESS_MS);
+    });
+  }
+
+  #refuse({ awaitsContinue }: RequestView, refusal: GateRefusal): PlainResponse {
+    return noStateResponse(refusal, this.#gateway.status().startDoubt, awaitsContinue);
   }
 
   /**
    * A node that repairs its log or its state cannot check tokens, and would seem down to
    * Prometheus. So its metrics say that, and nothing else.
    */
-  #withoutTokens({ method, target }: RequestView): PlainResponse {
-    const isScrape = method === "GET" && pathOf(target) === "/metrics";
-    const state = isScrape ? this.#gateway.status().state : undefined;
-    if (state !== "repairing" && state !== "recovering") return readRefusedResponse(NOT_KNOWN_YET);
+  #toStranger(request: RequestView): PlainResponse {
+    const { state } = this.#gateway.status();
+    const isMending = state === "repairing" || state === "recovering";
+    if (!isMending || pathOf(request.target) !== "/metrics") {
+      return this.#refuse(request, this.#gate.refusal);
+    }
     const headers = { ...plainHeaders(), "Content-Type": "text/plain; version=0.0.4" };
     return { status: 200, headers, body: `raft_kv_state{state="${state}"} 1\n` };
   }

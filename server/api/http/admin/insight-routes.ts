@@ -22,6 +22,7 @@ insightRoutes.add(
     id: "getCluster",
     summary: "Read the state of all members, and findings",
     right: "token",
+    isDiagnostic: true,
     query: z.object({
       trend: integer(0)
         .optional()
@@ -69,6 +70,7 @@ insightRoutes.add(
     id: "getEvents",
     summary: "List the events of a node: elections, stalls, slow disks",
     right: "token",
+    isDiagnostic: true,
     query: z.object({
       after: integer(0).default(0).describe("Only events after the one with this id."),
     }),
@@ -92,6 +94,7 @@ insightRoutes.add(
     id: "getMetrics",
     summary: "Read the metrics for Prometheus",
     right: "token",
+    isDiagnostic: true,
     answers: [{ status: 200, says: "As text.", content: { "text/plain": "text" } }],
     errors: ["STARTING"],
   },

@@ -13,7 +13,12 @@ import type { Deps } from "../deps.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, UNSERVED } from "../openapi/call.ts";
 import { type PlainResponse, respondJson, toResponse } from "../response/answer.ts";
-import { errorResponse, readRefusedResponse, UNSAVED } from "../response/error-response.ts";
+import {
+  doubtMessage,
+  errorResponse,
+  readRefusedResponse,
+  UNSAVED,
+} from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 
 export const statusRoutes = new Resource("Nodes");
@@ -25,6 +30,7 @@ statusRoutes.add(
     id: "getStatus",
     summary: "Read the state of a node",
     right: "token",
+    isDiagnostic: true,
     answers: [json(schemas.status, "The state of this node alone.")],
   },
   (c) => respondJson(statusOf(c.var.deps)),
@@ -109,10 +115,7 @@ function notReady(gateway: Gateway): PlainResponse {
     return readRefusedResponse({ kind: "refused", reason: state, leader });
   }
   if (stopping) return readRefusedResponse({ kind: "refused", reason: "stopping", leader });
-  if (startDoubt !== undefined) {
-    const { text, advice } = startDoubt;
-    return errorResponse("NO_LEADER", `${text[0]?.toUpperCase()}${text.slice(1)}. ${advice}`);
-  }
+  if (startDoubt !== undefined) return errorResponse("NO_LEADER", doubtMessage(startDoubt));
   if (leader === undefined) {
     return readRefusedResponse({ kind: "refused", reason: "no-leader", leader });
   }

@@ -32,7 +32,7 @@ interface WaitingLimits {
 }
 
 export interface DirectParts {
-  readonly accelerator: Accelerator;
+  readonly accelerator: Pick<Accelerator, "routeOf" | "answer">;
   readonly clock: Clock;
   readonly connections: Connections;
   readonly gate: RequestGate;

@@ -28,6 +28,8 @@ export async function answerFetch(
 ): Promise<Response> {
   const { prefix = "", remoteAddress, openStream = streamInBody } = received;
   const { pathname, search } = new URL(request.url);
+  const { waiting } = app;
+  const stops: (() => void)[] = [];
   const view: RequestView = {
     method: request.method,
     target: received.target ?? (pathname.slice(prefix.length) || "/") + search,
@@ -39,11 +41,19 @@ export async function answerFetch(
     // A server aborts the request of a client that has disconnected.
     whenGone: (run) => {
       const { signal = request.signal } = received;
+      const stop = (): void => run("server");
+      stops.push(stop);
+      waiting.add(stop);
       if (signal.aborted) run("client");
       else signal.addEventListener("abort", () => run("client"), { once: true });
     },
   };
-  const response = slashBehind(request, pathname, prefix) ?? (await app.fetch(request, view));
+  let response: Response;
+  try {
+    response = slashBehind(request, pathname, prefix) ?? (await app.fetch(request, view));
+  } finally {
+    for (const stop of stops) waiting.delete(stop);
+  }
   const headers: Record<string, string> = {};
   node.addTo(headers);
   for (const [name, value] of Object.entries(headers)) {

@@ -17,8 +17,8 @@ export interface Shared {
   readonly clock: Pick<Clock, "soon">;
   readonly memory: MemoryAccount;
   readonly streams: Streams;
-  /** Functions to call when the server is about to stop. */
-  readonly waiting: Set<() => void>;
+  /** See `App`. */
+  readonly app: { readonly waiting: Set<() => void> };
 }
 
 type RecordedResponse = ServerResponse & { readonly record?: RequestRecord };
@@ -75,7 +75,8 @@ export class NodeRequest implements RequestView {
 
   whenGone(run: (who: "client" | "server") => void, onHalfClosed?: () => void): void {
     const { socket } = this.#incoming;
-    const { waiting, clock } = this.#shared;
+    const { app, clock } = this.#shared;
+    const { waiting } = app;
     const outgoing = this.#outgoing;
     const stop = (): void => {
       if (waiting.delete(stop)) run("server");

@@ -6,6 +6,7 @@
 import { ERRORS, type ErrorCode, REVISION_HEADER } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
 import { budgetText, type Refused } from "../../../kv/index.ts";
+import type { StartDoubt } from "../../../replica/index.ts";
 import {
   isOverload,
   OVERLOAD_ADVICE,
@@ -14,6 +15,7 @@ import {
   type ReadRefusal,
   type WriteOutcome,
 } from "../../../replica/outcome.ts";
+import type { GateRefusal } from "../../access/state-gate.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, toResponse, type Used } from "./answer.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
@@ -164,6 +166,22 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     default:
       return unreachable(reason);
   }
+}
+
+/** Answers a request that a node without its state has not examined. `close`: see `ErrorExtras`. */
+export function noStateResponse(
+  reason: GateRefusal,
+  doubt: StartDoubt | undefined,
+  close: boolean,
+): PlainResponse {
+  const [code, message] = explain(reason);
+  const why = reason === "starting" && doubt !== undefined ? ` ${doubtMessage(doubt)}` : "";
+  return errorResponse(code, message + why, { close });
+}
+
+/** Says why a node with an empty disk does not vote, and what an operator can do. */
+export function doubtMessage({ text, advice }: StartDoubt): string {
+  return `${text[0]?.toUpperCase()}${text.slice(1)}. ${advice}`;
 }
 
 /** Answers a read that was refused, and had no effect. */

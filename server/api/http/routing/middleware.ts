@@ -17,12 +17,16 @@ export const anonymous = createMiddleware<Env>(async (c, next) => {
   await next();
 });
 
-export const authenticate = createMiddleware<Env>(async (c, next) => {
-  const deps = await c.env.services.door.identify(c.env.request);
-  if (isAnswer(deps)) return toResponse(deps);
-  c.set("deps", deps);
-  return next();
-});
+export function authenticate({ isDiagnostic }: Route): MiddlewareHandler<Env> {
+  return async (c, next) => {
+    const { services, request } = c.env;
+    const { door } = services;
+    const deps = await (isDiagnostic ? door.identifyObserver(request) : door.identify(request));
+    if (isAnswer(deps)) return toResponse(deps);
+    c.set("deps", deps);
+    return next();
+  };
+}
 
 export const rateLimit = createMiddleware<Env>(async (c, next) => {
   if (c.env.request.isTunnelled === true) return next();

@@ -54,8 +54,9 @@ export class Resource {
     const validator = new Validator(route);
     this.routes.push({ ...route, group: this.#group, validator, direct });
     if (right === "public") this.#app.on(method, path, anonymous);
-    else if (route.protocol === "redis") this.#app.on(method, path, textErrors, authenticate);
-    else this.#app.on(method, path, authenticate, rateLimit);
+    else if (route.protocol === "redis")
+      this.#app.on(method, path, textErrors, authenticate(route));
+    else this.#app.on(method, path, authenticate(route), rateLimit);
     if (audit !== undefined) this.#app.on(method, path, audited(route));
     if (middleware !== undefined) this.#app.on(method, path, middleware);
     this.#app.on(method, path, validate(validator), handler);

@@ -34,6 +34,8 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
     | "command"
     | Extract<Need, string>
     | ((input: Input<Param, Query, Header, Body>) => readonly Need[]);
+  /** Also answered by a node without its state (access/state-gate.ts). */
+  readonly isDiagnostic?: true;
   /** Logs each call with its caller; with `hourly`, only one success per caller and hour. */
   readonly audit?: "always" | "hourly";
   /** The token's limits count each command instead of the request, and an error is a text. */

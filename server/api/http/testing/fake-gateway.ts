@@ -66,6 +66,8 @@ export class FakeGateway implements NodeGateway {
   /** Whether the effects of scripts have an unknown outcome. */
   losesEffects = false;
   ready = true;
+  /** False for a node that has begun without data. */
+  isConfirmed = true;
   currentLeader: Member | undefined = LEADER;
   statusOverrides: Partial<ReplicaStatus> = {};
   /** What scripts logged. */
@@ -208,6 +210,10 @@ export class FakeGateway implements NodeGateway {
 
   leader(): Member | undefined {
     return this.currentLeader;
+  }
+
+  hasState(): boolean {
+    return this.isConfirmed;
   }
 
   isReady(): boolean {

@@ -31,7 +31,7 @@ export interface Fixture {
 export type FixtureOptions = Partial<Omit<HttpServerOptions, "app" | "logger" | "node">> & {
   readonly valueBytesMax?: number;
   readonly memory?: AppOptions["memory"];
-  readonly keyring?: AppOptions["keyring"];
+  readonly gate?: AppOptions["gate"];
   readonly fastPath?: AppOptions["fastPath"];
 };
 
@@ -49,7 +49,7 @@ export async function startFixture(
       errors.push(`${message} ${JSON.stringify(fields)}`);
     },
   };
-  const { valueBytesMax, memory, fastPath, keyring, ...serverOptions } = options;
+  const { valueBytesMax, memory, fastPath, gate, ...serverOptions } = options;
   const { clock = new SystemClock() } = options;
   const redis = new RespService({
     gateway,
@@ -68,7 +68,7 @@ export async function startFixture(
     version: "0.0.0",
     valueBytesMax,
     fastPath,
-    keyring,
+    gate,
   });
   const server = createHttpServer({
     app,

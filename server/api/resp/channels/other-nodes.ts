@@ -110,12 +110,10 @@ export class OtherNodes implements AsideListener {
     );
   }
 
-  /** Called again when the node opens another port for members. */
+  /** Called once, when the node opens its port for members. */
   connect(talk: AsideTalk): void {
-    if ([...this.#nodes.values()].some(({ mayPublish }) => mayPublish)) this.gapListener?.missed();
-    this.#nodes.clear();
     this.#talk = talk;
-    this.start.restart();
+    this.start.begin();
     talk.open(this);
     this.#settle();
   }

@@ -27,9 +27,8 @@ export class StartWait {
   }
 
   /** The node begins to connect to the others. */
-  restart(): void {
+  begin(): void {
     this.#isOver = false;
-    this.#endsMs = undefined;
   }
 
   /** Returns false if the command must not wait. Otherwise, `again` is called once. */

@@ -15,6 +15,7 @@ import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
 import type { LongCalls } from "../../access/long-calls.ts";
 import { ofStep, writtenBy } from "../../access/needs.ts";
 import { may, type Need, type Principal } from "../../access/principal.ts";
+import type { StateGate } from "../../access/state-gate.ts";
 import { isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
@@ -59,6 +60,7 @@ export interface AccountParts extends LargeReadParts {
   readonly clock: Pick<Clock, "after" | "now">;
   readonly workClock: WorkClock;
   readonly memory: MemoryAccount;
+  readonly gate: StateGate;
   readonly keyring: Keyring;
   readonly longCalls: LongCalls;
   readonly waiting: Waiting;
@@ -142,7 +144,8 @@ export class Account {
   readonly #address: string;
   readonly #ends: ConnectionEnds;
   #principal: Principal | undefined;
-  #forget: () => void;
+  /** Set while the connection would be closed at the end of its rights. */
+  #forget: (() => void) | undefined;
   /** Releases the place of a subscribed connection. */
   #unsubscribe: (() => void) | undefined;
   #isLate = false;
@@ -161,10 +164,17 @@ export class Account {
     this.#memory = memory;
     this.#address = address;
     this.#ends = ends;
-    const { keyring, longCalls } = accounts.parts;
     this.#principal = principal;
-    const caller = principal ?? (keyring.isOpen ? EVERYBODY : undefined);
-    this.#forget = caller === undefined ? () => {} : longCalls.add(caller, ends.stop);
+    if (accounts.parts.gate.isOpen) this.#bindToRights(principal ?? this.#caller);
+  }
+
+  /**
+   * Closes the connection when the caller's rights end. A connection without a token also gains
+   * rights later than its start: after RESET, and when tokens are turned off.
+   */
+  #bindToRights(caller: Caller | undefined): void {
+    if (caller === undefined || this.#hasGone) return;
+    this.#forget ??= this.#accounts.parts.longCalls.add(caller, this.#ends.stop);
   }
 
   /** Undefined until the client has authenticated, if that is required. */
@@ -258,14 +268,13 @@ export class Account {
 
   /** Whether the token is valid, and the optional user name matches its name. */
   authenticate(token: ByteString, user: ByteString | undefined): boolean {
-    const { keyring, longCalls } = this.#accounts.parts;
-    const principal = keyring.find(token);
+    const principal = this.#accounts.parts.keyring.find(token);
     const isSame =
       user === undefined || user === "default" || user === bytesOf(principal?.name ?? "");
     if (principal === undefined || !isSame) return false;
     this.leave();
     this.#principal = principal;
-    this.#forget = longCalls.add(principal, this.#ends.stop);
+    this.#bindToRights(principal);
     return true;
   }
 
@@ -277,8 +286,8 @@ export class Account {
 
   /** The connection was reset, or is closed. */
   leave(): void {
-    this.#forget();
-    this.#forget = () => {};
+    this.#forget?.();
+    this.#forget = undefined;
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
     this.#principal = undefined;
@@ -331,6 +340,7 @@ export class Account {
    */
   refusalOf(words: readonly ByteString[], command: CommandDescription): Action | undefined {
     const caller = this.#caller;
+    this.#bindToRights(caller);
     if (caller === EVERYBODY || caller?.isAdmin === true) return undefined;
     const name = words[0]?.toLowerCase() ?? "";
     if (caller === undefined) return BEFORE_ALL.has(name) ? undefined : NO_AUTH;

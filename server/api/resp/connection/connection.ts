@@ -21,6 +21,7 @@ import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
 import type { Departure } from "./departure.ts";
 import { Dismissal } from "./dismissal.ts";
+import { answerAtGate } from "./gate-reply.ts";
 import { Input } from "./input.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { FirstLevelWait } from "./opening.ts";
@@ -263,6 +264,10 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
+    // The input stays unparsed meanwhile, since the limits of the parser depend on the state.
+    if (!this.#parts.accounts.parts.gate.isOpen && !this.#input.parser.isEmpty) {
+      return this.#awaitGate();
+    }
     // Announced work must begin in this turn.
     if (!this.#isAnnounced && this.#parts.departure?.waits(this.#continue) === true) return false;
     const commandsMax = this.#replies.mode === "skip" ? 1 : RESP_LIMITS.runCommandsMax;
@@ -278,6 +283,18 @@ export class Connection {
     else if (isSlow(first)) this.#startSlow(first);
     else this.#start(run.filter(isShort));
     return true;
+  }
+
+  #awaitGate(): false {
+    this.#isBusy = true;
+    this.#parts.accounts.parts.gate.wait((refusal) => {
+      if (refusal !== undefined) {
+        if (answerAtGate(this.#input.parser, refusal, this.#reply) === "close") this.#end();
+        else this.#sendReplies();
+      }
+      this.#done(0);
+    });
+    return false;
   }
 
   #isFinished(): boolean {

@@ -6,6 +6,7 @@ import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { LongCalls } from "../../access/long-calls.ts";
 import { settingOr } from "../../access/settings.ts";
+import { StateGate } from "../../access/state-gate.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Waiting } from "../blocking/waiting.ts";
 import type { Channels } from "../channels/channels.ts";
@@ -182,6 +183,7 @@ function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimi
     gateway,
     clock,
     workClock,
+    gate: new StateGate({ gateway, keyring, clock }),
     keyring,
     work,
     limits,

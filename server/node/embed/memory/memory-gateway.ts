@@ -160,6 +160,10 @@ export class MemoryGateway implements NodeGateway {
     return MEMBER;
   }
 
+  hasState(): boolean {
+    return true;
+  }
+
   isReady(): boolean {
     return true;
   }

@@ -38,6 +38,7 @@ export function memoryRedis({ gateway: store, clock, version, valueBytesMax }: P
     onHandOver: (listener) => store.onHandOver(listener),
     onAdvance: (listener) => store.onAdvance(listener),
     leader: () => store.leader(),
+    hasState: () => store.hasState(),
     isReady: () => store.isReady(),
     status: () => store.status(),
   };

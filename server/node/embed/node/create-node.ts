@@ -17,13 +17,9 @@ import { KvClient, type KvClientOptions } from "../../../../clients/index.ts";
 import {
   answerFetch,
   answerLocally,
-  createApp,
   type LocalRequest,
-  NodeHeaders,
   type Received,
 } from "../../../api/http/index.ts";
-import { readPage } from "../../read-page.ts";
-import { readVersion } from "../../version.ts";
 import { EmbeddedMember } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { mountedApp } from "./mounted-app.ts";
@@ -49,15 +45,12 @@ export interface KvNode {
 /** Starts at once. Requests wait until the node serves them. */
 export function createNode(options: NodeOptions): KvNode {
   const member = new EmbeddedMember(options);
-  const serving = serve(member);
-  // The error was logged, and callers of `ready` get it.
-  serving.catch(() => {});
   const answer = async (request: Request, received?: Received): Promise<Response> => {
-    const { app, headers } = await serving;
+    const { app, headers } = await member.server;
     return answerFetch(app, headers, request, received);
   };
   const ask = async (url: string, request: LocalRequest): Promise<Response> => {
-    const { app, headers } = await serving;
+    const { app, headers } = await member.server;
     return answerLocally(app, headers, url, request);
   };
   const kv = new KvClient({
@@ -72,14 +65,4 @@ export function createNode(options: NodeOptions): KvNode {
     ready: () => member.ready(),
     close: () => member.close(() => kv.close()),
   };
-}
-
-async function serve({ server, config, clock, log }: EmbeddedMember) {
-  const { gateway, name, insight, keyring, redis } = await server;
-  const { valueBytesMax, answersKeptMs, trustedProxies } = config;
-  const limits = { valueBytesMax, answersKeptMs, trustedProxies };
-  const version = readVersion();
-  const parts = { gateway, keyring, insight, redis, clock, logger: log, version, readPage };
-  const app = createApp({ ...parts, ...limits, fastPath: config.httpFastPath });
-  return { app, headers: new NodeHeaders(name, () => gateway.reader.revision) };
 }

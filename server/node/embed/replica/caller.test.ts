@@ -22,6 +22,9 @@ test("A call takes the current time until one of its attempts may have been appl
       done(outcomes.shift() ?? assert.fail("too many attempts"));
     },
   };
-  await assert.rejects(new Caller(1, gateway, new SystemClock()).call("1", 60_000), /too large/u);
+  await assert.rejects(
+    new Caller(1, () => gateway, new SystemClock()).call("1", 60_000),
+    /too large/u,
+  );
   assert.deepEqual(times, [0, 1_000, 1_000, 1_000]);
 });

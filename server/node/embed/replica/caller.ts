@@ -16,16 +16,19 @@ type Read<Seen> =
   | { readonly kind: "seen"; readonly seen: Seen }
   | Extract<ReadOutcome, { kind: "refused" }>;
 
+/** Returns the gateway of the node's current state, which a repair replaces. */
+type PresentGateway = () => Pick<Gateway, "submit" | "read" | "clocks">;
+
 export class Caller {
   readonly #id: number;
-  readonly #gateway: Pick<Gateway, "submit" | "read" | "clocks">;
+  readonly #gateway: PresentGateway;
   readonly #clock: Clock;
   /** The current calls, by ascending sequence number. */
   readonly #underWay = new Set<number>();
   #sequence = 0;
 
   /** `id` must be unique for this process. */
-  constructor(id: number, gateway: Pick<Gateway, "submit" | "read" | "clocks">, clock: Clock) {
+  constructor(id: number, gateway: PresentGateway, clock: Clock) {
     this.#id = id;
     this.#gateway = gateway;
     this.#clock = clock;
@@ -63,7 +66,7 @@ export class Caller {
 
   #look<Seen>(look: () => Seen): Promise<Read<Seen>> {
     return new Promise((resolve, reject) => {
-      this.#gateway.read(LINEARIZABLE, (outcome) => {
+      this.#gateway().read(LINEARIZABLE, (outcome) => {
         if (outcome.kind === "refused") {
           resolve(outcome);
           return;
@@ -85,7 +88,7 @@ export class Caller {
     let outcome: "not_applied" | "unknown" = "not_applied";
     for (;;) {
       // A node that repairs its log lacks the time. A call that may be applied must keep its time.
-      if (outcome === "not_applied") sentAt = this.#gateway.clocks.clusterTime;
+      if (outcome === "not_applied") sentAt = this.#gateway().clocks.clusterTime;
       const [lowestUnanswered = rest.sequence] = this.#underWay;
       const result = await this.#send({ ...rest, caller: this.#id, lowestUnanswered, sentAt });
       if (result.kind === "applied") return answerOf(result.result);
@@ -105,6 +108,6 @@ export class Caller {
   }
 
   #send(call: MachineCall): Promise<WriteOutcome> {
-    return new Promise((resolve) => this.#gateway.submit(encodeCall(call), true, resolve));
+    return new Promise((resolve) => this.#gateway().submit(encodeCall(call), true, resolve));
   }
 }

@@ -94,7 +94,7 @@ export function createReplica<Command, Result>(
       (await starting).caller.read(look, timeoutMs),
     ready: () => member.ready(),
     status: async () => {
-      const { role, term, leaderId, lastApplied } = (await starting).gateway.status();
+      const { role, term, leaderId, lastApplied } = (await starting).gateway().status();
       return { role, term, leaderId, lastApplied };
     },
     close: () => member.close(),

@@ -161,7 +161,8 @@ export class HandshakeGate {
   #answer(proof: CallProof, refusal: ProvenRefusal | undefined): Headers {
     const { self, isFresh } = this.#options;
     const { id, incarnation, featureLevel, resultBytesMax, isUnpacked } = self;
-    const info = { id, incarnation, featureLevel, resultBytesMax, isUnpacked, fresh: isFresh() };
+    const present = { fresh: isFresh(), needsTokens: self.needsTokens?.() };
+    const info = { id, incarnation, featureLevel, resultBytesMax, isUnpacked, ...present };
     return proof.provenAnswer(answerHeaders({ info, refusal }));
   }
 }

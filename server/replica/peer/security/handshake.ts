@@ -72,6 +72,7 @@ export interface LocalPeer {
   /** See `PeerInfo`. */
   readonly resultBytesMax?: number;
   readonly isUnpacked?: boolean | undefined;
+  readonly needsTokens?: (() => boolean) | undefined;
   /** The cluster's secret; two while it is being replaced. */
   readonly secrets: readonly string[];
 }
@@ -124,9 +125,10 @@ export const VERSIONS_HEADER = "x-raft-versions";
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
 const NOTE_HEADER = "x-raft-note";
-/** Outside the proof, which older releases compute without them. Both only lower a limit. */
+/** Outside the proof, which older releases compute without them. They only restrict. */
 const RESULT_BYTES_HEADER = "x-raft-result-bytes";
 const UNPACKED_HEADER = "x-raft-unpacked";
+const TOKENS_HEADER = "x-raft-needs-tokens";
 
 const HEADER = {
   versions: VERSIONS_HEADER,
@@ -182,6 +184,7 @@ const answerSchema = z.object({
   [ANSWER_HEADER.verdict]: z.enum(VERDICTS),
   [RESULT_BYTES_HEADER]: unsigned.optional(),
   [UNPACKED_HEADER]: flag.optional(),
+  [TOKENS_HEADER]: flag.optional(),
 });
 
 /** A call for which another thread fetches the challenge, and computes the proof. */
@@ -326,6 +329,7 @@ export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
       [RESULT_BYTES_HEADER]: String(info.resultBytesMax),
     }),
     ...(info.isUnpacked === true && { [UNPACKED_HEADER]: "true" }),
+    ...(info.needsTokens === true && { [TOKENS_HEADER]: "true" }),
   };
 }
 
@@ -342,6 +346,7 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
       featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
       ...(resultBytesMax !== undefined && { resultBytesMax }),
       ...(parsed.data[UNPACKED_HEADER] === true && { isUnpacked: true }),
+      ...(parsed.data[TOKENS_HEADER] === true && { needsTokens: true }),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };

@@ -118,6 +118,10 @@ export class ProcessGateway implements NodeGateway {
     return this.#process.replica.leader;
   }
 
+  hasState(): boolean {
+    return this.#process.replica.hasState;
+  }
+
   isReady(): boolean {
     return this.#process.replica.isReady;
   }

@@ -6,6 +6,7 @@
 import type { Clock } from "../../../../raft/index.ts";
 import { Keyring } from "../../../../server/api/access/keyring.ts";
 import { LongCalls } from "../../../../server/api/access/long-calls.ts";
+import { StateGate } from "../../../../server/api/access/state-gate.ts";
 import type { NodeGateway } from "../../../../server/api/gateway.ts";
 import { Waiting } from "../../../../server/api/resp/blocking/waiting.ts";
 import { Channels } from "../../../../server/api/resp/channels/channels.ts";
@@ -78,6 +79,7 @@ export function partsOf(
     accounts: new Accounts({
       gateway,
       clock,
+      gate: new StateGate({ gateway, keyring, clock }),
       keyring,
       longCalls,
       work,

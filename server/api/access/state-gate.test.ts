@@ -1,0 +1,199 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Protocol } from "../../../clients/contract.ts";
+import { FEATURE_LEVEL_MAX } from "../../kv/index.ts";
+import { FakeGateway } from "../http/testing/fake-gateway.ts";
+import { request, startFixture } from "../http/testing/http-fixture.ts";
+import { encode, Talker } from "../resp/testing/talker.ts";
+import {
+  change,
+  httpRequest,
+  openPorts,
+  PROTOCOLS,
+  requireToken,
+  say,
+  writing,
+} from "../testing/three-ports.ts";
+import { AdminToken } from "./admin-token.ts";
+import { EVERYBODY, Keyring } from "./keyring.ts";
+import { type GateParts, type GateRefusal, StateGate } from "./state-gate.ts";
+import { newToken } from "./token.ts";
+import { issue, requireTokens } from "./tokens.ts";
+
+const RETRYABLE: Readonly<Record<Protocol, RegExp>> = {
+  http: /^HTTP\/1.1 503 .*"STARTING"/su,
+  redis: /^-LOADING this node is starting\r\n$/u,
+  etcd: /^HTTP\/1.1 503 .*not capable/su,
+};
+
+function emptyNode(): FakeGateway {
+  const gateway = FakeGateway.at(0);
+  gateway.isConfirmed = false;
+  return gateway;
+}
+
+function gateOf(gateway: FakeGateway, parts: Partial<GateParts> = {}): StateGate {
+  return new StateGate({ gateway, keyring: new Keyring(gateway), clock: gateway.clock, ...parts });
+}
+
+/** `held` resolves when a request waits at the gate. */
+async function portsOf(context: TestContext, gateway: FakeGateway) {
+  const gate = gateOf(gateway);
+  const { mock } = context.mock.method(gate, "wait");
+  const held = async (): Promise<void> => {
+    while (mock.callCount() === 0) await nextTurn();
+  };
+  return { ...(await openPorts(context, { gate }, gateway)), held };
+}
+
+for (const protocol of PROTOCOLS) {
+  test(`A node without a state refuses a valid token so that it is retried: ${protocol}`, async (context) => {
+    const gateway = emptyNode();
+    const { ask, held } = await portsOf(context, gateway);
+    const answer = ask(protocol, writing(protocol, "k".repeat(2_000), { token: newToken() }));
+    await held();
+    gateway.clock.advance(3_010);
+    assert.match(await answer, RETRYABLE[protocol]);
+    assert.equal(gateway.submitted, 0);
+  });
+
+  test(`A waiting request is judged by the state that arrives: ${protocol}`, async (context) => {
+    const gateway = emptyNode();
+    const { ask, held } = await portsOf(context, gateway);
+    const token = newToken();
+    const answer = ask(protocol, writing(protocol, "key", { token }));
+    await held();
+    gateway.clock.advance(2_900);
+    gateway.raiseLevel(FEATURE_LEVEL_MAX);
+    await change(gateway, issue(token, { name: "root", admin: true }, 0, () => {}));
+    await change(gateway, requireTokens(true));
+    gateway.isConfirmed = true;
+    gateway.clock.advance(10);
+    assert.match(await answer, /^HTTP\/1.1 20[01] |^\+OK\r\n\+OK/u);
+  });
+}
+
+test("etcd's Authenticate does not say that tokens are off before the node knows", async (context) => {
+  const gateway = emptyNode();
+  const { ask, held } = await portsOf(context, gateway);
+  const login = JSON.stringify({ name: "root", password: newToken() });
+  const answer = ask("etcd", httpRequest("POST /v3/auth/authenticate", login));
+  await held();
+  gateway.clock.advance(3_010);
+  assert.match(await answer, RETRYABLE.etcd);
+});
+
+test("A body above the oldest release's limit gets no final refusal without a state", async (context) => {
+  const gateway = emptyNode();
+  gateway.statusOverrides = { state: "repairing" };
+  const { port, close } = await startFixture({}, gateway);
+  context.after(close);
+  const { status, body } = await request(port, "PUT /v1/kv/a", [], "v".repeat(1_100_000));
+  assert.deepEqual([status, JSON.parse(body).error.code], [503, "STARTING"]);
+});
+
+test("A Redis connection is closed behind a refused SELECT, and nothing after it is executed", async (context) => {
+  const gateway = emptyNode();
+  const { dial, held } = await portsOf(context, gateway);
+  const socket = await dial("redis");
+  const answer = say(socket, encode(["SELECT", "1"]) + encode(["SET", "a", "1"]));
+  const ended = once(socket, "end");
+  await held();
+  gateway.clock.advance(3_010);
+  gateway.isConfirmed = true;
+  assert.match(await answer, RETRYABLE.redis);
+  await ended;
+  assert.equal(gateway.submitted, 0);
+});
+
+test("INFO says only that the node loads, and its connection works once the state is there", async () => {
+  const gateway = emptyNode();
+  const talker = new Talker(gateway);
+  await talker.command("INFO");
+  gateway.clock.advance(3_010);
+  assert.equal(talker.sent, "$26\r\n# Persistence\r\nloading:1\r\n\r\n");
+  gateway.isConfirmed = true;
+  assert.equal(await talker.command("PING"), "+PONG\r\n");
+});
+
+for (const [what, overrides, hasLeader, refusal, waitsMs] of [
+  ["a start with a leader", {}, true, "starting", 3_000],
+  ["a start without a leader", {}, false, "starting", 1_000],
+  ["a repair", { state: "repairing" }, false, "repairing", 10],
+  ["a fenced state", { state: "fenced" }, true, "fenced", 10],
+  ["a stop", { stopping: true }, true, "stopping", 10],
+] as const) {
+  test(`A request waits ${waitsMs} ms for ${what}, and learns the cause`, () => {
+    const gateway = emptyNode();
+    gateway.statusOverrides = overrides;
+    if (!hasLeader) gateway.currentLeader = undefined;
+    const told: (GateRefusal | undefined)[] = [];
+    gateOf(gateway).wait((said) => told.push(said), 1_000);
+    gateway.clock.advance(waitsMs - 1);
+    assert.deepEqual(told, []);
+    gateway.clock.advance(5_000);
+    assert.deepEqual(told, [refusal]);
+  });
+}
+
+test("A node with an admin's token opens once the state has that token, also with tokens=off", async () => {
+  const gateway = new FakeGateway();
+  const adminToken = newToken();
+  const gate = gateOf(gateway, { adminToken });
+  assert.equal(gate.isOpen, false);
+  const recorder = new AdminToken(adminToken, gateway, gateway.clock, { info: () => {} });
+  gateway.clock.advance(1_000);
+  while (!gateway.reader.system.needsTokens) await nextTurn();
+  recorder.stop();
+  await change(gateway, requireTokens(false));
+  assert.equal(gate.isOpen, true);
+});
+
+test("A stop during the write of the admin's token leaves no timer", async (context) => {
+  const gateway = new FakeGateway();
+  const adminToken = new AdminToken(newToken(), gateway, gateway.clock, { info: () => {} });
+  gateway.isHolding = true;
+  gateway.clock.advance(1_000);
+  while (gateway.submitted === 0) await nextTurn();
+  adminToken.stop();
+  const { mock } = context.mock.method(gateway.clock, "after");
+  gateway.release();
+  await nextTurn();
+  assert.equal(mock.callCount(), 0);
+});
+
+test("Diagnostics need no token until a flag, a member or the state says that tokens are needed", async () => {
+  const adminToken = newToken();
+  const withTokens = new FakeGateway();
+  const gate = gateOf(withTokens);
+  await requireToken(withTokens);
+  assert.equal(gateOf(emptyNode()).observerOf(""), EVERYBODY);
+  assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(""), undefined);
+  assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(newToken()), undefined);
+  assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(adminToken), EVERYBODY);
+  assert.equal(gateOf(emptyNode(), { peerNeedsTokens: () => true }).observerOf(""), undefined);
+  assert.equal(gate.observerOf(""), undefined);
+});
+
+test("Diagnostics admit the tokens of the node's own disk, but none from a part of a leader's log", async () => {
+  const gateway = emptyNode();
+  const joining = gateOf(gateway);
+  gateway.raiseLevel(FEATURE_LEVEL_MAX);
+  const { root } = await requireToken(gateway);
+  assert.equal(joining.observerOf(root), undefined);
+  const observer = gateOf(gateway).observerOf(root);
+  assert.equal(typeof observer === "object" && observer.name, "root");
+});
+
+test("A node that waits for its new state tells Prometheus only that it recovers", async (context) => {
+  const gateway = emptyNode();
+  gateway.statusOverrides = { state: "recovering" };
+  const gate = gateOf(gateway, { adminToken: newToken() });
+  const { port, close } = await startFixture({ gate }, gateway);
+  context.after(close);
+  assert.equal((await request(port, "GET /metrics")).body, 'raft_kv_state{state="recovering"} 1\n');
+  assert.equal((await request(port, "GET /v1/status")).status, 503);
+  assert.equal((await request(port, "GET /livez")).status, 200);
+});

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeGateway } from "../api/http/testing/fake-gateway.ts";
+import { encodePut } from "../kv/index.ts";
+import { type Answering, ReplicaGateway } from "./replica-gateway.ts";
+
+const COMMAND = encodePut({ key: "a", value: Buffer.from("1"), type: "text" });
+
+function replicaOf(fake: FakeGateway): Answering {
+  return {
+    submit: (command, forward, done) => fake.submit(command, forward, done),
+    read: (request, done) => fake.read(request, done),
+    askMembers: (question, done) => fake.askMembers(question, done),
+    onAdvance: (listener) => fake.onAdvance(listener),
+    leader: fake.leader(),
+    hasState: fake.hasState(),
+    isReady: fake.isReady(),
+  };
+}
+
+test("A node within a program always forwards, and any other node as the client asks", () => {
+  for (const alwaysForwards of [true, false]) {
+    const fake = new FakeGateway();
+    const { reader, clocks } = fake;
+    const parts = { replica: replicaOf(fake), reader, clocks, status: () => fake.status() };
+    const gateway = new ReplicaGateway({ ...parts, alwaysForwards });
+    gateway.submit(COMMAND, false, () => {});
+    gateway.read({ consistency: "stale", minRevision: 7, forward: false }, () => {});
+    assert.equal(fake.lastForward, alwaysForwards);
+    assert.deepEqual(fake.lastRead, {
+      consistency: "stale",
+      minRevision: 7,
+      forward: alwaysForwards,
+    });
+  }
+});
