@@ -1,7 +1,7 @@
 /**
- * Everything that serves clients from one state: rights, watches, waits, scripts and channels. It is
- * built with the state and ends with it, as at a restart, so none of its parts has to notice that a
- * node has replaced its state. A snapshot from the leader continues a state, and ends nothing.
+ * Everything that serves clients from one state: rights, watches, waits, scripts and channels. It
+ * is built with the state and ends with it, as at a restart, so none of its parts has to notice
+ * that a node has replaced its state. A snapshot from the leader continues a state.
  */
 import type { MemberView, Protocol } from "../../clients/contract.ts";
 import { AdminToken } from "../api/access/admin-token.ts";

@@ -3,6 +3,7 @@
  * and ends. loop.ts describes what happens inside.
  */
 import type { ConfChange, LogIndex, Member, RaftStatus } from "../../raft/index.ts";
+import { featuresAt } from "../platform/features.ts";
 import type { Admission, Applicant } from "./discovery/talk.ts";
 import { Ending } from "./ending.ts";
 import type { Trust } from "./health/state-guard.ts";
@@ -230,7 +231,7 @@ export class Replica<Result> implements MembershipView {
   get hasState(): boolean {
     const { featureLevels, restored } = this.#parts;
     if (this.isCaughtUp) return !featureLevels.isRising;
-    if (!this.#hadData || this.#options.machine.featureLevel === 0) return false;
+    if (!this.#hadData || !featuresAt(this.#options.machine.featureLevel).hasLevel) return false;
     return (
       restored.snapshot !== undefined || this.#loop.appliedIndex >= restored.hardState.commitIndex
     );

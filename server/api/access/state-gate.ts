@@ -1,7 +1,7 @@
 /**
- * Keeps the clients of all protocols from a state that is not confirmed. An empty state looks like a
- * cluster of the oldest release without tokens, so its limits would refuse valid requests for good,
- * and its rights would admit everybody (docs/design/api.md).
+ * Keeps the clients of all protocols from a state that is not confirmed. An empty state looks like
+ * a cluster of the oldest release without tokens, so its limits would refuse valid requests for
+ * good, and its rights would admit everybody (docs/design/api.md).
  *
  * Each protocol asks the gate before it checks a limit or a token. A gate that has opened stays
  * open: a node that gives up its state builds another gate with the next state.

@@ -1,5 +1,5 @@
 /** Bugs that accept the wrong callers at a port, or reject the right ones. */
-import { type PlantedBug, testFile } from "./planted-bug.ts";
+import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 export const DOOR_BUGS: readonly PlantedBug[] = [
   {
@@ -54,5 +54,17 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [testFile("server/replica/peer/inbound/strangers.slow.test.ts")],
+  },
+  {
+    number: 220,
+    title: "a node without its data takes its empty state for the cluster's",
+    edits: [
+      {
+        file: "server/api/access/state-gate.ts",
+        find: "this.#parts.gateway.hasState() && this.#hasAdminToken",
+        replace: "this.#hasAdminToken",
+      },
+    ],
+    finders: [simulation("wiped-disk", "add-learner")],
   },
 ];

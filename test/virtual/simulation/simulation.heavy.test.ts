@@ -55,6 +55,7 @@ const STORE_USES = [
   "draft of short scripts",
   "draft of a long script",
   "went on with an image",
+  "a node without a state was asked",
 ];
 
 /** Enough for any election without faults. */

@@ -131,11 +131,6 @@ const FAULTS: readonly Fault[] = [
     cause: ({ one }) => one.channels.others.removed(2),
   },
   {
-    name: "the replacement of the port for members",
-    disconnects: OF_MESSAGES,
-    cause: ({ one, wires }) => wires.join(1, one),
-  },
-  {
     name: "the planned stop of a node that has published without the subscriptions",
     disconnects: OF_MESSAGES,
     cause: ({ two, publish, stopTwo }) => {

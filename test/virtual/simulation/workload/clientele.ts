@@ -10,6 +10,7 @@ import { HttpFront } from "../node/http-front.ts";
 import { WatchHubs } from "../node/watch-hubs.ts";
 import { BareClient, type Habits, type Manners } from "./bare-client.ts";
 import { CacheClient } from "./cache-client.ts";
+import { EarlyCaller } from "./early-caller.ts";
 import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
 import { Onlooker } from "./onlooker.ts";
@@ -50,6 +51,8 @@ export interface Clientele {
   readonly usesTokens: boolean;
   /** Whether a further client fills a quota that evicts. */
   readonly hasCache?: boolean;
+  /** Whether a further client asks the nodes that have no state. */
+  readonly hasEarlyCaller?: boolean;
   /** The number of clients that run scripts. A cluster with long commands has one more. */
   readonly scriptClients?: number;
 }
@@ -70,6 +73,7 @@ export function drawClientele(seed: number, clients: number): Clientele {
   return {
     usesTokens,
     hasCache: !usesTokens && chance(fork(seed, "cache"), CACHE_CHANCE),
+    hasEarlyCaller: !usesTokens,
     habits: {
       lists: pick(random, [0, 0.1, 0.3]),
       store: pick(store, [0.2, 0.4, 0.6, 0.8]),
@@ -107,7 +111,7 @@ export function createClients(
 ): readonly Client[] {
   const { usesLibrary, habits, onlookers, redisClients, redisWorkers, rivals, usesTokens } =
     clientele;
-  const front = usesLibrary.includes(true) ? new HttpFront(cluster) : undefined;
+  const front = new HttpFront(cluster);
   cluster.usesTokens = usesTokens;
   const pipedKeys = usesTokens ? 0 : cluster.shape.pipedKeys;
   const pipeId = usesLibrary.length + 1;
@@ -115,7 +119,7 @@ export function createClients(
     pipedKeys === 0 ? [] : [new PipeClient(pipeId, cluster, pipedKeys, PIPED_BYTES_MAX)];
   const others = usesLibrary.map((isUser, at): Client => {
     const id = at + 1;
-    return isUser && front !== undefined
+    return isUser
       ? new LibraryClient(id, cluster, front)
       : new BareClient(id, cluster, manners, habits);
   });
@@ -147,7 +151,9 @@ export function createClients(
   const cacheId = officeId + 1 + redisWorkers + LARGE_CLIENTS;
   const caches = clientele.hasCache === true ? [new CacheClient(cacheId, cluster)] : [];
   const scripts = scriptClientsOf(cacheId + 1, cluster, clientele);
-  const special = [redis, contenders, offices, workers, large, caches, scripts].flat();
+  const earlyId = cacheId + 1 + scripts.length;
+  const early = clientele.hasEarlyCaller === true ? [new EarlyCaller(earlyId, cluster, front)] : [];
+  const special = [redis, contenders, offices, workers, large, caches, scripts, early].flat();
   return [others, pipes, watching, special].flat();
 }
 
