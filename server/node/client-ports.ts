@@ -78,7 +78,7 @@ export class ClientPorts {
 
   #replaceProtocols(): void {
     this.#protocols.end();
-    this.#etcd?.hangUp();
+    this.#etcd?.retireConnections();
     this.#protocols = this.#createProtocols();
     if (this.#redisAddresses !== undefined) this.#protocols.announce(this.#redisAddresses);
   }

@@ -301,8 +301,17 @@ export class RespService {
   }
 
   closed(connection: Connection): void {
-    if (this.#connections.delete(connection)) connection.closed();
+    const transport = this.#connections.get(connection);
+    if (transport === undefined) return;
+    this.#connections.delete(connection);
+    // The list of clients outlasts the connection, and must not keep its state in memory.
+    transport.observed.name = constant(transport.client.name);
+    connection.closed();
   }
+}
+
+function constant(text: string): () => string {
+  return () => text;
 }
 
 function hostOf({ address }: ClientInfo): string {

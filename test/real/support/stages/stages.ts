@@ -3,6 +3,7 @@ import { cpSync, rmSync } from "node:fs";
 import { KvClient } from "../../../../clients/index.ts";
 import { RaftNode } from "../../../../raft/index.ts";
 import { encodePut, FEATURE_LEVEL_MAX, KvStateMachine } from "../../../../server/kv/index.ts";
+import { Compactor } from "../../../../server/replica/snapshots/compactor.ts";
 import { DurableStorage } from "../../../../storage/index.ts";
 import { flipBitIn } from "../../runs/repair/damage.ts";
 import { eventually, IDS, type Nodes } from "./nodes.ts";
@@ -10,6 +11,7 @@ import { eventually, IDS, type Nodes } from "./nodes.ts";
 /** The node that goes through the stage. */
 export const HELD = 3;
 export const MARKED_VALUE = "<marked>".repeat(100);
+const SHORT_LOG = ["--snapshot-every-entries=20", "--log-tail-entries=5", "--segment-bytes=128KiB"];
 const MISTAKE = encodePut({ key: "mistake", value: Buffer.from("here only"), type: "text" });
 
 export interface Stage {
@@ -33,14 +35,15 @@ const NO_STATE =
 const REPAIRING =
   /^(?:STARTING|LOADING this node is repairing|etcdserver: not capable|not greeted)/u;
 /** Over gRPC, the last text is the only one upon which clientv3 repeats a write. */
-const NO_LEADER = /^(?:NO_LEADER|CLUSTERDOWN no leader|etcdserver: no leader|there is no connection)/u;
+const NO_LEADER =
+  /^(?:NO_LEADER|CLUSTERDOWN no leader|etcdserver: no leader|there is no connection)/u;
 /** Until a node has caught up once, it serves no stale reads and greets no gRPC client. */
 const LATE = new RegExp(`${NO_LEADER.source}|^(?:STARTING|not greeted)$`, "u");
 const FENCED = /^(?:FENCED|CLUSTERDOWN the state of this node differs|etcdserver: unhealthy)/u;
 const NONE = /^$/u;
 
-export async function foundFromList(nodes: Nodes): Promise<void> {
-  for (const id of IDS) await nodes.start(id);
+export async function foundFromList(nodes: Nodes, flags: readonly string[] = []): Promise<void> {
+  for (const id of IDS) await nodes.start(id, [...nodes.list(), ...flags]);
   await nodes.ready(...IDS);
 }
 
@@ -77,6 +80,26 @@ async function foundByGrowing(nodes: Nodes): Promise<void> {
 async function losesLeader(nodes: Nodes): Promise<void> {
   nodes.silenced = HELD;
   await eventually("the node has no leader", () => nodes.gateway(HELD).leader() === undefined);
+}
+
+async function fallBehindTheLog(nodes: Nodes): Promise<void> {
+  await losesLeader(nodes);
+  // The others would keep the log that the node needs.
+  const { compact } = Compactor.prototype;
+  nodes.context.mock.method(
+    Compactor.prototype,
+    "compact",
+    function (this: Compactor, compaction: Parameters<Compactor["compact"]>[0]) {
+      compact.call(this, { ...compaction, heldBytesMax: 0 });
+    },
+  );
+  const { lastLogIndex } = nodes.gateway(HELD).status();
+  const kv = new KvClient({ endpoints: [nodes.addresses(1).http], token: nodes.adminToken });
+  await eventually("both others have a later snapshot", async () => {
+    await kv.put("filler", "v".repeat(40_000));
+    return [1, 2].every((id) => nodes.gateway(id).status().snapshotIndex > lastLogIndex + 20);
+  });
+  await kv.close();
 }
 
 /** Makes the node apply another command than the others, and resolves when it logs `event`. */
@@ -221,6 +244,13 @@ export const STAGES: Readonly<Record<string, Stage>> = {
     },
   },
   "is cut off": { refusals: NO_LEADER, keepsState: true, enter: losesLeader },
+  "catches up from a snapshot": {
+    refusals: NO_LEADER,
+    keepsState: true,
+    found: (nodes) => foundFromList(nodes, SHORT_LOG),
+    enter: fallBehindTheLog,
+    leave: (nodes) => nodes.logs(HELD, "snapshot-installed"),
+  },
   "is removed under --discover": {
     refusals: NO_LEADER,
     isFinal: true,
