@@ -152,6 +152,17 @@ export class DirectoryLockedError extends Error {
   readonly code = "directory-locked";
 }
 
+/** This process has lost the lock of its data directory, or cannot confirm it. */
+export class LockLostError extends Error {
+  override readonly name = "LockLostError";
+  readonly code = "ECOMPROMISED";
+
+  constructor(directory: string, cause?: unknown) {
+    const reason = cause === undefined ? "" : ` (${String(cause)})`;
+    super(`the lock of ${directory} is lost; another process may use it now${reason}`, { cause });
+  }
+}
+
 /** The path cannot be a data directory. The message explains why. */
 export class UnusableDirectoryError extends Error {
   override readonly name = "UnusableDirectoryError";

@@ -18,6 +18,7 @@ import {
   lockDirectory,
   NodeFileSystem,
 } from "../../storage/index.ts";
+import { wallTimeMs } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
@@ -50,7 +51,13 @@ export async function takeDataDirectory(
     directory,
     host: hostname(),
     clock,
+    wallTimeMs,
     onCompromised: fail,
+    onNoSocket: (errno) =>
+      log.warn(
+        { event: "lock-without-socket", directory, errno },
+        "the data directory takes no socket, so a node in another container can take it while this one is frozen",
+      ),
     onWait: (wait) =>
       log.warn(
         { event: "lock-awaited", directory, ...wait },

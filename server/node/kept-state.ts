@@ -7,7 +7,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { SnapshotMetadata } from "../../raft/index.ts";
-import { FileSystemError, NodeFileSystem, StorageFailedError } from "../../storage/index.ts";
+import { FileSystemError, StorageFailedError } from "../../storage/index.ts";
 import { chooseEngine } from "../kv/1-store/engines/choose-engine.ts";
 import {
   DurableEngines,
@@ -22,7 +22,7 @@ import type { ServerConfig } from "./settings/config.ts";
 
 const BUILD = identifyBuild();
 
-type StoreContext = Pick<NodeContext, "log" | "fail"> & {
+type StoreContext = Pick<NodeContext, "log" | "fail" | "confirmLock"> & {
   readonly config: Pick<ServerConfig, "engine" | "data">;
   readonly storage: ImagePlace;
 };
@@ -53,11 +53,12 @@ class GuardedEngines extends DurableEngines {
   }
 }
 
-export function chooseStore({ config, storage, log, fail }: StoreContext): ChosenStore {
+export function chooseStore(context: StoreContext): ChosenStore {
+  const { config, storage, log, fail, confirmLock } = context;
   const { engine, data } = config;
-  const { clusterId, nodeId } = storage;
+  const { fileSystem, clusterId, nodeId } = storage;
   const directory = join(data, "engine");
-  const choice = chooseEngine(engine, directory);
+  const choice = chooseEngine(engine, directory, confirmLock);
   const image = new ImageFile(storage, choice.kind === "memory" ? BUILD : undefined, log);
   if (choice.kind === "memory") return { openStore: openMemoryStore, engines: undefined, image };
   if (choice.kind === "engine") {
@@ -68,7 +69,6 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
       image,
     };
   }
-  const fileSystem = new NodeFileSystem();
   const { files } = choice;
   const engines = new GuardedEngines({
     fileSystem,

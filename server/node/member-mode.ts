@@ -98,6 +98,7 @@ export function serveMachine(
     promotesLearners: true,
     onRemoved: () => endAsRemoved(context),
     onProgress,
+    confirmLock: context.confirmLock,
     cpuMs: threadCpuMs,
     onLongWork: insight.workedLong,
     onDiverged: diverged,

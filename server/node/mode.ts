@@ -27,6 +27,8 @@ export interface NodeContext {
   readonly random: Random;
   readonly log: Logger;
   readonly storage: StorageOptions;
+  /** Whether the data directory is still this node's. If it is not, `fail` was called. */
+  readonly confirmLock: () => boolean;
   /** Reads their file only once, so that a change of mode cannot fail for that file. */
   readonly peerSecrets: () => readonly string[];
   /** Ends the process, because its answers can no longer be trusted. */

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { SeededRandom } from "../../raft/index.ts";
 import {
   copiesOnWrite,
+  lockedFileSystem,
   NodeFileSystem,
   type StorageOptions,
   type StorageReport,
@@ -43,7 +44,7 @@ export function nodeContext(
   config: ServerConfig,
   directory: string,
   surroundings: Surroundings,
-  parts: Pick<NodeContext, "insight" | "channels" | "memory" | "stateBytesMax">,
+  parts: Pick<NodeContext, "insight" | "channels" | "memory" | "stateBytesMax" | "confirmLock">,
 ): NodeContext {
   const { log, fail, removed = () => {}, serve: own = serve, hasClientPort = true } = surroundings;
   const { insight } = parts;
@@ -52,7 +53,7 @@ export function nodeContext(
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
   const storage: StorageOptions = {
     directory,
-    fileSystem: new NodeFileSystem(),
+    fileSystem: lockedFileSystem(new NodeFileSystem(), parts.confirmLock),
     clock,
     clusterId,
     nodeId,

@@ -68,7 +68,8 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const memory = new MemoryAccount(pausingClock(clock, () => insight.blockedMs));
   const connected = { insight, channels, memory, stateBytesMax: plan.stateBytesMax };
   const discovering = new Discovering();
-  const own = nodeContext(config, directory, { ...given, log }, connected);
+  const confirmLock = lock.confirm;
+  const own = nodeContext(config, directory, { ...given, log }, { ...connected, confirmLock });
   const context = calledBack(discovering.prepare(own));
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
   if (wasNew) markAsNew(directory);

@@ -58,6 +58,7 @@ export type EventCode =
   | "data-directory"
   | "data-overridden"
   | "lock-awaited"
+  | "lock-without-socket"
   | "cluster-renamed"
   // Disk, log and snapshots.
   | "slow-disk"

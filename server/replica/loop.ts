@@ -197,7 +197,8 @@ export class Loop<Result> {
 
   /** Handles one Ready, and further ones until `untilMs` (turn-timing.ts). */
   turn(untilMs: MonotonicMs = Number.NEGATIVE_INFINITY): void {
-    if (!this.#mayWork) return;
+    // A successor on this node's directory may have voted, so not even a heartbeat is answered.
+    if (!this.#mayWork || this.#options.confirmLock?.() === false) return;
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();

@@ -236,6 +236,8 @@ export interface ReplicaOptions<Result> {
   readonly wallClockRules?: WallClockRules | undefined;
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
   readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
+  /** Whether the storage is still this node's. Undefined: nobody can take it. */
+  readonly confirmLock?: (() => boolean) | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */
   readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */

@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import nodeFs, * as fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { connect, Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { UnusableDirectoryError } from "../errors.ts";
 import { ManualClock } from "../testing/manual-clock.ts";
-import { lockDirectory, STALE_MS } from "./directory-lock.ts";
+import { lockDirectory } from "./directory-lock.ts";
 import { thisProcess } from "./lock-owner.ts";
+import { STALE_MS } from "./lock-tenure.ts";
 
 const made: string[] = [];
 after(() => {
@@ -43,22 +45,28 @@ function options(directory: string, move: (clock: ManualClock) => void = () => {
   const onCompromised = (error: Error): void => void lost.push(error);
   const waits: object[] = [];
   const onWait = (wait: object): void => void waits.push({ ...wait, atMs: clock.now() });
-  return { directory, host: HOST, clock: steps, onCompromised, onWait, manual: clock, lost, waits };
+  const noSockets: string[] = [];
+  const onNoSocket = (errno: string): void => void noSockets.push(errno);
+  const wall = { ms: 0 };
+  const given = { directory, host: HOST, clock: steps, wallTimeMs: () => wall.ms };
+  const heard = { lost, waits, noSockets };
+  return { ...given, onCompromised, onWait, onNoSocket, manual: clock, wall, ...heard };
 }
 
 /** Starts a process that takes the lock, reports it, and keeps it until it is killed. */
-function startOwner(directory: string) {
+function startOwner(directory: string, launcher: readonly string[] = []) {
   const lockModule = new URL("./directory-lock.ts", import.meta.url).href;
   const script = `
     import(${JSON.stringify(lockModule)}).then(async ({ lockDirectory }) => {
       const clock = { now: () => performance.now(), every: () => ({ cancel() {} }) };
-      const options = { directory: ${JSON.stringify(directory)}, host: "${HOST}", clock };
+      const options = { directory: ${JSON.stringify(directory)}, host: "${HOST}", clock, wallTimeMs: Date.now };
       await lockDirectory({ ...options, onCompromised: () => process.exit(9) });
       process.stdout.write("locked");
-      setInterval(() => {}, 1000);
+      process.stdin.on("data", () => process.exit(0));
     });`;
-  const child = spawn(process.execPath, ["--import", "tsx", "--eval", script], {
-    stdio: ["ignore", "pipe", "inherit"],
+  const [program = "", ...words] = [...launcher, process.execPath, "--import", "tsx"];
+  const child = spawn(program, [...words, "--eval", script], {
+    stdio: ["pipe", "pipe", "inherit"],
   });
   const locked = new Promise<void>((resolve, reject) => {
     child.stdout.once("data", () => resolve());
@@ -230,6 +238,242 @@ test("whoever loses the lock to another process hears of it, and leaves the lock
   assert.ok(fs.existsSync(path));
   fs.rmdirSync(path);
   await (await lockDirectory(options(directory))).release();
+});
+
+const NAMESPACES = ["--net", "--pid", "--mount", "--fork", "--mount-proc", "--kill-child"];
+const CONTAINERS = {
+  skip: spawnSync("unshare", [...NAMESPACES, "true"]).status !== 0 && "needs namespaces",
+};
+
+function socketsIn(directory: string): readonly string[] {
+  return fs.readdirSync(directory).filter((name) => fs.lstatSync(join(directory, name)).isSocket());
+}
+
+/** Starts an owner in namespaces of its own, and freezes it. */
+async function frozenContainer(context: TestContext, directory: string) {
+  const owner = startOwner(directory, ["unshare", ...NAMESPACES]);
+  context.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  const { pid } = owner.child;
+  const inner = Number(fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"));
+  assert.ok(inner > 1);
+  process.kill(inner, "SIGSTOP");
+  while (!fs.readFileSync(`/proc/${inner}/stat`, "utf8").includes(") T ")) {
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  const kill = (): Promise<void> => {
+    process.kill(inner, "SIGKILL");
+    return owner.gone;
+  };
+  return { kill };
+}
+
+for (const [path, below] of [
+  ["a short path", "data"],
+  ["a path that no socket address can hold", join("ü".repeat(100), "long".repeat(50))],
+] as const) {
+  test(`a frozen container keeps its directory until it ends: ${path}`, CONTAINERS, async (t) => {
+    const home = temporaryDirectory();
+    const directory = join(home, below);
+    const owner = await frozenContainer(t, directory);
+    const before = fs.readFileSync(join(directory, "lock-owner"), "utf8");
+    await assert.rejects(lockDirectory(options(directory)), /in use by process 1 on here/u);
+    assert.equal(fs.readFileSync(join(directory, "lock-owner"), "utf8"), before);
+    await owner.kill();
+    const given = options(directory);
+    const lock = await lockDirectory(given);
+    assert.equal(given.manual.now(), STALE_MS);
+    assert.equal(socketsIn(directory).length, 1, "the socket of the killed owner is removed");
+    await lock.release();
+    assert.deepEqual(fs.readdirSync(directory), []);
+    assert.deepEqual(socketsIn(home), [], "no address was cut short");
+  });
+}
+
+test("a frozen container keeps its directory when its backlog is full", CONTAINERS, async (t) => {
+  const directory = temporaryDirectory();
+  await frozenContainer(t, directory);
+  const [name = ""] = socketsIn(directory);
+  let refusal: unknown;
+  while (refusal === undefined) {
+    refusal = await new Promise((resolve) => {
+      const socket = connect(join(directory, name), () => resolve(void socket.destroy()));
+      socket.on("error", (error) => resolve(Object(error).code));
+    });
+  }
+  assert.equal(refusal, "EAGAIN");
+  await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+});
+
+test(
+  "a frozen container keeps its directory even if its lock is deleted",
+  CONTAINERS,
+  async (t) => {
+    const directory = temporaryDirectory();
+    await frozenContainer(t, directory);
+    fs.rmdirSync(join(directory, "lock"));
+    await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+    assert.ok(!fs.existsSync(join(directory, "lock")));
+  },
+);
+
+test("a process gives way to one that began to listen while it took the lock", LINUX, async (t) => {
+  const directory = temporaryDirectory();
+  const rival = new Server();
+  t.after(() => rival.close());
+  const { mkdir } = nodeFs;
+  t.mock.method(nodeFs, "mkdir", (path: string, done: fs.NoParamCallback) => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+    rival.listen(join(directory, "lock-00000000.sock"), () => mkdir(path, done));
+  });
+  syncBuiltinESMExports();
+  await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+  assert.deepEqual(fs.readdirSync(directory), ["lock-00000000.sock"]);
+});
+
+test("copies of a killed owner's directory are free at once", LINUX, async (context) => {
+  const home = temporaryDirectory();
+  const directory = join(home, "data");
+  const owner = startOwner(directory);
+  context.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  owner.child.kill("SIGKILL");
+  await owner.gone;
+  assert.deepEqual(fs.readdirSync(join(directory, "lock")), [], "0.8.0 can remove the lock");
+  const [socket = ""] = socketsIn(directory);
+  const copiers: Readonly<Record<string, (copy: string) => void>> = {
+    "with the socket": (copy) => execFileSync("cp", ["-a", directory, copy]),
+    "without the socket": (copy) => {
+      fs.cpSync(directory, copy, { recursive: true, filter: (path) => !path.endsWith(".sock") });
+    },
+    "with a plain file for the socket": (copy) => {
+      execFileSync("cp", ["-a", directory, copy]);
+      fs.rmSync(join(copy, socket));
+      fs.writeFileSync(join(copy, socket), "");
+    },
+  };
+  for (const [name, copyTo] of Object.entries(copiers)) {
+    const given = options(join(home, name));
+    copyTo(given.directory);
+    await (await lockDirectory(given)).release();
+    assert.deepEqual(given.waits, [], name);
+    assert.deepEqual(fs.readdirSync(given.directory), [], name);
+  }
+});
+
+test("a process that exits without a release leaves no socket", LINUX, async (context) => {
+  const directory = temporaryDirectory();
+  const owner = startOwner(directory);
+  context.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  assert.equal(socketsIn(directory).length, 1);
+  owner.child.stdin.write("exit");
+  await owner.gone;
+  assert.deepEqual(fs.readdirSync(directory), ["lock-owner"]);
+});
+
+test("a file system without sockets is locked without one", LINUX, async (context) => {
+  const { listen } = Server.prototype;
+  context.mock.method(Server.prototype, "listen", function (this: Server, ...given: Listening) {
+    if (given[0].path.startsWith("\0")) return listen.apply(this, given);
+    const refusal = Object.assign(new Error("not permitted"), { code: "EPERM", errno: -1 });
+    process.nextTick(() => this.emit("error", refusal));
+    return this;
+  });
+  const given = options(temporaryDirectory());
+  const lock = await lockDirectory(given);
+  assert.deepEqual(given.noSockets, ["EPERM"]);
+  await assert.rejects(lockDirectory(options(given.directory)), { code: "directory-locked" });
+  await lock.release();
+  assert.deepEqual(fs.readdirSync(given.directory), []);
+});
+
+type Listening = [{ readonly path: string }, () => void];
+
+test("a disk with room for the lock but not for the socket is locked", LINUX, async (context) => {
+  const directory = temporaryDirectory();
+  // The root, the lock and the owner file take all inodes.
+  if (spawnSync("mount", ["-t", "tmpfs", "-o", "nr_inodes=3", "none", directory]).status !== 0) {
+    context.skip("needs the right to mount");
+    return;
+  }
+  context.after(() => execFileSync("umount", ["--lazy", directory]));
+  const given = options(directory);
+  const lock = await lockDirectory(given);
+  await lock.release();
+  assert.deepEqual(given.noSockets, ["ENOSPC"]);
+});
+
+/** Does what a node on another machine does once the lock has stood still. */
+function takeOver(directory: string): void {
+  fs.rmdirSync(join(directory, "lock"));
+  leaveLock(directory, ELSEWHERE, PAST);
+}
+
+const STALLS: Readonly<Record<string, (given: ReturnType<typeof options>) => void>> = {
+  "a frozen process": ({ manual }) => manual.advance(STALE_MS),
+  "a suspended machine": ({ wall }) => {
+    wall.ms += STALE_MS;
+  },
+};
+
+for (const [name, stall] of Object.entries(STALLS)) {
+  test(`${name} keeps a lock that nobody took, and leaves a successor's alone`, async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const given = options(temporaryDirectory());
+    const { directory, lost } = given;
+    const lock = await lockDirectory(given);
+    stall(given);
+    assert.equal(lock.confirm(), true);
+    assert.equal(lost.length, 0);
+    // The last answer has not renewed the lock, so it must not be relied on.
+    takeOver(directory);
+    assert.deepEqual([lock.confirm(), lock.confirm()], [false, false]);
+    assert.equal(lost.length, 1);
+    assert.match(String(lost[0]), /the lock of .* is lost/u);
+    await lock.release();
+    assert.deepEqual(new Set(fs.readdirSync(directory)), new Set(["lock", "lock-owner"]));
+  });
+}
+
+test("an owner that stops right after a stall leaves a successor's lock alone", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const given = options(temporaryDirectory());
+  const lock = await lockDirectory(given);
+  given.manual.advance(STALE_MS);
+  takeOver(given.directory);
+  await lock.release();
+  assert.deepEqual(new Set(fs.readdirSync(given.directory)), new Set(["lock", "lock-owner"]));
+});
+
+test("only a stalled owner reads its file, and it can do without a descriptor", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const given = options(temporaryDirectory());
+  const lock = await lockDirectory(given);
+  const reads = t.mock.method(nodeFs, "readFileSync", () => {
+    throw Object.assign(new Error("too many open files"), { code: "EMFILE", errno: -24 });
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    reads.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const confirmsByReading = (): boolean => {
+    const before = reads.mock.callCount();
+    assert.equal(lock.confirm(), true);
+    return reads.mock.callCount() > before;
+  };
+  assert.equal(confirmsByReading(), false);
+  given.manual.advance(STALE_MS);
+  assert.equal(confirmsByReading(), true);
+  // The next renewal ends the reading.
+  while (confirmsByReading()) {
+    t.mock.timers.tick(500);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  await lock.release();
+  assert.deepEqual(given.lost, []);
 });
 
 test("a directory that cannot hold data is refused in words", {

@@ -1,24 +1,24 @@
 /**
  * Allows one process per data directory, without a wait after `kill -9`.
  *
- * There are two locks, because each alone fails in some environment:
- * 1. On Linux, the guard: a socket that listens on an abstract address named after the directory's
- *    device and inode. The kernel releases it as soon as the owner ends, and keeps it while the
- *    owner is suspended. It works within a network namespace.
+ * There are two kinds of lock, because each alone fails in some environment:
+ * 1. Sockets, by which the kernel tells that an owner on this machine exists, however long it is
+ *    frozen (`lock-sockets.ts`). Such an owner is never replaced.
  * 2. A directory `lock` inside, whose modification time proper-lockfile updates every few seconds
- *    while its owner lives, with an owner file beside it. It works across namespaces and machines.
+ *    while its owner lives, with an owner file beside it. It also works across machines.
  *    An owner that is proven dead (`lock-owner.ts`) is replaced at once. If that cannot be checked
- *    from here, the lock is replaced once its time has not changed for `STALE_MS`.
+ *    from here, the lock is replaced once its time has not changed for `STALE_MS`. So an owner that
+ *    has stalled must confirm its lock (`lock-tenure.ts`).
  *
  * Invariant: different clocks never decide about a lock. proper-lockfile judges an existing lock by
  * its age, so it is only called once the lock is gone. So a clock that was wrong before a power
  * failure does not block a later start.
  *
- * The second lock is only touched while the guard is held, so two processes of one machine never
- * race for it. This file uses promises, because it runs once, before the order of events matters.
+ * The socket file is made last, so that it never takes the room that the lock needs. Each process
+ * looks for other listeners once it listens itself, so of two that race for the lock, at most one
+ * keeps it. This file uses promises, because it runs once, before the order of events matters.
  */
-import { closeSync, fstatSync, openSync, realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
-import { createServer, type Server } from "node:net";
+import { realpathSync, rmdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import lockfile from "proper-lockfile";
 import type { Clock } from "../../raft/index.ts";
@@ -29,33 +29,32 @@ import { dropWriteReserve } from "../log/write-reserve.ts";
 import {
   forgetOwner,
   judge,
-  namespaceOf,
   type Owner,
   readOwner,
   thisProcess,
   writeOwner,
 } from "./lock-owner.ts";
+import { LockSockets } from "./lock-sockets.ts";
+import { LockTenure, STALE_MS, type TenureOptions } from "./lock-tenure.ts";
 
-export interface DirectoryLockOptions {
-  /** Created if it does not exist. */
-  readonly directory: string;
+/** The directory is created if it does not exist. */
+export interface DirectoryLockOptions extends TenureOptions {
   /** The name of this machine. An owner can only be checked on its own machine. */
   readonly host: string;
-  readonly clock: Clock;
-  /** The lock was lost, so the process must exit at once. */
-  readonly onCompromised: (error: Error) => void;
   /** Called before each wait for a lock whose owner cannot be checked from here. */
   readonly onWait?:
     | ((wait: { readonly owner: string; readonly waitMs: number }) => void)
     | undefined;
+  /** The directory takes no socket file, so another container can take it while this one stalls. */
+  readonly onNoSocket?: ((errno: string) => void) | undefined;
 }
 
 export interface DirectoryLock {
+  /** Whether this process still has the lock. It is cheap enough to ask at each write. */
+  readonly confirm: () => boolean;
   release(): Promise<void>;
 }
 
-/** After this time without an update, the owner of a lock counts as gone. */
-export const STALE_MS = 10_000;
 const TOUCH_EVERY_MS = 2_500;
 const WATCH_EVERY_MS = 250;
 const LOCK = "lock";
@@ -68,21 +67,11 @@ export async function lockDirectory(options: DirectoryLockOptions): Promise<Dire
   try {
     new NodeFileSystem().makeDirectorySync(options.directory);
     const directory = realpathSync(options.directory);
-    const guard = await takeGuard(directory);
+    const sockets = new LockSockets(directory);
     try {
-      const release = await takeLock(directory, guard, options);
-      return {
-        release: async () => {
-          try {
-            rmSync(join(directory, OWNER), { force: true });
-            await release();
-          } finally {
-            await closeGuard(guard);
-          }
-        },
-      };
+      return await takeLock(sockets, { ...options, directory });
     } catch (error) {
-      await closeGuard(guard);
+      await sockets.close();
       throw error;
     }
   } catch (error) {
@@ -92,65 +81,63 @@ export async function lockDirectory(options: DirectoryLockOptions): Promise<Dire
   }
 }
 
-interface Guard {
-  /** The name of the guard for other processes, which includes the network namespace. */
-  readonly name: string;
-  readonly server: Server;
-}
-
-function takeGuard(directory: string): Promise<Guard | undefined> {
-  if (process.platform !== "linux") return Promise.resolve(undefined);
-  // While the directory is open, its inode number is not given to another, even if it is deleted.
-  const descriptor = openSync(directory, "r");
-  const { dev, ino } = fstatSync(descriptor);
-  const name = `raft-kv:${dev}:${ino}`;
-  const server = createServer((socket) => socket.destroy());
-  server.once("close", () => closeSync(descriptor));
-  return new Promise((resolve, reject) => {
-    server.on("error", (error: NodeJS.ErrnoException) => {
-      // A connection that could not be accepted does not affect the guard.
-      if (server.listening) return;
-      closeSync(descriptor);
-      if (error.code === "EADDRINUSE") {
-        reject(new DirectoryLockedError(`${directory} is in use by another process`));
-      } else resolve(undefined);
-    });
-    server.listen({ path: `\0${name}`, exclusive: true }, () => {
-      server.unref();
-      resolve({ name: `${namespaceOf("net")} ${name}`, server });
-    });
-  });
-}
-
-function closeGuard(guard: Guard | undefined): Promise<void> {
-  if (guard === undefined) return Promise.resolve();
-  return new Promise((resolve) => guard.server.close(() => resolve()));
-}
-
 async function takeLock(
-  directory: string,
-  guard: Guard | undefined,
+  sockets: LockSockets,
   options: DirectoryLockOptions,
-): Promise<() => Promise<void>> {
+): Promise<DirectoryLock> {
+  const { directory } = options;
+  const self = thisProcess(options.host, await sockets.takeGuard());
+  let made: MadeLock | undefined;
+  while (made === undefined) {
+    await clearLock(self, sockets, options);
+    made = await makeLock(sockets, options);
+  }
+  const { tenure, unlock } = made;
+  try {
+    writeOwner(join(directory, OWNER), self);
+    tenure.begin();
+    const errno = await sockets.openFile();
+    if (errno !== undefined) options.onNoSocket?.(errno);
+    if (await sockets.findsListener()) throw lockedBy(directory, undefined);
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+  const release = async (): Promise<void> => {
+    try {
+      // A process that waits for the lock must find no listener once the lock is gone.
+      await sockets.closeFile();
+      await unlock();
+    } finally {
+      await sockets.close();
+    }
+  };
+  let released: Promise<void> | undefined;
+  return { confirm: () => tenure.confirm(), release: () => (released ??= release()) };
+}
+
+/** Removes the lock of an owner that is gone, unless another process is quicker. */
+async function clearLock(
+  self: Owner,
+  sockets: LockSockets,
+  { directory, clock, onWait }: DirectoryLockOptions,
+): Promise<void> {
   const path = join(directory, LOCK);
   const ownerPath = join(directory, OWNER);
-  const self = thisProcess(options.host, guard?.name ?? "");
-  let release = await makeLock(path, directory, options);
-  while (release === undefined) {
-    const owner = readOwner(ownerPath);
-    const state = judge(owner, self);
-    if (state === "alive") throw lockedBy(directory, owner);
-    if (state === "unknown") {
-      options.onWait?.({ owner: describe(owner), waitMs: STALE_MS });
-      if (await moves(path, options.clock)) throw lockedBy(directory, owner);
-    }
-    // Another process may take the lock next, and must not be judged by this owner.
-    forgetOwner(ownerPath);
-    removeLock(path);
-    release = await makeLock(path, directory, options);
+  const position = positionOf(path);
+  const owner = readOwner(ownerPath);
+  const state = position === undefined ? "dead" : judge(owner, self);
+  if (state === "alive") throw lockedBy(directory, owner);
+  if (state === "unknown") {
+    onWait?.({ owner: describe(owner), waitMs: STALE_MS });
+    if (await moves(path, clock)) throw lockedBy(directory, owner);
   }
-  writeOwner(ownerPath, self);
-  return release;
+  // The sockets are asked after the wait, during which an owner that was stopping has ended.
+  if (await sockets.findsListener()) throw lockedBy(directory, owner);
+  if (position === undefined || positionOf(path) !== position) return;
+  // Another process may take the lock next, and must not be judged by this owner.
+  forgetOwner(ownerPath);
+  removeLock(path);
 }
 
 function lockedBy(directory: string, owner: Owner | undefined): DirectoryLockedError {
@@ -161,23 +148,34 @@ function describe(owner: Owner | undefined): string {
   return owner === undefined ? "an unknown owner" : `process ${owner.pid} on ${owner.host}`;
 }
 
+interface MadeLock {
+  readonly tenure: LockTenure;
+  readonly unlock: () => Promise<void>;
+}
+
 /** Returns undefined if there is a lock, whoever left it. */
 async function makeLock(
-  path: string,
-  directory: string,
+  sockets: LockSockets,
   options: DirectoryLockOptions,
-): Promise<(() => Promise<void>) | undefined> {
+): Promise<MadeLock | undefined> {
+  const { directory } = options;
+  const path = join(directory, LOCK);
   if (positionOf(path) !== undefined) return undefined;
-  const { onCompromised } = options;
-  const settings = { lockfilePath: path, realpath: false, stale: STALE_MS, update: TOUCH_EVERY_MS };
+  const tenure = new LockTenure(join(directory, OWNER), options);
   try {
-    return await lockfile.lock(directory, { ...settings, onCompromised });
+    const unlock = await lockfile.lock(directory, {
+      lockfilePath: path,
+      realpath: false,
+      stale: STALE_MS,
+      update: TOUCH_EVERY_MS,
+      fs: tenure.callsOfLockfile(() => sockets.removeFile()),
+      onCompromised: (error) => tenure.lose(error),
+    });
+    return { tenure, unlock };
   } catch (error) {
     if (Object(error).code === "ELOCKED") return undefined;
     // A directory takes a block, which a start on a full disk needs first.
-    if (isOutOfSpace(error) && dropReserve(directory)) {
-      return await makeLock(path, directory, options);
-    }
+    if (isOutOfSpace(error) && dropReserve(directory)) return await makeLock(sockets, options);
     throw error;
   }
 }

@@ -8,7 +8,12 @@
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import type { Member } from "../../../raft/index.ts";
-import { findIdentity, lockDirectory, NodeFileSystem } from "../../../storage/index.ts";
+import {
+  findIdentity,
+  LockLostError,
+  lockDirectory,
+  NodeFileSystem,
+} from "../../../storage/index.ts";
 import { SystemClock, wallTimeMs } from "../../platform/clock.ts";
 import { readSurvivor, type SurvivorState } from "../repair/survivor-state.ts";
 import type { Written } from "./place.ts";
@@ -35,16 +40,13 @@ export async function recover(directory: string, file: string): Promise<Recovere
   const identity = findIdentity(fileSystem, directory);
   if (identity === undefined) throw new Error(`${directory} is not a data directory of raft-kv`);
   const clock = new SystemClock();
-  let failure: Error | undefined;
-  const onCompromised = (error: Error): void => {
-    failure = error;
-  };
-  const lock = await lockDirectory({ directory, host: hostname(), clock, onCompromised });
+  const lock = await lockDirectory({ directory, host: hostname(), clock, wallTimeMs });
   try {
     const { clusterId, nodeId } = identity;
     const state = readSurvivor({ fileSystem, directory, clusterId, nodeId });
+    // Reading blocks the renewal of the lock, and may take long enough for a node to start here.
+    if (!lock.confirm()) throw new LockLostError(directory);
     const { previous } = await save(state, file);
-    if (failure !== undefined) throw failure;
     return { ...summaryOf(state), previous };
   } finally {
     await lock.release();

@@ -1,5 +1,6 @@
 /** Runs a member of a cluster within a program: its options, its start and its end. */
 
+import { StorageFailedError } from "../../../storage/index.ts";
 import { SystemClock } from "../../platform/clock.ts";
 import { createLoggerOn, type Logger, wantsColour } from "../../platform/logger.ts";
 import type { Close } from "../mode.ts";
@@ -23,6 +24,11 @@ export class EmbeddedMember {
   readonly server: Promise<RunningNode>;
   readonly #stopWatching: () => void;
   #closing: Promise<void> | undefined;
+  #onStorageFailed = (): void => {};
+  /** A storage that has failed completes no call, so a stop would wait for it forever. */
+  readonly #storageFailed = new Promise<void>((resolve) => {
+    this.#onStorageFailed = resolve;
+  });
 
   /** Without `own`, the node replicates the key-value store. */
   constructor(options: MemberOptions, own: OwnMachine = {}) {
@@ -64,6 +70,7 @@ export class EmbeddedMember {
         fail: (error) => {
           this.log.error({ event: "failed", error: error.message }, "the node has failed");
           if (options.onFailure === undefined) process.exit(1);
+          if (error instanceof StorageFailedError) this.#onStorageFailed();
           options.onFailure(error);
         },
       });
@@ -95,7 +102,8 @@ export class EmbeddedMember {
     const server = await this.server.catch(() => undefined);
     await first?.();
     this.#stopWatching();
-    if (server !== undefined) await new Promise<void>((done) => server.stop(done));
+    if (server === undefined) return;
+    await Promise.race([new Promise<void>((done) => server.stop(done)), this.#storageFailed]);
   }
 }
 

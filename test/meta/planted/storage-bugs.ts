@@ -178,4 +178,28 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("storage/bit-flip.slow.test.ts")],
   },
+  {
+    number: 218,
+    title: "a node in another container takes the directory of a frozen one",
+    edits: [
+      {
+        file: "storage/directory/lock-sockets.ts",
+        find: "if (await this.#listensAt(name)) return true;",
+        replace: "",
+      },
+    ],
+    finders: [testFile("storage/directory/directory-lock.test.ts")],
+  },
+  {
+    number: 219,
+    title: "a node acknowledges a write that ended after it had lost its directory",
+    edits: [
+      {
+        file: "storage/file-system/locked-file-system.ts",
+        find: "done(this.#confirm() ? error : lost(path))",
+        replace: "done(error)",
+      },
+    ],
+    finders: [testFile("storage/file-system/locked-file-system.test.ts")],
+  },
 ];

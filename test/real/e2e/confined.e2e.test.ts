@@ -1,4 +1,7 @@
-/** The command in unusual surroundings: as process 1, without WebAssembly, and on a full btrfs. */
+/**
+ * The command in unusual surroundings: as process 1, frozen beside a successor, without
+ * WebAssembly, and on a full btrfs.
+ */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -6,6 +9,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   truncateSync,
@@ -14,8 +18,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { crc32 } from "node:zlib";
 import { Redis } from "ioredis";
 import { freePorts } from "../../../loadtest/processes/free-ports.ts";
+import { createNode } from "../../../server/node/embed/node/create-node.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
 const home = mkdtempSync(join(tmpdir(), "raft-kv-confined-"));
@@ -76,6 +82,76 @@ test("process 1 ends at SIGTERM while it waits, and stops gracefully once it ser
   await start(context, [process.execPath], source.words).says('"serving"');
   const backups = ["--to", join(home, "backups"), "--every", "1h", "--endpoint", source.url];
   assert.equal(await stoppedAt("at revision", ["backup", ...backups]), 143);
+});
+
+const CONTAINER = ["--net", ...UNSHARE, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+
+test("a frozen node keeps its directory from a container, and yields it to another machine", {
+  skip: !works("unshare", ...CONTAINER, "true") && "needs ip, and the right to make namespaces",
+}, async (context) => {
+  const { words, data, url } = await singleNode();
+  const statusOf = (init: RequestInit = {}): Promise<number | "no answer"> =>
+    fetch(`${url}/v1/kv/a`, init).then(
+      ({ status }) => status,
+      () => "no answer",
+    );
+  const put = { method: "PUT", body: "x" };
+  const first = start(context, [process.execPath], words);
+  const patience = { what: "a write succeeds", limitMs: PATIENCE_MS };
+  await until(patience, async () => (await statusOf(put)) === 200 || undefined);
+  first.child.kill("SIGSTOP");
+  const refused = { what: "the second node gives up", limitMs: PATIENCE_MS };
+  const second = start(context, ["unshare", ...CONTAINER, process.execPath], words);
+  assert.equal(await until(refused, async () => second.child.exitCode ?? undefined), 1);
+  await second.ended;
+  assert.match(second.output(), /is in use by process/u);
+  first.child.kill("SIGCONT");
+  await until(patience, async () => (await statusOf(put)) === 200 || undefined);
+
+  first.child.kill("SIGSTOP");
+  // To another machine, a socket file says as little as a missing one.
+  for (const name of readdirSync(data)) if (name.endsWith(".sock")) rmSync(join(data, name));
+  const answers = Promise.all([statusOf(put), statusOf()]);
+  const third = start(context, ["unshare", ...CONTAINER, process.execPath], words);
+  await third.says('"serving"');
+  third.child.kill("SIGKILL");
+  await third.ended;
+  const contents = () =>
+    readdirSync(data, { withFileTypes: true }).map((entry) => [
+      entry.name,
+      entry.isFile() && crc32(readFileSync(join(data, entry.name))),
+    ]);
+  const before = contents();
+  first.child.kill("SIGCONT");
+  assert.deepEqual(await answers, ["no answer", "no answer"]);
+  assert.equal(await first.ended, 1);
+  assert.match(first.output(), /the lock of .* is lost/u);
+  assert.deepEqual(contents(), before);
+});
+
+test("an embedded node that has lost its directory answers nothing, and can be closed", async (t) => {
+  const { data, peer, url } = await singleNode();
+  const failures: Error[] = [];
+  const log = { info: () => {}, warn: () => {}, error: () => {} };
+  const onFailure = (error: Error): void => void failures.push(error);
+  const cluster = `1=${peer}/${new URL(url).host}`;
+  const node = createNode({ id: 1, cluster, data, log, onFailure });
+  t.after(() => node.close());
+  await node.ready();
+  const ask = async (init: RequestInit = {}): Promise<number> =>
+    (await node.fetch(new Request("http://localhost/v1/kv/a", init))).status;
+  assert.equal(await ask({ method: "PUT", body: "x" }), 200);
+  // The machine wakes from an hour's sleep, during which another one has taken the directory.
+  const { now } = Date;
+  t.mock.method(Date, "now", () => now() + 3_600_000);
+  writeFileSync(join(data, "lock-owner"), "the successor");
+  const answers = Promise.all([ask(), ask({ method: "PUT", body: "y" })]);
+  await until({ what: "the node fails", limitMs: PATIENCE_MS }, async () => failures[0]);
+  assert.match(String(failures[0]), /the lock of .* is lost/u);
+  await node.close();
+  for (const status of await answers) assert.ok(status >= 500, `${status}`);
+  assert.equal(readFileSync(join(data, "lock-owner"), "utf8"), "the successor");
+  assert.ok(existsSync(join(data, "lock")));
 });
 
 test("without WebAssembly, a node names the cause, and prints no stack", async (context) => {

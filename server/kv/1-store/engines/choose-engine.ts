@@ -22,16 +22,20 @@ export type EngineChoice =
 
 /**
  * `choice` is `memory`, `skip-list`, `disk` or the path of a module. Engines on a disk may use
- * `directory`, which no other code uses.
+ * `directory`, which no other code uses, for as long as `confirmLock` allows it.
  */
-export function chooseEngine(choice: string, directory: string): EngineChoice {
+export function chooseEngine(
+  choice: string,
+  directory: string,
+  confirmLock = (): boolean => true,
+): EngineChoice {
   switch (choice) {
     case "memory":
       return { kind: "memory" };
     case "skip-list":
       return { kind: "engine", open: () => new SkipListEngine() };
     case "disk":
-      return { kind: "durable", files: new LmdbFiles(requireLmdb(), directory) };
+      return { kind: "durable", files: new LmdbFiles(requireLmdb(), directory, confirmLock) };
     default:
       return { kind: "engine", open: ownEngine(resolve(choice)) };
   }

@@ -32,6 +32,28 @@ function open(files: EngineFiles, number: number): BlockFile {
   return new BlockFile(files.open(number), () => {});
 }
 
+test("A node that has lost its directory neither changes nor removes a file", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  let hasLock = true;
+  const choice = chooseEngine("disk", directory, () => hasLock);
+  assert.ok(choice.kind === "durable");
+  const map = choice.files.open(1);
+  const key = Buffer.from("key");
+  map.writeSync([[key, Buffer.from("kept")]], true);
+  hasLock = false;
+  assert.throws(() => map.writeSync([[key, undefined]], true), /is lost/u);
+  assert.match(
+    String(await new Promise((done) => map.write([[key, undefined]], done))),
+    /is lost/u,
+  );
+  assert.throws(() => choice.files.open(2), /is lost/u);
+  choice.files.remove(1);
+  assert.equal(String(map.get(key)), "kept");
+  assert.deepEqual(choice.files.numbers, [1]);
+  map.close();
+});
+
 test("A truncated or foreign file is refused without crashing the process", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));

@@ -21,7 +21,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
-import { spaceOf } from "../../../../storage/index.ts";
+import { LockLostError, spaceOf } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { DiskChange, DiskDone, DiskEntry, DiskMap, DiskSpace } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
@@ -50,8 +50,10 @@ const READ_PAUSE_MS = 10;
 class LmdbMap implements DiskMap {
   readonly #path: string;
   readonly #database: RootDatabase<Buffer, Buffer>;
+  readonly #confirmLock: () => boolean;
 
-  constructor({ open }: Lmdb, directory: string) {
+  constructor({ open }: Lmdb, directory: string, confirmLock: () => boolean) {
+    this.#confirmLock = confirmLock;
     mkdirSync(directory, { recursive: true });
     this.#path = join(directory, FILE);
     // LMDB would map a lock file without blocks, which crashes the process on a full disk.
@@ -90,6 +92,10 @@ class LmdbMap implements DiskMap {
   }
 
   write(changes: readonly DiskChange[], done: DiskDone): void {
+    if (!this.#confirmLock()) {
+      clock.soon(() => done(new LockLostError(this.#path)));
+      return;
+    }
     const written = this.#database.batch(() => {
       for (const [key, value] of changes) {
         if (value === undefined) void this.#database.remove(key);
@@ -107,6 +113,7 @@ class LmdbMap implements DiskMap {
   }
 
   writeSync(changes: readonly DiskChange[], isDurable: boolean): void {
+    if (!this.#confirmLock()) throw new LockLostError(this.#path);
     const work = (): void => {
       for (const [key, value] of changes) {
         if (value === undefined) this.#database.removeSync(key);
@@ -210,8 +217,10 @@ function entriesOf(
 export class LmdbFiles implements EngineFiles {
   readonly #lmdb: Lmdb;
   readonly #directory: string;
+  readonly #confirmLock: () => boolean;
 
-  constructor(lmdb: Lmdb, directory: string) {
+  constructor(lmdb: Lmdb, directory: string, confirmLock: () => boolean) {
+    this.#confirmLock = confirmLock;
     this.#lmdb = lmdb;
     this.#directory = directory;
   }
@@ -224,12 +233,19 @@ export class LmdbFiles implements EngineFiles {
   }
 
   open(number: number): DiskMap {
+    if (!this.#confirmLock()) throw new LockLostError(this.#directory);
     const directory = join(this.#directory, String(number));
     const lock = join(directory, `${FILE}-lock`);
-    return withLockInMemory(lock, LOCK_BYTES, () => new LmdbMap(this.#lmdb, directory));
+    return withLockInMemory(
+      lock,
+      LOCK_BYTES,
+      () => new LmdbMap(this.#lmdb, directory, this.#confirmLock),
+    );
   }
 
   remove(number: number): void {
+    // After a loss of the lock, the file may be the one that the successor uses.
+    if (!this.#confirmLock()) return;
     rmSync(join(this.#directory, String(number)), { recursive: true, force: true });
   }
 }

@@ -74,7 +74,8 @@ export async function createWorld(options: WorldOptions): Promise<World> {
     network.close();
     for (const [id, disk] of smallDisks) {
       if (!disk.isMounted) continue;
-      cpSync(disk.path, join(directory, `node${id}-data`), { recursive: true });
+      const filter = (path: string): boolean => !path.endsWith(".sock");
+      cpSync(disk.path, join(directory, `node${id}-data`), { recursive: true, filter });
       disk.unmount();
     }
   };

@@ -147,7 +147,8 @@ export class ProcessWorld implements World {
     const copy = mkdtempSync(join(tmpdir(), "raft-kv-lab-"));
     try {
       const directory = join(copy, "data");
-      cpSync(this.#cluster.node(id).directory, directory, { recursive: true });
+      const filter = (path: string): boolean => !path.endsWith(".sock");
+      cpSync(this.#cluster.node(id).directory, directory, { recursive: true, filter });
       const storage = openStorage({
         directory,
         fileSystem: new NodeFileSystem(),
