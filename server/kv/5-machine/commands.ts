@@ -78,7 +78,7 @@ export class Commands {
     const { keyedAnswers, executor } = this.#state;
     return command.kind === "settle"
       ? keyedAnswers.settle(command.requestKey, entry)
-      : keyedAnswers.once(command, command.requestKey, entry, executor.features, () =>
+      : keyedAnswers.once(command, command.requestKey, entry, executor, () =>
           this.#execute(command, entry),
         );
   }

@@ -24,7 +24,8 @@ import { isFate, isWriteResult } from "../../2-commands/results/result-codec.ts"
 import { shownDatabaseOf, shownKeysOf } from "../../2-commands/results/shown-keys.ts";
 import { type Fingerprints, isRetryOf } from "./fingerprints.ts";
 import { KeyedIndex } from "./keyed-index.ts";
-import { withoutRecords } from "./remembered-result.ts";
+import type { FirstKeys } from "./readable-answer.ts";
+import { type WriteResult, withoutRecords } from "./remembered-result.ts";
 import { ANSWER_BYTES_MAX, decodeAnswer, encodeAnswer } from "./whole-answer.ts";
 
 /** Must be the same on all members. */
@@ -54,6 +55,12 @@ const FULL: KvResult = { kind: "requests-full" };
 interface Place {
   readonly index: number;
   readonly time: number;
+}
+
+interface Repeater {
+  readonly features: Features;
+  /** Returns the part of an answer that the author of a retry may see. */
+  repeat(answer: WriteResult, retry: WideCommand, first: FirstKeys): WriteResult;
 }
 
 /** The answers and the data derived from them. */
@@ -101,19 +108,27 @@ export class KeyedAnswers {
     command: WideCommand,
     key: RequestKey,
     place: Place,
-    features: Features,
+    executor: Repeater,
     execute: () => KvResult,
   ): KvResult {
     const known = this.#find(key.name, place.time);
     if (known !== undefined) {
-      const isSame = isSettled(known) || isRetryOf(readFingerprints(known), command);
-      return isSame ? fate(known, place.time) : CONFLICT;
+      if (isSettled(known)) return fate(known, place.time);
+      if (!isRetryOf(readFingerprints(known), command)) return CONFLICT;
+      const { answer, ...first } = decodeValue(known);
+      const shown = isWriteResult(answer) ? executor.repeat(answer, command, first) : answer;
+      return {
+        kind: "keyed",
+        answer: shown,
+        keys: first.keys,
+        leftMs: known.expiresAt - place.time,
+      };
     }
     if (!this.#hasRoomFor(key.source)) return FULL;
     const answer = execute();
     assert(!isFate(answer), "a command is executed under one key");
     const keys = shownKeysOf(command, answer);
-    const database = features.hasAnswerDatabases ? shownDatabaseOf(command) : 0;
+    const database = executor.features.hasAnswerDatabases ? shownDatabaseOf(command) : 0;
     const value = encodeValue(command, { answer, keys, database });
     const { expiresAt } = this.#keep(key, place, value);
     return { kind: "keyed", answer, keys, leftMs: expiresAt - place.time };
@@ -173,10 +188,8 @@ export class KeyedAnswers {
 
 const NOTHING = Buffer.alloc(0);
 
-interface Remembered {
+interface Remembered extends FirstKeys {
   readonly answer: KeyedAnswer;
-  readonly keys: readonly ByteString[];
-  readonly database: number;
 }
 
 /**

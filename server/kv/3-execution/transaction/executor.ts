@@ -10,7 +10,7 @@ import { textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { LoadedStore } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
-import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Command, ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
 import type { Victim } from "../../2-commands/command/eviction.ts";
 import type { LeaseRequest } from "../../2-commands/command/lease-request.ts";
@@ -45,6 +45,7 @@ import type { Moment } from "../limits/moment.ts";
 import { allLeft } from "../limits/transaction-allowance.ts";
 import { lostReceiptIn } from "../queues/job-operations.ts";
 import type { Executor } from "../sessions/exactly-once.ts";
+import { type FirstKeys, readableAnswer } from "../sessions/readable-answer.ts";
 import { recall, remember } from "../sessions/recall.ts";
 import type { WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
@@ -388,7 +389,12 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   recall(remembered: Remembered, command: ExecutableCommand): WriteResult {
-    return recall(remembered, command, this.records);
+    return this.repeat(recall(remembered, command, this.records), command);
+  }
+
+  /** Returns the part of a remembered answer that the author of a retry may see. */
+  repeat(answer: WriteResult, retry: Command, first?: FirstKeys): WriteResult {
+    return this.system.needsTokens ? readableAnswer(answer, retry, this.records, first) : answer;
   }
 
   #momentOf(author: number): Moment {
