@@ -8,6 +8,7 @@
  * - What is read is checked by who knows what that is: the handlers ask the `guard`.
  * - A read is granted when this node has come as far as the cluster was. By then it knows of every
  *   revocation before the read, and looks once more. Stale reads are as late as the node is.
+ * - A change of the members has no author in the log, so such a read comes first.
  */
 
 import type { Member } from "../../../raft/index.ts";
@@ -23,17 +24,20 @@ import {
 } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
-import type {
-  Milestones,
-  ReadOutcome,
-  ReadRequest,
-  WriteCaller,
-  WriteOutcome,
+import {
+  LINEARIZABLE,
+  type Milestones,
+  type ReadOutcome,
+  type ReadRequest,
+  type WriteCaller,
+  type WriteOutcome,
 } from "../../replica/outcome.ts";
 import type { Gateway, Guard, ReadLog, ReplicaStatus } from "../gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 import { unmetNeed } from "./needs.ts";
 import { may, missingText, type Need, type Principal } from "./principal.ts";
+
+type ReadRefused = Extract<ReadOutcome, { readonly kind: "refused" }>;
 
 const NO_TOKEN = { reason: "no-token", leader: undefined } as const;
 
@@ -132,9 +136,24 @@ export class GuardedGateway implements Gateway {
 
   /** Everybody may see the members, as in the status of a node. */
   askMembers(question: MemberQuestion, done: (answer: MemberAnswer) => void): void {
-    const isAllowed = question.wish.kind === "look" || this.guard?.missing("admin") === undefined;
-    if (isAllowed) this.#gateway.askMembers(question, done);
-    else done({ kind: "refused", reason: "forbidden" });
+    const ask = (): void => this.#gateway.askMembers(question, done);
+    if (question.wish.kind === "look") ask();
+    else if (this.guard?.missing("admin") !== undefined)
+      done({ kind: "refused", reason: "forbidden" });
+    else if (question.isDryRun) ask();
+    else this.#confirmCaller((read) => (read ? done({ kind: "unconfirmed", read }) : ask()));
+  }
+
+  /** Also for a caller without a token, since this node may have missed `tokens=on`. */
+  #confirmCaller(done: (refusal: ReadRefused | undefined) => void): void {
+    const before = this.#gateway.status();
+    this.#gateway.read(LINEARIZABLE, (read) => {
+      const isStuckLeader =
+        read.kind === "refused" && read.reason === "timeout" && hasLed(before, this.status());
+      if (read.kind === "refused" && !isStuckLeader) done(read);
+      else
+        done(this.#keyring.isCurrent(this.caller) ? undefined : { kind: "refused", ...NO_TOKEN });
+    });
   }
 
   doLongWork(work: () => void): void {
@@ -156,4 +175,14 @@ export class GuardedGateway implements Gateway {
   leader(): Member | undefined {
     return this.#gateway.leader();
   }
+}
+
+/**
+ * A leader may stay in office without a majority that confirms reads, as beside recovering members.
+ * Nobody can have revoked a token elsewhere meanwhile, and an operator must be able to help it.
+ */
+function hasLed(before: ReplicaStatus, now: ReplicaStatus): boolean {
+  const isSameOffice =
+    before.role === "leader" && now.role === "leader" && before.term === now.term;
+  return isSameOffice && now.lastApplied >= now.commitIndex;
 }

@@ -27,6 +27,8 @@ const RANDOM_BYTES = 32;
 /** The maximum for one token. A ticket counts once for each KiB of its prefix. */
 const TICKETS_MAX = 1_000;
 
+export type TicketRefusal = "too-many" | "no-token";
+
 export interface Ticket {
   /** The prefix of the keys to watch. */
   readonly prefix: ByteString;
@@ -48,17 +50,19 @@ export class Tickets {
   issue(
     number: number,
     ticket: Ticket,
-    done: (text: string, changed: Changed<"too-many">) => void,
+    done: (text: string, changed: Changed<TicketRefusal>) => void,
   ): void {
     const text = `rkt_${number}_${randomBytes(RANDOM_BYTES).toString("base64url")}`;
     const value = `${ticket.ttlMs} ${ticket.prefix}`;
-    changeSystem(
+    changeSystem<TicketRefusal>(
       asNode(this.#gateway),
       true,
       (system) => {
+        // The node is the author of this write, and may only now have learned of a revocation.
+        if (system.needsTokens && !system.hasToken(number)) return { refusal: "no-token" };
         const held = system.list(`ticket/${number}/`).map(ticketIn);
         const weight = held.reduce((sum, { prefix }) => sum + weightOfKey(rangeOf(prefix)), 0);
-        if (weight >= TICKETS_MAX) return { refusal: "too-many" } as const;
+        if (weight >= TICKETS_MAX) return { refusal: "too-many" };
         const change = { name: nameOf(number, text), value, ttlMs: ticket.ttlMs };
         return { compares: [], changes: [change] };
       },

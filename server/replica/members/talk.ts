@@ -3,6 +3,7 @@
  * JSON, which the receiver validates. The rules of Raft are elsewhere.
  */
 import * as z from "zod";
+import type { ReadOutcome } from "../outcome.ts";
 
 const id = z.int().min(1);
 /** The length of the longest host name and a port. */
@@ -139,6 +140,8 @@ export type MemberVerdict = z.output<typeof verdictSchema>;
 export type MemberAnswer =
   | z.output<typeof doneSchema>
   | z.output<typeof refusedSchema>
+  /** The read that confirms the caller's rights was refused, so the leader was not asked. */
+  | { readonly kind: "unconfirmed"; readonly read: Extract<ReadOutcome, { kind: "refused" }> }
   /** The node that was asked is itself removed, and knows nothing else. */
   | { readonly kind: "removed" }
   /** The change may be in effect, now or later. The request can be repeated. */

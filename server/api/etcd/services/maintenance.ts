@@ -113,6 +113,7 @@ function hash(
 
 function refusalOfTransfer(outcome: MemberAnswer): Status | undefined {
   if (outcome.kind === "done") return undefined;
+  if (outcome.kind === "unconfirmed") return statusOfRefusal(outcome.read.reason);
   if (outcome.kind !== "refused") return TIMED_OUT;
   switch (outcome.reason) {
     case "forbidden":

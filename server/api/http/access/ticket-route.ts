@@ -3,6 +3,7 @@ import { LIMITS } from "../../../../clients/contract.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { EVERYBODY } from "../../access/keyring.ts";
 import type { Changed } from "../../access/system-change.ts";
+import type { TicketRefusal } from "../../access/tickets.ts";
 import { withPrefix } from "../keys/list-request.ts";
 import { toRead } from "../keys/read.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -39,10 +40,13 @@ ticketRoutes.add(
     const { caller, tickets } = c.var.deps;
     const { prefix, ttlMs } = c.var.body;
     const number = caller === EVERYBODY ? NO_TOKEN : caller.number;
-    const [ticket, changed] = await new Promise<[string, Changed<"too-many">]>((resolve) =>
+    const [ticket, changed] = await new Promise<[string, Changed<TicketRefusal>]>((resolve) =>
       tickets.issue(number, { prefix: bytesOf(prefix), ttlMs }, (...issued) => resolve(issued)),
     );
-    if (changed.kind === "decided-not-to") return respondError("NO_ROOM", FULL);
+    if (changed.kind === "decided-not-to") {
+      if (changed.refusal === "too-many") return respondError("NO_ROOM", FULL);
+      return toResponse(changeFailed({ kind: "refused", reason: "no-token", leader: undefined }));
+    }
     if (changed.kind !== "changed") return toResponse(changeFailed(changed));
     return respondJson({ ticket, ttlMs }, plainHeaders(), 201);
   },

@@ -10,7 +10,7 @@ import { json, UNSERVED } from "../openapi/call.ts";
 import { jsonFields } from "../request/json-fields.ts";
 import { flag, forwardQuery, idOf } from "../request/parameters.ts";
 import { respondJson, toResponse } from "../response/answer.ts";
-import { respondError } from "../response/error-response.ts";
+import { readRefusedResponse, respondError } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { leaderWanted, memberMoved, memberWanted } from "./bodies.ts";
@@ -21,6 +21,7 @@ const CHANGING: readonly ErrorCode[] = [
   ...UNSERVED,
   "BAD_JSON",
   "FORBIDDEN",
+  "READ_TIMEOUT",
   "STATE_DISPUTED",
   "OUTCOME_UNKNOWN",
   "DISK_FULL",
@@ -158,6 +159,7 @@ async function carryOut({ gateway, query }: MemberCall, wish: MemberWish): Promi
     gateway.askMembers(question, resolve),
   );
   if (answer.kind === "refused") return toResponse(memberRefusal(answer.reason, wish, leader));
+  if (answer.kind === "unconfirmed") return toResponse(readRefusedResponse(answer.read));
   if (answer.kind === "unknown") return respondError("OUTCOME_UNKNOWN", UNKNOWN);
   return respondJson(bodyOf(answer, wish, gateway.status().clusterId));
 }
@@ -165,7 +167,7 @@ async function carryOut({ gateway, query }: MemberCall, wish: MemberWish): Promi
 const UNKNOWN =
   "The leader did not confirm the change in time. Repeat the request; a change is made only once.";
 
-type Told = Exclude<MemberAnswer, { readonly kind: "refused" | "unknown" }>;
+type Told = Exclude<MemberAnswer, { readonly kind: "refused" | "unconfirmed" | "unknown" }>;
 
 function bodyOf(answer: Told, wish: MemberWish, clusterId: string): object {
   if (answer.kind === "removed") return { changed: true };
