@@ -102,6 +102,7 @@ test("a frozen node keeps its directory from a container, and yields it to anoth
   first.child.kill("SIGSTOP");
   const refused = { what: "the second node gives up", limitMs: PATIENCE_MS };
   const second = start(context, ["unshare", ...CONTAINER, process.execPath], words);
+  await second.says("lock-awaited");
   assert.equal(await until(refused, async () => second.child.exitCode ?? undefined), 1);
   await second.ended;
   assert.match(second.output(), /is in use by process/u);
@@ -113,6 +114,7 @@ test("a frozen node keeps its directory from a container, and yields it to anoth
   for (const name of readdirSync(data)) if (name.endsWith(".sock")) rmSync(join(data, name));
   const answers = Promise.all([statusOf(put), statusOf()]);
   const third = start(context, ["unshare", ...CONTAINER, process.execPath], words);
+  await third.says("lock-awaited");
   await third.says('"serving"');
   third.child.kill("SIGKILL");
   await third.ended;
