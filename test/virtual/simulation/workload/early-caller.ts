@@ -18,11 +18,18 @@ import { jsonOf } from "./operation.ts";
 import { Line } from "./redis-line.ts";
 
 const THINK_MS = 50;
+interface Call {
+  readonly method: string;
+  readonly target: string;
+  /** The code with which a healthy node answers. */
+  readonly answer: string;
+}
+
 /** None of these changes anything, so no other client has to know of them. */
-const REQUESTS = [
+const REQUESTS: readonly [Call, ...Call[]] = [
   { method: "POST", target: "/v1/leases/999999999/keepalive", answer: "NO_SUCH_LEASE" },
   { method: "GET", target: "/v1/kv/absent?db=1", answer: "NOT_FOUND" },
-] as const;
+];
 const COMMANDS: readonly [Words, ...Words[]] = [
   ["SELECT", "1"],
   ["HGET", "absent", "field"],
