@@ -60,3 +60,10 @@ test("a follower whose leader fell silent reads its messages before it counts th
   armed.at(-1)?.run();
   assert.deepEqual([calls, delays().at(-1)], [["tick", "rested"], 10]);
 });
+
+test("A replica that ends within a tick gets no further tick", () => {
+  const { ticker, replica, armed, delays } = setUp();
+  replica.tick = () => void ticker.cancel();
+  armed.at(-1)?.run();
+  assert.deepEqual(delays(), []);
+});

@@ -27,6 +27,7 @@ export class Ticker {
   #timer: Timer;
   /** The length of the current rest, or 0. */
   #restMs = 0;
+  #isCancelled = false;
 
   constructor(clock: Clock, timing: ReplicaTiming, replica: TickedReplica) {
     this.#clock = clock;
@@ -47,7 +48,9 @@ export class Ticker {
     this.#arm(0);
   };
 
+  /** May be called within a tick, which can find that the state differs. */
   cancel(): void {
+    this.#isCancelled = true;
     this.#timer.cancel();
   }
 
@@ -63,6 +66,7 @@ export class Ticker {
   };
 
   #arm(restMs: number): void {
+    if (this.#isCancelled) return;
     this.#restMs = restMs;
     this.#timer = this.#clock.after(restMs > 0 ? restMs : this.#timing.tickMs, this.#fire);
   }
