@@ -166,6 +166,12 @@ export const CONNECTION_COMMANDS: Commands = {
     summary: "Names this connection, tracks its keys, and lists all connections.",
     compile: client,
   },
+  readonly: {
+    ...connection,
+    arity: 1,
+    summary: "Is refused, as by a Redis without a cluster.",
+    compile: () => fail("ERR This instance has cluster support disabled"),
+  },
   quit: {
     ...connection,
     arity: -1,

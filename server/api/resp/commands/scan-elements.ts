@@ -7,8 +7,8 @@ import type { ByteString, CollectionKind } from "../../../kv/index.ts";
 import { TextMap } from "../../../platform/text-map.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { allMatching, TOO_SLOW_PATTERN } from "../keys/glob.ts";
-import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
-import { integer, placeIn } from "../wire/numbers.ts";
+import { isCursorOf, parseCursor, ScanCursors } from "../keys/scan-cursors.ts";
+import { placeIn } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { type Element, presentIn } from "./elements.ts";
 
@@ -78,7 +78,7 @@ export function scanElements(
     const after = searches.take(key, cursor);
     return read(of, key, after, ALL, (found, reply) => {
       const all = presentIn(found);
-      const at = all.findIndex(({ name }) => cursorOf(name) === cursor);
+      const at = all.findIndex(({ name }) => isCursorOf(name, cursor));
       const name = all[at]?.name;
       if (name === undefined && (found.isMore || after !== undefined)) {
         if (found.isMore) searches.keep(key, cursor, all.at(-1)?.name ?? after);
@@ -93,11 +93,10 @@ export function scanElements(
   }
 
   return ([key = "", text, ...words]: readonly ByteString[]): Action => {
-    const number = integer(text);
-    if (number === undefined || number < 0n) return fail("ERR invalid cursor");
+    const cursor = parseCursor(text);
+    if (cursor === undefined) return fail("ERR invalid cursor");
     const options = parse(words);
     if (!("pattern" in options)) return options;
-    const cursor = Number(number);
     const name = cursors.find(cursor);
     if (name === undefined && cursor > AGAIN) return search(key, cursor, options);
     return read(of, key, name, options.count, (found, reply) => {

@@ -15,8 +15,8 @@ import {
 import { databaseOfSession } from "../connection/session.ts";
 import { literalPrefix, matchingKeys, TOO_SLOW_PATTERN } from "../keys/glob.ts";
 import { drawKey } from "../keys/random-key.ts";
-import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
-import { integer, safeInteger } from "../wire/numbers.ts";
+import { isCursorOf, parseCursor, ScanCursors } from "../keys/scan-cursors.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { typeOf } from "./keys.ts";
@@ -195,12 +195,12 @@ class Scans {
   readonly #cursors = new ScanCursors();
 
   scan([text, ...rest]: readonly ByteString[], database: number): Action {
-    const cursor = integer(text);
-    if (cursor === undefined || cursor < 0n) return fail("ERR invalid cursor");
+    const cursor = parseCursor(text);
+    if (cursor === undefined) return fail("ERR invalid cursor");
     const options = parseScan(rest);
     if (!("pattern" in options)) return options;
-    const start = cursor === 0n ? "" : this.#cursors.find(Number(cursor));
-    if (start === undefined) return this.#search(Number(cursor), options, database);
+    const start = cursor === 0 ? "" : this.#cursors.find(cursor);
+    if (start === undefined) return this.#search(cursor, options, database);
     const look = ({ withCollections }: Looked, reply: Reply): void =>
       this.#answer(namesIn(database, withCollections), start, options, reply);
     return { kind: "look", keysLike: keyIn(database, options.pattern), look };
@@ -235,7 +235,7 @@ class Scans {
       let next: ByteString | undefined = "";
       work(() => {
         const slice = keysIn(names, { start: next ?? "", end: undefined }, SLICE_KEYS);
-        const found = slice.keys.find((key) => cursorOf(key) === cursor);
+        const found = slice.keys.find((key) => isCursorOf(key, cursor));
         next = slice.next;
         if (found === undefined && next !== undefined) return false;
         const reply = newReply();

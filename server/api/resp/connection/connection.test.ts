@@ -181,6 +181,40 @@ test("a scan goes on when the key of its cursor is gone, at whichever node", asy
   }
 });
 
+/** What comes back from a Lua program that has kept a cursor as a number of 14 digits. */
+const ROUNDINGS: Readonly<Record<string, (cursor: number) => string>> = {
+  "as tostring writes it": (cursor) => (cursor < 1e14 ? String(cursor) : cursor.toPrecision(14)),
+  "as an integer": (cursor) => String(Number(cursor.toPrecision(14))),
+  "with a 5 rounded down": (cursor) =>
+    String(cursor < 1e14 ? cursor : Math.ceil(cursor / 10 - 0.5) * 10),
+};
+
+for (const [how, rounded] of Object.entries(ROUNDINGS)) {
+  test(`a scan returns each name once if Lua sends its cursor back ${how}`, async () => {
+    const talker = new Talker();
+    const names = Array.from({ length: 3_000 }, (_, n) => `name${n}`);
+    await talker.command("MSET", ...names.flatMap((name) => [name, "x"]));
+    await talker.command("SADD", "set", ...names);
+    for (const command of [["SCAN"], ["SSCAN", "set"]]) {
+      const seen: string[] = [];
+      let cursor = "0";
+      for (let calls = 0; calls === 0 || (cursor !== "0" && calls < 100); calls += 1) {
+        // Every other node has to search for the cursor.
+        const node = calls % 2 === 0 ? new Talker(talker.gateway) : talker;
+        const reply = await node.command(...command, cursor, "COUNT", "50");
+        seen.push(...(reply.match(/name\d+/gu) ?? []));
+        cursor = rounded(Number(reply.split("\r\n")[2]));
+      }
+      assert.deepEqual(seen, names.toSorted());
+    }
+  });
+}
+
+test("READONLY gets the error of a Redis without a cluster, which valkey-cli accepts", async () => {
+  const reply = await new Talker().command("READONLY");
+  assert.equal(reply, "-ERR This instance has cluster support disabled\r\n");
+});
+
 test("EXEC minds watched keys of any length, and a WATCH that was refused", async () => {
   const talker = new Talker();
   const key = "k".repeat(1_024);
