@@ -3,6 +3,7 @@
  * environment variables, `~/.aws`, or the role of a machine, container or pod.
  */
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
+import { followCredentials } from "./credentials.ts";
 import { followRedirects } from "./redirects.ts";
 import { type RetryClock, retryUntilDeadline } from "./retries.ts";
 
@@ -16,16 +17,20 @@ const NO_WARNING = "AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED";
 
 export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
   let region: Promise<string> | undefined;
+  const common: S3ClientConfig = {
+    region: () => {
+      region ??= configuredRegion();
+      return region;
+    },
+    requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
+  };
   const client = quietly(
     () =>
       new S3Client({
-        region: () => {
-          region ??= configuredRegion();
-          return region;
-        },
+        ...common,
+        credentials: followCredentials(common),
         retryStrategy: retryUntilDeadline(clock, TRIES_MIN),
         followRegionRedirects: true,
-        requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
         // Other services support few of Amazon's checksums. All support the one in uploads.
         requestChecksumCalculation: "WHEN_REQUIRED",
         responseChecksumValidation: "WHEN_REQUIRED",
@@ -35,8 +40,9 @@ export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
   const { config } = client;
   const { endpointProvider } = config;
   // Other services rarely have a host name for each bucket.
+  const allowsPaths = process.env["AWS_S3_FORCE_PATH_STYLE"] !== "false";
   config.endpointProvider = (parameters, context) => {
-    const ForcePathStyle = parameters.Endpoint !== undefined;
+    const ForcePathStyle = allowsPaths && parameters.Endpoint !== undefined;
     return endpointProvider({ ...parameters, ForcePathStyle }, context);
   };
   client.middlewareStack.addRelativeTo(followRedirects, {

@@ -1,5 +1,6 @@
 /** Converts errors of the S3 client into messages for people. */
 import { S3ServiceException } from "@aws-sdk/client-s3";
+import { CredentialProcessError } from "./credentials.ts";
 
 const NOT_FOUND = 404;
 const NO_KEY =
@@ -25,6 +26,9 @@ function wordsOf(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const status = statusOf(cause);
   if (status !== undefined) return `answered with status ${status}, ${saidBy(cause)}`;
+  if (cause instanceof CredentialProcessError) {
+    return `cannot be accessed: the credential_process of the profile failed: ${cause.message}`;
+  }
   if (cause.name === "CredentialsProviderError") return `cannot be accessed: ${NO_KEY}`;
   // Node.js gives no message after it has tried several addresses of one name.
   const code = "code" in cause ? String(cause.code) : cause.name;

@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { type TestContext, test } from "node:test";
+import { ObjectService } from "./object-service.ts";
+
+interface Sent {
+  readonly hostname: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+interface Bucket {
+  /** Sends one request, and resolves with its address and its key. */
+  readonly ask: () => Promise<string>;
+  readonly write: (file: "credentials" | "config", text: string) => void;
+}
+
+/** Sets up a bucket that records requests instead of sending them, and a `~/.aws` of its own. */
+function bucketFor(context: TestContext, variables: NodeJS.ProcessEnv = {}): Bucket {
+  const folder = mkdtempSync(join(tmpdir(), "raft-kv-aws-"));
+  const { env } = process;
+  process.env = {
+    PATH: env["PATH"],
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_SHARED_CREDENTIALS_FILE: join(folder, "credentials"),
+    AWS_CONFIG_FILE: join(folder, "config"),
+    AWS_ENDPOINT_URL: "http://s3.invalid",
+    ...variables,
+  };
+  context.after(() => {
+    process.env = env;
+    rmSync(folder, { recursive: true });
+  });
+  let last = "";
+  const handle = async ({ hostname, path, headers }: Sent): Promise<unknown> => {
+    last = `${hostname}${path} ${/Credential=([^/]+)/u.exec(headers["authorization"] ?? "")?.[1]}`;
+    return { response: { statusCode: 204, headers: {}, body: Readable.from([]) } };
+  };
+  const service = new ObjectService("bucket", { requestHandler: { handle } });
+  return {
+    ask: () => service.remove("key").then(() => last),
+    write: (file, text) => writeFileSync(join(folder, file), text),
+  };
+}
+
+function profileWith(key: string): string {
+  return `[default]\naws_access_key_id = ${key}\naws_secret_access_key = not-a-secret\n`;
+}
+
+test("a key that is renewed in the credentials file signs the next request", async (context) => {
+  const { ask, write } = bucketFor(context);
+  write("credentials", profileWith("old"));
+  assert.equal(await ask(), "s3.invalid/bucket/key old");
+  write("credentials", "[default]\naws_access_");
+  assert.equal(await ask(), "s3.invalid/bucket/key old");
+  write("credentials", profileWith("renewed"));
+  assert.equal(await ask(), "s3.invalid/bucket/key renewed");
+});
+
+test("a credential_process runs once while the files stay the same", async (context) => {
+  const { ask, write } = bucketFor(context);
+  const key = `{"Version":1,"AccessKeyId":"'$$'","SecretAccessKey":"not-a-secret"}`;
+  write("config", `[default]\ncredential_process = echo '${key}'\n`);
+  const first = await ask();
+  assert.match(first, /key \d+$/u);
+  assert.equal(await ask(), first);
+});
+
+test("a failed credential_process is reported with its reason, not its command", async (context) => {
+  const { ask, write } = bucketFor(context);
+  const reasons = {
+    "echo the vault is sealed >&2 && false password": "the vault is sealed",
+    "false password": "it gave no reason",
+    "echo password": "credential_process returned invalid JSON.",
+  };
+  for (const [command, reason] of Object.entries(reasons)) {
+    write("config", `[default]\ncredential_process = ${command}\n`);
+    const failed = "cannot be accessed: the credential_process of the profile failed";
+    await assert.rejects(ask(), { message: `s3://bucket/key ${failed}: ${reason}` });
+  }
+});
+
+test("AWS_S3_FORCE_PATH_STYLE=false puts the bucket into the host name", async (context) => {
+  const { ask, write } = bucketFor(context, { AWS_S3_FORCE_PATH_STYLE: "false" });
+  write("credentials", profileWith("mine"));
+  assert.equal(await ask(), "bucket.s3.invalid/key mine");
+});
