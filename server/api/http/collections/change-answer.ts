@@ -43,7 +43,7 @@ export function dryRunAnswer(
   if (command.length > COMMAND_BYTES_MAX) return undefined;
   return errorResponse(
     "TOO_MANY_KEYS",
-    "The stream would exceed the maximum number of groups or consumers, or the highest id. Nothing changed.",
+    "The stream would exceed the maximum number of groups (1,000) or of consumers in a group (20,000), or the highest id. Nothing changed.",
   );
 }
 
@@ -134,7 +134,7 @@ export function collectionRefusedResponse(refused: Refused): PlainResponse {
     case "no-room":
       return errorResponse(
         "NO_ROOM",
-        "The stream has the maximum number of groups or consumers. Nothing changed.",
+        "The stream has the maximum number of groups (1,000) or of consumers in a group (20,000). Nothing changed.",
       );
     case "too-many-keys":
       return errorResponse(

@@ -273,7 +273,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "no-such-lease": ["NO_SUCH_LEASE", "The lease is unknown, has expired or was revoked."],
   "lease-exists": ["NO_ROOM", "Another lease has this id."],
   "lease-full": ["LEASE_FULL", "The lease has the maximum number of keys."],
-  "no-room": ["NO_ROOM", "The maximum number of leases, locks or waiting clients is reached."],
+  "no-room": [
+    "NO_ROOM",
+    "The maximum number of leases, locks or waiting clients is reached: 100,000 leases, 100,000 holders and waiters of all locks, or 10,000 waiters of one.",
+  ],
   "no-such-key": ["NOT_FOUND", "There is no such key."],
   compacted: ["COMPACTED", "That revision is no longer kept."],
   "future-revision": ["UNKNOWN_REVISION", "That revision does not exist yet."],

@@ -74,7 +74,9 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "no-such-lease": "ERR no such lease",
   "lease-exists": "ERR the lease exists",
   "lease-full": "ERR the lease is full",
-  "no-room": "ERR the maximum number is reached",
+  "no-room":
+    "ERR the maximum number is reached: a stream has at most 1,000 groups of 20,000 consumers " +
+    "(XGROUP DELCONSUMER removes an unused one), and LINSERT needs room between two elements",
   "no-such-key": "ERR no such key",
   "wrong-type": WRONG_TYPE,
   "no-such-group": "NOGROUP No such consumer group",
