@@ -71,6 +71,8 @@ const reportFields = {
   checkpointsFail: optional(flag),
   /** Its log or snapshot is damaged, and it has not yet replaced them from its intact state. */
   hasDamagedFiles: optional(flag),
+  /** The folder from which it was started has been removed, as by an update. */
+  isProgramGone: optional(flag),
   /** For each port that has turned a client away in the last minutes, the last reason. */
   refusals: optional(listOf(object({ protocol: text, reason: text }))),
   /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */

@@ -58,6 +58,13 @@ const RULES: readonly Rule[] = [
       advice:
         'Do not upgrade the node or delete any of its files meanwhile. If this lasts, look for "could not save a snapshot" in its log, and free some space.',
     },
+  ({ id }, { isProgramGone }) =>
+    isProgramGone === true && {
+      level: "warning",
+      code: "program-gone",
+      text: `The folder from which node ${id} was started is gone, so its scripts, metrics and dashboard may fail.`,
+      advice: "Restart the node from the installed version.",
+    },
   ({ id }, { flushP99Ms, electionTimeoutMs, advice }) =>
     hasSlowDisk({ flushP99Ms, electionTimeoutMs, advice }) && {
       level: "warning",

@@ -268,7 +268,7 @@ export class Insight {
     const status = gateway.status();
     const { holdings, members, nodeId } = status;
     const { version, electionTimeoutMs, openFilesMax } = this.#options;
-    const { disk, openFiles } = this.#surroundings;
+    const { disk, openFiles, isProgramGone } = this.#surroundings;
     void this.#surroundings.refresh();
     const others = members.filter(({ id }) => id !== nodeId);
     const flushes = this.trendAfter(wallTimeMs() - 60_000).map(({ flushP99Ms }) => flushP99Ms);
@@ -304,6 +304,7 @@ export class Insight {
       isFull: holdings?.isFull,
       checkpointsFail: status.checkpointTrouble !== undefined,
       hasDamagedFiles: status.hasDamagedFiles,
+      isProgramGone,
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
       memoryOverestimate,

@@ -1,8 +1,9 @@
 /**
- * Data of the operating system: disk space and open files. It is read in the background, because a
- * hanging disk must not delay requests, so an answer contains the values of an earlier reading.
+ * Data of the operating system: disk space, open files and the installed program. It is read in the
+ * background, because a hanging disk must not delay requests, so an answer contains the values of
+ * an earlier reading.
  */
-import { readdir, statfs } from "node:fs/promises";
+import { access, readdir, statfs } from "node:fs/promises";
 import { type DiskSpace, spaceOf } from "../../../storage/index.ts";
 
 export class Surroundings {
@@ -10,6 +11,10 @@ export class Surroundings {
   /** Undefined until it is known, or if the system does not provide it. */
   disk: DiskSpace | undefined;
   openFiles: number | undefined;
+  /** The node loads Lua, its metrics and the dashboard from that folder at their first use. */
+  isProgramGone = false;
+  /** An application that embeds a node may have bundled this file. */
+  #wasProgramSeen = false;
   #isAsking = false;
 
   constructor(directory: string) {
@@ -20,12 +25,19 @@ export class Surroundings {
   async refresh(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    const [disk, files] = await Promise.allSettled([
+    const [disk, files, program] = await Promise.allSettled([
       statfs(this.#directory),
       readdir("/proc/self/fd"),
+      findProgram(),
     ]);
     this.#isAsking = false;
     if (disk.status === "fulfilled") this.disk = spaceOf(disk.value);
     if (files.status === "fulfilled") this.openFiles = files.value.length;
+    this.#wasProgramSeen ||= program.status === "fulfilled";
+    this.isProgramGone = this.#wasProgramSeen && program.status === "rejected";
   }
+}
+
+async function findProgram(): Promise<void> {
+  await access(new URL(import.meta.url));
 }
