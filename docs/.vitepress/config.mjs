@@ -37,6 +37,7 @@ const RUN = [
   "old-releases",
   "dashboard",
   "monitoring",
+  "troubleshooting",
   "engines",
 ];
 const UNDERSTAND = ["internals", "playground", "reliability", "performance"];

@@ -1,4 +1,5 @@
-# Alerts for raft-kv; docs/monitoring.md says what to do about each.
+# Alerts for raft-kv; docs/troubleshooting.md says what to do about each.
+# The name of the scrape job must contain raft-kv.
 # Every alert keeps the label namespace, by which the Prometheus Operator routes it.
 groups:
   - name: raft-kv
@@ -9,6 +10,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node leads: writes wait."
+          runbook: docs/troubleshooting.md#raftkvnoleader
       - alert: RaftKvAllDown
         # The last hour counts, because service discovery drops the targets that are gone.
         expr: >-
@@ -18,12 +20,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node answers: nobody can read or write."
+          runbook: docs/troubleshooting.md#raftkvalldown
       - alert: RaftKvNodeDown
         expr: up{job=~".*raft-kv.*"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+          runbook: docs/troubleshooting.md#raftkvnodedown
       - alert: RaftKvMemberMissing
         # A pod that is pending has no address, so Prometheus has no target that could be down.
         expr: max by (namespace, job, peer) (raft_kv_peer_heard) == 0
@@ -31,29 +35,34 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The leader does not hear from node {{ $labels.peer }}."
+          runbook: docs/troubleshooting.md#raftkvmembermissing
       - alert: RaftKvNotReady
         expr: raft_kv_ready == 0 unless raft_kv_lagging == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} takes no writes."
+          runbook: docs/troubleshooting.md#raftkvnotready
       - alert: RaftKvNodeLags
         expr: raft_kv_lagging == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} lags behind the others: its reads fail."
+          runbook: docs/troubleshooting.md#raftkvnodelags
       - alert: RaftKvNeedsAttention
         expr: raft_kv_state{state!="running"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is {{ $labels.state }}."
+          runbook: docs/troubleshooting.md#raftkvneedsattention
       - alert: RaftKvManyElections
         expr: max by (namespace, job) (delta(raft_kv_term[10m])) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} elections in ten minutes."
+          runbook: docs/troubleshooting.md#raftkvmanyelections
       - alert: RaftKvSlowDisk
         expr: |
           histogram_quantile(0.99, sum by (namespace, job, instance, le)
@@ -63,47 +72,55 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow: {{ $value }} s for a flush."
+          runbook: docs/troubleshooting.md#raftkvslowdisk
       - alert: RaftKvSaturated
         expr: rate(raft_kv_saturated_seconds_total[5m]) > 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The cluster is saturated: the writes at {{ $labels.instance }} wait."
+          runbook: docs/troubleshooting.md#raftkvsaturated
       - alert: RaftKvStalls
         expr: increase(raft_kv_stalls_total[10m]) > 10
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} stands still again and again."
+          runbook: docs/troubleshooting.md#raftkvstalls
       - alert: RaftKvFollowerBehind
         expr: raft_kv_peer_lag_entries > 10000
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.peer }} is {{ $value }} entries behind."
+          runbook: docs/troubleshooting.md#raftkvfollowerbehind
       - alert: RaftKvDiskFull
         expr: raft_kv_disk_free_bytes / raft_kv_disk_bytes < 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full."
+          runbook: docs/troubleshooting.md#raftkvdiskfull
       - alert: RaftKvStateFull
         expr: raft_kv_state_bytes / raft_kv_state_limit_bytes > 0.9
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The state of {{ $labels.instance }} is near its limit."
+          runbook: docs/troubleshooting.md#raftkvstatefull
       - alert: RaftKvHistory
         expr: max by (namespace, job) (raft_kv_history_fullness) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The oldest history will soon be removed: no client compacts it."
+          runbook: docs/troubleshooting.md#raftkvhistory
       - alert: RaftKvQuota
         expr: raft_kv_quotas_warned > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The keys of {{ $value }} quotas take more than they should."
+          runbook: docs/troubleshooting.md#raftkvquota
       - alert: RaftKvQueueStuck
         # A node that lags reports too long a wait. Workers that reduce a backlog are no problem.
         # The sum of the unnamed queues moves with any busy one, so only the slowest one counts.
@@ -117,6 +134,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Nobody works off {{ or $labels.queue "a queue" }}; see raft-kv queue.'
+          runbook: docs/troubleshooting.md#raftkvqueuestuck
       - alert: RaftKvDeadLetters
         expr: >-
           time() - max by (namespace, job, db, queue)
@@ -124,24 +142,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Jobs of {{ or $labels.queue "a queue" }} have failed for good; see raft-kv queue.'
+          runbook: docs/troubleshooting.md#raftkvdeadletters
       - alert: RaftKvBackup
         expr: max by (namespace, job) (raft_kv_backups_missed) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The last backup failed, or none has come for twice the time."
+          runbook: docs/troubleshooting.md#raftkvbackup
       - alert: RaftKvOpenFiles
         expr: process_open_fds{job=~".*raft-kv.*"} / process_max_fds > 0.9
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has nearly no open files left."
+          runbook: docs/troubleshooting.md#raftkvopenfiles
       - alert: RaftKvClientsRefused
         expr: increase(raft_kv_clients_refused_total[5m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} turns clients away at its {{ $labels.protocol }} port."
+          runbook: docs/troubleshooting.md#raftkvclientsrefused
       - alert: RaftKvRequestsFail
         expr: >-
           sum by (namespace, job, protocol, error)
@@ -152,6 +174,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "More than 5 % of the {{ $labels.protocol }} requests fail: {{ $labels.error }}."
+          runbook: docs/troubleshooting.md#raftkvrequestsfail
       - alert: RaftKvSlowRequests
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, protocol, le)
@@ -160,23 +183,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "One {{ $labels.protocol }} request in a hundred takes more than 100 ms."
+          runbook: docs/troubleshooting.md#raftkvslowrequests
       - alert: RaftKvAuditLog
         expr: increase(raft_kv_audit_lines_dropped_total[5m]) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} loses lines of its audit log."
+          runbook: docs/troubleshooting.md#raftkvauditlog
       - alert: RaftKvCertificate
         expr: raft_kv_certificate_left_seconds < 21 * 86400
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within three weeks."
+          runbook: docs/troubleshooting.md#raftkvcertificate
       - alert: RaftKvCertificateExpires
         expr: raft_kv_certificate_left_seconds < 3 * 86400
         labels: { severity: critical }
         annotations:
           summary: "The certificate of {{ $labels.instance }} has less than three days left."
+          runbook: docs/troubleshooting.md#raftkvcertificateexpires
       - alert: RaftKvAuthority
         expr: raft_kv_authority_left_seconds < 21 * 86400
         labels: { severity: warning }
         annotations:
           summary: "A CA in --{{ $labels.option }} of {{ $labels.instance }} expires within three weeks."
+          runbook: docs/troubleshooting.md#raftkvauthority

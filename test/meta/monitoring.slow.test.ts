@@ -55,10 +55,35 @@ test("The board shows every metric of the cache, of lag and of the memory for cl
   );
 });
 
-test("docs/monitoring.md says what to do about each alert", () => {
-  const text = readFileSync(join(FOLDER, "../monitoring.md"), "utf8");
-  const documented = [...text.matchAll(/^\| (RaftKv\w+) \|/gmu)].map(([, name]) => name);
-  assert.deepEqual(documented, alerts);
+/** Returns the heading and the text of each entry in a section of the operator's page. */
+function entriesUnder(section: string): readonly (readonly [string, string])[] {
+  const page = readFileSync(join(FOLDER, "../troubleshooting.md"), "utf8");
+  const text = page.split(/^## /mu).find((part) => part.startsWith(`${section}\n`)) ?? "";
+  const [, ...entries] = text.split(/^### /mu);
+  return entries.map((entry) => [entry.slice(0, entry.indexOf("\n")), entry]);
+}
+
+test("each alert links to its entry in docs/troubleshooting.md, which has its urgency", () => {
+  const [, ...definitions] = rules.split("- alert: ");
+  assert.deepEqual(
+    definitions.map((rule) => [/runbook: (.*)/u.exec(rule)?.[1], rule.includes(": critical")]),
+    entriesUnder("Alerts").map(([name, text]) => [
+      `docs/troubleshooting.md#${name.toLowerCase()}`,
+      text.includes("**Now.**"),
+    ]),
+  );
+  assert.deepEqual(
+    entriesUnder("Alerts").map(([name]) => name),
+    alerts,
+  );
+});
+
+test("each entry of docs/troubleshooting.md has an urgency, a first command and a remedy", () => {
+  const entries = ["Alerts", "Findings", "Advice"].flatMap(entriesUnder);
+  assert.ok(entries.length > 60);
+  for (const [, text] of entries) {
+    assert.match(text, /^\S+\n\n\*\*(?:Now|Today|This week)\.\*\* .+\n\nFirst: `[^`]+`\.\s\S/su);
+  }
 });
 
 test("each alert and each finding is caused on real nodes by a test", () => {
@@ -70,11 +95,7 @@ test("each alert and each finding is caused on real nodes by a test", () => {
     "../releases/releases.e2e.test.ts",
   ].map((path) => readFileSync(new URL(`../real/${path}`, import.meta.url), "utf8"));
   const caused = new Set(tests.join().match(/(?<=(?:alerts|complains)\([^;]*?")[\w-]+(?=")/gu));
-  const text = readFileSync(join(FOLDER, "../monitoring.md"), "utf8");
-  const [, table = ""] = /\n\| finding \|.*?\n(.*?)\n\n/su.exec(text) ?? [];
-  const findings = table
-    .split("\n")
-    .flatMap((row) => row.split("|")[1]?.match(/[a-z]+[\w-]*/gu) ?? []);
+  const findings = entriesUnder("Findings").map(([name]) => name);
   assert.ok(findings.length > 10);
   assert.deepEqual(
     [...alerts, ...findings].filter((name) => !caused.has(name)),

@@ -228,15 +228,15 @@ test("The leader is advised to move only if a majority has much faster disks", (
   }
 });
 
-test("docs/monitoring.md names every finding", () => {
-  const source = ["./findings.ts", "./advice.ts"]
-    .map((file) => readFileSync(new URL(file, import.meta.url), "utf8"))
-    .join();
-  const documented = readFileSync(new URL("../../../docs/monitoring.md", import.meta.url), "utf8");
+test("docs/troubleshooting.md has a heading for every finding and all advice", () => {
+  const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
+  const ofCommand = ["doctor", "other-clusters"].map((name) => `../../../clients/cli/${name}.ts`);
+  const source = ["./findings.ts", "./advice.ts", ...ofCommand].map(read).join();
+  const documented = read("../../../docs/troubleshooting.md");
   const found = [...source.matchAll(/code: "([\w-]+)"/gu)].map(([, code = ""]) => code);
   assert.ok(found.length >= 12);
   assert.deepEqual(
-    found.filter((code) => !documented.includes(`\`${code}\``)),
+    found.filter((code) => !documented.includes(`\n### ${code}\n`)),
     [],
   );
 });

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import {
   appendFileSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -309,6 +310,17 @@ test("an address of another cluster", async () => {
   });
 });
 
+test("an update that removes the folder of a running node", async (context) => {
+  const folder = join(directoryFor(context), "release");
+  cpSync(join(ROOT, "dist", "bin"), join(folder, "dist", "bin"), { recursive: true });
+  cpSync(join(ROOT, "package.json"), join(folder, "package.json"));
+  const script = join(folder, "dist", "bin", "raft-kv.cjs");
+  await withCluster({ nodes: 1, script }, async (cluster) => {
+    rmSync(folder, { recursive: true });
+    await complains(cluster.endpoints, "program-gone");
+  });
+});
+
 test("a state near its limit", async () => {
   await withCluster({ nodes: 1, flags: ["--state-bytes-max", `${MIB}`] }, async (cluster) => {
     const calm = await scrapeAll(cluster);
@@ -479,12 +491,14 @@ test("certificates that can name an admin", async (context) => {
   const cluster = await createCluster({ nodes: 1, flags, script: serverScript() });
   context.after(() => cluster.dispose());
   cluster.startAll();
-  await complains([`https://${cluster.node(1).client}`], "admin-certificate", {
-    RAFT_KV_TOKEN: token,
+  const endpoints = [`https://${cluster.node(1).client}`];
+  const certificates = {
     RAFT_KV_CLIENT_CA: file("authority"),
     RAFT_KV_CLIENT_CERT: file("client"),
     RAFT_KV_CLIENT_KEY: file("client-key"),
-  });
+  };
+  await complains(endpoints, "admin-certificate", { ...certificates, RAFT_KV_TOKEN: token });
+  await complains(endpoints, "refused", { ...certificates, RAFT_KV_TOKEN: newToken() });
 });
 
 /** Leaves only node 1 running, with a damaged log. */
