@@ -11,7 +11,7 @@ import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { loadServerConfig } from "../../../server/node/settings/config.ts";
 import { OwnFiles } from "../../../server/platform/tls/testing/files.ts";
-import { PATIENCE_MS, ROOT, serverScript, until } from "../support/cluster-process.ts";
+import { PATIENCE_MS, ROOT, serverScript, until, withCluster } from "../support/cluster-process.ts";
 
 const DEPLOY = join(ROOT, "docs", "deploy");
 const dockerfile = readFileSync(join(ROOT, "Dockerfile"), "utf8").replaceAll("\\\n", "");
@@ -93,10 +93,21 @@ test("the unit stops waiting for a node that has ended", async () => {
   assert.equal(awaitReady(env), 1);
 });
 
+test("the unit sees that a node is ready on a machine without curl", async () => {
+  await withCluster({ nodes: 1 }, async ({ endpoints: [address] }) => {
+    const { pid } = spawnSync("true");
+    const functions = `node() { "${process.execPath}" "$@"; };`;
+    const codes = [`http://${address}/readyz`, `${address}/readyz`, `${address}/nowhere`].map(
+      (READY) => awaitReady({ PATH: "/nowhere", MAINPID: `${pid}`, READY }, functions),
+    );
+    assert.deepEqual(codes, [0, 0, 1]);
+  });
+});
+
 test("the unit lets a boot finish without a majority, and otherwise keeps waiting", () => {
   // The exit code 7 shows that the command still waits at the thousandth try.
   const standIns = `
-    curl() { [ $((asked += 1)) = 1000 ] && exit 7; }
+    node() { [ $((asked += 1)) = 1000 ] && exit 7; }
     sleep() { :; }
     systemctl() { [ "$1" = is-system-running ] && echo "$STATE"; }
   `;
@@ -110,7 +121,9 @@ test("the unit lets a boot finish without a majority, and otherwise keeps waitin
 function awaitReady(env: NodeJS.ProcessEnv, functions = ""): number | null {
   const joined = unit.replaceAll("\\\n", " ");
   const [, wait] = /^ExecStartPost=\/bin\/sh -c '(.*)'$/mu.exec(joined) ?? assert.fail(unit);
-  return spawnSync("/bin/sh", ["-c", functions + wait], { env, timeout: PATIENCE_MS }).status;
+  const [, PROBE] = /^Environment="PROBE=(.*)"$/mu.exec(joined) ?? assert.fail(unit);
+  const options = { env: { ...env, PROBE }, timeout: PATIENCE_MS };
+  return spawnSync("/bin/sh", ["-c", functions + wait], options).status;
 }
 
 test("the image is built for this machine without the variables of buildx", () => {

@@ -143,7 +143,7 @@ test("a backup restores keys and tokens after all disks are lost", OPTIONS, asyn
 /** Stands in for systemd: runs the unit's command with the unit's environment. */
 function systemctl(): string {
   const unit = readFileSync(join(ROOT, "docs/deploy/raft-kv.service"), "utf8");
-  const variables = unit.match(/(?<=^Environment=).*$/gmu) ?? [];
+  const variables = unit.replaceAll("\\\n", " ").match(/(?<=^Environment=).*$/gmu) ?? [];
   const [, file] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
   const [, command] = /^ExecStart=(.*)$/mu.exec(unit) ?? [];
   return `systemctl() { cd /; exec env ${variables.join(" ")} $(cat ${file}) ${command}; }\n`;

@@ -51,7 +51,9 @@ function requireLmdb(): Lmdb {
       if (!isNotFound(error)) throw error;
     }
   }
-  throw new EngineError("--engine disk needs the package lmdb: npm install lmdb");
+  throw new EngineError(
+    "--engine disk needs the package lmdb: npm install lmdb, with --global if raft-kv was installed so",
+  );
 }
 
 function ownEngine(path: string): OpenEngine {
