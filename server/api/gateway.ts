@@ -2,8 +2,8 @@
  * What the protocols (HTTP, Redis) may ask of the replica. Types only: the one seam
  * between protocols and the loop, so that protocol code can be tested against a fake.
  *
- * Everything completes by callback, exactly once. There is no promise, closure or timer per
- * operation below this line.
+ * Everything completes by callback, exactly once. There is no promise or timer per operation below
+ * this line, and a closure only for a write that has to wait.
  */
 import type { LogIndex, Member, Role } from "../../raft/index.ts";
 import type { Clocks, HandOver, KvReader, StateHash } from "../kv/index.ts";

@@ -1,7 +1,7 @@
 /**
  * Splits long work into short steps. Between them the process handles heartbeats, writes, and other
- * requests. All long work of the client port shares one budget, so that a hundred clients block the
- * event loop as little as one.
+ * requests. All work of one instance shares its budget, so that a hundred clients block the event
+ * loop as little as one.
  */
 import type { Clock } from "../../raft/index.ts";
 

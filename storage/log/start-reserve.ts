@@ -92,7 +92,7 @@ export function dropStartReserve(fileSystem: FileSystem, directory: string): boo
 }
 
 /** Creates a file of zeros. If there is not enough space, the file is removed again. */
-export function writeZeros(fileSystem: FileSystem, path: string, byteLength: number): void {
+export function createZeroFile(fileSystem: FileSystem, path: string, byteLength: number): void {
   const temporary = `${path}.tmp`;
   const file = fileSystem.openSync(temporary, { access: "create" });
   try {

@@ -21,7 +21,7 @@ import {
 } from "./record-codec.ts";
 import { PAGE_BYTES } from "./sector.ts";
 import { encodeSegmentHeader, segmentName } from "./segment-header.ts";
-import { RESERVE_BYTES, takeStartReserve, writeZeros } from "./start-reserve.ts";
+import { createZeroFile, RESERVE_BYTES, takeStartReserve } from "./start-reserve.ts";
 import type { WalPosition } from "./wal.ts";
 
 export interface FirstSegment {
@@ -120,7 +120,7 @@ function makeSegment(
   { usedBytes, wantedBytes }: Needs,
 ): number {
   try {
-    writeZeros(fileSystem, path, wantedBytes);
+    createZeroFile(fileSystem, path, wantedBytes);
     return wantedBytes;
   } catch (error) {
     const isKept = isOutOfSpace(error) && usedBytes <= RESERVE_BYTES;

@@ -4,8 +4,8 @@
  * state and the same id.
  *
  * - All of the file has been checked, down to the hash of the state, before anything is written.
- * - Revisions go on so far ahead that the lost cluster never reached them: whoever still knows one
- *   of its last revisions is told that it is gone, and takes no new one for it.
+ * - Revisions jump beyond any that the lost cluster reached, so an old revision gets COMPACTED and
+ *   never names new data.
  * - All else is as it was, as if nobody had reached the cluster meanwhile: keys, leases, locks and
  *   sessions have the time left that they had. With `clock=wall`, the first leader then counts the
  *   time since the backup, unless the restore turns that setting off.

@@ -92,9 +92,9 @@ const CLIENT_VARIABLES = [
   "RAFT_KV_CLIENT_CA",
 ];
 /**
- * What files of variables leave in a value that was meant without it. It is refused rather than
- * taken away: a node that was started so has its data in a directory of that name, and would start
- * empty in another one.
+ * Stray characters from an env file, such as a line break. They are refused rather than removed: a
+ * node that was started so has its data in a directory of that name, and would start empty in
+ * another one.
  */
 const LEFTOVERS: readonly (readonly [RegExp, string])[] = [
   [/[\r\n]$/u, "ends with a line break; its file may have Windows line endings"],

@@ -20,7 +20,7 @@ export class Streams {
 
   /**
    * Gives the answer a place until it is closed, or returns why that is impossible. A stream keeps
-   * its keys in memory, so one from a tunnel needs a place for each URL that its body would fill.
+   * its keys in memory, so one from a tunnel takes a place for each 8 KiB of its body.
    */
   admit(answer: ServerResponse, bodyBytes: number): string | undefined {
     // The client has left while its request waited, so no event would free the place again.

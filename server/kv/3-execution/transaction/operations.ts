@@ -62,7 +62,7 @@ export class Operations {
       this.left.compared -= measuredBy(head, operation, this.left.limits);
     }
     const reason = row.refusal(this.#keys, operation, head, this.left.limits);
-    // A transaction was checked before its first job, when 2^32 ids were left.
+    // A transaction has checked that enough job ids remain, so an overflow is ignored here.
     const hasIds = reason === "overflow" && operation.kind === "add-job" && this.left.isWhole;
     if (reason !== undefined && !hasIds) return { kind: "refused", reason, at: 0 };
     const execution = {
