@@ -332,6 +332,18 @@ test("a value that cannot be read, or that no node would take, is not sent", asy
   }
 });
 
+test("in a container with a node, status asks only the default ports that are open", async () => {
+  const asked = async (ports: readonly number[]) => {
+    const env = { RAFT_KV_ENDPOINTS: "" };
+    const { run, cluster } = commandLine({ env, containerPorts: () => ports });
+    cluster.fault = () => failure("BAD_REQUEST");
+    await run("status");
+    return [...new Set(cluster.seen.map(({ endpoint }) => new URL(endpoint).port))].sort();
+  };
+  assert.deepEqual(await asked([6379, 8001]), ["8001"]);
+  assert.deepEqual(await asked([6379]), ["8001", "8002", "8003"]);
+});
+
 test("every command asks whom it is told to, then the cluster that runs here", async () => {
   const devEndpoints = () => ["127.0.0.1:7001"];
   const asked = async (line: string, env: Readonly<Record<string, string>>) => {

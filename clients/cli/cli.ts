@@ -187,12 +187,16 @@ async function openContext(
 }
 
 /** Returns the named endpoints, else the cluster that runs here, else the default ports. */
-function endpointsOf({ endpoint }: Values, { env, devEndpoints }: ClientIo): readonly string[] {
+function endpointsOf({ endpoint }: Values, io: ClientIo): readonly string[] {
+  const { env, devEndpoints, containerPorts } = io;
   if (endpoint !== undefined) return endpoint;
   const named = env["RAFT_KV_ENDPOINTS"];
   if (named) return [named];
   const running = devEndpoints();
-  return running.length > 0 ? running : DEFAULT_ENDPOINTS;
+  if (running.length > 0) return running;
+  const open = containerPorts?.() ?? [];
+  const own = DEFAULT_ENDPOINTS.filter((each) => open.some((port) => each.endsWith(`:${port}`)));
+  return own.length > 0 ? own : DEFAULT_ENDPOINTS;
 }
 
 /**

@@ -33,6 +33,8 @@ export interface ClientIo {
    * The endpoints of the cluster that `raft-kv dev` runs in this directory; empty if there is none.
    */
   readonly devEndpoints: () => readonly string[];
+  /** The open ports of this container, if it runs a node. */
+  readonly containerPorts?: () => readonly number[];
   /** Runs a program on the same terminal until it ends or `signal` fires. Returns its exit code. */
   readonly run: (
     words: readonly string[],

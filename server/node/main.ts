@@ -11,6 +11,7 @@ import { setFlagsFromString } from "node:v8";
 import type { ClientIo } from "../../clients/cli/cli.ts";
 import { actualLimits, declareBytes, usableBytes } from "../platform/memory-limits.ts";
 import { webAssemblyProblem } from "../platform/web-assembly-problem.ts";
+import { containerPorts } from "./container-ports.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
 import { runProgram } from "./program/run-program.ts";
@@ -143,7 +144,7 @@ function clientIo(): ClientIo {
     terminal,
   };
   const ports = { run: runProgram, otherCommands, backupFiles, interrupted };
-  return { env, ...streams, devEndpoints, ...ports };
+  return { env, ...streams, devEndpoints, containerPorts: () => containerPorts(env), ...ports };
 }
 
 function interrupted(): AbortSignal {
