@@ -315,10 +315,12 @@ test("an update that removes the folder of a running node", async (context) => {
   cpSync(join(ROOT, "dist", "bin"), join(folder, "dist", "bin"), { recursive: true });
   cpSync(join(ROOT, "package.json"), join(folder, "package.json"));
   const script = join(folder, "dist", "bin", "raft-kv.cjs");
-  await withCluster({ nodes: 1, script }, async (cluster) => {
-    rmSync(folder, { recursive: true });
-    await complains(cluster.endpoints, "program-gone");
-  });
+  const cluster = await createCluster({ nodes: 1, script });
+  context.after(() => cluster.dispose());
+  cluster.startAll();
+  await cluster.settled();
+  rmSync(folder, { recursive: true });
+  await complains(cluster.endpoints, "program-gone");
 });
 
 test("a state near its limit", async () => {
