@@ -338,10 +338,10 @@ test("in a container with a node, status asks only the default ports that are op
     const { run, cluster } = commandLine({ env, containerPorts: () => ports });
     cluster.fault = () => failure("BAD_REQUEST");
     await run("status");
-    return [...new Set(cluster.seen.map(({ endpoint }) => new URL(endpoint).port))].sort();
+    return new Set(cluster.seen.map(({ endpoint }) => new URL(endpoint).port));
   };
-  assert.deepEqual(await asked([6379, 8001]), ["8001"]);
-  assert.deepEqual(await asked([6379]), ["8001", "8002", "8003"]);
+  assert.deepEqual(await asked([6379, 8001]), new Set(["8001"]));
+  assert.deepEqual(await asked([6379]), new Set(["8001", "8002", "8003"]));
 });
 
 test("every command asks whom it is told to, then the cluster that runs here", async () => {

@@ -72,16 +72,13 @@ export function serveMachine(
   { machine, checkpointer, images, store, kv }: Served,
 ): Mode {
   const { config, clock, random, log, insight, discovery } = context;
-  const { identity } = storage;
-  const { isUnpacked } = store;
   const channels = new Channels(new SystemClock());
-  const needsTokens = (): boolean => store.reader.system.needsTokens;
   const port = new PeerPort({
     ...context,
-    isUnpacked,
-    needsTokens,
+    isUnpacked: store.isUnpacked,
+    needsTokens: () => store.reader.system.needsTokens,
     channels,
-    identity,
+    identity: storage.identity,
     snapshots: storage,
   });
   const options: ReplicaParts = {

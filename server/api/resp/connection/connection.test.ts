@@ -192,7 +192,7 @@ const ROUNDINGS: Readonly<Record<string, (cursor: number) => string>> = {
 for (const [how, rounded] of Object.entries(ROUNDINGS)) {
   test(`a scan returns each name once if Lua sends its cursor back ${how}`, async () => {
     const talker = new Talker();
-    const names = Array.from({ length: 3_000 }, (_, n) => `name${n}`);
+    const names = Array.from({ length: 3_000 }, (_, n) => `name${1_000 + n}`);
     await talker.command("MSET", ...names.flatMap((name) => [name, "x"]));
     await talker.command("SADD", "set", ...names);
     for (const command of [["SCAN"], ["SSCAN", "set"]]) {
@@ -205,7 +205,7 @@ for (const [how, rounded] of Object.entries(ROUNDINGS)) {
         seen.push(...(reply.match(/name\d+/gu) ?? []));
         cursor = rounded(Number(reply.split("\r\n")[2]));
       }
-      assert.deepEqual(seen, names.toSorted());
+      assert.deepEqual(seen, names);
     }
   });
 }

@@ -13,7 +13,6 @@ import { chance, exponential, fork, pick, pickAny } from "../environment/chance.
 import type { HttpFront } from "../node/http-front.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { Process } from "../node/node-parts.ts";
-import type { Client } from "./clientele.ts";
 import { jsonOf } from "./operation.ts";
 import { Line } from "./redis-line.ts";
 
@@ -37,7 +36,7 @@ const COMMANDS: readonly [Words, ...Words[]] = [
 
 const FINAL_REPLY = /^-(?!LOADING |CLUSTERDOWN |TRYAGAIN this node is stopping)/u;
 
-export class EarlyCaller implements Client {
+export class EarlyCaller {
   readonly id: number;
   /** Nothing waits for its answers, since a node may stay without a state for ever. */
   readonly underWay = 0;
