@@ -41,6 +41,8 @@ export interface RunningNode {
   readonly stopClock: PausingClock;
   /** Answers what is under way, hands leadership over, closes everything. */
   stop(done: () => void): void;
+  /** For a stop that a failed storage holds up. A held lock stays, since a write may still end. */
+  releaseLostLock(): Promise<void>;
 }
 
 /** Resolves when clients are being answered; rejects when the node must not start. */
@@ -95,7 +97,10 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   logStart(config, { log, hasClientPort, gateway });
   const running = { clients, modes, lock, insight, discovering, stopClock };
   const { app, headers } = clients;
-  return { gateway, app, headers, stopClock, stop: (done) => stop(running, done) };
+  const releaseLostLock = async (): Promise<void> => {
+    if (!lock.confirm()) await Promise.allSettled([lock.release()]);
+  };
+  return { gateway, app, headers, stopClock, stop: (done) => stop(running, done), releaseLostLock };
 }
 
 function insightOf(

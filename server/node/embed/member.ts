@@ -60,6 +60,7 @@ export class EmbeddedMember {
   /** Undoes a start that fails; otherwise the member would keep its lock and stand for election. */
   async #start(options: MemberOptions, own: OwnMachine): Promise<RunningNode> {
     const closers: Close[] = [];
+    let hasFailed = false;
     try {
       return await startNode(this.config, {
         log: this.log,
@@ -71,6 +72,9 @@ export class EmbeddedMember {
           this.log.error({ event: "failed", error: error.message }, "the node has failed");
           if (options.onFailure === undefined) process.exit(1);
           if (error instanceof StorageFailedError) this.#onStorageFailed();
+          // After a lost lock, the next write fails, too.
+          if (hasFailed) return;
+          hasFailed = true;
           options.onFailure(error);
         },
       });
@@ -104,6 +108,7 @@ export class EmbeddedMember {
     this.#stopWatching();
     if (server === undefined) return;
     await Promise.race([new Promise<void>((done) => server.stop(done)), this.#storageFailed]);
+    await server.releaseLostLock();
   }
 }
 

@@ -156,6 +156,24 @@ test("an embedded node that has lost its directory answers nothing, and can be c
   assert.ok(existsSync(join(data, "lock")));
 });
 
+test("an embedded node whose lock was removed fails once, and can be created again", async (t) => {
+  const { data, peer, url } = await singleNode();
+  const failures: Error[] = [];
+  const log = { info: () => {}, warn: () => {}, error: () => {} };
+  const onFailure = (error: Error): void => void failures.push(error);
+  const options = { id: 1, cluster: `1=${peer}/${new URL(url).host}`, data, log, onFailure };
+  const node = createNode(options);
+  t.after(() => node.close());
+  await node.kv.put("a", "kept");
+  rmSync(join(data, "lock"), { recursive: true });
+  await until({ what: "the node fails", limitMs: PATIENCE_MS }, async () => failures[0]);
+  await node.close();
+  const again = createNode(options);
+  t.after(() => again.close());
+  assert.equal((await again.kv.get("a"))?.value, "kept");
+  assert.equal(failures.length, 1);
+});
+
 test("without WebAssembly, a node names the cause, and prints no stack", async (context) => {
   const node = start(context, [process.execPath, "--jitless"], (await singleNode()).words);
   assert.equal(await node.ended, 1);
