@@ -146,18 +146,21 @@ for (const way of ["key", "session"] as const) {
     }
   });
 
-  test(`only a session needs the history to show a replaced value: ${way}`, async (context) => {
-    const { root, put, write, compact } = await start(context, way);
+  test(`only another token's session retry needs the history: ${way}`, async (context) => {
+    const { root, gateway, put, write, compact } = await start(context, way);
+    const roles = [BANK, { ...BANK, prefix: "shop/" }];
+    const next = await giveToken(gateway, { name: "next", roles });
     const what = transaction([OWN, GET]);
     const first = await write(root, 1, what);
     await compact();
     assert.equal((await write(root, 1, what)).body, first.body);
     await put("bank/a", "new");
     await compact();
+    assert.equal((await write(root, 1, what)).body, first.body);
     const { succeeded, revision } = JSON.parse(first.body);
     const expected =
       way === "key" ? JSON.parse(first.body) : { succeeded, revision, omitted: "results" };
-    assert.deepEqual(JSON.parse((await write(root, 1, what)).body), expected);
+    assert.deepEqual(JSON.parse((await write(next, 1, what)).body), expected);
   });
 }
 

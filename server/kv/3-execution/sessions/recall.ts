@@ -27,9 +27,10 @@ export function remember(
   command: ExecutableCommand,
   { hasRepeatedClaims }: Features,
 ): Remembered | undefined {
-  if (!hasRepeatedClaims || !isClaim(command)) return rememberAll(result);
+  if (!hasRepeatedClaims || !isClaim(command)) return rememberAll(result, command);
   if (result.kind !== "elements" || result.items.length === 0) return undefined;
-  return rememberAll({ ...result, items: result.items.map((job) => job && { ...job, value: "" }) });
+  const items = result.items.map((job) => job && { ...job, value: "" });
+  return rememberAll({ ...result, items }, command);
 }
 
 function isClaim(command: ExecutableCommand): boolean {
@@ -38,10 +39,10 @@ function isClaim(command: ExecutableCommand): boolean {
 }
 
 /** Numbers describe a plain write completely: the records are in the store, or deleted. */
-function rememberAll(result: WriteResult): Remembered {
+function rememberAll(result: WriteResult, { author }: ExecutableCommand): Remembered {
   const isPlain = !HAVE_RECORDS.has(result.kind);
   const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
-  return { result: toNumbers(result), whole };
+  return { result: toNumbers(result), whole, author };
 }
 
 /** Rebuilds a remembered result, with the current record if that record is still unchanged. */

@@ -23,6 +23,8 @@ export interface Remembered {
   readonly result: readonly number[];
   /** The complete answer (whole-answer.ts), if the numbers omit something and there is room. */
   readonly whole: ByteString | undefined;
+  /** The token that got `whole`. It is no part of the state, so a snapshot does not have it. */
+  readonly author?: number | undefined;
 }
 
 /** What a session remembers of an executed command. */
@@ -80,6 +82,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
   /** Created on demand, because most sessions never remember a complete answer. */
   #whole: Map<number, ByteString> | undefined;
   #wholeBytes = 0;
+  #authors: Map<number, number> | undefined;
 
   /** `sum` hashes the constant fields, with which all items of the session begin. */
   constructor(state: SessionState, sum: HashSum) {
@@ -149,7 +152,16 @@ export class Session implements SessionState, Pinnable<SessionState> {
       const result = this.#numbers.slice(place + 2, place + REQUEST_FINGERPRINT_AT);
       const whole = this.#whole?.get(sequence);
       const requestFingerprint = this.#at(place + REQUEST_FINGERPRINT_AT);
-      return { sequence, fingerprint: this.#at(place + 1), requestFingerprint, result, whole };
+      const fingerprint = this.#at(place + 1);
+      const author = this.#authors?.get(sequence);
+      return {
+        sequence,
+        fingerprint,
+        requestFingerprint,
+        result,
+        whole,
+        ...(author && { author }),
+      };
     }
     return undefined;
   }
@@ -181,6 +193,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
     requestFingerprint = 0,
     result,
     whole,
+    author = 0,
   }: RememberedAnswer): number {
     assert(result.length <= RESULT_NUMBERS, "what is kept of a result is a few numbers");
     const numbers = this.#numbers;
@@ -195,6 +208,10 @@ export class Session implements SessionState, Pinnable<SessionState> {
     numbers[place + REQUEST_FINGERPRINT_AT] = requestFingerprint;
     numbers[COUNT] = count + 1;
     if (whole !== undefined) this.#keepWhole(sequence, whole);
+    if (whole !== undefined && author !== 0) {
+      this.#authors ??= new Map();
+      this.#authors.set(sequence, author);
+    }
     return position;
   }
 
@@ -240,8 +257,11 @@ export class Session implements SessionState, Pinnable<SessionState> {
       const sequence = this.#at(placeOf(position));
       this.#wholeBytes -= whole.get(sequence)?.length ?? 0;
       whole.delete(sequence);
+      this.#authors?.delete(sequence);
     }
-    if (whole.size === 0) this.#whole = undefined;
+    if (whole.size > 0) return;
+    this.#whole = undefined;
+    this.#authors = undefined;
   }
 
   #at(place: number): number {

@@ -389,7 +389,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   recall(remembered: Remembered, command: ExecutableCommand): WriteResult {
-    return this.repeat(recall(remembered, command, this.records), command);
+    const answer = recall(remembered, command, this.records);
+    const isOwn = remembered.author !== undefined && remembered.author === command.author;
+    return isOwn ? answer : this.repeat(answer, command);
   }
 
   /** Returns the part of a remembered answer that the author of a retry may see. */
