@@ -226,15 +226,13 @@ export class Replica<Result> implements MembershipView {
 
   /**
    * Whether the state is one that the cluster has had. The state of a disk may be old, but a node
-   * without a majority has nothing better. Without a snapshot, that state needs the whole replay.
+   * without a majority has nothing better. It needs the whole replay, which may change rights.
    */
   get hasState(): boolean {
     const { featureLevels, restored } = this.#parts;
     if (this.isCaughtUp) return !featureLevels.isRising;
     if (!this.#hadData || !featuresAt(this.#options.machine.featureLevel).hasLevel) return false;
-    return (
-      restored.snapshot !== undefined || this.#loop.appliedIndex >= restored.hardState.commitIndex
-    );
+    return this.#loop.appliedIndex >= restored.hardState.commitIndex;
   }
 
   get isStopping(): boolean {

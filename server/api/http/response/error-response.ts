@@ -152,7 +152,10 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     case "forbidden":
       return ["FORBIDDEN", "The token does not allow this."];
     case "timeout":
-      return ["READ_TIMEOUT", "No majority confirmed the read in time. Try again."];
+      return [
+        "READ_TIMEOUT",
+        "No majority confirmed the read in time, or this node lags. Try again, best at another node.",
+      ];
     case "beyond":
       return [
         "UNKNOWN_REVISION",
