@@ -180,8 +180,10 @@ export async function claimOrWait<Value>(
   const untilMs = clock.now() + (inMs(options.waitMs, options.wait) ?? 0);
   for (;;) {
     const jobs = await claimNow<Value>(queue, claim, options);
-    // The close releases these jobs.
-    if (closing.aborted && holdings !== undefined && claim.hasReceipts) return [];
+    if (closing.aborted && holdings !== undefined && claim.hasReceipts) {
+      // The close releases these jobs, but a job in its last delivery would never run.
+      return jobs.filter(({ deliveries }) => deliveries >= (queue.maxDeliveries ?? Infinity));
+    }
     const leftMs = Math.ceil(untilMs - clock.now());
     if (jobs.length > 0 || leftMs <= 0) return jobs;
     const wait = (signal: AbortSignal) => waitForJob(queue, leftMs, { ...options, signal });

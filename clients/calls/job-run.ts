@@ -32,13 +32,17 @@ export class JobRun {
     const cleanUps: (() => void)[] = [];
     try {
       return await new Promise((resolve, reject) => {
-        const interrupt = (): void => {
-          // A handler that has just returned is ahead of this in the queue of microtasks.
-          void Promise.resolve("interrupted" as const).then(resolve);
-          this.lost.abort(new ClientClosedError());
+        // A handler that has just returned is ahead of this in the queue of microtasks.
+        const interrupt = () => void Promise.resolve("interrupted" as const).then(resolve);
+        const { closing } = this.#caller;
+        const isLate = closing.aborted;
+        const atClose = (): void => {
+          interrupt();
+          this.#abort();
         };
-        cleanUps.push(onAbort(this.#caller.closing, interrupt), this.#atDeadline(reject));
+        cleanUps.push(onAbort(closing, atClose), this.#atDeadline(reject));
         this.#running = Promise.resolve(handler(this.lost.signal));
+        if (isLate) cleanUps.push(this.#limitLateRun(interrupt));
         this.#running.then(() => resolve("finished"), reject);
       });
     } finally {
@@ -57,6 +61,26 @@ export class JobRun {
       cancel = this.#atDeadline(reject);
       this.#running.then(resolve, reject);
     }).finally(() => cancel());
+  }
+
+  /**
+   * The claim has met the close, and its delivery counts. A signal that fired at once would keep
+   * the handler from its work, so the signal fires only when the time for callbacks is over.
+   */
+  #limitLateRun(interrupt: () => void): () => void {
+    const { clock, shutdown } = this.#caller;
+    const { leftMs, waitMs } = shutdown.grace;
+    const cancelWait = clock.after(waitMs, interrupt);
+    const cancelAbort = clock.after(leftMs, () => {
+      interrupt();
+      this.#abort();
+    });
+    this.#running.then(cancelAbort, cancelAbort);
+    return cancelWait;
+  }
+
+  #abort(): void {
+    this.lost.abort(new ClientClosedError());
   }
 
   /** A handler that ignores its signal runs on after the limit, but nobody waits for it. */

@@ -13,7 +13,13 @@ import { object, whole } from "../contract/schema.ts";
 import { API_PREFIX, LIMITS } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { AbortedError, KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
+import {
+  AbortedError,
+  ClientClosedError,
+  KvClientError,
+  OutcomeUnknownError,
+  RefusedError,
+} from "../errors.ts";
 import type { CallOptions, LeaseOptions, LockOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import type { Release } from "../transport/holdings.ts";
@@ -69,15 +75,25 @@ export async function acquireLock(
   const { caller, random, place } = parts;
   // Calls with the same owner get the same lock.
   const owner = options.owner ?? `${place}${digits(random)}${digits(random)}`;
+  const { shutdown, holdings } = caller;
+  shutdown.checkOpen();
   const mayPassOn = options.owner === undefined && options.signal?.aborted === false;
-  try {
-    return await caller.shutdown.endAtClose(options.signal, (signal) =>
-      waitForLock(parts, name, { ...options, owner }, signal),
-    );
-  } catch (error) {
-    if (mayPassOn && error instanceof AbortedError) void passOn(caller, name, owner);
-    throw error;
-  }
+  const waiting = shutdown.endAtClose(options.signal, (signal) =>
+    waitForLock(parts, name, { ...options, owner }, signal),
+  );
+  const needsPassingOn = (error: unknown): boolean => {
+    if (error instanceof AbortedError) return mayPassOn;
+    if (holdings === undefined || !(error instanceof ClientClosedError)) return false;
+    // A callback may still use the lock under the same owner. The close releases that lock later.
+    return options.owner === undefined || !holdings.has(`${pathOf(name)}?`);
+  };
+  const settled = waiting.then(
+    () => undefined,
+    (error: unknown) => (needsPassingOn(error) ? passOn(caller, name, owner) : undefined),
+  );
+  // A close that releases locks ends the wait at once, and must not miss a lock on its way.
+  if (holdings !== undefined) void shutdown.keepOpen(() => settled);
+  return waiting;
 }
 
 /**
@@ -86,10 +102,10 @@ export async function acquireLock(
  */
 async function passOn(caller: ClusterCaller, name: string, owner: string): Promise<void> {
   const body = JSON.stringify({ owner, ttlMs: PASSING_ON_MS });
-  const options = { timeoutMs: PASSING_ON_MS, signal: caller.closing };
+  const send = (call: ApiCall) => caller.release(call, PASSING_ON_MS);
   try {
-    const answer = await caller.call({ method: "POST", path: pathOf(name), body }, options);
-    await caller.call(releaseOf(name, decode(takenSchema, answer, "unknown").token), options);
+    const answer = await send({ method: "POST", path: pathOf(name), body });
+    await send(releaseOf(name, decode(takenSchema, answer, "unknown").token));
   } catch (error) {
     // Another owner has the lock, or the lock expires.
     if (!(error instanceof KvClientError)) throw error;

@@ -171,31 +171,32 @@ class Worker<Value> {
     });
   }
 
-  /** Returns whether there were jobs. A stop does not abort a claim, whose jobs must still run. */
-  async #claim(): Promise<boolean> {
+  /** Returns whether there were jobs. The jobs of a claim run even after a stop or a close. */
+  #claim(): Promise<boolean> {
     const onDoubt = (cause: Error): void => {
       const message = `a claim without an answer may have hidden jobs until their visibility timeout: ${cause.message}`;
       this.#report(new OutcomeUnknownError(message, { cause }));
     };
     const claim = { hasReceipts: true, limit: this.#room, onDoubt };
-    const jobs = await claimNow<Value>(this.#queue, claim);
-    for (const { receipt = "", unreadable, ...job } of jobs)
-      void this.#process(job, receipt, unreadable);
-    return jobs.length > 0;
+    return this.#queue.caller.keepOpen(async (send) => {
+      const jobs = await claimNow<Value>(this.#queue, claim);
+      for (const { receipt = "", unreadable, ...job } of jobs)
+        void this.#process({ job, receipt, send }, unreadable);
+      return jobs.length > 0;
+    });
   }
 
-  async #process(job: Job<Value>, receipt: string, unreadable: unknown): Promise<void> {
+  async #process(claim: Claim<Value>, unreadable: unknown): Promise<void> {
+    const { job } = claim;
     const { caller } = this.#queue;
-    // A closed client could not acknowledge the job.
-    if (caller.closing.aborted) return;
     const { timeLimitMs, timeLimit } = this.#options;
     const run = new JobRun(caller, job.id, inMs(timeLimitMs, timeLimit));
     this.#unfinished += 1;
     try {
-      const end = await caller.keepOpen(async (send) => {
-        const use = await this.#handle({ job, receipt, send }, run, unreadable);
+      const end = await caller.shutdown.keepOpen(async () => {
+        const use = await this.#handle(claim, run, unreadable);
         if (typeof use === "string") return use;
-        if (!(await this.#use({ job, receipt, send }, use))) return "lost";
+        if (!(await this.#use(claim, use))) return "lost";
         return use.action === "ack" ? "acknowledged" : "released";
       });
       if (end === "lost") throw claimLost(job.id);

@@ -154,9 +154,10 @@ export class Scheduler {
     let isSent = false;
     try {
       const job = await this.#jobAt(dateMs, signal);
-      const add = (txn: Transaction<[], []>) => txn.enqueue(name, job, { serializer });
+      const txn = this.#txn();
+      if (job !== SKIP) txn.enqueue(name, job, { serializer });
       // Without a job, the late dates have nothing to merge into.
-      const moving = job === SKIP ? this.#move(stored, dateMs) : this.#move(stored, after, add);
+      const moving = this.#move(stored, job === SKIP ? dateMs : after, txn);
       isSent = true;
       return await moving;
     } catch (error) {
@@ -169,14 +170,7 @@ export class Scheduler {
 
   #fail(stored: Stored, dateMs: number, cause: unknown): Promise<Stored | undefined> | number {
     const leftMs = dateMs + this.#giveUpAfterMs - stored.nowMs;
-    if (leftMs <= 0) {
-      const date = new Date(dateMs);
-      const message = `${this.#key} gives up ${date.toISOString()}: ${errorText(cause)}`;
-      const moving = this.#move(stored, dateMs);
-      // The report does not wait for the response, which may be lost.
-      void this.#report(new MissedDateError(message, date, cause));
-      return moving;
-    }
+    if (leftMs <= 0) return this.#giveUp(stored, dateMs, cause);
     // A pause must not cost a later date its job, so a try comes just before that date merges.
     const mergedUpToMs = stored.nowMs + PAUSE_MS - LATE_MS;
     const spareMs = (this.#next(Math.max(dateMs, mergedUpToMs)) ?? Infinity) - mergedUpToMs;
@@ -184,6 +178,30 @@ export class Scheduler {
     const doubledMs = this.#failed?.dateMs === dateMs ? 2 * this.#failed.pauseMs : PAUSE_MS;
     this.#failed = { dateMs, pauseMs: Math.min(doubledMs, BACKOFF_MS_MAX) };
     return Math.min(this.#failed.pauseMs, Math.max(PAUSE_MS, spareMs), leftMs);
+  }
+
+  /**
+   * Reports the date unless another process has passed it. The write belongs to the session, since
+   * a repetition without one would take its own first attempt for that other process.
+   */
+  async #giveUp(stored: Stored, dateMs: number, cause: unknown): Promise<Stored | undefined> {
+    const date = new Date(dateMs);
+    const report = (verb: string): void => {
+      const message = `${this.#key} ${verb} ${date.toISOString()}: ${errorText(cause)}`;
+      void this.#report(new MissedDateError(message, date, cause));
+    };
+    const txn = new Transaction(
+      async (json) => (await this.#queue.caller.write(transactionWrite(json), {})).body,
+    );
+    try {
+      const moved = await this.#move(stored, dateMs, txn);
+      if (moved !== undefined) report("gives up");
+      return moved;
+    } catch (error) {
+      if (error instanceof KvClientError && error.outcome !== "not_applied")
+        report("may have given up");
+      throw error;
+    }
   }
 
   /** Rejects when the schedule stops, since the function may hang, or itself wait for `stop`. */
@@ -214,20 +232,19 @@ export class Scheduler {
   #move(
     stored: Stored,
     after: number,
-    extend?: (txn: Transaction<[], []>) => unknown,
+    begun: Transaction = this.#txn(),
   ): Promise<Stored | undefined> {
     const text = JSON.stringify({ after, next: this.#next(after) });
-    const txn = this.#txnOn(stored.createRevision).if(this.#key, "value", "=", stored.text);
+    const txn = this.#txnOn(stored.createRevision, begun).if(this.#key, "value", "=", stored.text);
     txn.put(this.#key, text);
-    extend?.(txn);
     return txn.commit().then(({ succeeded }) => (succeeded ? { ...stored, text } : undefined));
   }
 
-  #txnOn(createRevision: number): Transaction<[], []> {
-    return this.#txn().if(this.#key, "createRevision", "=", createRevision);
+  #txnOn(createRevision: number, txn = this.#txn()): Transaction<[], []> {
+    return txn.if(this.#key, "createRevision", "=", createRevision);
   }
 
-  /** All these transactions can be repeated, so they need no session. */
+  /** These transactions can be repeated, so they need no session. */
   #txn(): Transaction {
     return new Transaction((json, options) =>
       this.#queue.caller.call(transactionWrite(json), options),

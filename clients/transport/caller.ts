@@ -12,7 +12,12 @@ import { type ClientClock, systemClock } from "../clock.ts";
 import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { InvalidArgumentError, type KvClientError, TimeoutError } from "../errors.ts";
+import {
+  ClientClosedError,
+  InvalidArgumentError,
+  type KvClientError,
+  TimeoutError,
+} from "../errors.ts";
 import type {
   CallOptions,
   Edition,
@@ -151,7 +156,7 @@ export class ClusterCaller {
     this.holdings = options.edition && new Holdings(clock);
     const heartbeats = new Heartbeats(clock);
     this.#heartbeats = heartbeats;
-    this.shutdown = new Shutdown(heartbeats, options.edition !== undefined);
+    this.shutdown = new Shutdown(clock, heartbeats, options.edition !== undefined);
     this.#slots = new CallSlots(heartbeats);
     this.#anyNodeSlots = new CallSlots(heartbeats);
     this.#waitingSlots = new CallSlots(heartbeats);
@@ -263,6 +268,7 @@ export class ClusterCaller {
 
   /** `close` waits for `work`, which may still write meanwhile. */
   keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
+    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
     return this.shutdown.keepOpen(() => work(this.#write));
   }
 
@@ -284,10 +290,11 @@ export class ClusterCaller {
   /** Calls without a session, as for locks and leases. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.shutdown.checkOpen();
-    return this.#call(call, options);
+    return this.callWhileClosing(call, options);
   }
 
-  async #call(call: ApiCall, options: CallOptions): Promise<unknown> {
+  /** Like `call`, for work that `close` waits for. */
+  async callWhileClosing(call: ApiCall, options: CallOptions): Promise<unknown> {
     const { waitMs = 0 } = call;
     const operation = this.#begin(options, waitMs);
     const headers = () => ({ "content-type": "application/json" });
@@ -305,6 +312,12 @@ export class ClusterCaller {
     if (result.kind === "refusal") throw refusalError(result, operation);
     tellDoubt(call, operation);
     return result.body;
+  }
+
+  /** Gives something back, also during the close, whose end cancels the call. */
+  release(call: ApiCall, timeoutMs: number): Promise<unknown> {
+    const { signal } = this.#drained;
+    return this.callWhileClosing({ ...call, isRenewal: true }, { signal, timeoutMs });
   }
 
   #slotsFor({ isRenewal }: Renewing): CallSlots {
@@ -337,12 +350,10 @@ export class ClusterCaller {
   }
 
   async #end(all: readonly ClusterCaller[]): Promise<void> {
-    const closedMs = this.clock.now();
     // The writes in any database may name a lock or a lease, so they end first.
     await Promise.all(all.map(({ shutdown }) => shutdown.drained()));
-    const untilDrained = { signal: this.#drained.signal, timeoutMs: Number.POSITIVE_INFINITY };
-    await this.holdings?.releaseAll(closedMs, (release) =>
-      this.#call({ ...release, isRenewal: true }, untilDrained),
+    await this.holdings?.releaseAll(this.shutdown.grace.waitMs, (release) =>
+      this.release(release, Number.POSITIVE_INFINITY),
     );
     this.#drained.abort();
     const session = this.#sessions.current;

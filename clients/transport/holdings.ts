@@ -14,8 +14,6 @@ interface Holding {
   untilMs: number;
 }
 
-/** With the releases, this fits the ten seconds that Docker allows between SIGTERM and SIGKILL. */
-const CALLBACK_MS = 5_000;
 /** Long enough for an election. It includes the wait behind other releases. */
 const RELEASE_MS = 3_000;
 
@@ -43,17 +41,20 @@ export class Holdings {
     this.#held.get(path)?.callbacks.push(callback);
   }
 
+  /** Whether the path of some release begins like this. */
+  has(pathStart: string): boolean {
+    return [...this.#held.keys()].some((path) => path.startsWith(pathStart));
+  }
+
   forget({ path }: Release): void {
     this.#held.delete(path);
   }
 
   /** What cannot be released in time expires by itself, so no error of the client is passed on. */
-  async releaseAll(closedMs: number, send: (release: Release) => Promise<unknown>): Promise<void> {
+  async releaseAll(graceMs: number, send: (release: Release) => Promise<unknown>): Promise<void> {
     const clock = this.#clock;
     this.#forgetExpired();
-    // A test that does not advance its clock would wait for ever.
-    const leftMs = clock.isManual ? 0 : Math.max(0, closedMs + CALLBACK_MS - clock.now());
-    const grace = new Operation(clock, leftMs);
+    const grace = new Operation(clock, graceMs);
     // Locks and leases come first, since thousands of jobs may use up the time.
     const rank = ({ release }: Holding): number => (release.method === "DELETE" ? 0 : 1);
     const held = [...this.#held.values()].sort((one, other) => rank(one) - rank(other));

@@ -1,9 +1,13 @@
 /**
  * The end of a client. `begin` refuses further calls and fires the signal in one step.
  */
+import type { ClientClock } from "../clock.ts";
 import { AbortedError, ClientClosedError } from "../errors.ts";
 import { onAbort } from "./aborts.ts";
 import type { Heartbeats } from "./heartbeats.ts";
+
+/** With the releases, this fits the ten seconds that Docker allows between SIGTERM and SIGKILL. */
+const CALLBACK_MS = 5_000;
 
 export class Shutdown {
   /**
@@ -11,14 +15,20 @@ export class Shutdown {
    * an edition, since such a program may not catch these errors while it stops.
    */
   readonly interrupting: AbortSignal;
+  readonly #clock: ClientClock;
   readonly #heartbeats: Heartbeats;
+  readonly #waitsForCallbacks: boolean;
+  #begunMs = 0;
   readonly #begun = new AbortController();
   #worksUnderWay = 0;
   readonly #onDrained: (() => void)[] = [];
 
-  constructor(heartbeats: Heartbeats, hasEdition: boolean) {
-    this.interrupting = (hasEdition ? this.#begun : new AbortController()).signal;
+  constructor(clock: ClientClock, heartbeats: Heartbeats, releases: boolean) {
+    this.interrupting = (releases ? this.#begun : new AbortController()).signal;
+    this.#clock = clock;
     this.#heartbeats = heartbeats;
+    // A test that does not advance its clock would wait for ever.
+    this.#waitsForCallbacks = releases && !clock.isManual;
   }
 
   /** Fires when `close` is called. */
@@ -30,9 +40,14 @@ export class Shutdown {
     if (this.signal.aborted) throw new ClientClosedError();
   }
 
-  /** `drained` waits for `work`. */
-  async keepOpen<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.checkOpen();
+  /** After `begin`: the time that callbacks have left, and how much of it `close` waits. */
+  get grace(): { readonly leftMs: number; readonly waitMs: number } {
+    const leftMs = Math.max(0, this.#begunMs + CALLBACK_MS - this.#clock.now());
+    return { leftMs, waitMs: this.#waitsForCallbacks ? leftMs : 0 };
+  }
+
+  /** `drained` waits for `work`. After `begin`, only such work may add further work. */
+  keepOpen<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#worksUnderWay += 1;
     return this.#heartbeats.own(work, () => {
       this.#worksUnderWay -= 1;
@@ -62,6 +77,7 @@ export class Shutdown {
   }
 
   begin(): void {
+    this.#begunMs = this.#clock.now();
     this.#begun.abort(new ClientClosedError());
   }
 

@@ -1,6 +1,7 @@
 /** What `close` ends, what it lets finish, and that no callback can end the program. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { JobHandler } from "../../clients/index.ts";
 import { ObservedClient } from "./observed-client.ts";
 
 const CLOSED = { code: "CLIENT_CLOSED" };
@@ -174,14 +175,108 @@ test("A handler that returns because of the close has not done its job", async (
   assert.equal((await store.queue("q").counts()).claimed, 1);
 });
 
-test("A job whose claim meets the close is not started", async () => {
-  const client = new ObservedClient();
+/** Closes the client while the answer to its first claim is under way. */
+async function closedDuringClaim(edition: 2027 | undefined, handler: JobHandler<unknown>) {
+  const client = new ObservedClient({ edition });
+  const { kv, store } = client;
+  await store.queue("q").addMany([1, 2]);
+  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+  const worker = await kv.queue("q", { maxDeliveries: 1 }).work(handler, { concurrency: 2 });
+  const left = async () => {
+    const { waiting, claimed, dead } = await store.queue("q").counts();
+    return waiting + claimed + dead;
+  };
+  return { client, worker, left };
+}
+
+for (const edition of [undefined, 2027] as const) {
+  test(`The jobs of a claim that meets the close run and end, with edition ${edition}`, async () => {
+    const started: unknown[] = [];
+    const { client, worker, left } = await closedDuringClaim(edition, ({ value }, signal) =>
+      started.push([value, signal.aborted]),
+    );
+    await client.clock.settle(Promise.all([client.kv.close(), worker.stop()]));
+    assert.deepEqual(started.flat(), [1, false, 2, false]);
+    assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [0, 0, 0]);
+  });
+
+  test(`Such a job does not prolong the close, and has 5 seconds, with edition ${edition}`, async () => {
+    const { client, worker, left } = await closedDuringClaim(edition, (_, signal) =>
+      aborted(signal),
+    );
+    await client.clock.settle(client.kv.close());
+    assert.equal(client.clock.now(), edition === undefined ? 0 : 5_000);
+    await client.clock.settle(worker.stop());
+    assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [2, 5_000, 0]);
+  });
+}
+
+test("With the edition, close waits for such a job, and acknowledges it", async () => {
+  let finish = (): void => {};
+  const finished = new Promise<void>((resolve) => (finish = resolve));
+  const { client, left } = await closedDuringClaim(2027, () => finished);
+  client.clock.after(4_000, finish);
+  await client.clock.settle(client.kv.close());
+  assert.deepEqual([await left(), client.clock.now()], [0, 4_000]);
+});
+
+test("With the edition, receive hands out a job that meets the close in its last delivery", async () => {
+  const client = new ObservedClient({ edition: 2027 });
   const { kv, store } = client;
   await store.queue("q").add(1);
   client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-  const started: unknown[] = [];
-  await (await kv.queue("q").work((job) => started.push(job))).stop();
-  assert.deepEqual(started, []);
+  assert.equal((await kv.queue("q", { maxDeliveries: 1 }).receive()).length, 1);
+});
+
+for (const owner of [undefined, "host-1"]) {
+  test(`With the edition, close frees a lock whose answer is under way to the owner ${owner}`, async () => {
+    const client = new ObservedClient({ edition: 2027 });
+    const { kv, clock } = client;
+    client.beforeAnswer = () => client.sleep(100);
+    const elected = assert.rejects(kv.elect("l", { owner, ttl: "5m" }), CLOSED);
+    await client.pass(50);
+    assert.equal(await client.isLocked("l"), true);
+    await clock.settle(Promise.all([kv.close(), elected]));
+    assert.equal(await client.isLocked("l"), false);
+  });
+}
+
+test("With the edition, close frees a lock whose wait a signal has just ended", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = client;
+  const stopping = new AbortController();
+  client.beforeAnswer = () => client.sleep(100);
+  const { signal } = stopping;
+  const elected = assert.rejects(kv.elect("l", { signal, ttl: "5m" }), { code: "ABORTED" });
+  await client.pass(50);
+  stopping.abort();
+  await clock.settle(Promise.all([kv.close(), elected]));
+  assert.equal(await client.isLocked("l"), false);
+});
+
+test("With the edition, close does not hand a lock to another wait of the same client", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = client;
+  await kv.elect("l", { ttl: "5m" });
+  const waits = [1, 2].map(() => assert.rejects(kv.elect("l", { ttl: "5m" }), CLOSED));
+  await client.pass(50);
+  await clock.settle(Promise.all([kv.close(), ...waits]));
+  assert.equal(await client.isLocked("l"), false);
+});
+
+test("With the edition, a second wait of an owner does not free the lock under its callback", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = client;
+  const locked = kv.lock("l", () => client.sleep(2_000), { owner: "host-1" });
+  await clock.idle();
+  client.beforeAnswer = () => client.sleep(100);
+  const elected = assert.rejects(kv.elect("l", { owner: "host-1" }), CLOSED);
+  await client.pass(50);
+  const closed = kv.close();
+  await client.pass(1_000);
+  assert.equal(await client.isLocked("l"), true);
+  await clock.settle(Promise.all([closed, locked, elected]));
+  assert.equal(await client.isLocked("l"), false);
 });
 
 test("After the close, stop still waits for a handler, up to its time limit", async () => {

@@ -307,6 +307,52 @@ for (const [name, fail] of Object.entries(FAILURES)) {
   });
 }
 
+/** Returns the dates that a schedule of this client reports as missed. */
+async function failing(client: KvClient, job: () => unknown): Promise<readonly unknown[]> {
+  const missed: unknown[] = [];
+  const onError = (error: unknown) => error instanceof MissedDateError && missed.push(error.date);
+  await client.queue("q").schedule("s", job, { every: "1h", giveUpAfterMs: 0, onError });
+  return missed;
+}
+
+test("giveUpAfter does not report a date whose job another process has added", async () => {
+  const missed = await failing(kv.another(), () => new Promise(() => {}));
+  await start({ every: "1h" });
+  assert.deepEqual(await jobsAfter(3_720), [3_600]);
+  assert.deepEqual(missed, []);
+});
+
+test("Only one of the processes that give up a date reports it", async () => {
+  const fail = () => assert.fail("no rates");
+  const missed = [await failing(kv, fail), await failing(kv.another(), fail)];
+  assert.deepEqual(await jobsAfter(3_601), []);
+  assert.deepEqual(missed.flat(), [new Date(beganMs + 3_600_000)]);
+});
+
+for (const session of [true, false]) {
+  test(`A date is reported although the response to giving it up is lost, with session ${session}`, async () => {
+    await (await start({ every: "1h" })).stop();
+    await kv.advance(3_600_000);
+    let losesNext = false;
+    const fetch: Fetch = async (url, init) => {
+      const response = await kv.fetch(url, init);
+      if (!losesNext || !url.includes("/txn")) return response;
+      losesNext = false;
+      throw new Error("cut");
+    };
+    const client = new KvClient({ endpoints: kv.endpoints, fetch, session });
+    const job = () => {
+      losesNext = true;
+      assert.fail("no rates");
+    };
+    const error = await new Promise((onError) => {
+      void client.queue("q").schedule("s", job, { every: "1h", giveUpAfterMs: 0, onError });
+    });
+    await client.close();
+    assert.deepEqual([Object(error).code, losesNext], ["MISSED_DATE", false]);
+  });
+}
+
 test("giveUpAfter spares a date that is late, and one whose function is slow", async () => {
   await (await start({ every: "100s" })).stop();
   await kv.advance(150_000);
