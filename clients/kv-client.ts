@@ -15,7 +15,7 @@ import { Admin } from "./calls/admin.ts";
 import { downloadBackup, downloadJournal } from "./calls/backup.ts";
 import { Collection } from "./calls/collection.ts";
 import { Counter } from "./calls/counter.ts";
-import { Databases } from "./calls/databases.ts";
+import { Databases, databaseIn } from "./calls/databases.ts";
 import {
   changeElements,
   describeKeys,
@@ -26,6 +26,7 @@ import {
   readElements,
 } from "./calls/elements.ts";
 import type { ExportedLines } from "./calls/export-lines.ts";
+import { noteRecord } from "./calls/item-expiry.ts";
 import {
   countKeys,
   deleteRange,
@@ -66,6 +67,7 @@ import {
 import * as Check from "./encoding/arguments.ts";
 import { decode, decodeConditionFailed, decodeEntry, decodePrevious } from "./encoding/decode.ts";
 import { type Key, keyPath, type QueryParameters, withQuery } from "./encoding/key.ts";
+import { ofEdition } from "./encoding/option-check.ts";
 import {
   conditionHeaders,
   putParameters,
@@ -131,14 +133,11 @@ export class KvClient {
    * await client.close();
    */
   constructor(options: KvClientOptions) {
-    const wanted = Check.CLIENT.check(options, "KvClient", {
-      edition: options?.edition ?? undefined,
-    });
+    const edition = ofEdition(options?.edition ?? undefined);
+    const wanted = Check.CLIENT.check(options, "KvClient", edition);
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
-    this.#caller = new ClusterCaller({
-      ...wanted,
-      retry: Check.RETRY.check(retry, "retry", wanted),
-    });
+    const checked = { ...wanted, retry: Check.RETRY.check(retry, "retry", edition) };
+    this.#caller = new ClusterCaller(checked, databaseIn(options));
     // A caller that passes `random` expects repeatable runs.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
@@ -177,9 +176,13 @@ export class KvClient {
   async get<Json>(key: Key, options: ReadOptions = {}): Promise<Entry<Json> | undefined> {
     const wanted = Check.READ.check(options, "get", this.#caller);
     const path = withQuery(keyPath(key), readParameters(wanted));
+    const askedMs = this.#caller.clock.now();
     const answer = await this.#caller.read({ path }, wanted);
     if (answer === undefined) return undefined;
-    return decodeEntry(decode(recordSchema, answer.body)) as Entry<Json>;
+    const record = decode(recordSchema, answer.body);
+    const entry = decodeEntry(record);
+    noteRecord(entry, record, askedMs);
+    return entry as Entry<Json>;
   }
 
   /** Returns the bytes of the value exactly as they were stored, for any type. */
@@ -331,10 +334,15 @@ export class KvClient {
     options: CollectionOptions = {},
   ): Collection<Output, Input> {
     const wanted = Check.COLLECTION.check(options, "collection", this.#caller);
-    const { edition, serializer } = this.#caller;
-    const defaults = { edition, serializer, storeParsed: edition !== undefined };
-    const hasJsonText = this.#hasJsonText;
-    return new Collection(this, name, schema, { ...defaults, ...wanted, hasJsonText });
+    const { defaults, database } = this.#caller;
+    const { serializer = this.#caller.serializer, storeParsed = defaults.storesParsed } = wanted;
+    return new Collection(this, name, schema, {
+      defaults,
+      database,
+      serializer: serializer || undefined,
+      storeParsed,
+      hasJsonText: this.#hasJsonText,
+    });
   }
 
   /**

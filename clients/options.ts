@@ -8,16 +8,18 @@ import type { RetryOptions } from "./transport/retry.ts";
 
 export type Value = string | Uint8Array;
 
-/** A year that names a set of defaults. It never changes after its release. */
-export type Edition = 2027;
+/** Names a set of defaults, which includes the earlier sets. It never changes after its release. */
+export type Edition = 2027 | "2027b";
 
 export interface KvClientOptions {
   /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
   readonly endpoints: string | readonly string[];
   /**
-   * Turns on the recommended defaults. With 2027, collections store the parsed value and refuse one
-   * that they could not read back, updates keep a key's expiry, an option that a method lacks is
-   * refused, `close` releases locks, leases and claimed jobs, and requests are never cached.
+   * Turns on the recommended defaults; use "2027b". With 2027, collections store the parsed value
+   * and refuse one that they could not read back, updates keep a key's expiry, an option that a
+   * method lacks is refused, `close` releases locks, leases and claimed jobs, and requests are
+   * never cached. With "2027b", a worker also runs its handler again if an `ifItem` fails,
+   * `putItem` keeps an expiry, and a job that JSON would change is refused.
    */
   readonly edition?: Edition | undefined;
   /** The serializer of all collections, queues and jobs in transactions that are given none. */
@@ -206,9 +208,10 @@ export interface Serializer {
 export interface CollectionOptions {
   /**
    * Stores values with superjson, devalue or the like, so that a Date, a Map, a Set and a BigInt
-   * survive. Values that were stored as JSON stay readable.
+   * survive. Values that were stored as JSON stay readable. With false, the collection stores JSON
+   * although its client has a serializer.
    */
-  readonly serializer?: Serializer | undefined;
+  readonly serializer?: Serializer | false | undefined;
   /**
    * Stores what the schema returns, with its defaults and without the fields that it strips.
    * Otherwise the input is stored. A value that a second parse would change is refused.

@@ -1,5 +1,7 @@
 /** Converts the events of a watch to those of a collection, which have items for records. */
 import type { KeyDeletion } from "../contract.ts";
+import type { Entry } from "../entry.ts";
+import { UnexpectedResponseError } from "../errors.ts";
 import type { CollectionValues, Item } from "./collection-values.ts";
 import type { WatchEvent, WatchedChange } from "./watch-message.ts";
 
@@ -35,23 +37,44 @@ export async function toItemEvent<Value>(
 ): Promise<ItemEvent<Value>> {
   if (event.kind === "snapshot") {
     const { entries, ...rest } = event;
-    return { ...rest, items: await Promise.all(entries.map((entry) => values.decode(entry))) };
+    return {
+      ...rest,
+      items: await Promise.all(entries.map((entry) => decodeAt(entry.revision, entry, values))),
+    };
   }
   if (event.kind !== "change") return event;
-  const changes = event.changes.map((change) => toItemChange(change, values));
+  const changes = event.changes.map((change) => toItemChange(event.revision, change, values));
   return { ...event, changes: await Promise.all(changes) };
 }
 
 async function toItemChange<Value>(
+  revision: number,
   change: WatchedChange,
   values: Decoder<Value>,
 ): Promise<ItemChange<Value>> {
   const { key, previous, omitted } = change;
   const common = {
     id: values.idOf(key),
-    ...(previous && { previous: await values.decode(previous) }),
+    ...(previous && { previous: await decodeAt(revision, previous, values) }),
     ...(omitted && { omitted }),
   };
   if (change.type === "delete") return { type: "delete", ...common, cause: change.cause };
-  return { type: "put", ...common, item: await values.decode(change.entry) };
+  return { type: "put", ...common, item: await decodeAt(revision, change.entry, values) };
+}
+
+/** The error ends the watch, and the revision lets a program continue behind the faulty value. */
+async function decodeAt<Value>(
+  revision: number,
+  entry: Entry,
+  values: Decoder<Value>,
+): Promise<Item<Value>> {
+  try {
+    return await values.decode(entry);
+  } catch (error) {
+    // A transform of the schema can throw anything.
+    const isOurs = error instanceof UnexpectedResponseError;
+    const problem = isOurs ? error.message : `${entry.key}: ${error}`;
+    const details = { outcome: "not_applied", cause: isOurs ? error.cause : error } as const;
+    throw new UnexpectedResponseError(`${problem} (at revision ${revision})`, details);
+  }
 }

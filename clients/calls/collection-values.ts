@@ -7,18 +7,18 @@
  */
 import { differenceOf, isPlainJson } from "../encoding/difference.ts";
 import type { Key } from "../encoding/key.ts";
-import { deserialize, serialize } from "../encoding/serializer.ts";
-import { toJson } from "../encoding/value-body.ts";
+import type { ClientDefaults } from "../encoding/option-check.ts";
+import { deserialize, serialize, toJsonOrAdvise, USE_SERIALIZER } from "../encoding/serializer.ts";
 import { warnOnce } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
-import type { CollectionOptions, Edition } from "../options.ts";
 import type { Checked, StandardSchema } from "./standard-schema.ts";
 
-export interface ValueOptions extends CollectionOptions {
-  readonly edition?: Edition | undefined;
+export interface ValueOptions extends ClientDefaults {
+  readonly database: number;
+  readonly storeParsed: boolean;
   /** The client returns JSON values as their text. */
-  readonly hasJsonText?: boolean;
+  readonly hasJsonText: boolean;
 }
 
 export interface Item<Value> {
@@ -32,7 +32,8 @@ interface Parsed<Output> {
   readonly value: Output;
 }
 
-const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
+const STORE_INPUT =
+  "storeParsed needs a schema that leaves its output unchanged; for a transform, use storeParsed: false";
 
 export class CollectionValues<Input, Output> {
   /** An item's key is this prefix, followed by its id. */
@@ -41,6 +42,7 @@ export class CollectionValues<Input, Output> {
   readonly type: "json" | "text";
   /** With an edition or one of its options, it refuses what it could not read back. */
   readonly isStrict: boolean;
+  readonly database: number;
   readonly #name: string;
   readonly #schema: StandardSchema<Input, Output> | undefined;
   readonly #options: ValueOptions;
@@ -52,7 +54,10 @@ export class CollectionValues<Input, Output> {
   ) {
     this.prefix = `${name}/`;
     this.type = options.serializer === undefined ? "json" : "text";
-    this.isStrict = Boolean(options.edition || options.storeParsed || options.serializer);
+    this.isStrict = Boolean(
+      options.defaults.refusesUnreadable || options.storeParsed || options.serializer,
+    );
+    this.database = options.database;
     this.#name = name;
     this.#schema = schema;
     this.#options = options;
@@ -120,12 +125,7 @@ export class CollectionValues<Input, Output> {
   #toText(value: unknown): string {
     const { serializer } = this.#options;
     if (serializer !== undefined) return serialize(serializer, value, { mayChange: true });
-    try {
-      return toJson(value);
-    } catch (error) {
-      if (!(error instanceof InvalidArgumentError)) throw error;
-      throw new InvalidArgumentError(`${error.message}; ${USE_SERIALIZER}`, error.cause);
-    }
+    return toJsonOrAdvise(value);
   }
 
   /** Returns why a read of `text` would not give `expected`, and the cure. */
@@ -139,8 +139,7 @@ export class CollectionValues<Input, Output> {
       const read: unknown = (serializer ?? JSON).parse(text);
       const isPlain = serializer === undefined && isPlainJson(stored, true);
       const isKept = isPlain || differenceOf(stored, read) === undefined;
-      if (isKept && storeParsed)
-        cure = "storeParsed needs a schema that leaves its output unchanged";
+      if (isKept && storeParsed) cure = STORE_INPUT;
       const parsing = this.#parse(read);
       const parsed = parsing instanceof Promise ? await parsing : parsing;
       if (typeof parsed === "string") return `${parsed}; ${cure}`;

@@ -28,6 +28,7 @@ import type {
 } from "../options.ts";
 import { type ItemEvent, toItemEvent } from "./collection-events.ts";
 import { CollectionValues, type Item, type ValueOptions } from "./collection-values.ts";
+import { noteItem } from "./item-expiry.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import type { KeyCalls, Updating, ValueChanger } from "./update.ts";
 import type { WatchEvent } from "./watch-message.ts";
@@ -54,7 +55,7 @@ export class Collection<Output, Input = Output> {
     kv: Client,
     name: string,
     schema: StandardSchema<Input, Output> | undefined,
-    options: ValueOptions = {},
+    options: ValueOptions,
   ) {
     if (name === "") throw new InvalidArgumentError("a collection needs a name");
     this.#kv = kv;
@@ -73,7 +74,11 @@ export class Collection<Output, Input = Output> {
   /** Returns undefined if the value does not exist. */
   async get(id: string, options?: ReadOptions): Promise<Item<Output> | undefined> {
     const entry = await this.#kv.get(this.#values.prefix + id, options);
-    return entry === undefined ? undefined : this.#values.decode(entry);
+    if (entry === undefined) return undefined;
+    const item = await this.#values.decode(entry);
+    // A read of the past does not tell the remaining time.
+    if (options?.revision === undefined) noteItem(item, entry);
+    return item;
   }
 
   /** If you use a condition, check `ok` of the result. */

@@ -3,11 +3,15 @@ import { LIMITS } from "../contract.ts";
 import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
 import type { KvClientOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
-import type { Fetch } from "../transport/http-try.ts";
 
-/** A watch is among them, because it must be refused and not show database 0. */
-const OF_KEYS =
-  /^(?:(?!\/v1\/).)*\/v1\/(?:kv|txn|keys|export|collections|queues|jobs|watch|tunnel)\b/u;
+const DATABASE = Symbol("database");
+
+/** Only `Databases` sets the database, so that the public options need none. */
+type DatabaseOptions = KvClientOptions & { readonly [DATABASE]?: number };
+
+export function databaseIn(options: DatabaseOptions): number | undefined {
+  return options[DATABASE];
+}
 
 export class Databases<Client> {
   readonly #options: KvClientOptions;
@@ -25,15 +29,12 @@ export class Databases<Client> {
     return this.#closed;
   }
 
-  get(db: number, open: (options: KvClientOptions) => Client): Client {
+  get(db: number, open: (options: DatabaseOptions) => Client): Client {
     if (!Number.isInteger(db) || db < 0 || db >= LIMITS.databases) {
       throw new InvalidArgumentError(`a database is a number from 0 to ${LIMITS.databases - 1}`);
     }
     if (this.#closed !== undefined) throw new ClientClosedError();
-    const { fetch: ask = (url, init) => fetch(url, init) } = this.#options;
-    const inDatabase: Fetch = (url, init) =>
-      ask(OF_KEYS.test(url) ? `${url}${url.includes("?") ? "&" : "?"}db=${db}` : url, init);
-    const client = this.#clients.get(db) ?? open({ ...this.#options, fetch: inDatabase });
+    const client = this.#clients.get(db) ?? open({ ...this.#options, [DATABASE]: db });
     this.#clients.set(db, client);
     return client;
   }

@@ -40,7 +40,7 @@ export async function schedule(
 ): Promise<Schedule> {
   SCHEDULE.check(options, "queue.schedule", queue.caller);
   const key = keyOfQueue(queue, "schedule", name);
-  if (typeof job !== "function") encodeJob(job, queue.serializer);
+  if (typeof job !== "function") encodeJob(job, queue.serializer, queue.caller.defaults);
   const scheduler = new Scheduler(queue, key, job, options);
   const createRevision = await scheduler.join();
   await createQueue(queue);

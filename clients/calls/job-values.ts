@@ -2,10 +2,14 @@
  * Converts the values of jobs: bytes stay bytes, and others become JSON or a serializer's text. A
  * job that cannot be parsed must not fail the other jobs of its claim, so decoding never throws.
  */
+import type { Defaults } from "../edition.ts";
+import { differenceOf, isEmptiedByJson, isPlainJson } from "../encoding/difference.ts";
 import { valueMembers } from "../encoding/request-json.ts";
-import { deserialize, serialize } from "../encoding/serializer.ts";
-import { bytesIn, toJson } from "../encoding/value-body.ts";
+import { deserialize, serialize, toJsonOrAdvise, USE_SERIALIZER } from "../encoding/serializer.ts";
+import { bytesIn } from "../encoding/value-body.ts";
+import { warnOnce } from "../encoding/warnings.ts";
 import { type Entry, fromBase64 } from "../entry.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import type { Serializer } from "../options.ts";
 import type { Body } from "../transport/http-try.ts";
 
@@ -20,11 +24,30 @@ export interface DecodedValue<Value> {
   readonly unreadable?: unknown;
 }
 
-export function encodeJob(value: unknown, serializer: Serializer | undefined): EncodedJob {
+export function encodeJob(
+  value: unknown,
+  serializer: Serializer | undefined,
+  defaults: Defaults,
+): EncodedJob {
   const bytes = bytesIn(value);
   if (bytes !== undefined) return { type: "binary", body: bytes };
-  if (serializer === undefined) return { type: "json", body: toJson(value) };
+  if (serializer === undefined) return { type: "json", body: toJobJson(value, defaults) };
   return { type: "text", body: serialize(serializer, value) };
+}
+
+function toJobJson(value: unknown, { refusesChangedJobs }: Defaults): string {
+  const json = toJsonOrAdvise(value);
+  if (isPlainJson(value, true)) return json;
+  if (refusesChangedJobs) {
+    const path = differenceOf(value, JSON.parse(json));
+    if (path === undefined) return json;
+    const problem = `${path.join(".") || "it"} would change`;
+    throw new InvalidArgumentError(`JSON cannot hold the job: ${problem}; ${USE_SERIALIZER}`);
+  }
+  // A Date only changes its type, and programs rely on that.
+  if (isEmptiedByJson(value))
+    warnOnce("a Set, a Map or the like in a job becomes {}", USE_SERIALIZER);
+  return json;
 }
 
 /** Returns the job as members of an operation in a transaction. */

@@ -19,7 +19,7 @@ import type { ClusterCaller } from "../transport/caller.ts";
 import { callSafely } from "./callbacks.ts";
 import { claimNow, releaseOf, untilJob, waitForJob } from "./claims.ts";
 import { JobRun } from "./job-run.ts";
-import { JobTransaction } from "./job-transaction.ts";
+import { runInTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 import { claimLost, errorText, queueNamed, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
@@ -240,14 +240,16 @@ class Worker<Value> {
     this.#running += 1;
     try {
       if (unreadable !== undefined) throw unreadable;
-      const result = new JobTransaction(this.#queue.caller, claim.send);
-      const end = await run.start((signal) => this.#handler(job, signal, result.txn));
-      if (end === "interrupted") {
-        holdings?.useFor(releaseOf(queue, receipt), run.running);
-        return end;
-      }
-      const outcome = await result.commit(queue, receipt);
-      return outcome === "unused" ? { action: "ack" } : outcome;
+      const end = await runInTransaction({
+        queue: this.#queue,
+        name: queue,
+        receipt,
+        run,
+        handler: (signal, txn) => this.#handler(job, signal, txn),
+        write: claim.send,
+      });
+      if (end === "interrupted") holdings?.useFor(releaseOf(queue, receipt), run.running);
+      return end === "unacknowledged" ? { action: "ack" } : end;
     } catch (error) {
       this.#report(error, job);
       return { action: "release", delayMs: this.#backoffMs(job), error: errorText(error) };

@@ -57,7 +57,7 @@ export class Queue<Value = unknown> {
    */
   async add(value: Value, options: AddOptions = {}): Promise<string | undefined> {
     ADD.check(options, "queue.add", this.#queue.caller);
-    const job = encodeJob(value, this.#queue.serializer);
+    const job = encodeJob(value, this.#queue.serializer, this.#queue.caller.defaults);
     // Both routes refuse an empty job, but that for one job would blame a misspelled path.
     if (job.body.length === 0) return (await this.#addInTransaction([value], options)).ids?.[0];
     const headers = { "content-type": CONTENT_TYPES[job.type] };
@@ -233,7 +233,7 @@ export class Queue<Value = unknown> {
     const txn = new Transaction(async (json) => {
       body = (await caller.write(transactionWrite(json), options)).body;
       return body;
-    });
+    }, caller);
     for (const value of values) txn.enqueue(name, value, { ...due, serializer });
     extend?.(txn);
     const { succeeded } = await txn.commit();

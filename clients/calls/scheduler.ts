@@ -192,6 +192,7 @@ export class Scheduler {
     };
     const txn = new Transaction(
       async (json) => (await this.#queue.caller.write(transactionWrite(json), {})).body,
+      this.#queue.caller,
     );
     try {
       const moved = await this.#move(stored, dateMs, txn);
@@ -246,9 +247,8 @@ export class Scheduler {
 
   /** These transactions can be repeated, so they need no session. */
   #txn(): Transaction {
-    return new Transaction((json, options) =>
-      this.#queue.caller.call(transactionWrite(json), options),
-    );
+    const { caller } = this.#queue;
+    return new Transaction((json, options) => caller.call(transactionWrite(json), options), caller);
   }
 
   #parse(text: string): Cursor {

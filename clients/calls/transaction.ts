@@ -40,12 +40,20 @@ import { type ClientDefaults, ignoreOption } from "../encoding/option-check.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
 import { inMs, leaseId, withType } from "../encoding/request-options.ts";
 import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
+import { warnOnce } from "../encoding/warnings.ts";
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
 import type { EnqueueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
 import type { ClusterCaller, Write } from "../transport/caller.ts";
 import { releaseOf } from "./claims.ts";
 import { Collection } from "./collection.ts";
+import {
+  type Expiry,
+  keptExpiryMember,
+  knownExpiry,
+  readExpiry,
+  warnIfLost,
+} from "./item-expiry.ts";
 import { encodeJob, jobMembers } from "./job-values.ts";
 
 export type Operator = "=" | "!=" | "<" | ">" | "<=" | ">=";
@@ -91,12 +99,26 @@ type ExpiryOptions = Omit<StepOptions, "type">;
 /** Keeps an argument from widening `Type`, like `NoInfer`, which older compilers lack. */
 type Given<Type> = [Type][Type extends unknown ? 0 : never];
 
-type TransactionClient = ClientDefaults & Partial<Pick<ClusterCaller, "holdings">>;
+type ItemOptions = Omit<StepOptions, "type"> & Pick<PutOptions, "keepExpiry">;
+
+/** The conditions of `ifItem`, by key. */
+type Items = Map<string, { readonly revision: number; readonly expiry: Expiry | undefined }>;
+
+/**
+ * What became of a job's transaction. An object says that an `ifItem` has failed, or, without
+ * `isCertain`, that the answer lacks the results which would tell.
+ */
+export type JobEnd =
+  | "acknowledged"
+  | "unacknowledged"
+  | { readonly changedKey: string; readonly isCertain: boolean };
 
 interface Step {
   /** A promise for an item, since a schema may be asynchronous. */
   readonly json: string | Promise<string>;
   readonly read: (result: unknown) => unknown;
+  /** The key of an item whose expiry the put keeps, and the member to use if the key has none. */
+  readonly keeps?: { readonly key: string; readonly otherwise: string } | undefined;
 }
 
 /** Sends the JSON of a transaction and returns the JSON of its answer. */
@@ -113,32 +135,51 @@ export class Transaction<
   At extends Branch = "then",
 > {
   readonly #send: Send;
-  readonly #client: TransactionClient;
+  readonly #client: ClusterCaller;
+  readonly #items: Items = new Map();
   readonly #conditions: string[] = [];
   readonly #then: Step[] = [];
   readonly #else: Step[] = [];
   #steps = this.#then;
+  /** Of the last commit; undefined if its answer lacks some. */
+  #results: List | undefined;
 
-  constructor(send: Send, client: TransactionClient = {}) {
+  constructor(send: Send, client: ClusterCaller) {
     this.#client = client;
     this.#send = send;
   }
 
   /**
-   * For `queue.work`: acknowledges a job in both branches, and commits with `send`. Returns false,
-   * and sends nothing, if the transaction has no operation.
+   * For `queue.work`: commits with `send`, together with the job's acknowledgement. Sends nothing
+   * if the transaction has no operation.
    */
   static async finishJob(
     txn: Transaction,
     queue: string,
     receipt: string,
     send: Send,
-  ): Promise<boolean> {
-    if (txn.#then.length + txn.#else.length === 0) return false;
+  ): Promise<JobEnd> {
+    if (txn.#then.length + txn.#else.length === 0) return "unacknowledged";
+    // A handler that has named an else has said what a failed condition means.
+    const items = txn.#steps === txn.#then ? [...txn.#items] : [];
+    const [first] = items;
+    const hasOthers = txn.#conditions.length > items.length;
+    const isAcknowledged = first === undefined || !txn.#client.defaults.repeatsHandlers;
     txn.#steps = txn.#then;
-    txn.acknowledge(queue, receipt).else().acknowledge(queue, receipt);
-    await txn.#commit(send, {});
-    return true;
+    txn.acknowledge(queue, receipt).else();
+    // Only the same transaction can tell which of the conditions has failed.
+    if (hasOthers) for (const [key] of items) txn.get(key);
+    if (isAcknowledged) txn.acknowledge(queue, receipt);
+    const done: Committed<List, List> = await txn.#commit(send, {});
+    if (done.succeeded || first === undefined) return "acknowledged";
+    if (!hasOthers) return { changedKey: items.map(([key]) => key).join(" or "), isCertain: true };
+    const records = txn.#results;
+    if (records === undefined) return { changedKey: first[0], isCertain: false };
+    const changed = items.find(
+      ([, { revision }], at) => (Object(records[at]).revision ?? 0) !== revision,
+    );
+    if (changed !== undefined) return { changedKey: changed[0], isCertain: true };
+    return isAcknowledged ? "acknowledged" : "unacknowledged";
   }
 
   // ---- Conditions; all of them must hold --------------------------------------------------------
@@ -162,10 +203,11 @@ export class Transaction<
     id: string,
     item: { readonly revision: number } | undefined,
   ): Conditional<Then, Else, At> {
-    const key = Collection.valuesOf(collection).prefix + id;
-    if (item === undefined) return this.ifAbsent(key);
-    if (typeof item?.revision === "number") return this.ifRevision(key, item.revision);
-    throw new InvalidArgumentError("ifItem takes what collection.get has returned");
+    const key = this.#valuesOf(collection, "ifItem").prefix + id;
+    if (item !== undefined && typeof item?.revision !== "number")
+      throw new InvalidArgumentError("ifItem takes what collection.get has returned");
+    this.#items.set(key, { revision: item?.revision ?? 0, expiry: knownExpiry(item) });
+    return item === undefined ? this.ifAbsent(key) : this.ifRevision(key, item.revision);
   }
 
   /** Nothing in the range may have been written or deleted after this revision. */
@@ -215,29 +257,40 @@ export class Transaction<
 
   /** Writes a value as JSON, and replaces its expiry. */
   putJson(key: Key, value: unknown, options: ExpiryOptions = {}): Grown<Then, Else, At, Versions> {
-    const start = putMembers(this.#client, "txn().putJson", key, "json", options);
+    const method = "txn().putJson";
+    Check.STEP_PUT.check(withType(this.#client, method, options, "json"), method, this.#client);
+    const start = keyMember(key) + expiryMember(this.#client, options);
     return this.#add("put", `${start},${encodedMembers("json", toJson(value))}`, readVersions);
   }
 
-  /** Writes like `collection.put`. If the collection refuses the value, `commit` rejects. */
+  /**
+   * Writes like `collection.put`, but with the edition "2027b" keeps the item's expiry, like an
+   * update. If the collection refuses the value, `commit` rejects.
+   */
   putItem<Output, Input>(
     collection: Collection<Output, Input>,
     id: string,
     value: Given<Input>,
-    options: ExpiryOptions = {},
+    options: ItemOptions = {},
   ): Grown<Then, Else, At, Versions> {
-    const values = Collection.valuesOf(collection);
-    const start = putMembers(
-      this.#client,
-      "txn().putItem",
-      values.prefix + id,
-      values.type,
-      options,
-    );
+    const client = this.#client;
+    const method = "txn().putItem";
+    const values = this.#valuesOf(collection, "putItem");
+    Check.STEP_ITEM.check(withType(client, method, options, values.type), method, client);
+    const key = values.prefix + id;
+    const given = expiryMember(client, options);
+    const { keepExpiry = client.defaults.putItemKeepsExpiry && given === "" } = options;
+    const start = keyMember(key) + (keepExpiry ? "" : given);
     const members = values
       .encode(value, "put")
       .then((text) => `${start},${encodedMembers(values.type, text)}`);
-    return this.#add("put", members, readVersions);
+    const mayLose =
+      !keepExpiry && options.keepExpiry === undefined && given === "" && this.#steps === this.#then;
+    const read = (result: unknown) => {
+      if (mayLose) warnIfLost(values.prefix, this.#items.get(key)?.expiry);
+      return readVersions(result);
+    };
+    return this.#add("put", members, read, keepExpiry ? { key, otherwise: given } : undefined);
   }
 
   /** Returns how many items were deleted, 0 or 1. */
@@ -247,7 +300,7 @@ export class Transaction<
   ): Grown<Then, Else, At, number>;
   deleteItem(collection: Collection<unknown>, id: string, options?: unknown): unknown {
     Check.STEP.check(options, "txn().deleteItem", this.#client);
-    return this.delete(Collection.valuesOf(collection).prefix + id);
+    return this.delete(this.#valuesOf(collection, "deleteItem").prefix + id);
   }
 
   /** Returns the record, or undefined if the key does not exist. */
@@ -300,7 +353,8 @@ export class Transaction<
   /** Adds a job to the queue with this name, like `queue.add`. Returns the job's id. */
   enqueue<Job>(queue: string, job: Job, due: EnqueueOptions = {}): Grown<Then, Else, At, string> {
     Check.ENQUEUE.check(due, "txn.enqueue", this.#client);
-    const value = jobMembers(encodeJob(job, due.serializer ?? this.#client.serializer));
+    const { serializer = this.#client.serializer } = due;
+    const value = jobMembers(encodeJob(job, serializer, this.#client.defaults));
     const delayMs = inMs(due.delayMs, due.delay);
     const delay = delayMs === undefined ? "" : `,"delayMs":${delayMs}`;
     const date = due.at === undefined ? "" : `,"atMs":${Number(due.at)}`;
@@ -325,13 +379,38 @@ export class Transaction<
   async #commit(send: Send, options: GuardedOptions): Promise<Committed<Then, Else>> {
     const compare = this.#conditions.join();
     const thenCount = this.#then.length;
-    const given = [...this.#then, ...this.#else].map(({ json }) => json);
+    const given = [
+      ...this.#then.map((step) => this.#withExpiry(step, this.#items, options)),
+      // The conditions have failed in this branch, so they tell nothing about an item.
+      ...this.#else.map((step) => this.#withExpiry(step, undefined, options)),
+    ];
     // Without items, the write begins at once, so a `close` that follows waits for it.
     const steps = given.every((json) => typeof json === "string")
       ? given
       : await Promise.all(given);
     const branches = `"then":[${steps.slice(0, thenCount)}],"else":[${steps.slice(thenCount)}]`;
     return this.#read(await send(`{"compare":[${compare}],${branches}}`, options));
+  }
+
+  #withExpiry({ json, keeps }: Step, items: Items | undefined, options: GuardedOptions) {
+    if (keeps === undefined) return json;
+    return Promise.resolve(json).then(async (text) => {
+      const expiry =
+        items?.get(keeps.key)?.expiry ?? (await readExpiry(this.#client, keeps.key, options));
+      const kept = keptExpiryMember(expiry, this.#client.clock.now());
+      return `${text.slice(0, -1)}${expiry.kind === "absent" ? keeps.otherwise : kept}}`;
+    });
+  }
+
+  #valuesOf<Output, Input>(collection: Collection<Output, Input>, method: string) {
+    const values = Collection.valuesOf(collection);
+    const { database, defaults } = this.#client;
+    if (values.database === database) return values;
+    const subject = `txn().${method} in database ${database} got a collection of database ${values.database}`;
+    const advice = `use kv.database(${values.database}).txn()`;
+    if (defaults.refusesOtherDatabases) throw new InvalidArgumentError(`${subject}; ${advice}`);
+    if (method !== "ifItem") warnOnce(subject, `it changes its own database, so ${advice}`);
+    return values;
   }
 
   #require(condition: string): Conditional<Then, Else, At>;
@@ -344,13 +423,14 @@ export class Transaction<
     name: string,
     members: Step["json"],
     read: (result: unknown) => Result,
+    keeps?: Step["keeps"],
   ): Grown<Then, Else, At, Result>;
-  #add(name: string, members: Step["json"], read: Step["read"]): unknown {
+  #add(name: string, members: Step["json"], read: Step["read"], keeps?: Step["keeps"]): unknown {
     const enclose = (text: string) => `{"op":"${name}",${text}}`;
     const json = typeof members === "string" ? enclose(members) : members.then(enclose);
     // `commit` rejects with this error, but may be called much later, or never.
     if (typeof json !== "string") json.catch(() => undefined);
-    this.#steps.push({ json, read });
+    this.#steps.push({ json, read, keeps });
     return this;
   }
 
@@ -361,6 +441,7 @@ export class Transaction<
     const steps = succeeded ? this.#then : this.#else;
     const isWhole = results.length === steps.length && !results.some(isOmitted);
     const read = isWhole ? steps.map(({ read }, at) => read(results[at])) : undefined;
+    this.#results = read;
     return {
       succeeded,
       revision,
@@ -375,17 +456,6 @@ export class Transaction<
       },
     };
   }
-}
-
-function putMembers(
-  client: ClientDefaults,
-  method: string,
-  key: Key,
-  type: "json" | "text",
-  options: ExpiryOptions,
-): string {
-  Check.STEP_PUT.check(withType(client, method, options, type), method, client);
-  return keyMember(key) + expiryMember(client, options);
 }
 
 /** JSON that the client has written itself needs no check. */

@@ -94,11 +94,11 @@ export async function updateJson<Json>(
 function expiryFor(
   entry: Entry | undefined,
   options: UpdateOptions,
-  { edition }: ClusterCaller,
+  { defaults }: ClusterCaller,
 ): UpdateOptions {
   const { lease } = options;
   const ttlMs = inMs(options.ttlMs, options.ttl);
   const isGiven = ttlMs !== undefined || lease !== undefined;
-  const { keepExpiry = edition !== undefined && !isGiven } = options;
+  const { keepExpiry = defaults.updateKeepsExpiry && !isGiven } = options;
   return keepExpiry && entry !== undefined ? { keepExpiry } : { ttlMs, lease };
 }

@@ -6,6 +6,7 @@
 
 import type { WorkOptions } from "../calls/queue-worker.ts";
 import { A_DURATION, durationMs } from "../contract/duration.ts";
+import { isEdition } from "../edition.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
   AddOnceOptions,
@@ -329,7 +330,7 @@ export const LOCK = exact<LockOptions>({
 export const LEASE = exact<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
 const client: Table<KvClientOptions> = {
   endpoints: addresses,
-  edition: { what: "the number 2027", accepts: (value) => value === 2027 },
+  edition: { what: '"2027b" or the number 2027', accepts: isEdition },
   serializer,
   token: {
     what: "a string or a function",
@@ -349,7 +350,13 @@ const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, del
 const OF_RELEASES = Object.keys(client).filter((name) => !["edition", "serializer"].includes(name));
 export const CLIENT = converted(client, (name) => !isMisspelled(name, OF_RELEASES));
 export const RETRY = converted(retry, (name) => !isMisspelled(name, Object.keys(retry)));
-const collection: Table<CollectionOptions> = { serializer, storeParsed: flag };
+const collection: Table<CollectionOptions> = {
+  serializer: {
+    what: `${serializer.what}, or false`,
+    accepts: (value) => value === false || serializer.accepts(value),
+  },
+  storeParsed: flag,
+};
 export const COLLECTION = converted(
   collection,
   (name) => !isMisspelled(name, Object.keys(collection)),
@@ -381,6 +388,10 @@ const IN_TRANSACTIONS = {
 export const TXN = unchecked([], { lock: IN_TRANSACTIONS.lock });
 export const STEP = unchecked([], IN_TRANSACTIONS);
 export const STEP_PUT = unchecked(["type", "ttlMs", "ttl", "lease"], IN_TRANSACTIONS);
+export const STEP_ITEM = unchecked(
+  ["type", "ttlMs", "ttl", "lease", "keepExpiry"],
+  IN_TRANSACTIONS,
+);
 export const STEP_RANGE = unchecked(["prefix", "start", "end"]);
 export const STEP_READ = unchecked(["prefix", "start", "end"], { limit: "range(range, limit)" });
 

@@ -57,6 +57,19 @@ export function isPlainJson(value: unknown, mayOmit: boolean, depth = 0): boolea
   return true;
 }
 
+/** Whether JSON writes `{}` for a part that has contents, such as a Set. The value has no cycle. */
+export function isEmptiedByJson(value: unknown): boolean {
+  let isEmptied = false;
+  JSON.stringify(value, (_, part: unknown) => {
+    if (isObject(part) && KEEPS_CONTENTS_INSIDE.test(kindOf(part)))
+      isEmptied ||= Reflect.get(part, "size") !== 0;
+    return part;
+  });
+  return isEmptied;
+}
+
+const KEEPS_CONTENTS_INSIDE = / (?:Map|Set|Promise|ArrayBuffer|DataView|RegExp)\]/u;
+
 /** Returns the contents of an object as a list, a record or a primitive value. */
 function dataOf(value: object): unknown {
   if (Array.isArray(value)) return value;

@@ -2,14 +2,23 @@
  * Checks the options of a call against its table. An option that the call cannot use is refused. If
  * a release has accepted that option, a client without an edition only warns of it.
  */
+import { type Defaults, defaultsOf } from "../edition.ts";
 import { InvalidArgumentError } from "../errors.ts";
-import type { KvClientOptions } from "../options.ts";
+import type { Edition, Serializer } from "../options.ts";
 import { shown } from "./any-value.ts";
 import { calledHere, withoutAnswer } from "./passed-over.ts";
 import { warnOnce } from "./warnings.ts";
 
 /** The options of a client that change what its calls do. */
-export type ClientDefaults = Pick<KvClientOptions, "edition" | "serializer">;
+export interface ClientDefaults {
+  readonly defaults: Defaults;
+  readonly serializer?: Serializer | undefined;
+}
+
+/** For the options that are checked before there is a client. */
+export function ofEdition(edition: Edition | undefined): ClientDefaults {
+  return { defaults: defaultsOf(edition) };
+}
 
 export interface Rule {
   /** The expected value, to follow "must be". */
@@ -102,12 +111,12 @@ export function unchecked(
 
 /** Reports an option that has no effect, but that a release has accepted. */
 export function ignoreOption(
-  { edition }: ClientDefaults,
+  { defaults }: ClientDefaults,
   method: string,
   name: string,
   advice: string,
 ): void {
-  if (edition === undefined) warnOnce(`${method} ignores the option ${name}`, advice);
+  if (!defaults.refusesIgnoredOptions) warnOnce(`${method} ignores the option ${name}`, advice);
   else throw new InvalidArgumentError(`${method} cannot use the option ${name}; ${advice}`);
 }
 

@@ -10,6 +10,7 @@
 import { Contention } from "../calls/contention.ts";
 import { type ClientClock, systemClock } from "../clock.ts";
 import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
+import { type Defaults, defaultsOf } from "../edition.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
 import {
@@ -20,21 +21,19 @@ import {
 } from "../errors.ts";
 import type {
   CallOptions,
-  Edition,
   GuardedOptions,
   KvClientOptions,
   ReadOptions,
   Serializer,
 } from "../options.ts";
-import { unlessAborted } from "./aborts.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
+import { fetchChain } from "./fetch-chain.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { Holdings } from "./holdings.ts";
 import {
   type Body,
-  type Fetch,
   isReader,
   type ReceivedAnswer,
   type Refusal,
@@ -46,8 +45,6 @@ import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { Shutdown } from "./shutdown.ts";
-import { withTunnel } from "./tunnel.ts";
-import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -93,38 +90,12 @@ function guard(write: Write, { lock }: GuardedOptions): Write {
   return { ...write, headers: { ...write.headers, "if-lock": guardedBy } };
 }
 
-/**
- * Adds the token to every request. A function is called each time, so that it can return a newer
- * token.
- */
-function signed(fetch: Fetch, token: KvClientOptions["token"]): Fetch {
-  if (token === undefined) return fetch;
-  return async (url, init) => {
-    const { signal } = init;
-    const ask = async () => (typeof token === "string" ? token : token());
-    // The function may never settle.
-    const bearer = await unlessAborted(signal, ask, () => signal.reason);
-    return fetch(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });
-  };
-}
-
-/** Next.js 14 caches the answers of `fetch`, whatever their headers say. */
-function uncached(fetch: Fetch): Fetch {
-  return (url, init) => fetch(url, { ...init, cache: "no-store" });
-}
-
-/** Loaded when it is used: few pages need it. */
-function withJsonText(fetch: Fetch): Fetch {
-  const loaded = import("../encoding/json-text.ts").then(({ keepingJsonText }) =>
-    keepingJsonText(fetch),
-  );
-  return async (url, init) => (await loaded)(url, init);
-}
-
 export class ClusterCaller {
   /** The configured endpoints in normalised form. */
   readonly endpoints: readonly string[];
-  readonly edition: Edition | undefined;
+  readonly defaults: Defaults;
+  /** The database of all keys in its calls. */
+  readonly database: number;
   readonly serializer: Serializer | undefined;
   readonly shutdown: Shutdown;
   /** Undefined unless `close` releases them. */
@@ -148,27 +119,25 @@ export class ClusterCaller {
   readonly #drained = new AbortController();
   #closed: Promise<void> | undefined = undefined;
 
-  constructor(options: KvClientOptions) {
+  constructor(options: KvClientOptions, database: number | undefined) {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
-    this.edition = options.edition;
+    const defaults = defaultsOf(options.edition);
+    this.defaults = defaults;
+    this.database = database ?? 0;
     this.serializer = options.serializer;
-    this.holdings = options.edition && new Holdings(clock);
+    this.holdings = defaults.releasesAtClose ? new Holdings(clock) : undefined;
     const heartbeats = new Heartbeats(clock);
     this.#heartbeats = heartbeats;
-    this.shutdown = new Shutdown(clock, heartbeats, options.edition !== undefined);
+    this.shutdown = new Shutdown(clock, heartbeats, defaults.releasesAtClose);
     this.#slots = new CallSlots(heartbeats);
     this.#anyNodeSlots = new CallSlots(heartbeats);
     this.#waitingSlots = new CallSlots(heartbeats);
     this.#renewalSlots = new CallSlots(heartbeats);
     this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
-    const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
-    const send = options.edition === undefined ? given : uncached(given);
-    const own = signed(withTunnel(send, this.endpoints), options.token);
-    const ask = options.json === "text" ? withJsonText(own) : own;
     this.#requester = new Requester({
-      fetch: withClusterNames(ask, clock),
+      fetch: fetchChain(options, { defaults, database, endpoints: this.endpoints, clock }),
       clock,
       random,
       retry: retryPolicy(options.retry),

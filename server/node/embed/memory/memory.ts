@@ -14,7 +14,7 @@
  * - Two stores share nothing.
  */
 import { randomUUID } from "node:crypto";
-import { unchecked } from "../../../../clients/encoding/option-check.ts";
+import { ofEdition, unchecked } from "../../../../clients/encoding/option-check.ts";
 import {
   type ClientClock,
   type Fetch,
@@ -179,7 +179,7 @@ export function openKv(where: ":memory:", options?: MemoryOptions): MemoryKv;
 /** Creates a client for a cluster with one or more addresses, separated by commas. */
 export function openKv(where: string, options?: MemoryOptions): KvClient;
 export function openKv(where: string, options: MemoryOptions = {}): KvClient {
-  OPTIONS.check(options, "openKv", clientOptions(options));
+  OPTIONS.check(options, "openKv", ofEdition(clientOptions(options).edition));
   if (where !== ":memory:") return new KvClient({ ...clientOptions(options), endpoints: where });
   return new MemoryKv(new MemoryStore(options), options);
 }

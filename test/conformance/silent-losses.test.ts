@@ -1,0 +1,248 @@
+/** What the edition "2027b" keeps from being lost, and that other clients warn of a real loss. */
+import assert from "node:assert/strict";
+import { beforeEach, type TestContext, test } from "node:test";
+import superjson from "superjson";
+import * as z from "zod";
+import { forgetWarnings } from "../../clients/encoding/warnings.ts";
+import type { Edition, QueueOptions, Transaction } from "../../clients/index.ts";
+import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
+import { ObservedClient } from "./observed-client.ts";
+
+const INVALID = { code: "INVALID_ARGUMENT" };
+const EARLIER = [undefined, 2027] as const;
+
+beforeEach(forgetWarnings);
+
+function open(context: TestContext, edition: Edition | undefined) {
+  const warnings: string[] = [];
+  context.mock.method(console, "warn", (text: string) => warnings.push(text));
+  const kv = openKv(":memory:", { edition });
+  context.after(() => kv.close());
+  return { kv, warnings, items: kv.collection<number>("items") };
+}
+
+/** Gives one job to a handler, which is told the number of its run. */
+async function workOnce(
+  kv: MemoryKv,
+  handler: (txn: Transaction, run: number) => unknown,
+  options: QueueOptions = {},
+) {
+  const queue = kv.queue("q", options);
+  await queue.add(1);
+  const errors: unknown[] = [];
+  let runs = 0;
+  const onError = (error: unknown) => errors.push(Object(error).code);
+  const worker = await queue.work((_, __, txn) => handler(txn, ++runs), { onError });
+  await worker.stop();
+  const { waiting, claimed, delayed, dead } = await queue.counts();
+  return { runs, errors, open: waiting + claimed + delayed, dead };
+}
+
+const DONE = { errors: [], open: 0, dead: 0 };
+
+test("Each job of a worker takes effect although the jobs compete for an item", async (t) => {
+  const { kv, items } = open(t, "2027b");
+  const queue = kv.queue("q", { maxDeliveries: 2 });
+  await queue.addMany(Array(40).fill(1));
+  const errors: unknown[] = [];
+  const count = async (_: unknown, __: AbortSignal, txn: Transaction) => {
+    const item = await items.get("a");
+    txn.ifItem(items, "a", item).putItem(items, "a", (item?.value ?? 0) + 1);
+  };
+  await queue.work(count, { concurrency: 10, onError: (error) => errors.push(error) });
+  await kv.advance(0);
+  assert.deepEqual([(await items.get("a"))?.value, errors], [40, []]);
+});
+
+for (const hasOthers of [false, true]) {
+  for (const wasAbsent of [false, true]) {
+    const name = `${wasAbsent ? "an absent" : "a present"} item ${hasOthers ? "beside another condition" : "alone"}`;
+    const racing = async (t: TestContext, edition: Edition | undefined) => {
+      const { kv, items, warnings } = open(t, edition);
+      if (!wasAbsent) await items.put("a", 1);
+      const end = await workOnce(kv, async (txn, run) => {
+        const item = await items.get("a");
+        if (run === 1) await items.put("a", 10);
+        if (hasOthers) txn.ifAbsent("done");
+        txn.ifItem(items, "a", item).putItem(items, "a", (item?.value ?? 0) + 1);
+      });
+      return { ...end, value: (await items.get("a"))?.value, warnings: warnings.length };
+    };
+
+    test(`A handler runs again after a change of ${name}`, async (t) => {
+      assert.deepEqual(await racing(t, "2027b"), { ...DONE, runs: 2, value: 11, warnings: 0 });
+    });
+
+    test(`An earlier edition drops the job and warns after a change of ${name}`, async (t) => {
+      assert.deepEqual(await racing(t, 2027), { ...DONE, runs: 1, value: 10, warnings: 1 });
+    });
+  }
+}
+
+test("A job fails after 20 runs, or after one if it may be delivered only once", async (t) => {
+  for (const [maxDeliveries, end] of [
+    [undefined, { runs: 20, open: 1, dead: 0 }],
+    [1, { runs: 1, open: 0, dead: 1 }],
+  ] as const) {
+    const { kv, items } = open(t, "2027b");
+    await items.put("a", 1);
+    const stale = (txn: Transaction) => txn.ifItem(items, "a", undefined).put("k", "v");
+    const errors = ["CONDITION_FAILED"];
+    assert.deepEqual(await workOnce(kv, stale, { maxDeliveries }), { ...end, errors });
+  }
+});
+
+test("Another failed condition or a named else ends a job without a warning", async (t) => {
+  for (const edition of [...EARLIER, "2027b"] as const) {
+    const { kv, items, warnings } = open(t, edition);
+    await items.put("a", 1);
+    const item = await items.get("a");
+    const handlers: readonly ((txn: Transaction) => unknown)[] = [
+      (txn) => txn.ifAbsent("items/a").put("k", "v"),
+      (txn) => txn.ifAbsent("items/a").ifItem(items, "a", item).put("k", "v"),
+      (txn) => txn.ifAbsent("items/a").ifItem(items, "b", undefined).put("k", "v"),
+      (txn) => txn.ifItem(items, "a", undefined).put("k", "v").else(),
+    ];
+    for (const handler of handlers)
+      assert.deepEqual(await workOnce(kv, handler), { ...DONE, runs: 1 }, String(handler));
+    assert.deepEqual([await kv.get("k"), warnings], [undefined, []]);
+  }
+});
+
+test("A close between two runs of a handler releases the job", async () => {
+  const client = new ObservedClient({ edition: "2027b" });
+  const { kv, store, clock } = client;
+  await store.queue("q").add(1);
+  await store.putJson("items/a", 1);
+  let runs = 0;
+  const worker = await kv.queue("q").work((_, __, txn) => {
+    runs += 1;
+    txn.ifItem(kv.collection("items"), "a", undefined).put("k", "v");
+  });
+  await clock.idle();
+  const before = runs;
+  await clock.settle(Promise.all([kv.close(), worker.stop()]));
+  const { waiting } = await store.queue("q").counts();
+  assert.deepEqual([runs, waiting, clock.timerCount], [before, 1, 0]);
+});
+
+test("putItem keeps the expiry of an item, however the program has read the item", async (t) => {
+  const { kv, items } = open(t, "2027b");
+  const guards: readonly ((txn: Transaction) => Promise<unknown>)[] = [
+    async (txn) => txn.ifItem(items, "a", await items.get("a")),
+    async (txn) => txn.ifItem(items, "a", structuredClone(await items.get("a"))),
+    async (txn) => txn.ifItem(items, "a", undefined).else(),
+    async () => {},
+  ];
+  for (const guard of guards) {
+    const write = async (): Promise<void> => {
+      const txn = kv.txn();
+      await guard(txn);
+      await kv.advance(1_000);
+      await txn.putItem(items, "a", 2).commit();
+      assert.equal((await items.get("a"))?.value, 2);
+    };
+    await items.put("a", 1, { ttl: "1m" });
+    await write();
+    assert.equal((await kv.get("items/a"))?.ttlMs, 59_000, String(guard));
+    const lease = await kv.lease();
+    await items.put("a", 1, { lease });
+    await write();
+    await lease.revoke();
+    assert.equal(await items.get("a"), undefined, String(guard));
+  }
+});
+
+test("The options of putItem decide like those of an update", async (t) => {
+  for (const edition of [...EARLIER, "2027b"] as const) {
+    const { kv, items, warnings } = open(t, edition);
+    const ttlAfter = async (id: string, options: object) => {
+      await items.put("a", 1, { ttl: "1m" });
+      const txn = kv.txn().ifItem(items, id, await items.get(id));
+      await txn.putItem(items, id, 2, options).commit();
+      return (await kv.get(`items/${id}`))?.ttlMs;
+    };
+    assert.equal(await ttlAfter("a", { ttl: "5s" }), 5_000);
+    assert.equal(await ttlAfter("a", { ttl: "5s", keepExpiry: true }), 60_000);
+    assert.equal(await ttlAfter("new", { ttl: "5s", keepExpiry: true }), 5_000);
+    assert.equal(await ttlAfter("a", { keepExpiry: false }), undefined);
+    assert.equal(await ttlAfter("lasting", {}), undefined);
+    assert.equal(await ttlAfter("lasting", {}), undefined);
+    assert.equal(warnings.length, 0);
+    assert.equal(await ttlAfter("a", {}), edition === "2027b" ? 60_000 : undefined);
+    assert.equal(warnings.length, edition === "2027b" ? 0 : 1);
+    forgetWarnings();
+  }
+});
+
+test("A transaction refuses a collection of another database, or warns", async (t) => {
+  const { kv, items } = open(t, "2027b");
+  const staged = kv.database(1).collection<number>("items");
+  assert.throws(() => kv.txn().putItem(staged, "a", 1), /use kv.database\(1\).txn/u);
+  assert.throws(() => kv.txn().deleteItem(staged, "a"), INVALID);
+  assert.throws(() => kv.database(1).txn().ifItem(items, "a", undefined), INVALID);
+  await staged.put("a", 1, { ttl: "1m" });
+  await kv.database(1).txn().putItem(staged, "a", 2).commit();
+  assert.equal((await kv.database(1).get("items/a"))?.ttlMs, 60_000);
+  const earlier = open(t, 2027);
+  await earlier.kv.txn().putItem(earlier.items, "a", 1).commit();
+  assert.equal(earlier.warnings.length, 0);
+  await earlier.kv.database(1).txn().putItem(earlier.items, "a", 2).commit();
+  assert.equal((await earlier.kv.database(1).get("items/a"))?.value, 2);
+  assert.equal(earlier.warnings.length, 1);
+});
+
+const ADDS: readonly ((kv: MemoryKv, job: unknown) => Promise<unknown>)[] = [
+  (kv, job) => kv.queue("q").add(job),
+  (kv, job) => kv.queue("q").addMany([job]),
+  (kv, job) => kv.queue("q").addOnce("once", job, { ttl: "1m" }),
+  (kv, job) => kv.queue("q").schedule("s", job, { every: "1h" }),
+  async (kv, job) => kv.txn().enqueue("q", job).commit(),
+];
+
+test("A job that JSON would change is refused, and the error names the serializer", async (t) => {
+  const { kv } = open(t, "2027b");
+  const jobs = [{ to: new Set([1]) }, [new Map([[1, 2]])], { at: new Date() }, new Set([1]), 1n];
+  for (const add of ADDS) {
+    for (const job of jobs)
+      await assert.rejects(add(kv, job), { ...INVALID, message: /serializer/u });
+    await add(kv, { to: [1], cc: undefined });
+  }
+  await kv.queue("q", { serializer: superjson }).addMany(jobs);
+});
+
+test("An earlier edition warns of a job only if contents are lost", async (t) => {
+  const { kv, warnings } = open(t, 2027);
+  for (const add of ADDS) {
+    forgetWarnings();
+    await add(kv, { at: new Date(), to: new Set() });
+    assert.equal(warnings.length, 0);
+    await add(kv, { to: new Set([1]) });
+    assert.match(warnings.splice(0).join("|"), /^[^|]*serializer[^|]*$/u);
+  }
+});
+
+test("The error that ends a watch of a collection names the key and the revision", async (t) => {
+  const { kv } = open(t, undefined);
+  const { revision } = await kv.putJson("c/a", "text");
+  const throwing = z.unknown().transform(() => assert.fail("broken"));
+  const expected = { code: "UNEXPECTED_RESPONSE", message: RegExp(`^c/a: .*revision ${revision}`) };
+  for (const schema of [z.number(), throwing]) {
+    for (const options of [{ snapshot: true }, { from: revision - 1 }])
+      await assert.rejects(kv.collection<unknown>("c", schema).watch(options).next(), expected);
+  }
+});
+
+test("A refused transform names the option that allows it", async (t) => {
+  const { kv } = open(t, 2027);
+  for (const schema of [z.number().transform((n) => n * 100), z.number().transform(String)]) {
+    await assert.rejects(kv.collection<unknown>("c", schema).put("a", 1), /storeParsed: false/u);
+    await kv.collection<unknown>("c", schema, { storeParsed: false }).put("a", 1);
+  }
+});
+
+test("A collection can store JSON although its client has a serializer", async () => {
+  const kv = openKv(":memory:", { client: { serializer: superjson } });
+  await kv.collection("c", undefined, { serializer: false }).put("a", [1]);
+  assert.deepEqual((await kv.get("c/a"))?.value, [1]);
+});
