@@ -14,6 +14,8 @@ export interface Defaults {
   /** `close` ends waits at once, and releases locks, leases and claimed jobs. */
   readonly releasesAtClose: boolean;
   readonly forbidsCaching: boolean;
+  /** On Node.js, requests do without the global `fetch`. */
+  readonly hasOwnConnections: boolean;
   /** A worker runs its handler again if an `ifItem` fails. */
   readonly repeatsHandlers: boolean;
   readonly putItemKeepsExpiry: boolean;
@@ -39,6 +41,7 @@ export function defaultsOf(edition: Edition | undefined): Defaults {
     refusesIgnoredOptions: since(2027),
     releasesAtClose: since(2027),
     forbidsCaching: since(2027),
+    hasOwnConnections: since("2027b"),
     repeatsHandlers: since("2027b"),
     putItemKeepsExpiry: since("2027b"),
     refusesOtherDatabases: since("2027b"),

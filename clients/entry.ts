@@ -52,17 +52,24 @@ export function toVersion(version: KeyRecord | KeyDeletion): Version | undefined
 
 /** Returns undefined if the record is inconsistent. */
 export function toEntry(record: KeyRecord): Entry | undefined {
-  const { value, revision, createRevision, version, ttlMs } = record;
+  const { type, value, revision, createRevision, version, ttlMs, time, principal } = record;
   const key = toKey(record);
   if (key === undefined) return undefined;
-  const ending = ttlMs === undefined ? {} : { ttlMs };
-  const base = { key, revision, createRevision, version, ...ending, ...origin(record) };
-  if (record.type === "json") return { ...base, type: "json", value };
+  // Each read passes here, so this avoids the temporary objects of spreads.
+  const base: Mutable<EntryBase> = { key, revision, createRevision, version };
+  if (ttlMs !== undefined) base.ttlMs = ttlMs;
+  if (time !== undefined) base.time = time;
+  if (principal !== undefined) base.principal = principal;
+  if (type === "json") return Object.assign(base, { type, value });
   if (typeof value !== "string") return undefined;
-  if (record.type === "text") return { ...base, type: "text", value };
+  if (type === "text") return Object.assign(base, { type, value });
   const bytes = fromBase64(value);
-  return bytes === undefined ? undefined : { ...base, type: "binary", value: bytes };
+  return bytes === undefined
+    ? undefined
+    : Object.assign(base, { type: "binary" as const, value: bytes });
 }
+
+type Mutable<Type> = { -readonly [Name in keyof Type]: Type[Name] };
 
 /** Returns when and by whom the record was written, if known. */
 function origin({ time, principal }: Pick<KeyRecord, "time" | "principal">) {

@@ -129,7 +129,7 @@ export class KvClient {
    * Creates a client. It connects at its first call.
    *
    * @example
-   * const client = new KvClient({ edition: 2027, endpoints: "127.0.0.1:8001,127.0.0.1:8002" });
+   * const client = new KvClient({ edition: "2027b", endpoints: "127.0.0.1:8001,127.0.0.1:8002" });
    * await client.close();
    */
   constructor(options: KvClientOptions) {

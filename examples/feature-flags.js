@@ -6,7 +6,7 @@
  */
 import { openKv } from "raft-kv/memory";
 
-const kv = openKv(process.argv[2] ?? ":memory:", { edition: 2027 });
+const kv = openKv(process.argv[2] ?? ":memory:", { edition: "2027b" });
 
 class Flags {
   #flags = new Map();

@@ -1,5 +1,5 @@
 /**
- * The entry point of the load tests. A run starts `driver`, `yardstick` and `skeleton-…` as
+ * The entry point of the load tests. A run starts `driver`, `client-calls`, `yardstick` and `skeleton-…` as
  * helpers.
  */
 import { spawnSync } from "node:child_process";
@@ -15,6 +15,7 @@ const LOADTEST = comparison(
 const BENCH = comparison(
   COMPARED,
   "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
+    "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
     "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
@@ -30,6 +31,7 @@ type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   goals: ["the main figures, beside their goals", () => import("./runs/goals.ts")],
+  client: ["the TypeScript client beside ioredis", () => import("./runs/client.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
   full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
@@ -48,6 +50,11 @@ async function main(args: readonly string[]): Promise<number | undefined> {
     case "driver":
       (await import("./loads/driver.ts")).runDriver();
       return undefined;
+    case "client-calls": {
+      const { measureCalls } = await import("./loads/client-calls.ts");
+      console.log(JSON.stringify(await measureCalls(JSON.parse(rest[0] ?? ""), Number(rest[1]))));
+      return 0;
+    }
     case "yardstick":
       (await import("./systems/yardstick.ts")).runYardstick(Number(rest[0]));
       return undefined;

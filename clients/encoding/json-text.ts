@@ -5,10 +5,12 @@
  *
  * Only JSON answers matter; other answers fail to parse in any case.
  */
-import type { Fetch, FetchResponse, StreamReader } from "../transport/http-try.ts";
+import type { FetchInit, FetchResponse, StreamReader } from "../transport/http-try.ts";
+
+type Asking<Init> = (url: string, init: Init) => Promise<FetchResponse>;
 
 /** Wraps a `fetch` so that JSON values in records are replaced with their text. */
-export function keepingJsonText(fetch: Fetch): Fetch {
+export function keepingJsonText<Init = FetchInit>(fetch: Asking<Init>): Asking<Init> {
   return async (url, init) => {
     const response = await fetch(url, init);
     return {

@@ -15,8 +15,9 @@ export type Key = string | Uint8Array;
 export type QueryParameters = readonly (readonly [name: string, value: Key | undefined])[];
 
 export const KV_PATH = `${API_PREFIX}/kv`;
-const PLAIN = /^[A-Za-z0-9_~-]{1,1024}$/;
-const UNRESERVED = /^[A-Za-z0-9._~-]$/;
+/** Such a key needs no encoding but for colons, and has no segment that a URL would drop or resolve. */
+const PLAIN = /^[\w:~-][\w.:~-]*(?:\/[\w:~-][\w.:~-]*)*$/;
+const UNRESERVED = /^[A-Za-z0-9._~-]+$/;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 const PERCENT: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
@@ -29,7 +30,8 @@ const encoder = new TextEncoder();
 
 /** Returns the path of a key, with a query if the path cannot contain it. */
 export function keyPath(key: Key): string {
-  if (typeof key === "string" && PLAIN.test(key)) return `${KV_PATH}/${key}`;
+  const isShortText = typeof key === "string" && key.length <= LIMITS.keyBytesMax;
+  if (isShortText && PLAIN.test(key)) return `${KV_PATH}/${key.replaceAll(":", "%3A")}`;
   const bytes = keyBytes(key);
   if (bytes.length === 0) throw new InvalidArgumentError("a key has at least one byte");
   if (bytes.length > LIMITS.keyBytesMax) {
@@ -45,7 +47,9 @@ export function keyPath(key: Key): string {
 export function withQuery(path: string, parameters: QueryParameters): string {
   let query = "";
   for (const [name, value] of parameters) {
-    if (value !== undefined) query += `&${name}=${percentEncode(keyBytes(value))}`;
+    if (value === undefined) continue;
+    const isPlain = typeof value === "string" && UNRESERVED.test(value);
+    query += `&${name}=${isPlain ? value : percentEncode(keyBytes(value))}`;
   }
   if (query === "" || path.includes("?")) return path + query;
   return `${path}?${query.slice(1)}`;

@@ -1,10 +1,14 @@
 /** A client in virtual time, with a simulated cluster of three nodes, `n1` to `n3`. */
 import { KvClient } from "../kv-client.ts";
 import type { KvClientOptions } from "../options.ts";
+import type { Fetch } from "../transport/http-try.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 
 export const NODES = ["n1:8001", "n2:8002", "n3:8003"] as const;
+
+/** use-sockets.ts changes this. */
+export const transport = { wrap: (fetch: Fetch): Fetch => fetch };
 
 export interface Harness {
   readonly clock: FakeClock;
@@ -16,8 +20,8 @@ export interface Harness {
 export function harness(options: Partial<KvClientOptions> = {}): Harness {
   const clock = new FakeClock();
   const cluster = new FakeCluster(NODES[0]);
-  const { fetch } = cluster;
-  const client = new KvClient({ endpoints: NODES, clock, fetch, random: () => 0.5, ...options });
+  const fetch = transport.wrap(options.fetch ?? cluster.fetch);
+  const client = new KvClient({ endpoints: NODES, clock, random: () => 0.5, ...options, fetch });
   return { clock, cluster, client };
 }
 

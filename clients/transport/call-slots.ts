@@ -5,9 +5,11 @@
  *
  * The time limit of a call begins when its turn comes, so that thousands of concurrent calls
  * succeed on a slow machine. If no call is answered, the waiting ones time out, too.
+ *
+ * A burst has tens of thousands of waiting calls, so each is one object with one timer.
  */
-import { TimeoutError } from "../errors.ts";
-import type { Heartbeats } from "./heartbeats.ts";
+import { onAbort } from "./aborts.ts";
+import type { Heartbeats, Owner } from "./heartbeats.ts";
 import type { Operation } from "./operation.ts";
 
 /** More would not be answered sooner, because a node processes requests in batches. */
@@ -15,75 +17,140 @@ const CALLS_MAX = 48;
 /** For lists: a node sends 16 long ones at a time, and ends the slowest for another one. */
 export const LISTS_MAX = 8;
 
-interface Call {
-  /** Ends the call's wait for a slot. */
-  wake: () => void;
+/** The state that the calls of one `CallSlots` share. */
+interface Line {
+  free: number;
+  answers: number;
+  /** The waiting calls are a linked list, since a Set is slow to find its first remaining member. */
+  first: Call | undefined;
+  last: Call | undefined;
 }
 
 export class CallSlots {
   readonly #heartbeats: Heartbeats;
   readonly #max: number;
-  #answers = 0;
-  readonly #running = new Set<Call>();
-  /** In order of arrival. */
-  readonly #queue = new Set<Call>();
+  readonly #line: Line;
 
   constructor(heartbeats: Heartbeats, max = CALLS_MAX) {
     this.#heartbeats = heartbeats;
     this.#max = max;
+    this.#line = { free: max, answers: 0, first: undefined, last: undefined };
   }
 
   get isIdle(): boolean {
-    return this.#running.size === 0;
+    return this.#line.free === this.#max;
   }
 
   /** Returns the result of `work`. Rejects if the operation ends before its turn. */
-  run<Value>(operation: Operation, work: () => Promise<Value>): Promise<Value> {
-    const call: Call = { wake: () => {} };
-    const inTurn = async (): Promise<Value> => {
-      if (this.#running.size < this.#max) this.#running.add(call);
-      else await this.#turn(call, operation);
-      const value = await work();
-      this.#answers += 1;
-      return value;
-    };
-    return this.#heartbeats.own(inTurn, () => this.#leave(call));
-  }
-
-  #leave(call: Call): void {
-    // If the call was wrongly taken for dropped, nothing else would end its wait.
-    if (this.#queue.delete(call)) call.wake();
-    if (!this.#running.delete(call)) return;
-    const [next] = this.#queue;
-    if (next === undefined) return;
-    this.#queue.delete(next);
-    this.#running.add(next);
-    next.wake();
-  }
-
-  async #turn(call: Call, operation: Operation): Promise<void> {
-    operation.check();
-    let answersBefore = this.#answers;
-    /** The time limit does not advance while other calls are answered. */
-    const isExtended = () => {
-      if (this.#answers === answersBefore) return false;
-      answersBefore = this.#answers;
-      operation.restart();
-      return true;
-    };
-    const woken = new Promise<void>((resolve) => {
-      call.wake = resolve;
-    });
-    this.#queue.add(call);
-    for (;;) {
-      try {
-        await operation.wait(woken);
-        isExtended();
-        return;
-      } catch (error) {
-        if (!(error instanceof TimeoutError && isExtended())) throw error;
+  async run<Value>(operation: Operation, work: () => Promise<Value>): Promise<Value> {
+    const call = new Call(this.#line, operation);
+    const group = this.#heartbeats.enter(call);
+    try {
+      if (!call.takeSlot()) {
         operation.check();
+        await call.wait();
+        call.endWait();
       }
+      const value = await work();
+      this.#line.answers += 1;
+      return value;
+    } finally {
+      this.#heartbeats.leave(call, group);
     }
+  }
+}
+
+class Call implements Owner {
+  readonly #line: Line;
+  readonly #operation: Operation;
+  #hasSlot = false;
+  #answersSeen = 0;
+  #previous: Call | undefined = undefined;
+  #next: Call | undefined = undefined;
+  /** Defined while the call is in the line. */
+  #wake: (() => void) | undefined = undefined;
+  #cancelTimer: (() => void) | undefined = undefined;
+  #ignoreAbort: (() => void) | undefined = undefined;
+  #hasTimedOut = false;
+
+  constructor(line: Line, operation: Operation) {
+    this.#line = line;
+    this.#operation = operation;
+  }
+
+  takeSlot(): boolean {
+    this.#hasSlot = this.#line.free > 0;
+    if (this.#hasSlot) this.#line.free -= 1;
+    return this.#hasSlot;
+  }
+
+  /** Resolves at the call's turn, or when its operation ends. */
+  wait(): Promise<void> {
+    const line = this.#line;
+    const { signal } = this.#operation;
+    this.#answersSeen = line.answers;
+    this.#previous = line.last;
+    if (line.last === undefined) line.first = this;
+    else line.last.#next = this;
+    line.last = this;
+    this.#setTimer();
+    if (signal !== undefined) this.#ignoreAbort = onAbort(signal, () => this.#leaveLine());
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+
+  /**
+   * Throws if the operation has ended. The call cancels its timer itself, since the timers of a
+   * serverless runtime belong to one request.
+   */
+  endWait(): void {
+    this.#cancelTimer?.();
+    this.#ignoreAbort?.();
+    if (this.#operation.signal?.aborted) throw this.#operation.abortedError();
+    if (this.#hasTimedOut) throw this.#operation.timeoutError();
+    this.#extend();
+  }
+
+  free(): void {
+    // If the call was wrongly taken for dropped, nothing else would end its wait.
+    this.#leaveLine();
+    if (!this.#hasSlot) return;
+    this.#hasSlot = false;
+    const next = this.#line.first;
+    if (next === undefined) this.#line.free += 1;
+    else {
+      next.#hasSlot = true;
+      next.#leaveLine();
+    }
+  }
+
+  #setTimer(): void {
+    this.#cancelTimer = this.#operation.atDeadline(() => {
+      if (this.#extend()) return this.#setTimer();
+      this.#hasTimedOut = true;
+      this.#leaveLine();
+    });
+  }
+
+  /** The time limit does not advance while other calls are answered. */
+  #extend(): boolean {
+    if (this.#line.answers === this.#answersSeen) return false;
+    this.#answersSeen = this.#line.answers;
+    this.#operation.restart();
+    return true;
+  }
+
+  #leaveLine(): void {
+    const wake = this.#wake;
+    if (wake === undefined) return;
+    if (this.#previous === undefined) this.#line.first = this.#next;
+    else this.#previous.#next = this.#next;
+    if (this.#next === undefined) this.#line.last = this.#previous;
+    else this.#next.#previous = this.#previous;
+    this.#previous = undefined;
+    this.#next = undefined;
+    this.#wake = undefined;
+    wake();
   }
 }

@@ -27,9 +27,9 @@ import type {
   Serializer,
 } from "../options.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
+import { socketSend } from "./connections/pool.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
-import { fetchChain } from "./fetch-chain.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { Holdings } from "./holdings.ts";
 import {
@@ -44,6 +44,7 @@ import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
+import { sendChain } from "./send-chain.ts";
 import { Shutdown } from "./shutdown.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -127,7 +128,10 @@ export class ClusterCaller {
     this.database = database ?? 0;
     this.serializer = options.serializer;
     this.holdings = defaults.releasesAtClose ? new Holdings(clock) : undefined;
-    const heartbeats = new Heartbeats(clock);
+    const wantsSockets = defaults.hasOwnConnections && options.fetch === undefined;
+    const sockets = wantsSockets ? socketSend() : undefined;
+    // Node.js drops no call. Nor does a store in memory, which would pay for each beat of a week.
+    const heartbeats = new Heartbeats(clock, sockets === undefined && !clock.isManual);
     this.#heartbeats = heartbeats;
     this.shutdown = new Shutdown(clock, heartbeats, defaults.releasesAtClose);
     this.#slots = new CallSlots(heartbeats);
@@ -137,7 +141,7 @@ export class ClusterCaller {
     this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
     this.#requester = new Requester({
-      fetch: fetchChain(options, { defaults, database, endpoints: this.endpoints, clock }),
+      send: sendChain(options, { defaults, sockets, database, endpoints: this.endpoints, clock }),
       clock,
       random,
       retry: retryPolicy(options.retry),
@@ -156,7 +160,7 @@ export class ClusterCaller {
   }
 
   /** Returns undefined if the key does not exist. */
-  async read(read: Read, options: ReadOptions): Promise<ReceivedAnswer | undefined> {
+  read(read: Read, options: ReadOptions): Promise<ReceivedAnswer | undefined> {
     const chooser = options.consistency === "stale" ? this.#anyNode : this.#leader;
     return this.#readFrom(chooser, read, options);
   }
@@ -232,7 +236,8 @@ export class ClusterCaller {
    * error.
    */
   write(write: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
-    return this.keepOpen((send) => send(write, options));
+    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
+    return this.shutdown.keepOpen(() => this.#write(write, options));
   }
 
   /** `close` waits for `work`, which may still write meanwhile. */
@@ -342,8 +347,8 @@ export class ClusterCaller {
   ): Promise<ReceivedAnswer | undefined> {
     this.shutdown.checkOpen();
     const operation = this.#begin(options);
-    const { isList, ...asked } = read;
-    const request: Request = { ...asked, method: "GET", isWrite: false, isRepeatable: true };
+    const { path, expects, isList } = read;
+    const request: Request = { path, expects, method: "GET", isWrite: false, isRepeatable: true };
     const ownSlots = chooser === this.#leader ? this.#slots : this.#anyNodeSlots;
     const slots = isList ? this.#listSlots : ownSlots;
     const send = () => this.#requester.send(request, chooser, operation);
@@ -370,11 +375,18 @@ export class ClusterCaller {
   }
 
   async #writeInSession(write: Write, operation: Operation): Promise<ReceivedAnswer | Refusal> {
+    const { method, path, repeatPath, body, expects, hasFallback } = write;
     for (;;) {
-      const { session, sequence } = await this.#sessions.enter(operation);
+      const { session, sequence } =
+        this.#sessions.enterNow() ?? (await this.#sessions.enter(operation));
       const request: Request = {
-        ...write,
-        headers: () => ({ ...write.headers, [SESSION_HEADER]: session.header(sequence) }),
+        method,
+        path,
+        repeatPath,
+        body,
+        expects,
+        hasFallback,
+        headers: () => ({ [SESSION_HEADER]: session.header(sequence), ...write.headers }),
         isWrite: true,
         isRepeatable: true,
       };

@@ -9,10 +9,10 @@ import type { ClientClock } from "../clock.ts";
 import { listOf, object, text, whole } from "../contract/schema.ts";
 import { API_PREFIX } from "../contract.ts";
 import { hintedEndpoint } from "./endpoint.ts";
-import { type Fetch, NO_CLUSTER, sendOnce } from "./http-try.ts";
+import { NO_CLUSTER, type Send, sendOnce } from "./http-try.ts";
 
 export interface SurveyParts {
-  readonly fetch: Fetch;
+  readonly send: Send;
   readonly clock: ClientClock;
   readonly endpoints: readonly string[];
 }
@@ -63,7 +63,7 @@ async function askAll(parts: SurveyParts): Promise<Candidates> {
 }
 
 /** Returns undefined unless a node answers. */
-async function ask({ fetch, clock }: SurveyParts, url: string, signal?: AbortSignal) {
+async function ask({ send, clock }: SurveyParts, url: string, signal?: AbortSignal) {
   const request = {
     url,
     method: "GET",
@@ -72,7 +72,7 @@ async function ask({ fetch, clock }: SurveyParts, url: string, signal?: AbortSig
     expects: "json",
   } as const;
   const limits = { timeoutMs: ANSWER_MS, answerMs: ANSWER_MS, signal };
-  const result = await sendOnce(fetch, clock, request, limits);
+  const result = await sendOnce(send, clock, request, limits);
   if (result.kind === "lost") return undefined;
   const { cluster } = result;
   return cluster === undefined || cluster === NO_CLUSTER ? undefined : { ...result, cluster };

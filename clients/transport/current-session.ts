@@ -40,6 +40,13 @@ export class CurrentSession {
     return this.#session?.isExpired === false ? this.#session : undefined;
   }
 
+  /** Returns undefined if the write must wait for its place, with `enter`. */
+  enterNow(): Ticket | undefined {
+    const session = this.current;
+    const sequence = session?.take();
+    return session === undefined || sequence === undefined ? undefined : { session, sequence };
+  }
+
   /** Returns a place in the current session. Rejects if there is none before the operation ends. */
   async enter(operation: Operation): Promise<Ticket> {
     for (;;) {

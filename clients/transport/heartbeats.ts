@@ -13,22 +13,30 @@ const SILENCE_MS = 2 * BEAT_MS;
 /** The first two beats are quick, since a call may have little time to notice a dropped owner. */
 const QUICK_BEAT_MS = 25;
 
+export interface Owner {
+  /** Called once, when the owner has left or was dropped. */
+  free(): void;
+}
+
 /** The owners of one tick belong to one request. They share a timer, so a burst needs only one. */
-interface Group {
+export interface Group {
   /** In order of arrival. */
-  readonly owners: Set<{ readonly free: () => void }>;
+  readonly owners: Set<Owner>;
   beatMs: number;
   cancel: () => void;
 }
 
 export class Heartbeats {
   readonly #clock: ClientClock;
+  readonly #mayDrop: boolean;
   readonly #groups = new Set<Group>();
   #ofThisTick: Group | undefined = undefined;
   #sweptMs = -Infinity;
 
-  constructor(clock: ClientClock) {
+  /** Without `mayDrop`, there are no timers. */
+  constructor(clock: ClientClock, mayDrop: boolean) {
     this.#clock = clock;
+    this.#mayDrop = mayDrop;
   }
 
   /**
@@ -36,15 +44,26 @@ export class Heartbeats {
    * must do so within `own`, since only a heartbeat notices a dropped owner.
    */
   async own<Result>(work: () => Promise<Result>, free: () => void = () => {}): Promise<Result> {
-    const group = this.#ofThisTick?.owners.size ? this.#ofThisTick : this.#newGroup();
     const owner = { free };
-    group.owners.add(owner);
+    const group = this.enter(owner);
     try {
       return await work();
     } finally {
-      if (group.owners.delete(owner)) free();
-      if (group.owners.size === 0 && this.#groups.delete(group)) group.cancel();
+      this.leave(owner, group);
     }
+  }
+
+  /** With `leave`, this does what `own` does, and saves a waiting call a suspended function. */
+  enter(owner: Owner): Group | undefined {
+    if (!this.#mayDrop) return undefined;
+    const group = this.#ofThisTick?.owners.size ? this.#ofThisTick : this.#newGroup();
+    group.owners.add(owner);
+    return group;
+  }
+
+  leave(owner: Owner, group: Group | undefined): void {
+    if (group === undefined || group.owners.delete(owner)) owner.free();
+    if (group?.owners.size === 0 && this.#groups.delete(group)) group.cancel();
   }
 
   #newGroup(): Group {
@@ -54,8 +73,7 @@ export class Heartbeats {
     void Promise.resolve().then(() => {
       this.#ofThisTick = undefined;
     });
-    // A store in memory drops no call, and would pay for each beat of a simulated week.
-    if (!this.#clock.isManual) void this.#beat(group);
+    void this.#beat(group);
     return group;
   }
 
@@ -82,7 +100,7 @@ export class Heartbeats {
     for (const group of this.#groups) {
       if (group.beatMs > sinceMs) continue;
       this.#groups.delete(group);
-      for (const { free } of group.owners) free();
+      for (const owner of group.owners) owner.free();
       group.owners.clear();
     }
   }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../testing/fake-clock.ts";
 import { connectionError } from "../testing/fake-cluster.ts";
 import type { Fetch, FetchResponse } from "./http-try.ts";
-import { sendOnce } from "./http-try.ts";
+import { sendOnce, sendWith } from "./http-try.ts";
 
 const REQUEST = {
   url: "http://n1:8001/v1/kv/a",
@@ -14,7 +14,7 @@ const REQUEST = {
 } as const;
 
 function send(fetch: Fetch, clock = new FakeClock(), signal?: AbortSignal) {
-  return sendOnce(fetch, clock, REQUEST, { timeoutMs: 100, answerMs: 100, signal });
+  return sendOnce(sendWith(fetch), clock, REQUEST, { timeoutMs: 100, answerMs: 100, signal });
 }
 
 function failing(error: unknown): Fetch {

@@ -18,6 +18,7 @@ import {
   VALUE_BYTES_HEADER,
 } from "../contract.ts";
 import { onAbort } from "./aborts.ts";
+import { Cancellation } from "./cancellation.ts";
 import type { Operation } from "./operation.ts";
 import { isTooLarge, proxyAdvice } from "./proxy-answers.ts";
 import { retryAfterMs } from "./retry.ts";
@@ -33,6 +34,24 @@ export interface FetchInit {
   readonly redirect: "manual";
   /** Present if the client has an edition. */
   readonly cache?: "no-store";
+}
+
+/** What the client uses in place of a `Fetch`, which `sendWith` converts. */
+export type Send = (url: string, init: SendInit) => Promise<SendResponse>;
+
+export interface SendInit extends Pick<FetchInit, "method" | "headers" | "body"> {
+  readonly cancellation: Cancellation;
+}
+
+export interface SendResponse extends FetchResponse {
+  /** Whether the whole body has arrived, so that reading it needs no time limit. */
+  readonly isComplete?: boolean;
+}
+
+export function sendWith(fetch: Fetch, extra: Pick<FetchInit, "cache"> = {}): Send {
+  // A mock may return or throw without a promise.
+  return async (url, { method, headers, body, cancellation: { signal } }) =>
+    fetch(url, { method, headers, body, signal, redirect: "manual", ...extra });
 }
 
 export interface FetchResponse {
@@ -112,17 +131,17 @@ export interface TryLimits {
 const SILENCE_STEPS = 8;
 
 export async function sendOnce(
-  fetch: Fetch,
+  send: Send,
   clock: ClientClock,
   request: HttpRequest,
   limits: TryLimits,
 ): Promise<TryResult> {
   const { url, method, headers, body, expects } = request;
-  const controller = new AbortController();
+  const cancellation = new Cancellation();
   let ended: "timed-out" | "aborted" | undefined;
   const end = (how: "timed-out" | "aborted") => {
     ended ??= how;
-    controller.abort();
+    cancellation.cancel();
   };
   const giveUp = () => end("timed-out");
   const startMs = clock.now();
@@ -131,16 +150,17 @@ export async function sendOnce(
   // AbortSignal.any leaks on Node.js 20 if one signal serves many requests.
   const ignore = onAbort(limits.signal, () => end("aborted"));
   try {
-    const { signal } = controller;
-    const response = await fetch(url, { method, headers, body, signal, redirect: "manual" });
+    const response = await send(url, { method, headers, body, cancellation });
     const { operation } = limits;
-    if (operation !== undefined) {
+    if (operation !== undefined && response.isComplete !== true) {
       cancel();
       operation.allowFor(Number(response.headers.get(VALUE_BYTES_HEADER)));
       cancel = clock.after(operation.remainingMs(), giveUp);
     }
     return await readResponse(response, expects);
   } catch (cause) {
+    // A response that nobody reads would keep its connection.
+    cancellation.onCancel?.();
     if (ended === "aborted") return { kind: "lost", how: ended, message: "aborted", cause };
     if (ended === "timed-out") {
       const message = `no answer in ${Math.ceil(clock.now() - startMs)} ms`;

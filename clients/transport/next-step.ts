@@ -22,7 +22,7 @@ export interface Repeatability {
   /** Whether sending it twice has the same effect as once. */
   readonly isRepeatable: boolean;
   /** The caller has another way for a cluster that lacks this call, and awaits no upgrade. */
-  readonly hasFallback?: boolean;
+  readonly hasFallback?: boolean | undefined;
 }
 
 /** An answer that does not come from a node of our cluster. */

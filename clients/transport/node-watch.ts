@@ -5,7 +5,7 @@
  */
 import type { ClientClock } from "../clock.ts";
 import type { Heartbeats } from "./heartbeats.ts";
-import { type Fetch, sendOnce, type TryResult } from "./http-try.ts";
+import { type Send, sendOnce, type TryResult } from "./http-try.ts";
 import { SharedWork } from "./shared-work.ts";
 
 /** A node answers a health check without delay, but a distant one needs some round trips. */
@@ -14,7 +14,7 @@ const LOOK_MS = 3_000;
 const SLOWDOWN_MAX = 3;
 
 export interface WatchParts {
-  readonly fetch: Fetch;
+  readonly send: Send;
   readonly clock: ClientClock;
   readonly heartbeats: Heartbeats;
   /** Fires when the client has closed, and cancels a check that no caller needs any more. */
@@ -55,7 +55,7 @@ export class NodeWatch {
     const request = { url, method: "GET", headers: {}, body: null, expects: "json" } as const;
     const limits = { timeoutMs: LOOK_MS, answerMs: LOOK_MS, signal: this.#parts.closed };
     const startMs = this.#clock.now();
-    const result = await sendOnce(this.#parts.fetch, this.#clock, request, limits);
+    const result = await sendOnce(this.#parts.send, this.#clock, request, limits);
     if (result.kind === "answer") {
       this.#wellAtMs.set(url, this.#clock.now());
       this.#earlierLookMs = this.#lastLookMs;

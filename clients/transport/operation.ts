@@ -100,7 +100,7 @@ export class Operation {
     if (delayMs >= this.remainingMs()) throw this.timeoutError();
     this.retries += 1;
     await new Promise<void>((resolve, reject) => {
-      const stop = this.onEnd((error) => {
+      const stop = this.#onEnd((error) => {
         cancel();
         reject(error);
       });
@@ -115,7 +115,7 @@ export class Operation {
   wait<Value>(shared: Promise<Value>, awaited?: Operation): Promise<Value> {
     this.#awaited = awaited;
     return new Promise((resolve, reject) => {
-      const stop = this.onEnd(reject);
+      const stop = this.#onEnd(reject);
       shared.then(
         (value) => {
           stop();
@@ -129,16 +129,21 @@ export class Operation {
     });
   }
 
+  /** Calls `run` at the present deadline. Returns a function that cancels this. */
+  atDeadline(run: () => void): () => void {
+    return this.#clock.after(this.remainingMs(), run);
+  }
+
   /**
    * Calls `run` once when the time limit passes or the caller aborts. Returns a function that
    * cancels this.
    */
-  onEnd(run: (error: KvClientError) => void): () => void {
+  #onEnd(run: (error: KvClientError) => void): () => void {
     const end = (error: KvClientError) => {
       stop();
       run(error);
     };
-    const cancel = this.#clock.after(this.remainingMs(), () => end(this.timeoutError()));
+    const cancel = this.atDeadline(() => end(this.timeoutError()));
     const ignore = onAbort(this.signal, () => end(this.abortedError()));
     const stop = () => {
       cancel();

@@ -33,8 +33,8 @@ export interface Request extends Repeatability {
   /** Path and query. Each attempt may add parameters. */
   readonly path: string;
   /** Replaces `path` once an attempt may have been applied. */
-  readonly repeatPath?: string;
-  readonly body?: Body;
+  readonly repeatPath?: string | undefined;
+  readonly body?: Body | undefined;
   /** How long the node may wait before it answers. */
   readonly waitMs?: number;
   /** Replaces `tryTimeoutMs` of the policy if an answer is needed sooner. */
@@ -44,7 +44,7 @@ export interface Request extends Repeatability {
    * check does not end an attempt.
    */
   readonly needsAnswer?: boolean;
-  readonly expects?: Expected;
+  readonly expects?: Expected | undefined;
   /** Called for each attempt, because the session header changes while a write is retried. */
   readonly headers?: () => Record<string, string>;
 }
@@ -90,9 +90,9 @@ export class Requester {
     for (;;) {
       operation.check();
       const target = chooser.next();
-      const result =
-        (await this.#strangerAt(target, request, operation)) ??
-        (await this.#try(request, target, chooser, operation));
+      const mayStray = request.isWrite && (this.#isUndecided || !request.isRepeatable);
+      const stranger = mayStray ? await this.#strangerAt(target, request, operation) : undefined;
+      const result = stranger ?? (await this.#try(request, target, chooser, operation));
       if (result.kind === "answer") return result;
       const next = afterTry(request, target, result, chooser, operation);
       if (next.kind === "settle") return next.refusal;
@@ -141,7 +141,6 @@ export class Requester {
    * without one, another cluster could apply the write.
    */
   async #strangerAt({ endpoint }: Target, request: Request, operation: Operation) {
-    if (!request.isWrite) return undefined;
     if (this.#isUndecided) await this.#decide(endpoint, operation);
     if (request.isRepeatable || this.#cluster.trusts(endpoint)) return undefined;
     const seen = this.#judged(
@@ -155,7 +154,7 @@ export class Requester {
   async #try(request: Request, target: Target, chooser: EndpointChooser, operation: Operation) {
     // An abort since the last check of the signal would otherwise be missed.
     operation.check();
-    const { fetch, clock } = this.#parts;
+    const { send, clock } = this.#parts;
     const { endpoint, forward } = target;
     const path = (operation.isInDoubt && request.repeatPath) || request.path;
     const joint = path.includes("?") ? "&" : "?";
@@ -168,7 +167,7 @@ export class Requester {
       expects: request.expects ?? "json",
     };
     const limits = this.#limits(request, endpoint, chooser, operation);
-    const result = await sendOnce(fetch, clock, http, limits);
+    const result = await sendOnce(send, clock, http, limits);
     if (result.kind === "lost" && isDynamicUsage(result.cause)) throw result.cause;
     let judged: TryResult | Stranger | undefined;
     try {
@@ -213,18 +212,19 @@ export class Requester {
     operation: Operation,
   ): TryLimits {
     const { tryTimeoutMs } = this.#parts.retry;
-    const common = { timeoutMs: operation.remainingMs(), signal: operation.signal, operation };
-    if (!isRepeatable) return { ...common, answerMs: Number.POSITIVE_INFINITY };
+    const timeoutMs = operation.remainingMs();
+    const { signal } = operation;
+    if (!isRepeatable) return { timeoutMs, signal, operation, answerMs: Number.POSITIVE_INFINITY };
     // The connection may be dead although the node is healthy.
     const bodyMs = (body?.length ?? 0) / BODY_BYTES_PER_MS;
     const answerMs = Math.max(ANSWER_MS, tryTimeoutMs) + bodyMs + waitMs;
-    if (!hasOthers || needsAnswer === true) return { ...common, answerMs };
+    if (!hasOthers || needsAnswer === true) return { timeoutMs, signal, operation, answerMs };
     const health = `${endpoint}${healthPath}`;
     // If all nodes are slow, a call that is in a hurry would leave each one before its answer.
     const leastMs = operation.retries === 0 ? 0 : this.#nodes.silenceMsMin;
     const silenceMs = Math.max(leastMs, Math.min(this.#silenceMs, patienceMs ?? Infinity));
     const watch = (giveUp: () => void) => this.#nodes.watch(health, silenceMs, giveUp);
-    return { ...common, answerMs, watch };
+    return { timeoutMs, signal, operation, answerMs, watch };
   }
 
   #judged(endpoint: string, result: TryResult): TryResult | Stranger {

@@ -22,7 +22,8 @@ export class Session {
   /** Whether the servers have forgotten it. */
   isExpired = false;
   #next = 1;
-  /** In ascending order, since numbers are added in that order. */
+  /** The lowest unanswered number, or else the next one. */
+  #lowest = 1;
   readonly #unanswered = new Set<number>();
   /** In order of arrival. Each function is called once when its write may try to begin. */
   readonly #queue: (() => void)[] = [];
@@ -41,15 +42,26 @@ export class Session {
     for (;;) {
       operation.check();
       if (this.isExpired) return undefined;
-      if (this.#hasRoom()) return this.#take();
+      const sequence = this.take();
+      if (sequence !== undefined) return sequence;
       // A write takes its number itself, since the runtime may drop it while it waits.
       await operation.wait(new Promise<void>((resolve) => this.#queue.push(resolve)));
     }
   }
 
+  /** Like `begin`, but returns undefined if the window is full. */
+  take(): number | undefined {
+    if (!this.#hasRoom()) return undefined;
+    const sequence = this.#next;
+    this.#next += 1;
+    this.#unanswered.add(sequence);
+    return sequence;
+  }
+
   /** The write was answered or abandoned. */
   finish(sequence: number): void {
     this.#unanswered.delete(sequence);
+    while (this.#lowest < this.#next && !this.#unanswered.has(this.#lowest)) this.#lowest += 1;
     this.#admit();
   }
 
@@ -60,27 +72,15 @@ export class Session {
 
   /** Returns the value of the `Session` header for an attempt now. */
   header(sequence: number): string {
-    return `${this.id};${sequence};${this.#lowestUnanswered()}`;
+    return `${this.id};${sequence};${this.#lowest}`;
   }
 
   #admit(): void {
-    if (!this.isExpired && !this.#hasRoom()) return;
+    if (this.#queue.length === 0 || (!this.isExpired && !this.#hasRoom())) return;
     for (const wake of this.#queue.splice(0)) wake();
   }
 
-  #take(): number {
-    const sequence = this.#next;
-    this.#next += 1;
-    this.#unanswered.add(sequence);
-    return sequence;
-  }
-
   #hasRoom(): boolean {
-    return this.#next - this.#lowestUnanswered() < this.#windowMax;
-  }
-
-  #lowestUnanswered(): number {
-    for (const sequence of this.#unanswered) return sequence;
-    return this.#next;
+    return this.#next - this.#lowest < this.#windowMax;
   }
 }

@@ -49,11 +49,13 @@ export class Shutdown {
   /** `drained` waits for `work`. After `begin`, only such work may add further work. */
   keepOpen<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#worksUnderWay += 1;
-    return this.#heartbeats.own(work, () => {
-      this.#worksUnderWay -= 1;
-      if (this.#worksUnderWay === 0) for (const wake of this.#onDrained) wake();
-    });
+    return this.#heartbeats.own(work, this.#endWork);
   }
+
+  readonly #endWork = (): void => {
+    this.#worksUnderWay -= 1;
+    if (this.#worksUnderWay === 0) for (const wake of this.#onDrained) wake();
+  };
 
   /** `wait` gets a signal that also fires with `interrupting`, which causes a ClientClosedError. */
   async endAtClose<Result>(

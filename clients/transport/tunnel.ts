@@ -3,7 +3,7 @@
  * proxy could change the name in its path (docs/design/long-keys.md).
  */
 import { API_PREFIX, LIMITS, TUNNEL_PATH } from "../contract.ts";
-import type { Fetch } from "./http-try.ts";
+import type { Send } from "./http-try.ts";
 
 /** Leaves room for a database, and for the rest of the request line, which proxies count, too. */
 const TARGET_BYTES_MAX = LIMITS.urlBytesMax - 32;
@@ -16,22 +16,22 @@ const FRAGILE =
 const NOT_FOUND = 404;
 
 /** `endpoints` are the configured ones, which may have a path. A leader's address has none. */
-export function withTunnel(fetch: Fetch, endpoints: readonly string[]): Fetch {
+export function withTunnel(send: Send, endpoints: readonly string[]): Send {
   return (url, init) => {
-    if (url.length <= TARGET_BYTES_MAX && !FRAGILE.test(url)) return fetch(url, init);
+    if (url.length <= TARGET_BYTES_MAX && !FRAGILE.test(url)) return send(url, init);
     const pathAt = url.indexOf("/", url.indexOf("//") + 2);
     const endpoint =
       endpoints.find((one) => url.startsWith(`${one}${API_PREFIX}/`)) ?? url.slice(0, pathAt);
     const target = url.slice(endpoint.length);
     const isLong = url.length - pathAt > TARGET_BYTES_MAX;
-    if (!isLong && !FRAGILE.test(target)) return fetch(url, init);
+    if (!isLong && !FRAGILE.test(target)) return send(url, init);
     const line = `${init.method} ${target}\n`;
     const { body: own } = init;
     const body = own === null || typeof own === "string" ? line + (own ?? "") : joined(line, own);
-    return fetch(endpoint + TUNNEL_PATH, { ...init, method: "POST", body }).then(async (answer) => {
+    return send(endpoint + TUNNEL_PATH, { ...init, method: "POST", body }).then(async (answer) => {
       if (isLong || answer.status !== NOT_FOUND) return answer;
       const { withoutTunnel } = await import("./without-tunnel.ts");
-      return withoutTunnel(fetch, { endpoint, target, init }, answer);
+      return withoutTunnel(send, { endpoint, target, init }, answer);
     });
   };
 }

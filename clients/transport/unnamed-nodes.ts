@@ -9,7 +9,7 @@
 import type { ClientClock } from "../clock.ts";
 import { object, text } from "../contract/schema.ts";
 import { API_PREFIX, CLUSTER_HEADER } from "../contract.ts";
-import { type Fetch, type FetchInit, type FetchResponse, sendOnce } from "./http-try.ts";
+import { type FetchResponse, type Send, type SendInit, sendOnce } from "./http-try.ts";
 
 /** A node answers a request for its status without delay. */
 const ANSWER_MS = 1_000;
@@ -27,15 +27,16 @@ interface Known {
   readonly untilMs: number;
 }
 
-export function withClusterNames(fetch: Fetch, clock: ClientClock): Fetch {
+export function withClusterNames(send: Send, clock: ClientClock): Send {
   const known = new Map<string, Known>();
 
   /** Returns undefined for a server that is no node. */
-  async function ask(endpoint: string, { signal }: FetchInit): Promise<string | undefined> {
+  async function ask(endpoint: string, { cancellation }: SendInit): Promise<string | undefined> {
+    const { signal } = cancellation;
     const url = `${endpoint}${API_PREFIX}/status`;
     const request = { url, method: "GET", headers: {}, body: null, expects: "json" } as const;
     const limits = { timeoutMs: ANSWER_MS, answerMs: ANSWER_MS, signal };
-    const told = await sendOnce(fetch, clock, request, limits);
+    const told = await sendOnce(send, clock, request, limits);
     if (told.kind !== "answer") {
       throw new TypeError("the node does not say which cluster it belongs to");
     }
@@ -45,18 +46,25 @@ export function withClusterNames(fetch: Fetch, clock: ClientClock): Fetch {
     return cluster;
   }
 
-  return async (url, init) => {
-    const response = await fetch(url, init);
-    const { headers, status } = response;
-    if (headers.get(CLUSTER_HEADER) !== null || status === UNAUTHENTICATED) return response;
-    if (headers.get("cache-control")?.includes("no-store") !== true) return response;
+  async function withName(url: string, init: SendInit, response: FetchResponse) {
+    const { status } = response;
     const [, endpoint = ""] = ADDRESS.exec(url) ?? [];
     const isAboutSessions = url.includes(`${API_PREFIX}/sessions`) || status === SESSION_IS_GONE;
     const before = isAboutSessions ? undefined : known.get(endpoint);
     const isKnown = before !== undefined && clock.now() < before.untilMs;
     const cluster = isKnown ? before.cluster : await ask(endpoint, init);
     return cluster === undefined ? response : named(response, cluster);
-  };
+  }
+
+  return (url, init) =>
+    send(url, init).then((response) =>
+      lacksName(response) ? withName(url, init, response) : response,
+    );
+}
+
+function lacksName({ headers, status }: FetchResponse): boolean {
+  if (headers.get(CLUSTER_HEADER) !== null || status === UNAUTHENTICATED) return false;
+  return headers.get("cache-control")?.includes("no-store") === true;
 }
 
 function named(response: FetchResponse, cluster: string): FetchResponse {

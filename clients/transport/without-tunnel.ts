@@ -3,12 +3,12 @@
  * the node unchanged, so that the name never stands for another one. Loaded on demand.
  */
 import { API_PREFIX } from "../contract.ts";
-import type { Fetch, FetchInit, FetchResponse } from "./http-try.ts";
+import type { FetchResponse, Send, SendInit } from "./http-try.ts";
 
 interface Tunnelled {
   readonly endpoint: string;
   readonly target: string;
-  readonly init: FetchInit;
+  readonly init: SendInit;
 }
 
 const NO_ROUTE = '"NO_SUCH_ROUTE"';
@@ -21,15 +21,15 @@ const ADVICE =
 
 /** `answer` has the status 404, which may also come from the request within the tunnel. */
 export async function withoutTunnel(
-  fetch: Fetch,
+  send: Send,
   { endpoint, target, init }: Tunnelled,
   answer: FetchResponse,
 ): Promise<FetchResponse> {
   const text = await answer.text();
   if (!text.includes(NO_ROUTE)) return withText(answer, text);
   if (!DOTS.test(target)) {
-    const probe = await fetch(endpoint + PROBE, { ...init, method: "GET", body: null });
-    if ((await probe.text()).includes(NO_ROUTE)) return fetch(endpoint + target, init);
+    const probe = await send(endpoint + PROBE, { ...init, method: "GET", body: null });
+    if ((await probe.text()).includes(NO_ROUTE)) return send(endpoint + target, init);
   }
   const error = {
     code: "NO_SUCH_ROUTE",

@@ -28,12 +28,12 @@ export class ObservedClient {
   /** Runs before an answer is passed on, and may delay it or throw. */
   beforeAnswer: (url: string) => Promise<unknown> | undefined = () => undefined;
 
-  constructor(options: Partial<KvClientOptions> = {}) {
+  constructor(options: Partial<KvClientOptions> = {}, wrap = (fetch: Fetch) => fetch) {
     const { endpoints } = this.store;
     const { clock } = this;
     const seeded = new SeededRandom(1);
     const random = () => seeded.next();
-    this.kv = new KvClient({ endpoints, clock, fetch: this.#fetch, random, ...options });
+    this.kv = new KvClient({ endpoints, clock, fetch: wrap(this.#fetch), random, ...options });
   }
 
   sleep(delayMs: number): Promise<void> {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { KvClientError, type KvClientOptions } from "../../clients/index.ts";
 import { connectionError } from "../../clients/testing/fake-cluster.ts";
+import { overSockets } from "../../clients/testing/fake-sockets.ts";
 import { SeededRandom } from "../../raft/index.ts";
 import { sized } from "../../raft/testing/sized.ts";
 import { ObservedClient } from "./observed-client.ts";
@@ -31,7 +32,10 @@ class Program {
     this.#random = random;
     // With a second endpoint, the client also surveys and probes the nodes.
     const all = this.#pick(["first:8001", "first:8001,second:8001"]);
-    this.client = new ObservedClient({ ...options, endpoints: all, session: random.below(4) > 0 });
+    this.client = new ObservedClient(
+      { ...options, endpoints: all, session: random.below(4) > 0 },
+      options.edition === "2027b" ? overSockets : undefined,
+    );
     this.client.beforeAnswer = async () => {
       if (random.below(3) === 0) await this.#pause();
       if (this.#isDown || random.below(20) === 0) throw connectionError("ECONNRESET", "read");
@@ -113,8 +117,9 @@ class Program {
 
 async function closeAtRandom(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const hasEdition = seed % 2 === 0;
-  const program = new Program(random, hasEdition ? { edition: 2027 } : {});
+  const edition = ([undefined, 2027, "2027b"] as const)[seed % 3];
+  const hasEdition = edition !== undefined;
+  const program = new Program(random, { edition });
   const { client } = program;
   const steps = 1 + random.below(25);
   const failingStep = random.below(2 * steps);
@@ -134,6 +139,6 @@ async function closeAtRandom(seed: number): Promise<void> {
 }
 
 // The test runner fails a test that leaves an unhandled rejection.
-for (let seed = 1; seed <= sized(40, 1_000); seed += 1) {
+for (let seed = 1; seed <= sized(60, 1_500); seed += 1) {
   test(`No timer, socket or call outlives a close, with seed ${seed}`, () => closeAtRandom(seed));
 }

@@ -28,7 +28,7 @@ test("each program in docs/recipes.md is run below, except the common beginning"
 });
 
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   const signals: AbortSignal[] = [];
   const fetch = async (_url: string, { signal }: { signal: AbortSignal }) => {
     signals.push(signal);
@@ -43,7 +43,7 @@ test("one at a time: what is written under the lock arrives, and the signal goes
 const LATE = new TimeoutError("no answer", { outcome: "not_applied" });
 
 test("a leader among workers: one that fails stands by again, and a dead one is followed", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   const told: string[] = [];
   const work = async (name: string) => {
     const worker = kv.another();
@@ -71,7 +71,7 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
 });
 
 test("a queue: the job of a dead worker is done by another worker", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   await run('kv.queue("images").add', { kv });
   const dying = kv.another();
   const done = [] as string[];
@@ -87,7 +87,7 @@ test("a queue: the job of a dead worker is done by another worker", async () => 
 });
 
 test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   await run('kv.queue("images").add', { kv });
   await kv.queue("images").add({ resize: "dog.png" });
   const done: string[] = [];
@@ -106,7 +106,7 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
 });
 
 test("a job and its data: an order that is placed twice is billed once", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   for (const _ of [1, 2]) await run('.enqueue("billing"', { kv, id: 17, cents: 25 });
   await run('("billing").work(', { kv });
   await kv.advance(60_000);
@@ -116,7 +116,7 @@ test("a job and its data: an order that is placed twice is billed once", async (
 });
 
 test("an hourly job: many workers add one job for each hour, which is due then", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   const hourMs = 3_600_000;
   const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   const firstMs = nowMs - (nowMs % hourMs) + hourMs;
@@ -131,7 +131,7 @@ test("an hourly job: many workers add one job for each hour, which is due then",
 });
 
 test("who is there: an entry outlives a cluster that is away, and goes with its process", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   const process = kv.another();
   const seen: unknown[] = [];
   const look = async () => seen.push((await kv.get("services/mail/7"))?.value);
@@ -167,7 +167,7 @@ test("who is there: an entry outlives a cluster that is away, and goes with its 
 });
 
 test("who is there: the others hear of it", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   await kv.put("services/mail/7", "here");
   const seen: string[] = [];
   const log = ({ kind }: WatchEvent) => {
@@ -180,7 +180,7 @@ test("who is there: the others hear of it", async () => {
 });
 
 test("what expires: a session ends half an hour after it was written", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:", { edition: "2027b" });
   await run("session/", { kv, token: "t", user: "ana" });
   await kv.advance(30 * 60_000 - 1);
   assert.equal((await kv.get("session/t"))?.value, "ana");

@@ -75,7 +75,7 @@ const FOLDERS: ReadonlyMap<string, FolderRule> = new Map<string, FolderRule>([
     "loadtest",
     {
       doors: ["clients/index.ts", "clients/contract.ts"],
-      packages: ["autocannon", "hono", "@hono/node-server", "zod"],
+      packages: ["autocannon", "ioredis", "hono", "@hono/node-server", "zod"],
       node: "all",
     },
   ],

@@ -5,15 +5,16 @@
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import type { KvClient } from "../../../clients/index.ts";
+import { type Edition, KvClient } from "../../../clients/index.ts";
 import { conformance } from "../../conformance/suite.ts";
-import { type Cluster, clientOf, PATIENCE_MS, startCluster } from "../support/cluster-process.ts";
+import { type Cluster, PATIENCE_MS, startCluster } from "../support/cluster-process.ts";
 
 for (const fastPath of ["on", "off"]) {
   describe(`a real cluster with the fast path ${fastPath}`, () => onCluster(fastPath));
 }
+describe("a real cluster on the client's own connections", () => onCluster("on", "2027b"));
 
-function onCluster(fastPath: string): void {
+function onCluster(fastPath: string, edition?: Edition): void {
   let cluster: Cluster;
   let kv: KvClient | undefined;
   let other: KvClient | undefined;
@@ -21,8 +22,8 @@ function onCluster(fastPath: string): void {
   before(async () => {
     cluster = await startCluster({ nodes: 3, flags: ["--http-fast-path", fastPath] });
     await cluster.settled(PATIENCE_MS);
-    kv = clientOf(cluster);
-    other = clientOf(cluster);
+    kv = new KvClient({ edition, endpoints: cluster.endpoints });
+    other = new KvClient({ edition, endpoints: cluster.endpoints });
   });
 
   after(async () => {

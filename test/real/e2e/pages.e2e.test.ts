@@ -152,7 +152,7 @@ test("client.md: each program has the effect that the page describes", { skip },
   const moved = (text: string): string => text.replaceAll(/127\.0\.0\.1:800\d/gu, url);
   assert.equal(await runProgram(moved(block("greeting"))), "hello\n");
   write("users.csv", "key,value\nusers/ana,31\n");
-  const connect = `${CLIENT}const kv = new KvClient({ edition: 2027, endpoints: "${url}" });`;
+  const connect = `${CLIENT}const kv = new KvClient({ edition: "2027b", endpoints: "${url}" });`;
   const printed = await runProgram(`${connect}
     while ((await kv.put("stock/apples", "5")).revision < 7);
     ${block(".ifRevision(")}

@@ -6,14 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { build } from "esbuild";
 import { sized } from "../../../raft/testing/sized.ts";
-import {
-  type Cluster,
-  clientOf,
-  PATIENCE_MS,
-  ROOT,
-  until,
-  withCluster,
-} from "../support/cluster-process.ts";
+import { clientOf, disturbLeader, ROOT, until, withCluster } from "../support/cluster-process.ts";
 
 const JOBS = sized(1_200, 10_000);
 const JOBS_PER_CALL = 500;
@@ -39,22 +32,6 @@ const WORKER = `
     { concurrency: 20 },
   );
   process.stdin.resume().on("end", () => worker.stop().then(() => kv.close()));`;
-
-async function disturbLeader(cluster: Cluster, signal: "SIGKILL" | "SIGSTOP"): Promise<void> {
-  const { nodeId } = await cluster.leader(PATIENCE_MS);
-  if (signal === "SIGKILL") {
-    await cluster.end(nodeId, signal);
-    cluster.start(nodeId);
-  } else {
-    cluster.process(nodeId).signal(signal);
-    await until({ what: "another node leads", limitMs: ROUND_MS_MAX }, async () => {
-      const leaderId = (await cluster.status((nodeId % 3) + 1))?.leaderId;
-      return leaderId && leaderId !== nodeId ? true : undefined;
-    });
-    cluster.process(nodeId).signal("SIGCONT");
-  }
-  await cluster.settled(ROUND_MS_MAX);
-}
 
 test(`${JOBS} jobs add to a counter exactly ${JOBS} times`, async (context) => {
   await withCluster({ nodes: 3 }, async (cluster) => {
@@ -85,7 +62,7 @@ test(`${JOBS} jobs add to a counter exactly ${JOBS} times`, async (context) => {
       for (let at = 0; at < share; at += JOBS_PER_CALL)
         await kv.queue("jobs").addMany(jobs.slice(at, at + JOBS_PER_CALL), patient);
       await counted(round * share + 1);
-      await disturbLeader(cluster, faults.leader);
+      await disturbLeader(cluster, faults.leader, ROUND_MS_MAX);
       await counted((round + 1) * share);
       // A paused worker now commits the jobs that others have done meanwhile.
       for (const worker of workers) worker.kill("SIGCONT");

@@ -176,3 +176,24 @@ export async function readAll(
     query = `limit=10000&cursor=${encodeURIComponent(cursor)}`;
   }
 }
+
+/** Kills the leader of three nodes, or stops it until another leads. Resolves when all are back. */
+export async function disturbLeader(
+  cluster: Cluster,
+  signal: "SIGKILL" | "SIGSTOP",
+  limitMs: number,
+): Promise<void> {
+  const { nodeId } = await cluster.leader(PATIENCE_MS);
+  if (signal === "SIGKILL") {
+    await cluster.end(nodeId, signal);
+    cluster.start(nodeId);
+  } else {
+    cluster.process(nodeId).signal(signal);
+    await until({ what: "another node leads", limitMs }, async () => {
+      const leaderId = (await cluster.status((nodeId % 3) + 1))?.leaderId;
+      return leaderId && leaderId !== nodeId ? true : undefined;
+    });
+    cluster.process(nodeId).signal("SIGCONT");
+  }
+  await cluster.settled(limitMs);
+}

@@ -2,7 +2,7 @@
  * The store inside a test: the real client over the real HTTP application, in this process, without
  * a cluster, a port or a file.
  *
- *     const kv = openKv(":memory:", { edition: 2027 });
+ *     const kv = openKv(":memory:", { edition: "2027b" });
  *     await kv.put("session/1", "alice", { ttl: "1m" });
  *     await kv.advance(60_000);
  *     assert.equal(await kv.get("session/1"), undefined);

@@ -66,6 +66,7 @@ export async function startDocumented(
   context: TestContext,
   name: Balancer,
   cluster: { node(id: number): Addresses },
+  adapt = (settings: string) => settings,
 ): Promise<Front> {
   const page = readFileSync(join(ROOT, "docs", "proxies.md"), "utf8");
   const [link = ""] = new RegExp(`(?<=\\]\\()[^)]*/${name}\\.\\w+`, "u").exec(page) ?? [];
@@ -92,7 +93,7 @@ export async function startDocumented(
         return cluster.node(Number(id))[protocol];
       });
   }
-  await startProxy(context, name, settings, client);
+  await startProxy(context, name, adapt(settings), client);
   const at = (port: number): string => `127.0.0.1:${port}`;
   return { name, client: at(client), redis: at(redis), etcd: at(etcd) };
 }
