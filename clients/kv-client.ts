@@ -85,7 +85,7 @@ import type {
   BackupOptions,
   CallOptions,
   ChangeOptions,
-  CollectionOptions,
+  CollectionSettings,
   Condition,
   ConditionFailed,
   Deleted,
@@ -331,7 +331,7 @@ export class KvClient {
   collection<Output, Input = Output>(
     name: string,
     schema?: StandardSchema<Input, Output>,
-    options: CollectionOptions = {},
+    options: CollectionSettings = {},
   ): Collection<Output, Input> {
     const wanted = Check.COLLECTION.check(options, "collection", this.#caller);
     const { defaults, database } = this.#caller;

@@ -208,16 +208,21 @@ export interface Serializer {
 export interface CollectionOptions {
   /**
    * Stores values with superjson, devalue or the like, so that a Date, a Map, a Set and a BigInt
-   * survive. Values that were stored as JSON stay readable. With false, the collection stores JSON
-   * although its client has a serializer.
+   * survive. Values that were stored as JSON stay readable.
    */
-  readonly serializer?: Serializer | false | undefined;
+  readonly serializer?: Serializer | undefined;
   /**
    * Stores what the schema returns, with its defaults and without the fields that it strips.
    * Otherwise the input is stored. A value that a second parse would change is refused.
    * With an edition, this is the default.
    */
   readonly storeParsed?: boolean | undefined;
+}
+
+/** What `kv.collection` accepts. A program may read the serializer of its `CollectionOptions`. */
+export interface CollectionSettings extends Omit<CollectionOptions, "serializer"> {
+  /** With false, the collection stores JSON although its client has a serializer. */
+  readonly serializer?: Serializer | false | undefined;
 }
 
 /** To delete every key, `all` is needed, because an empty prefix is probably a mistake. */

@@ -1,6 +1,6 @@
 /**
- * The entry point of the load tests. A run starts `driver`, `client-calls`, `yardstick` and `skeleton-…` as
- * helpers.
+ * The entry point of the load tests. A run starts `driver`, `client-calls`, `yardstick` and
+ * `skeleton-…` as helpers.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -16,7 +16,7 @@ import type {
   CallOptions,
   ChangeOptions,
   ClaimOptions,
-  CollectionOptions,
+  CollectionSettings,
   DelayOptions,
   DueOptions,
   ElementsOptions,
@@ -350,7 +350,7 @@ const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, del
 const OF_RELEASES = Object.keys(client).filter((name) => !["edition", "serializer"].includes(name));
 export const CLIENT = converted(client, (name) => !isMisspelled(name, OF_RELEASES));
 export const RETRY = converted(retry, (name) => !isMisspelled(name, Object.keys(retry)));
-const collection: Table<CollectionOptions> = {
+const collection: Table<CollectionSettings> = {
   serializer: {
     what: `${serializer.what}, or false`,
     accepts: (value) => value === false || serializer.accepts(value),

@@ -15,7 +15,7 @@ export type Key = string | Uint8Array;
 export type QueryParameters = readonly (readonly [name: string, value: Key | undefined])[];
 
 export const KV_PATH = `${API_PREFIX}/kv`;
-/** Such a key needs no encoding but for colons, and has no segment that a URL would drop or resolve. */
+/** Only the colons of such a key need encoding, and a URL keeps each of its segments. */
 const PLAIN = /^[\w:~-][\w.:~-]*(?:\/[\w:~-][\w.:~-]*)*$/;
 const UNRESERVED = /^[A-Za-z0-9._~-]+$/;
 const LONE_SURROGATE = /\p{Surrogate}/u;

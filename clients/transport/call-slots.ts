@@ -21,7 +21,7 @@ export const LISTS_MAX = 8;
 interface Line {
   free: number;
   answers: number;
-  /** The waiting calls are a linked list, since a Set is slow to find its first remaining member. */
+  /** A linked list, since a Set is slow to find its first member after many deletions. */
   first: Call | undefined;
   last: Call | undefined;
 }

@@ -18,6 +18,12 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * docs/stability.md permits belongs here, such as a new error code.
  */
 const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
+  // Each new edition is a new member.
+  "0.8.0": [
+    "raft-kv Edition: 2027 became union",
+    "raft-kv/client Edition: 2027 became union",
+    'raft-kv KvClientOptions.edition: new member "2027b"',
+  ],
   // A callback may return `SKIP`, too.
   "0.7.0": [
     "raft-kv Queue.schedule(job)(): new member unique symbol",

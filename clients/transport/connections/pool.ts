@@ -1,6 +1,6 @@
 /**
- * Sends requests on the client's own connections (docs/design/clients.md). As with
- * `fetch`, all clients of a process share the connections, and an idle one keeps no process running.
+ * Sends requests on the client's own connections (docs/design/clients.md). As with `fetch`, all
+ * clients of a process share the connections, and an idle one keeps no process running.
  */
 import { SESSION_HEADER } from "../../contract.ts";
 import type { Send, SendInit, SendResponse } from "../http-try.ts";

@@ -56,7 +56,7 @@ export class ResponseHead {
   }
 }
 
-/** The client asks for a few fixed names, and a joined string would be flattened for each search. */
+/** The client asks for a few fixed names, so each text to search for is built only once. */
 const LINE_STARTS = new Map<string, string>();
 
 function lineStartOf(name: string): string {

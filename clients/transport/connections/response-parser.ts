@@ -1,6 +1,6 @@
 /**
- * Reads one HTTP/1.1 response that arrives in any pieces. It keeps no bytes of the body, and at most
- * `TEXT_BYTES_MAX` of anything else.
+ * Reads one HTTP/1.1 response that arrives in any pieces. It keeps no bytes of the body, and at
+ * most `TEXT_BYTES_MAX` of anything else.
  */
 import { MalformedResponse, ResponseHead } from "./response-head.ts";
 import type { Bytes } from "./runtime.ts";

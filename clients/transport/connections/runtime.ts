@@ -2,6 +2,7 @@
  * Gets Node's modules without an import, which a bundler would follow. The types name only what is
  * used, so that programs need no declarations of Node.js.
  */
+import { systemClock } from "../../clock.ts";
 
 export interface Socket {
   readonly writableLength: number;
@@ -76,7 +77,7 @@ export function nodeRuntime(globals: object = globalThis): Runtime | undefined {
     net: load("net"),
     tls: () => load("tls"),
     Buffer: load("buffer").Buffer,
-    now: () => performance.now(),
+    now: systemClock.now,
     nextTurn: () => scheduler.yield(),
   };
 }
