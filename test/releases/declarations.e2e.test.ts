@@ -13,6 +13,9 @@ import { DECLARATIONS_FILE, loadDeclarations } from "../meta/declarations/shapes
 import { ROOT, serverScript } from "../real/support/cluster-process.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
+/** A parameter accepts more. */
+const OPT_OUT = "raft-kv KvClient.collection(options).serializer: new member false";
+
 /**
  * The intended changes since a release, by its version, as the test prints them. Only what
  * docs/stability.md permits belongs here, such as a new error code.
@@ -23,10 +26,12 @@ const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
     "raft-kv Edition: 2027 became union",
     "raft-kv/client Edition: 2027 became union",
     'raft-kv KvClientOptions.edition: new member "2027b"',
+    OPT_OUT,
   ],
   // A callback may return `SKIP`, too.
   "0.7.0": [
     "raft-kv Queue.schedule(job)(): new member unique symbol",
+    OPT_OUT,
     "raft-kv Queue.schedule(job)(): Value became union",
   ],
 };

@@ -83,7 +83,8 @@ function forwarding(settings: string): string {
   const rule = 'if ($args ~ "^(.*)forward=false(.*)$") { set $args "$1forward=true$2"; }';
   const adapted = settings.replace("location / {", (start) => `${start} ${rule}`);
   assert.notEqual(adapted, settings);
-  return adapted;
+  // Only Redis needs this block, whose module some builds of nginx lack.
+  return adapted.replace(/^stream \{.*?^\}/msu, "");
 }
 
 function urlsOf(cluster: Cluster): readonly string[] {
