@@ -91,7 +91,8 @@ export class Requester {
       operation.check();
       const target = chooser.next();
       const mayStray = request.isWrite && (this.#isUndecided || !request.isRepeatable);
-      const stranger = mayStray ? await this.#strangerAt(target, request, operation) : undefined;
+      // Each attempt waits here, so an abort right after the call sends nothing.
+      const stranger = await (mayStray ? this.#strangerAt(target, request, operation) : undefined);
       const result = stranger ?? (await this.#try(request, target, chooser, operation));
       if (result.kind === "answer") return result;
       const next = afterTry(request, target, result, chooser, operation);
