@@ -377,6 +377,9 @@ export class Transaction<
   // ---- Helpers; the first signature of each has the types of the calls above --------------------
 
   async #commit(send: Send, options: GuardedOptions): Promise<Committed<Then, Else>> {
+    // Only a worker's commit may read an expiry after the close.
+    if (send === this.#send && [...this.#then, ...this.#else].some(({ keeps }) => keeps))
+      this.#client.shutdown.checkOpen();
     const compare = this.#conditions.join();
     const thenCount = this.#then.length;
     const given = [

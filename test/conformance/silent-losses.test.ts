@@ -153,6 +153,26 @@ test("putItem keeps the expiry of an item, however the program has read the item
   }
 });
 
+test("Only the transaction of a finished job reads an expiry after the close", async () => {
+  const client = new ObservedClient({ edition: "2027b" });
+  const { kv, store } = client;
+  const items = kv.collection("items");
+  await store.putJson("items/a", 1, { ttl: "1m" });
+  await store.queue("q").add(1);
+  await new Promise<void>((resolve, reject) => {
+    kv.queue("q")
+      .work((_, __, txn) => resolve(void txn.putItem(items, "a", 2)))
+      .catch(reject);
+  });
+  await kv.close();
+  const { value, ttlMs } = (await store.get("items/a")) ?? assert.fail();
+  assert.deepEqual([value, ttlMs], [2, 60_000]);
+  const urls: string[] = [];
+  client.beforeAnswer = (url) => void urls.push(url);
+  await assert.rejects(kv.txn().putItem(items, "a", 3).commit(), { code: "CLIENT_CLOSED" });
+  assert.deepEqual(urls, []);
+});
+
 test("The options of putItem decide like those of an update", async (t) => {
   for (const edition of [...EARLIER, "2027b"] as const) {
     const { kv, items, warnings } = open(t, edition);

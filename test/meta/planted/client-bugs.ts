@@ -50,4 +50,41 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("clients/transport/call-slots.slow.test.ts")],
   },
+  {
+    number: 218,
+    title: "a worker does not run the jobs of a claim that meets the close",
+    edits: [
+      {
+        file: "clients/calls/queue-worker.ts",
+        find: "    const { job } = claim;\n    const { caller } = this.#queue;",
+        replace:
+          "    const { job } = claim;\n    const { caller } = this.#queue;\n    if (caller.closing.aborted) return;",
+      },
+    ],
+    finders: [testFile("test/conformance/closing.test.ts")],
+  },
+  {
+    number: 219,
+    title: "a worker acknowledges a job whose item has changed",
+    edits: [
+      {
+        file: "clients/calls/transaction.ts",
+        find: "first === undefined || !txn.#client.defaults.repeatsHandlers",
+        replace: "true",
+      },
+    ],
+    finders: [testFile("test/conformance/silent-losses.test.ts")],
+  },
+  {
+    number: 220,
+    title: "a connection is used again after bytes beyond its response",
+    edits: [
+      {
+        file: "clients/transport/connections/connection.ts",
+        find: "used === size",
+        replace: "true",
+      },
+    ],
+    finders: [testFile("clients/transport/connections/pool.test.ts")],
+  },
 ];
