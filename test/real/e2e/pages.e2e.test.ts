@@ -151,6 +151,12 @@ test("client.md: each program has the effect that the page describes", { skip },
   await startAlone();
   const moved = (text: string): string => text.replaceAll(/127\.0\.0\.1:800\d/gu, url);
   assert.equal(await runProgram(moved(block("greeting"))), "hello\n");
+  const spied = await runProgram(`${CLIENT}${moved(block("traced"))}
+    const versions = { revision: 1, createRevision: 1, version: 1 };
+    const record = { key: "k", value: "mock", type: "text", ...versions };
+    globalThis.fetch = async () => Response.json(record);
+    console.log((await traced.get("k")).value);`);
+  assert.equal(spied, "mock\n");
   write("users.csv", "key,value\nusers/ana,31\n");
   const connect = `${CLIENT}const kv = new KvClient({ edition: "2027b", endpoints: "${url}" });`;
   const printed = await runProgram(`${connect}

@@ -29,10 +29,11 @@ const GIVEN = `
   process.on("disconnect", () => process.exit());
   const tell = (kind, value) => process.send({ kind, value });
   const endpoints = "${cluster.endpoints}";
-  const send = globalThis.fetch;
-  globalThis.fetch = (url, init) => {
-    if (url.includes("/v1/locks/")) tell("asks");
-    return send(url, init);
+  const { prototype: socket } = (await import("node:net")).Socket;
+  const send = socket.write;
+  socket.write = function (data, ...rest) {
+    if (String(data).includes("/v1/locks/")) tell("asks");
+    return send.call(this, data, ...rest);
   };
   ${block("new KvClient(")}
   const hold = (value, signal) => {
