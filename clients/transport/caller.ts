@@ -27,7 +27,7 @@ import type {
   Serializer,
 } from "../options.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
-import { socketSend } from "./connections/pool.ts";
+import { nodeRuntime } from "./connections/runtime.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import { Heartbeats } from "./heartbeats.ts";
@@ -129,9 +129,9 @@ export class ClusterCaller {
     this.serializer = options.serializer;
     this.holdings = defaults.releasesAtClose ? new Holdings(clock) : undefined;
     const wantsSockets = defaults.hasOwnConnections && options.fetch === undefined;
-    const sockets = wantsSockets ? socketSend() : undefined;
+    const runtime = wantsSockets ? nodeRuntime() : undefined;
     // Node.js drops no call. Nor does a store in memory, which would pay for each beat of a week.
-    const heartbeats = new Heartbeats(clock, sockets === undefined && !clock.isManual);
+    const heartbeats = new Heartbeats(clock, runtime === undefined && !clock.isManual);
     this.#heartbeats = heartbeats;
     this.shutdown = new Shutdown(clock, heartbeats, defaults.releasesAtClose);
     this.#slots = new CallSlots(heartbeats);
@@ -141,7 +141,7 @@ export class ClusterCaller {
     this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
     this.#requester = new Requester({
-      send: sendChain(options, { defaults, sockets, database, endpoints: this.endpoints, clock }),
+      send: sendChain(options, { defaults, runtime, database, endpoints: this.endpoints, clock }),
       clock,
       random,
       retry: retryPolicy(options.retry),

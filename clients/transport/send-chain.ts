@@ -3,14 +3,15 @@ import type { ClientClock } from "../clock.ts";
 import type { Defaults } from "../edition.ts";
 import type { KvClientOptions } from "../options.ts";
 import { unlessAborted } from "./aborts.ts";
+import type { Runtime } from "./connections/runtime.ts";
 import { type Fetch, type Send, type SendInit, sendWith } from "./http-try.ts";
 import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
 interface ChainParts {
   readonly defaults: Defaults;
-  /** The client's own connections, if it uses them. */
-  readonly sockets: Send | undefined;
+  /** Defined if the client uses its own connections. */
+  readonly runtime: Runtime | undefined;
   /** Undefined for the client that a program has created itself. */
   readonly database: number | undefined;
   readonly endpoints: readonly string[];
@@ -18,13 +19,23 @@ interface ChainParts {
 }
 
 export function sendChain(options: KvClientOptions, parts: ChainParts): Send {
-  const { defaults, sockets, database, endpoints, clock } = parts;
+  const { defaults, runtime, database, endpoints, clock } = parts;
   const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
   // Next.js 14 caches the answers of `fetch`, whatever their headers say.
-  const base = sockets ?? sendWith(given, defaults.forbidsCaching ? { cache: "no-store" } : {});
+  const extra = defaults.forbidsCaching ? ({ cache: "no-store" } as const) : {};
+  const base = runtime === undefined ? sendWith(given, extra) : onConnections(runtime);
   const send = database === undefined ? base : inDatabase(base, database);
   const own = signed(withTunnel(send, endpoints), options.token);
   return withClusterNames(options.json === "text" ? withJsonText(own) : own, clock);
+}
+
+/** Loaded when it is used: no page needs it. */
+function onConnections(runtime: Runtime): Send {
+  let send: Send = async (url, init) => {
+    send = (await import("./connections/pool.ts")).sharedSend(runtime);
+    return send(url, init);
+  };
+  return (url, init) => send(url, init);
 }
 
 /**

@@ -9,7 +9,7 @@ import { machineLine } from "../processes/machine.ts";
 import { SERVER } from "../systems/systems.ts";
 
 export const RUN = program({
-  details: `Takes about two minutes. ${AT_ONCE} calls are under way, with values of ${VALUE_BYTES} bytes.`,
+  details: `Takes a few minutes. ${AT_ONCE} calls are under way, with values of ${VALUE_BYTES} bytes.`,
   options: {
     calls: count("the puts, and the gets, of each library in each round", 20_000),
     rounds: count("the libraries take turns, and the table has the medians", 3),

@@ -7,7 +7,7 @@ import { CLUSTER_HEADER } from "../../contract.ts";
 import { KvClient } from "../../kv-client.ts";
 import type { KvClientOptions } from "../../options.ts";
 import { Cancellation } from "../cancellation.ts";
-import { socketSend } from "./pool.ts";
+import { sharedSend } from "./pool.ts";
 import { nodeRuntime } from "./runtime.ts";
 
 const skip = nodeRuntime() === undefined && "needs process.getBuiltinModule";
@@ -149,7 +149,7 @@ test("A slow reader holds its sender back, and gets every byte", { skip }, async
     socket.write(sent);
   });
   const init = { method: "GET", headers: {}, body: null, cancellation: new Cancellation() };
-  const response = (await socketSend()?.(`${endpoints}/`, init)) ?? assert.fail();
+  const response = await sharedSend(nodeRuntime() ?? assert.fail())(`${endpoints}/`, init);
   // Without the pause, these turns would read the whole body.
   for (let turn = 0; turn < 200; turn += 1) await new Promise(setImmediate);
   assert.ok(sockets[0]?.writableLength);

@@ -5,7 +5,7 @@
 import { SESSION_HEADER } from "../../contract.ts";
 import type { Send, SendInit, SendResponse } from "../http-try.ts";
 import { Connection, type Outgoing, type Owner } from "./connection.ts";
-import { type Bytes, nodeRuntime, type Runtime } from "./runtime.ts";
+import type { Bytes, Runtime } from "./runtime.ts";
 
 const READ_BYTES = 64 * 1024;
 /** A connection that has answered this recently is taken to be open. */
@@ -18,10 +18,7 @@ const JOINED_BYTES_MAX = 16 * 1024;
 
 let shared: Send | undefined;
 
-/** Returns undefined where the client must use `fetch`. */
-export function socketSend(): Send | undefined {
-  const runtime = nodeRuntime();
-  if (runtime === undefined) return undefined;
+export function sharedSend(runtime: Runtime): Send {
   shared ??= sendOn(runtime);
   return shared;
 }
