@@ -10,26 +10,30 @@
 import { Contention } from "../calls/contention.ts";
 import { type ClientClock, systemClock } from "../clock.ts";
 import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
+import { type Defaults, defaultsOf } from "../edition.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { InvalidArgumentError, type KvClientError, TimeoutError } from "../errors.ts";
+import {
+  ClientClosedError,
+  InvalidArgumentError,
+  type KvClientError,
+  TimeoutError,
+} from "../errors.ts";
 import type {
   CallOptions,
-  Edition,
   GuardedOptions,
   KvClientOptions,
   ReadOptions,
   Serializer,
 } from "../options.ts";
-import { unlessAborted } from "./aborts.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
+import { nodeRuntime } from "./connections/runtime.ts";
 import { CurrentSession } from "./current-session.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { Holdings } from "./holdings.ts";
 import {
   type Body,
-  type Fetch,
   isReader,
   type ReceivedAnswer,
   type Refusal,
@@ -40,9 +44,8 @@ import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
+import { sendChain } from "./send-chain.ts";
 import { Shutdown } from "./shutdown.ts";
-import { withTunnel } from "./tunnel.ts";
-import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -88,38 +91,12 @@ function guard(write: Write, { lock }: GuardedOptions): Write {
   return { ...write, headers: { ...write.headers, "if-lock": guardedBy } };
 }
 
-/**
- * Adds the token to every request. A function is called each time, so that it can return a newer
- * token.
- */
-function signed(fetch: Fetch, token: KvClientOptions["token"]): Fetch {
-  if (token === undefined) return fetch;
-  return async (url, init) => {
-    const { signal } = init;
-    const ask = async () => (typeof token === "string" ? token : token());
-    // The function may never settle.
-    const bearer = await unlessAborted(signal, ask, () => signal.reason);
-    return fetch(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });
-  };
-}
-
-/** Next.js 14 caches the answers of `fetch`, whatever their headers say. */
-function uncached(fetch: Fetch): Fetch {
-  return (url, init) => fetch(url, { ...init, cache: "no-store" });
-}
-
-/** Loaded when it is used: few pages need it. */
-function withJsonText(fetch: Fetch): Fetch {
-  const loaded = import("../encoding/json-text.ts").then(({ keepingJsonText }) =>
-    keepingJsonText(fetch),
-  );
-  return async (url, init) => (await loaded)(url, init);
-}
-
 export class ClusterCaller {
   /** The configured endpoints in normalised form. */
   readonly endpoints: readonly string[];
-  readonly edition: Edition | undefined;
+  readonly defaults: Defaults;
+  /** The database of all keys in its calls. */
+  readonly database: number;
   readonly serializer: Serializer | undefined;
   readonly shutdown: Shutdown;
   /** Undefined unless `close` releases them. */
@@ -143,27 +120,28 @@ export class ClusterCaller {
   readonly #drained = new AbortController();
   #closed: Promise<void> | undefined = undefined;
 
-  constructor(options: KvClientOptions) {
+  constructor(options: KvClientOptions, database: number | undefined) {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
-    this.edition = options.edition;
+    const defaults = defaultsOf(options.edition);
+    this.defaults = defaults;
+    this.database = database ?? 0;
     this.serializer = options.serializer;
-    this.holdings = options.edition && new Holdings(clock);
-    const heartbeats = new Heartbeats(clock);
+    this.holdings = defaults.releasesAtClose ? new Holdings(clock) : undefined;
+    const wantsSockets = defaults.hasOwnConnections && options.fetch === undefined;
+    const runtime = wantsSockets ? nodeRuntime() : undefined;
+    // Node.js drops no call. Nor does a store in memory, which would pay for each beat of a week.
+    const heartbeats = new Heartbeats(clock, runtime === undefined && !clock.isManual);
     this.#heartbeats = heartbeats;
-    this.shutdown = new Shutdown(heartbeats, options.edition !== undefined);
+    this.shutdown = new Shutdown(clock, heartbeats, defaults.releasesAtClose);
     this.#slots = new CallSlots(heartbeats);
     this.#anyNodeSlots = new CallSlots(heartbeats);
     this.#waitingSlots = new CallSlots(heartbeats);
     this.#renewalSlots = new CallSlots(heartbeats);
     this.#listSlots = new CallSlots(heartbeats, LISTS_MAX);
     this.endpoints = parseEndpoints(options.endpoints);
-    const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
-    const send = options.edition === undefined ? given : uncached(given);
-    const own = signed(withTunnel(send, this.endpoints), options.token);
-    const ask = options.json === "text" ? withJsonText(own) : own;
     this.#requester = new Requester({
-      fetch: withClusterNames(ask, clock),
+      send: sendChain(options, { defaults, runtime, database, endpoints: this.endpoints, clock }),
       clock,
       random,
       retry: retryPolicy(options.retry),
@@ -182,7 +160,7 @@ export class ClusterCaller {
   }
 
   /** Returns undefined if the key does not exist. */
-  async read(read: Read, options: ReadOptions): Promise<ReceivedAnswer | undefined> {
+  read(read: Read, options: ReadOptions): Promise<ReceivedAnswer | undefined> {
     const chooser = options.consistency === "stale" ? this.#anyNode : this.#leader;
     return this.#readFrom(chooser, read, options);
   }
@@ -258,11 +236,13 @@ export class ClusterCaller {
    * error.
    */
   write(write: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
-    return this.keepOpen((send) => send(write, options));
+    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
+    return this.shutdown.keepOpen(() => this.#write(write, options));
   }
 
   /** `close` waits for `work`, which may still write meanwhile. */
   keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
+    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
     return this.shutdown.keepOpen(() => work(this.#write));
   }
 
@@ -284,10 +264,11 @@ export class ClusterCaller {
   /** Calls without a session, as for locks and leases. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.shutdown.checkOpen();
-    return this.#call(call, options);
+    return this.callWhileClosing(call, options);
   }
 
-  async #call(call: ApiCall, options: CallOptions): Promise<unknown> {
+  /** Like `call`, for work that `close` waits for. */
+  async callWhileClosing(call: ApiCall, options: CallOptions): Promise<unknown> {
     const { waitMs = 0 } = call;
     const operation = this.#begin(options, waitMs);
     const headers = () => ({ "content-type": "application/json" });
@@ -305,6 +286,12 @@ export class ClusterCaller {
     if (result.kind === "refusal") throw refusalError(result, operation);
     tellDoubt(call, operation);
     return result.body;
+  }
+
+  /** Gives something back, also during the close, whose end cancels the call. */
+  release(call: ApiCall, timeoutMs: number): Promise<unknown> {
+    const { signal } = this.#drained;
+    return this.callWhileClosing({ ...call, isRenewal: true }, { signal, timeoutMs });
   }
 
   #slotsFor({ isRenewal }: Renewing): CallSlots {
@@ -337,12 +324,10 @@ export class ClusterCaller {
   }
 
   async #end(all: readonly ClusterCaller[]): Promise<void> {
-    const closedMs = this.clock.now();
     // The writes in any database may name a lock or a lease, so they end first.
     await Promise.all(all.map(({ shutdown }) => shutdown.drained()));
-    const untilDrained = { signal: this.#drained.signal, timeoutMs: Number.POSITIVE_INFINITY };
-    await this.holdings?.releaseAll(closedMs, (release) =>
-      this.#call({ ...release, isRenewal: true }, untilDrained),
+    await this.holdings?.releaseAll(this.shutdown.grace.waitMs, (release) =>
+      this.release(release, Number.POSITIVE_INFINITY),
     );
     this.#drained.abort();
     const session = this.#sessions.current;
@@ -362,8 +347,8 @@ export class ClusterCaller {
   ): Promise<ReceivedAnswer | undefined> {
     this.shutdown.checkOpen();
     const operation = this.#begin(options);
-    const { isList, ...asked } = read;
-    const request: Request = { ...asked, method: "GET", isWrite: false, isRepeatable: true };
+    const { path, expects, isList } = read;
+    const request: Request = { path, expects, method: "GET", isWrite: false, isRepeatable: true };
     const ownSlots = chooser === this.#leader ? this.#slots : this.#anyNodeSlots;
     const slots = isList ? this.#listSlots : ownSlots;
     const send = () => this.#requester.send(request, chooser, operation);
@@ -390,11 +375,18 @@ export class ClusterCaller {
   }
 
   async #writeInSession(write: Write, operation: Operation): Promise<ReceivedAnswer | Refusal> {
+    const { method, path, repeatPath, body, expects, hasFallback } = write;
     for (;;) {
-      const { session, sequence } = await this.#sessions.enter(operation);
+      const { session, sequence } =
+        this.#sessions.enterNow() ?? (await this.#sessions.enter(operation));
       const request: Request = {
-        ...write,
-        headers: () => ({ ...write.headers, [SESSION_HEADER]: session.header(sequence) }),
+        method,
+        path,
+        repeatPath,
+        body,
+        expects,
+        hasFallback,
+        headers: () => ({ [SESSION_HEADER]: session.header(sequence), ...write.headers }),
         isWrite: true,
         isRepeatable: true,
       };

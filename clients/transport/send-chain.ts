@@ -1,0 +1,77 @@
+/** Chooses how a client sends its requests, and adds all that applies to each of them. */
+import type { ClientClock } from "../clock.ts";
+import type { Defaults } from "../edition.ts";
+import type { KvClientOptions } from "../options.ts";
+import { unlessAborted } from "./aborts.ts";
+import type { Runtime } from "./connections/runtime.ts";
+import { type Fetch, type Send, type SendInit, sendWith } from "./http-try.ts";
+import { withTunnel } from "./tunnel.ts";
+import { withClusterNames } from "./unnamed-nodes.ts";
+
+interface ChainParts {
+  readonly defaults: Defaults;
+  /** Defined if the client uses its own connections. */
+  readonly runtime: Runtime | undefined;
+  /** Undefined for the client that a program has created itself. */
+  readonly database: number | undefined;
+  readonly endpoints: readonly string[];
+  readonly clock: ClientClock;
+}
+
+export function sendChain(options: KvClientOptions, parts: ChainParts): Send {
+  const { defaults, runtime, database, endpoints, clock } = parts;
+  const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
+  // Next.js 14 caches the answers of `fetch`, whatever their headers say.
+  const extra = defaults.forbidsCaching ? ({ cache: "no-store" } as const) : {};
+  const base = runtime === undefined ? sendWith(given, extra) : onConnections(runtime);
+  const send = database === undefined ? base : inDatabase(base, database);
+  const own = signed(withTunnel(send, endpoints), options.token);
+  return withClusterNames(options.json === "text" ? withJsonText(own) : own, clock);
+}
+
+/** Loaded when it is used: no page needs it. */
+function onConnections(runtime: Runtime): Send {
+  let send: Send = async (url, init) => {
+    send = (await import("./connections/pool.ts")).sharedSend(runtime);
+    return send(url, init);
+  };
+  return (url, init) => send(url, init);
+}
+
+/**
+ * Adds the token to every request. A function is called each time, so that it can return a newer
+ * token.
+ */
+function signed(send: Send, token: KvClientOptions["token"]): Send {
+  if (token === undefined) return send;
+  const sendAs = (bearer: string, url: string, init: SendInit) =>
+    send(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });
+  if (typeof token === "string") return (url, init) => sendAs(token, url, init);
+  return async (url, init) => {
+    const { signal } = init.cancellation;
+    // The function may never settle.
+    const bearer = await unlessAborted(
+      signal,
+      async () => token(),
+      () => signal.reason,
+    );
+    return sendAs(bearer, url, init);
+  };
+}
+
+/** A watch is among them, because it must be refused and not show database 0. */
+const OF_KEYS =
+  /^(?:(?!\/v1\/).)*\/v1\/(?:kv|txn|keys|export|collections|queues|jobs|watch|tunnel)\b/u;
+
+function inDatabase(send: Send, db: number): Send {
+  return (url, init) =>
+    send(OF_KEYS.test(url) ? `${url}${url.includes("?") ? "&" : "?"}db=${db}` : url, init);
+}
+
+/** Loaded when it is used: few pages need it. */
+function withJsonText(send: Send): Send {
+  const loaded = import("../encoding/json-text.ts").then(({ keepingJsonText }) =>
+    keepingJsonText(send),
+  );
+  return async (url, init) => (await loaded)(url, init);
+}
