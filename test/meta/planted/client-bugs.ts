@@ -51,7 +51,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     finders: [testFile("clients/transport/call-slots.slow.test.ts")],
   },
   {
-    number: 218,
+    number: 221,
     title: "a worker does not run the jobs of a claim that meets the close",
     edits: [
       {
@@ -64,7 +64,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     finders: [testFile("test/conformance/closing.test.ts")],
   },
   {
-    number: 219,
+    number: 222,
     title: "a worker acknowledges a job whose item has changed",
     edits: [
       {
@@ -76,7 +76,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     finders: [testFile("test/conformance/silent-losses.test.ts")],
   },
   {
-    number: 220,
+    number: 223,
     title: "a connection is used again after bytes beyond its response",
     edits: [
       {
