@@ -35,8 +35,6 @@ export interface LeaderQueueDeps<Result>
   readonly longRules?: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly room: Pick<ResultRoom, "bytes">;
-  /** Whether an accepted command only renews a lease, a lock or the claims of jobs. */
-  readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
   readonly isHolding?: () => boolean;
   readonly outageHold?: () => OutageHold | undefined;

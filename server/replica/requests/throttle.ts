@@ -6,6 +6,8 @@
  *   long as it likes, but behind only one turn of each other connection.
  * - A write is refused when it would miss its deadline, or has had no turn within the timeout.
  * - Renewals do not wait. Nor do large commands, which have their own queue at the leader.
+ * - Nor does a small write wait for much larger ones of other connections. Those may stay in the
+ *   window for seconds, while they wait at the leader for long work or for evictions.
  *
  * Invariant: a waiting write has done nothing, so its refusal is certain.
  */
@@ -116,8 +118,20 @@ export class Throttle<Result> {
     const mustWait = this.#size > 0 || !this.#window.hasRoom || write.caller !== undefined;
     if (!service.isOpen || longRules?.isLarge(write.command) === true)
       this.#pass(write, write.done);
-    else if (mustWait && !isRenewal(write.command)) this.#enqueue(write);
+    else if (mustWait && !this.#mayOvertake(write) && !isRenewal(write.command))
+      this.#enqueue(write);
     else this.#admit(write);
+  }
+
+  #mayOvertake({ command, caller }: ClientWrite<Result>): boolean {
+    const { longRules, writes } = this.#deps;
+    // The state machine of another program gets many calls at a time, and gets them in order.
+    if (longRules === undefined || !this.#window.isFilledWithLarger(command.length)) return false;
+    if (writes.isChangingOver) return false;
+    // A late call must reach the queue, where its connection begins to shed.
+    return (
+      caller === undefined || !(this.#byConnection.has(caller.connection) || hasGivenUp(caller))
+    );
   }
 
   #enqueue(write: ClientWrite<Result>): void {

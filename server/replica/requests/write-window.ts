@@ -5,6 +5,9 @@
  *
  * The window shrinks while writes take much longer than a lone write. A slow disk or link delays a
  * lone write as well, and so leaves the window open.
+ *
+ * A much smaller write than the others gets in although the window is full. Each one lowers the
+ * mean size, so together they add at most a third to the window.
  */
 import { KIB, MIB } from "../../platform/limits.ts";
 
@@ -14,6 +17,8 @@ const BYTES_MIN = 4 * MIB;
 const BYTES_MAX = 8 * MIB;
 /** A small write costs more than its bytes. */
 const WRITE_BYTES = 256;
+/** A write is small if the writes under way are, on average, so many times as large. */
+const SMALL_TIMES = 4;
 /** The delay that writes may add to each other without shrinking the window. */
 const QUEUEING_MS = 500;
 /** A longer wait for an answer is a stall, as in an election, and says nothing of the load. */
@@ -29,6 +34,7 @@ export function weightOf(commandBytes: number): number {
 export class WriteWindow {
   #bytesMax = BYTES_MAX;
   #bytes = 0;
+  #count = 0;
   #loneMs = Number.POSITIVE_INFINITY;
   #latencyMs = 0;
   #saturatedMs = 0;
@@ -41,6 +47,12 @@ export class WriteWindow {
 
   get hasRoom(): boolean {
     return this.#bytes < this.#bytesMax;
+  }
+
+  /** The window is not always quite full while writes wait: each answer leaves room for a moment. */
+  isFilledWithLarger(commandBytes: number): boolean {
+    const isFilled = this.#bytes >= BYTES_MIN / 2;
+    return isFilled && SMALL_TIMES * weightOf(commandBytes) * this.#count <= this.#bytes;
   }
 
   /** How long the slower ones of the recent writes were under way. */
@@ -60,10 +72,12 @@ export class WriteWindow {
 
   enter(commandBytes: number): void {
     this.#bytes += weightOf(commandBytes);
+    this.#count += 1;
   }
 
   leave(commandBytes: number): void {
     this.#bytes -= weightOf(commandBytes);
+    this.#count -= 1;
   }
 
   /** Learns from a write that was not refused. `wasLone`: the write entered an empty window. */
