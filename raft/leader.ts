@@ -47,7 +47,7 @@ export function tickLeader(state: NodeState, leader: LeaderRole): void {
   leader.flushWatch.tick(nowMs, state.log, followerIndex(leader), timing.voteTimeoutMs / 2);
   if (
     !isQuorumActive(state, leader) ||
-    isQuorumLate(state, leader) ||
+    areLinksSlow(state, leader) ||
     isDiskStalled(state, leader)
   ) {
     becomeFollower(state, state.term, 0);
@@ -104,6 +104,7 @@ export function handleHeartbeatResponse(
   peer.heartbeatAnswered();
   peer.roundAnswered(readRound, state.time.awakeMs);
   state.timing.followerAnswered(peer.roundTripMs, state.time.awakeMs);
+  if (isQuorumLate(state, leader)) for (const { window } of leader.peers) window.shrink();
   // After a restart, a voter without any entry does not know that it heard a leader, so it cannot
   // support a lease (see `leaderHeardMs`). A majority has an entry as soon as the leader has
   // committed one of its own term, and no read is confirmed before that.
@@ -239,13 +240,21 @@ function transferMsMax({ config }: NodeState, { flushWatch }: LeaderRole): numbe
   return 2 * flushWatch.acknowledgementMs - config.electionTimeoutMs;
 }
 
-/**
- * Whether the leader should step down because its links have become slow. If all links have, the
- * next election shows that, and the next leader stays.
- */
 function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
   const { roundTripMsMax } = state.timing;
   return quorumOf(state, leader, 1, (peer) => (peer.roundTripMs > roundTripMsMax ? 0 : 1)) === 0;
+}
+
+/**
+ * Whether the leader should step down because its links have become slow. If all links have, the
+ * next election shows that, and the next leader stays. A delay that the leader's own entries may
+ * have caused does not count, because any successor would inherit that load (send-window.ts).
+ */
+function areLinksSlow(state: NodeState, leader: LeaderRole): boolean {
+  const { roundTripMsMax } = state.timing;
+  const isSlow = (peer: Progress): boolean =>
+    peer.roundTripMs > roundTripMsMax && !peer.window.isLoaded;
+  return quorumOf(state, leader, 1, (peer) => (isSlow(peer) ? 0 : 1)) === 0;
 }
 
 /** Returns the last entry that is durable on any other voter. */

@@ -13,6 +13,7 @@
  * Invariants: matchIndex is certain and never decreases; matchIndex < nextIndex.
  */
 import { assert } from "./assert.ts";
+import { SendWindow } from "./send-window.ts";
 import type { LogIndex, MonotonicMs, NodeId } from "./types.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
@@ -39,6 +40,7 @@ export class Progress {
   isVoter: boolean;
   /** The newest read round it has acknowledged in this term. */
   ackedRound = 0;
+  readonly window: SendWindow;
   readonly #limits: ProgressLimits;
   #heardMs: MonotonicMs;
   #heardAwakeMs: number;
@@ -88,6 +90,7 @@ export class Progress {
     this.#heardAwakeMs = born.awakeMs;
     this.#nextIndex = nextIndex;
     this.#limits = limits;
+    this.window = new SendWindow(limits.inflightBytesMax);
   }
 
   get state(): ProgressState {
@@ -137,6 +140,7 @@ export class Progress {
     if (this.#timedRound === 0 || round < this.#timedRound) return;
     this.#timedRound = 0;
     this.#roundTripMs = awakeMs - Math.max(this.#timedAwakeMs, this.#excusedAwakeMs);
+    this.window.answered();
   }
 
   get nextIndex(): LogIndex {
@@ -207,6 +211,7 @@ export class Progress {
     assert(this.#state === "replicate", "no append leaves while a snapshot is under way");
     if (lastIndex < this.#nextIndex) return;
     this.#nextIndex = lastIndex + 1;
+    this.window.sentBehind(this.#inflightBytes);
     this.#inflightIndexes.push(lastIndex);
     this.#inflightSizes.push(bytes);
     this.#inflightBytes += bytes;
@@ -322,8 +327,8 @@ export class Progress {
   }
 
   #windowIsFull(): boolean {
-    const { inflightMessagesMax, inflightBytesMax } = this.#limits;
-    return this.inflight >= inflightMessagesMax || this.#inflightBytes >= inflightBytesMax;
+    const { inflightMessagesMax } = this.#limits;
+    return this.inflight >= inflightMessagesMax || this.#inflightBytes >= this.window.bytes;
   }
 
   #releaseWindow(index: LogIndex): void {

@@ -249,17 +249,21 @@ const EMPTY_BATCH: Batch = { from: 0, entries: [], bytes: 0 };
 /** Peers at the same index share one slice, and so its encoding. */
 class BatchCache {
   #batch = EMPTY_BATCH;
+  #bytesMax = 0;
 
   /** Empty if the peer has everything, or must wait for the disk. */
-  take({ log, config }: NodeState, logReads: LogReads, { id, nextIndex: from }: Progress): Batch {
-    if (this.#batch.from === from) return this.#batch;
+  take({ log, config }: NodeState, logReads: LogReads, peer: Progress): Batch {
+    const { id, nextIndex: from } = peer;
+    const bytesMax = Math.min(config.appendBytesMax, peer.window.appendBytesMax);
+    if (this.#batch.from === from && this.#bytesMax === bytesMax) return this.#batch;
     if (from > log.lastIndex) return EMPTY_BATCH;
     if (from < log.tailIndex) {
       if (!logReads.has(id, from)) return EMPTY_BATCH;
-      return batchOf(from, logReads.slice(id, from, config.appendBytesMax));
+      return batchOf(from, logReads.slice(id, from, bytesMax));
     }
     logReads.end(id);
-    this.#batch = batchOf(from, log.slice(from, config.appendBytesMax));
+    this.#batch = batchOf(from, log.slice(from, bytesMax));
+    this.#bytesMax = bytesMax;
     return this.#batch;
   }
 }

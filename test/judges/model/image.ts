@@ -21,6 +21,7 @@ const LEFT_OUT = new Set([
   "$timedRound",
   "$timedAwakeMs",
   "$roundTripMs",
+  "window",
   "flushWatch",
   "expectedVoters",
   "scratch",

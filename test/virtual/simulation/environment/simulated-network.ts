@@ -24,6 +24,7 @@ import type {
 } from "../../../../server/replica/peer/index.ts";
 import type { SnapshotSink } from "../../../../storage/index.ts";
 import type { Tally } from "../tally.ts";
+import { Bandwidth } from "./bandwidth.ts";
 import { between, chance, exponential } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { SimulatedClock } from "./simulated-clock.ts";
@@ -119,6 +120,7 @@ export class SimulatedNetwork {
   losesSnapshot = (): boolean => false;
   /** Sees every message, and may decide its treatment by its content. */
   conduct: Conduct = () => undefined;
+  readonly bandwidth = new Bandwidth();
   readonly scheduler: Scheduler;
   readonly #random: SeededRandom;
   readonly #tally: Tally;
@@ -241,11 +243,8 @@ export class SimulatedNetwork {
       this.#meet(fate, from, to, (port) => hear(port, message));
       return true;
     }
-    if (this.#wire === undefined) {
-      this.carry(from, to, true, (port) => hear(port, message));
-      return true;
-    }
-    for (const copy of this.#wire.copy(message)) {
+    this.bandwidth.enqueue(to, message, from.clock.virtualMs);
+    for (const copy of this.#wire?.copy(message) ?? [message]) {
       this.carry(from, to, true, (port) => hear(port, copy));
     }
     return true;
@@ -328,7 +327,8 @@ export class SimulatedNetwork {
       delayMs += between(this.#random, 0, delayMsMax);
     }
     const link = linkOf(from.id, to);
-    const atMs = from.clock.virtualMs + delayMs + Math.max(0, this.#lags.get(link)?.() ?? 0);
+    const sentMs = Math.max(from.clock.virtualMs, this.bandwidth.emptyAtMs(to));
+    const atMs = sentMs + delayMs + Math.max(0, this.#lags.get(link)?.() ?? 0);
     const lastMs = this.#lastArrivalMs.get(link) ?? 0;
     if (atMs < lastMs && reorder) {
       this.#tally.count("reorder");

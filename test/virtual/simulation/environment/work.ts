@@ -50,22 +50,23 @@ export function swappingIn(keys: number): number {
 
 /** Returns the time to write or to read a message. */
 export function messaging(message: PeerMessage): number {
+  return MESSAGE_MS + payloadBytesOf(message) * BYTE_MS;
+}
+
+/** Returns the size of the entries or commands in a message. */
+export function payloadBytesOf(message: PeerMessage): number {
   switch (message.kind) {
     case "raft": {
       const { message: body } = message.envelope;
-      return body.kind === "append-entries"
-        ? MESSAGE_MS + bytesOf(body.entries) * BYTE_MS
-        : MESSAGE_MS;
+      return body.kind === "append-entries" ? bytesOf(body.entries) : 0;
     }
     case "forward":
-    case "logged-forward": {
-      const bytes = message.requests.reduce((sum, { command }) => sum + command.length, 0);
-      return MESSAGE_MS + bytes * BYTE_MS;
-    }
+    case "logged-forward":
+      return message.requests.reduce((sum, { command }) => sum + command.length, 0);
     case "repair-answer":
-      return MESSAGE_MS + bytesOf(message.entries) * BYTE_MS;
+      return bytesOf(message.entries);
     default:
-      return MESSAGE_MS;
+      return 0;
   }
 }
 
