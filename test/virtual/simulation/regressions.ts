@@ -135,4 +135,16 @@ export const REGRESSIONS: readonly Regression[] = [
     ],
     durationMs: 8_000,
   },
+  {
+    found: "the wrong clock of one of two voters was polled after it had become the sole voter",
+    seed: 795_444_157,
+    faults: ["torn-write", "resize", "counted-outages"],
+    durationMs: 1_500,
+  },
+  {
+    found: "without kept log, slow transfers of snapshots outlasted the check of liveness",
+    seed: 795_443_754,
+    faults: ["kill", "replace-node", "interrupted-work"],
+    durationMs: 8_000,
+  },
 ];

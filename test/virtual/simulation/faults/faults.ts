@@ -218,6 +218,8 @@ export class Faults {
     const { network, nodes, scheduler } = this.#cluster;
     network.calm();
     this.#cluster.longSteps.workMs = 0;
+    // If no log is kept for a slow transfer, a member needs one snapshot after the other.
+    if (this.#cluster.shape.snapshots.heldBytesMax === 0) network.pieceMs = 0;
     for (const node of nodes) {
       for (const other of nodes) {
         while (network.isCut(node.id, other.id)) network.mend(node.id, other.id);

@@ -230,13 +230,17 @@ export class SimulatedNode {
     this.#clock?.setRate(rate);
   }
 
-  /** Among set clocks, that of a sole voter is right, since it is no minority. */
+  /**
+   * Among set clocks, only a minority is wrong, which takes three voters. One of two voters may be
+   * polled as the sole voter before it has heard of that change.
+   */
   #wallMsOf(clock: SimulatedClock): number {
     const errorMs = this.wallClockErrorMs;
     if (this.settings.hasSetClocks !== true) return clock.now() + errorMs;
     if (errorMs === 0) return clock.virtualMs;
-    const voters = this.#process?.replica.members.filter(({ role }) => role === "voter");
-    return clock.virtualMs + (voters?.length === 1 ? 0 : errorMs);
+    const members = this.#process?.replica.raft.configuration.members ?? [];
+    const voters = members.filter(({ role }) => role === "voter").length;
+    return clock.virtualMs + (voters === 1 || voters === 2 ? 0 : errorMs);
   }
 
   observe(): void {
