@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { expectCommit } from "../simulation/checks/slow-liveness.ts";
 import { Cluster } from "../simulation/cluster.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
-import { drawShape } from "../simulation/shape.ts";
+import { productionShape } from "../simulation/shape.ts";
 import { writeSteadily } from "../simulation/workload/steady-writer.ts";
 
 const WRITE_EVERY_MS = 200;
@@ -14,22 +14,8 @@ export class LoadedCluster {
   readonly cluster: Cluster;
   readonly stopWrites: () => void;
 
-  constructor(seed: number, { nodes = 3, snapshotEvery = 10_000, tickMs = 10 } = {}) {
-    const drawn = drawShape(1);
-    const shape = {
-      ...drawn,
-      nodes,
-      diskMsMax: 2,
-      pieceMs: 0,
-      usesWire: false,
-      mixesEngines: false,
-      promotesLearners: true,
-      flow: undefined,
-      storage: { segmentBytes: [1024 * 1024], batchBytesMax: 64 * 1024 },
-      snapshots: { ...drawn.snapshots, everyEntries: snapshotEvery, retainedEntries: 0 },
-      timing: { ...drawn.timing, tickMs, requestTimeoutMs: 5_000, leaseDriftBound: undefined },
-    };
-    this.cluster = new Cluster(seed, shape, false);
+  constructor(seed: number, options?: Parameters<typeof productionShape>[0]) {
+    this.cluster = new Cluster(seed, productionShape(options), false);
     this.stopWrites = writeSteadily(this.cluster, WRITE_EVERY_MS);
   }
 

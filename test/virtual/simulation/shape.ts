@@ -102,6 +102,24 @@ export function drawLongShape(seed: number): LongShape {
   };
 }
 
+/** The timeouts and limits of production, on healthy machines. */
+export function productionShape({ nodes = 3, snapshotEvery = 10_000, tickMs = 10 } = {}): Shape {
+  const drawn = drawShape(1);
+  return {
+    ...drawn,
+    nodes,
+    diskMsMax: 2,
+    pieceMs: 0,
+    usesWire: false,
+    mixesEngines: false,
+    promotesLearners: true,
+    flow: undefined,
+    storage: { segmentBytes: [KIB * KIB], batchBytesMax: 64 * KIB },
+    snapshots: { ...drawn.snapshots, everyEntries: snapshotEvery, retainedEntries: 0 },
+    timing: { ...drawn.timing, tickMs, requestTimeoutMs: 5_000, leaseDriftBound: undefined },
+  };
+}
+
 export function drawShape(seed: number): Shape {
   const random = fork(seed, "shape");
   const load = fork(seed, "load");

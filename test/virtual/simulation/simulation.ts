@@ -9,6 +9,7 @@ import type { AppendOperation } from "../../judges/appends/append-history.ts";
 import { faultOf } from "../../judges/appends/check-appends.ts";
 import { NotLinearizableError, requireLinearizable } from "../../judges/linearizability/index.ts";
 import { type Overheard, overhear } from "../../judges/trace/overhear.ts";
+import { writeBesideLoad } from "./checks/bystanders.ts";
 import { watchGrowth } from "./checks/growth.ts";
 import { commitBesideSickNodes } from "./checks/healthy-majority.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
@@ -73,6 +74,7 @@ const LATER_FAULTS: readonly (readonly [FaultKind, (cluster: Cluster) => Promise
   ["sick-minority", commitBesideSickNodes],
   ["lost-majority", loseMajority],
   ["all-slow", commitWhileSlow],
+  ["load", writeBesideLoad],
 ];
 
 export async function simulate(options: SimulationOptions): Promise<SimulationRun> {

@@ -73,6 +73,8 @@ export const FAULT_KINDS = [
   // These two follow the other faults as well (../checks/healthy-majority.ts, outage-cost.ts).
   "sick-minority",
   "lost-majority",
+  // A load without other faults, in a cluster of its own (../checks/bystanders.ts).
+  "load",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -260,6 +262,7 @@ export class Faults {
       case "all-slow":
       case "sick-minority":
       case "lost-majority":
+      case "load":
         return;
       case "duplicate-request":
       case "bad-sequence":

@@ -1,0 +1,13 @@
+import { test } from "node:test";
+import { sized } from "../../../../raft/testing/sized.ts";
+import { LOAD_NAMES } from "../workload/loads.ts";
+import { writeBeside } from "./bystanders.ts";
+
+for (const name of LOAD_NAMES) {
+  test(`Beside ${name}, the leader stays and a small write waits for few others`, async (t) => {
+    for (let seed = 1; seed <= sized(1, 10); seed += 1) {
+      t.diagnostic(`seed ${seed}`);
+      await writeBeside(seed, name);
+    }
+  });
+}
