@@ -98,6 +98,7 @@ export {
 } from "./2-commands/command/command-decoder.ts";
 export { SESSION_RANDOM_BYTES } from "./2-commands/command/command-layout.ts";
 export type { Coordination } from "./2-commands/command/coordination.ts";
+export { mayHaveDates, withTtls } from "./2-commands/command/dates.ts";
 export type { LeaseRequest } from "./2-commands/command/lease-request.ts";
 export type { ListOperation } from "./2-commands/command/list-operation.ts";
 export type {

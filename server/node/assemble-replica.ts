@@ -14,13 +14,16 @@ import {
   type KvResult,
   type KvStateMachine,
   LongRules,
+  mayHaveDates,
   StateQuota,
+  withTtls,
 } from "../kv/index.ts";
 import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../replica/index.ts";
 
 type Rule =
   | "acceptsCommand"
   | "isRenewal"
+  | "dateRules"
   | "quota"
   | "dryRuns"
   | "longRules"
@@ -77,6 +80,7 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
   return {
     acceptsCommand: isSupportedCommand,
     isRenewal,
+    dateRules: { mayHaveDates, withTtls },
     quota,
     dryRuns: new DryRunRules(reader, clocks),
     longRules: newLongRules?.(reader, isOnDisk) ?? new LongRules(reader, isOnDisk),

@@ -19,6 +19,7 @@ import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
 import type { CallRunner } from "./requests/calls.ts";
+import type { DateRules } from "./requests/dates.ts";
 import type { DryRunner } from "./requests/dry-runs.ts";
 import type { EvictionRules } from "./requests/eviction-rules.ts";
 import type { LongRules } from "./requests/long-commands.ts";
@@ -222,6 +223,8 @@ export interface ReplicaOptions<Result> {
   readonly acceptsCommand: (command: Uint8Array, featureLevel: number) => boolean;
   /** Whether an accepted command only renews a lease, a lock or the claims of jobs. */
   readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
+  /** Undefined for a state machine whose commands have no dates. */
+  readonly dateRules?: DateRules | undefined;
   /** The highest feature level that this version supports. */
   readonly featureLevelMax: number;
   /** Runs the commands of which the log gets only the effects. */

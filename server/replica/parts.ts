@@ -16,6 +16,7 @@ import type { ReplicaOptions } from "./options.ts";
 import type { ReplicaMessage, Vouching } from "./peer/index.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Lender } from "./repair/lender.ts";
+import { Dates } from "./requests/dates.ts";
 import { EntryChain } from "./requests/entry-chain.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
@@ -275,6 +276,7 @@ function buildRequests<Result>(
     dryRuns: options.dryRuns,
     longRules: options.longRules,
     isRenewal: options.isRenewal,
+    dates: new Dates({ ...options, node, requestTimeoutMs: timing.requestTimeoutMs }),
     eviction: options.eviction,
     tell,
     longWork,

@@ -2,6 +2,7 @@
 import type { MonotonicMs } from "../../../raft/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { CallRunner, Execution } from "./calls.ts";
+import type { Dates } from "./dates.ts";
 import type { CommandRules } from "./level-8/passed-entries.ts";
 import type { LongRules } from "./long-commands.ts";
 import type { Service } from "./service.ts";
@@ -11,6 +12,8 @@ export interface ForwardRules<Result> extends CommandRules {
   hasOrigins(): boolean;
   /** Whether the leader itself lets later writes overtake the command. */
   isUnordered(command: Uint8Array): boolean;
+  /** Returns the command as it must be sent now (dates.ts). */
+  renewed?(command: Uint8Array): Uint8Array;
   /** What an applied command has done for a write. `reply` is set if the write is a call. */
   executionOf(result: Result, reply: Buffer | undefined): Execution<Result>;
   /** Returns until when a write that was not executed may wait for the next leader. */
@@ -20,18 +23,20 @@ export interface ForwardRules<Result> extends CommandRules {
 interface Deps<Result> {
   readonly calls?: CallRunner<Result> | undefined;
   readonly longRules?: LongRules<Result> | undefined;
+  readonly dates?: Pick<Dates, "renewed"> | undefined;
   readonly machine: { readonly featureLevel: number };
   readonly service: Pick<Service, "patientUntil">;
 }
 
 export function forwardRulesOf<Result>(deps: Deps<Result>): ForwardRules<Result> {
-  const { calls, longRules, machine, service } = deps;
+  const { calls, longRules, dates, machine, service } = deps;
   const isCall = (command: Uint8Array): boolean => calls?.isCall(command) === true;
   return {
     isCall,
     endedBy: (entry) => longRules?.endedBy(entry),
     hasOrigins: () => featuresAt(machine.featureLevel).hasOrigins,
     isUnordered: (command) => isCall(command) || longRules?.isLarge(command) === true,
+    renewed: (command) => dates?.renewed(command) ?? command,
     executionOf(result, reply) {
       if (longRules?.deferralOf(result) !== undefined) return { kind: "none" };
       if (reply !== undefined) {

@@ -39,6 +39,7 @@ const FENCE_AGAIN_MS = 100;
 
 /** A write from a client of this node. */
 interface ClientWrite<Result> extends Forwardable {
+  command: Uint8Array;
   /** New for each attempt, so that a late copy of a refusal does not affect a later attempt. */
   id: number;
   /** Until then, the write may wait for a leader. */
@@ -171,7 +172,10 @@ export class ForwardOrigin<Result> {
     while (leaving.length > 0) {
       const count = countWithin(leaving, GATHERED_BYTES_MAX);
       const requests = count === leaving.length ? leaving : leaving.slice(0, count);
-      for (const write of requests) write.id = this.#nextId++;
+      for (const write of requests) {
+        write.id = this.#nextId++;
+        write.command = this.#rules.renewed?.(write.command) ?? write.command;
+      }
       const message = this.#message(to, leaderTerm, requests, 0);
       const sent = send(message);
       this.#unsentTo = sent ? 0 : to;

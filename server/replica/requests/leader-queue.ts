@@ -28,7 +28,10 @@ import { isFencedOff, type Waiter } from "./waiter.ts";
 import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 
 export interface LeaderQueueDeps<Result>
-  extends Pick<ProposerDeps, "clock" | "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
+  extends Pick<
+      ProposerDeps,
+      "clock" | "dates" | "requestClock" | "requestTimeoutMs" | "service" | "askTurn"
+    >,
     EvictionsDeps {
   readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId" | "isReplicating">;
   readonly calls?: CallRunner<Result> | undefined;
@@ -112,6 +115,7 @@ export class LeaderQueue<Result> {
         if (mustWait) this.#hold(write);
         return mustWait;
       },
+      renewed: (command) => deps.dates?.renewed(command) ?? command,
       refusalOf: (command) =>
         service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, waiter, asOf) => proposer.proposeAlone(part, waiter, asOf),

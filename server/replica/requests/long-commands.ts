@@ -63,6 +63,8 @@ interface Deps<Result> {
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly calls: Pick<Calls<Result>, "isCall" | "addLong" | "hasLong">;
   readonly service: Pick<Service, "writeRefusal">;
+  /** Returns the command as it must be staged now (dates.ts). */
+  readonly renewed: (command: Uint8Array) => Uint8Array;
   /** Why the leader does not append a long command. */
   readonly refusalOf: (command: Uint8Array) => Refusal | undefined;
   /** Takes the command, and returns true, if it must wait for evictions (evictions.ts). */
@@ -221,14 +223,14 @@ export class LongCommands<Result> {
   }
 
   #stage(write: Waiting<Result>): void {
-    const { rules, refusalOf, room, answer, service } = this.#deps;
+    const { rules, refusalOf, renewed, room, answer, service } = this.#deps;
     const refusal = refusalOf(write.command);
     const needsDryRun = refusal === undefined && this.#needsDryRun;
     const result = needsDryRun ? rules?.refusalByMemory(write.command, room.bytes) : undefined;
     if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {
-      const parts = (rules?.partsOf(write.command) ?? [])[Symbol.iterator]();
+      const parts = (rules?.partsOf(renewed(write.command)) ?? [])[Symbol.iterator]();
       this.#current = {
         write,
         parts,

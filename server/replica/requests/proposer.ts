@@ -21,6 +21,7 @@ import type { Quota, ReplicatedMachine } from "../options.ts";
 import { hasGivenUp, type Refusal, WITHDRAWN, type WriteOutcome } from "../outcome.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import { CommandBatch } from "./command-batch.ts";
+import type { Dates } from "./dates.ts";
 import type { DryRuns } from "./dry-runs.ts";
 import type { ExplainedWrites } from "./explained-writes.ts";
 import type { Sender } from "./forward-intake.ts";
@@ -39,6 +40,7 @@ export interface ProposerDeps {
   readonly requestClock: Pick<Clock, "now">;
   readonly wallClock: () => number;
   readonly requestTimeoutMs: number;
+  readonly dates?: Pick<Dates, "arrived" | "deferred" | "renewed"> | undefined;
   readonly quota: Quota | undefined;
   readonly grace: Pick<LongWork["grace"], "leasesEndBy">;
   readonly service: Service;
@@ -126,7 +128,7 @@ export class Proposer<Result> {
 
   /** Adds a command for which `refusalOf` has found no reason. */
   addChecked(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, machine, service, askTurn } = this.#deps;
+    const { node, machine, service, dates, askTurn } = this.#deps;
     if (waiter.kind !== "local" && isFencedOff(waiter, node.term)) {
       this.#parts.answer(waiter, service.writeRefusal("no-leader"));
       return;
@@ -134,7 +136,7 @@ export class Proposer<Result> {
     this.#parts.dryRuns.accepted(command);
     if (!this.#batch.hasRoomFor(command)) this.propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
-    this.#batch.add(command, waiter, node.term);
+    this.#batch.add(dates?.renewed(command) ?? command, waiter, node.term);
     this.#bytesOfTurn += command.length + RECORD_BYTES + replyBytesOf(waiter);
     if (!featuresAt(machine.featureLevel).hasCommandLists) this.propose();
     askTurn();

@@ -12,6 +12,7 @@ import type { Transport } from "../peer/index.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import type { OutageHold } from "../wall-clock/wall-time.ts";
 import type { CallRunner } from "./calls.ts";
+import type { Dates } from "./dates.ts";
 import type { DryRunner } from "./dry-runs.ts";
 import type { EvictionsDeps } from "./evictions.ts";
 import type { LongRules } from "./long-commands.ts";
@@ -35,6 +36,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly isRenewal: ((command: Uint8Array) => boolean) | undefined;
+  readonly dates: Dates;
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
   readonly dryRuns: DryRunner | undefined;

@@ -25,6 +25,7 @@ import {
   type WriteCaller,
   type WriteOutcome,
 } from "../outcome.ts";
+import type { Dates } from "./dates.ts";
 import type { LongRules } from "./long-commands.ts";
 import type { Service } from "./service.ts";
 import type { Done } from "./waiter.ts";
@@ -62,6 +63,7 @@ interface Deps<Result> {
   /** Stands still during long work, which is no backlog. */
   readonly requestClock: Pick<Clock, "now">;
   readonly requestTimeoutMs: number;
+  readonly dates: Pick<Dates, "arrived">;
   readonly isRenewal: (command: Uint8Array) => boolean;
   readonly longRules: Pick<LongRules<Result>, "isLarge"> | undefined;
   readonly askTurn: () => void;
@@ -113,7 +115,8 @@ export class Throttle<Result> {
   }
 
   submit(write: ClientWrite<Result>): void {
-    const { longRules, isRenewal, service } = this.#deps;
+    const { longRules, isRenewal, service, dates } = this.#deps;
+    dates.arrived(write.command);
     // A cancellation may follow in the same input, so a write with a caller waits for the turn.
     const mustWait = this.#size > 0 || !this.#window.hasRoom || write.caller !== undefined;
     if (!service.isOpen || longRules?.isLarge(write.command) === true)

@@ -253,6 +253,7 @@ export class Writes<Result> {
       if (isMeant && service.distrust === "disputed") {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("disputed"));
       } else if (isMeant && service.isOpen && accepts(command, machine.featureLevel)) {
+        this.#deps.dates?.arrived(command);
         this.#accepted.add(command, { kind: "forwarded", from, incarnation, id, logged });
       } else {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("no-leader"));
@@ -334,7 +335,8 @@ export class Writes<Result> {
     if (waiter === undefined) return;
     forEachCommand(entry.data, (command, at) => {
       if (at !== ordinal) return;
-      const { node, service } = this.#deps;
+      const { node, service, dates } = this.#deps;
+      dates?.deferred(command, entry.time);
       if (deferral === "long" && service.isLeaving) this.#turnAway(waiter);
       else if (!this.#mayPropose || node.term !== entry.term) this.#return(command, waiter);
       else if (deferral === "long") this.#accepted.longList.add(command, waiter);

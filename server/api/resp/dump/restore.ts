@@ -31,7 +31,7 @@ import { deletionOf } from "../commands/derived.ts";
 import { overBudget, requestBudget } from "../connection/request-size.ts";
 import type { NodeView, Session } from "../connection/session.ts";
 import { refusalText } from "../execution/refusals.ts";
-import { durationOf, expiryIn, MILLISECONDS, UNIX_MILLISECONDS } from "../keys/expiry.ts";
+import { expiryFrom, MILLISECONDS, UNIX_MILLISECONDS } from "../keys/expiry.ts";
 import { idFrom, ZERO_ID } from "../streams/ids.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import { openPayload, type Payload } from "./payload.ts";
@@ -75,16 +75,16 @@ function restoration(
   const amount = safeInteger(ttl);
   if (amount !== undefined && amount < 0) return fail("ERR Invalid TTL value, must be >= 0");
   const unit = options.isMoment && amount !== 0 ? UNIX_MILLISECONDS : MILLISECONDS;
-  const leftMs = durationOf(ttl, unit, node.clocks, "restore");
-  if (typeof leftMs !== "number") return leftMs;
+  const given = expiryFrom(ttl, unit, node, "restore");
+  if (given.kind !== "ttl") return given;
   const payload = openPayload(text);
   if (payload === undefined) return BAD_CHECKSUM;
   // Below level 6, a transaction cannot write a key anew that it has deleted.
   if (!featuresAt(node.featureLevel).hasRebuilds) return fail(refusalText("upgrading"));
   const value = valueIn(payload, node);
   if ("kind" in value) return value;
-  const expiry: Expiry = amount === 0 ? { kind: "none" } : expiryIn(leftMs);
-  const isOver = amount !== 0 && leftMs <= 0;
+  const expiry: Expiry = amount === 0 ? { kind: "none" } : given;
+  const isOver = amount !== 0 && given.ttlMs === 0;
   const whenMet = isOver ? [deletionOf(key)] : replacement(key, value, expiry, node);
   const compares = options.replaces ? [] : [{ kind: "exists", key, operand: false } as const];
   return {

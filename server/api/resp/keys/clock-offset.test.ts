@@ -11,3 +11,9 @@ test("A date that arrives just before a short jump is converted as after the jum
   assert.equal(offsetWith(Number.POSITIVE_INFINITY, 5_330), 5_330);
   assert.equal(offsetWith(undefined, 5_330), 5_330);
 });
+
+test("A deadline follows from the stored offset, however old the node's cluster time is", () => {
+  const clocks = { clusterTime: 0, wallTimeMs: 60_000 };
+  assert.equal(new ClockOffset(() => 5_000).forDeadline(clocks), 5_000);
+  assert.equal(new ClockOffset().forDeadline(clocks), 60_000);
+});

@@ -21,6 +21,14 @@ export class ClockOffset {
     this.#storedMs = storedMs;
   }
 
+  /**
+   * A node whose cluster time lags sees an offset that is too high. The stored one gives a deadline
+   * that the leader can trust after a wait (replica/requests/dates.ts).
+   */
+  forDeadline(clocks: Clocks): number {
+    return Math.min(this.between(clocks), this.#storedMs() ?? Number.POSITIVE_INFINITY);
+  }
+
   between({ wallTimeMs, clusterTime }: Clocks): number {
     const ms = Math.round(wallTimeMs - clusterTime);
     const isNear = ms >= this.#ms - LOWER_MS_MAX && ms <= this.#ms + HIGHER_MS_MAX;

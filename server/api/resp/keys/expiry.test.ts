@@ -21,6 +21,20 @@ for (const command of ["SET k 1 PXAT", "PEXPIREAT k", "GETEX k PXAT"]) {
   });
 }
 
+test("PEXPIRETIME returns the time of RESTORE with ABSTTL", async () => {
+  const client = new Talker();
+  await client.command("SET", "k", "1");
+  const payload = (await client.command("DUMP", "k")).replace(/^\$\d+\r\n/u, "").slice(0, -2);
+  const { clocks } = client.gateway;
+  const at = clocks.wallTimeMs + 60_000;
+  await client.command("MULTI");
+  await client.command("RESTORE", "k", `${at}`, payload, "REPLACE", "ABSTTL");
+  clocks.clusterTime += 30;
+  clocks.wallTimeMs += 30;
+  await client.command("EXEC");
+  assert.equal(Number((await client.command("PEXPIRETIME", "k")).slice(1)), at);
+});
+
 test("a deadline from an old reading of the cluster time does not shorten a key's life", async () => {
   assert.equal(await errorAfter(new Talker(), "PEXPIREAT k", 5_000), 5_000);
 });

@@ -69,6 +69,6 @@ export function expiryFrom(
   if (ms <= 0) return { kind: "ttl", ttlMs: 0 };
   if (!unit.isMoment || ms === TTL_MS_MAX || !featuresAt(featureLevel).hasAbsoluteExpiry)
     return expiryIn(ms);
-  const deadline = Number(text) * unit.ms - clockOffset.between(clocks);
+  const deadline = Number(text) * unit.ms - clockOffset.forDeadline(clocks);
   return { ...expiryIn(ms), deadline: Math.max(0, deadline) };
 }
