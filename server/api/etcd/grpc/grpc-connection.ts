@@ -34,7 +34,7 @@ export class GrpcConnection {
     this.#connection.receive(chunk);
   }
 
-  /** Whether the client must read before more is read from it. */
+  /** Whether the client must read before it gets more answers. */
   get isFull(): boolean {
     return this.#connection.isFull;
   }

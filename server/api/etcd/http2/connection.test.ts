@@ -196,10 +196,27 @@ test("an answer waits for the windows of the client, and goes on when they grow"
   assert.equal(peer.connection.heldBytes, 0);
 });
 
-test("a client that does not read is not read from", async () => {
+test("a client that reads only after it has sent its requests can send them", async () => {
   const peer = await connected();
   peer.isTaking = false;
-  await peer.say(frame(TYPES.ping, FLAGS.none, 0, Buffer.alloc(8)));
+  for (const id of [1, 3, 5]) {
+    await peer.say(frame(TYPES.headers, END, id, HEADERS));
+    peer.streams.at(-1)?.answer(HEADERS, Buffer.alloc(10_000), HEADERS);
+    await peer.say();
+    assert.equal(peer.isPaused, false);
+  }
+  assert.ok(peer.connection.heldBytes > 20_000, "the waiting answers count as memory");
+  peer.isTaking = true;
+  peer.connection.drained();
+  assert.equal(peer.connection.heldBytes, 0);
+});
+
+test("a client that never reads is not read from after a megabyte of replies", async () => {
+  const peer = await connected();
+  peer.isTaking = false;
+  for (let pings = 0; pings < 1_024 && !peer.isPaused; pings += 1) {
+    await peer.say(frame(TYPES.ping, FLAGS.none, 0, Buffer.alloc(8)));
+  }
   assert.equal(peer.isPaused, true);
   peer.connection.drained();
   assert.equal(peer.isPaused, false);
