@@ -162,6 +162,12 @@ export class ClientPorts {
     else this.#redis.drain(drained, clock);
   }
 
+  /** See EtcdServer. */
+  finishStreams(done: () => void): void {
+    if (this.#etcd === undefined) done();
+    else this.#etcd.finishStreams(done);
+  }
+
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
   close(graceMs: number, done: () => void, clock: PausingClock): void {
     this.#certificate?.close();

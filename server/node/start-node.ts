@@ -183,5 +183,5 @@ function end(running: Running, done: () => void): void {
     if (left === 0) void Promise.allSettled([insight.audit?.close(), lock.release()]).then(done);
   };
   clients.close(PORTS_GRACE_MS, oneDone, stopClock);
-  modes.close(oneDone);
+  clients.finishStreams(() => modes.close(oneDone));
 }

@@ -31,6 +31,7 @@ export interface CallParts {
   readonly clock: Pick<Clock, "after" | "now" | "soon">;
   /** Undefined for HTTP/1.1. */
   readonly connection?: Inflow | undefined;
+  readonly beganRangeStream?: (() => void) | undefined;
   /** Called once, when the call causes no more work. */
   readonly released: () => void;
 }
@@ -173,6 +174,7 @@ export class EtcdCall implements Caller {
 
   #begin(visitor: Visitor): void {
     this.#visitor = visitor;
+    if (this.#meter?.command === "KV/RangeStream") this.#parts.beganRangeStream?.();
     if (this.#method?.kind === "stream") this.#open(this.#method, visitor);
     if (this.#inlet !== undefined) {
       for (const message of this.#waiting.splice(0)) {

@@ -6,8 +6,10 @@ import { describe, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectSecurely } from "node:tls";
 import { PREFACE, settingsFrame } from "../../../server/api/etcd/http2/frames.ts";
+import { GrpcClient } from "../../../server/api/etcd/testing/grpc-client.ts";
+import { RANGE_REQUEST, RANGE_STREAM_RESPONSE } from "../../../server/api/etcd/wire/kv-messages.ts";
 import { OwnFiles, pem } from "../../../server/platform/tls/testing/files.ts";
-import { PATIENCE_MS, startCluster, until, untilLogged } from "../support/cluster-process.ts";
+import { ask, PATIENCE_MS, startCluster, until, untilLogged } from "../support/cluster-process.ts";
 
 const GREETING = Buffer.concat([PREFACE, settingsFrame([])]);
 const START_OF_HANDSHAKE = Buffer.of(0x16, 3, 1);
@@ -143,5 +145,47 @@ describe("a node ends with 0 on SIGTERM", { concurrency: 4 }, () => {
     const lastLine = cluster.process(1).lastWords(1);
     assert.match(lastLine, CUT_SHORT);
     assert.match(lastLine, /"open":"[^"]*Timeout/u);
+  });
+});
+
+describe("a RangeStream under way", { concurrency: true }, () => {
+  const KEYS = 60;
+
+  /** The node gets its signal after the first chunk, and the client has stopped reading. */
+  async function stopWithin(context: TestContext) {
+    const cluster = await startCluster({ nodes: 1, etcd: true });
+    context.after(() => cluster.dispose());
+    await cluster.settled(PATIENCE_MS);
+    const body = "v".repeat(100_000);
+    for (let at = 0; at < KEYS; at += 1)
+      await ask(cluster, 1, `/v1/kv/k${at}`, { method: "PUT", body });
+    const client = new GrpcClient(Number(cluster.node(1).etcd.split(":")[1]));
+    context.after(() => client.session.destroy());
+    const stream = client.open("KV/RangeStream");
+    stream.send(RANGE_REQUEST, { key: "k", range_end: "l" });
+    stream.finish();
+    const [first] = await stream.take(RANGE_STREAM_RESPONSE, 1);
+    stream.pause();
+    const { lines } = cluster.process(1);
+    const ended = cluster.end(1, "SIGTERM");
+    await once(client.session, "goaway");
+    return { stream, firstKeys: first?.range_response?.kvs.length ?? 0, ended, lines };
+  }
+
+  test("is completed before the node stops", async (context) => {
+    const { stream, firstKeys, ended } = await stopWithin(context);
+    await sleep(READ_WITHIN_MS);
+    stream.resume();
+    assert.equal((await stream.ended).code, 0);
+    const rest = await stream.take(RANGE_STREAM_RESPONSE, stream.messages.length);
+    const keys = rest.flatMap(({ range_response }) => range_response?.kvs ?? []);
+    assert.equal(firstKeys + keys.length, KEYS);
+    assert.equal((await ended).code, 0);
+  });
+
+  test("does not keep the node running if its client never reads", async (context) => {
+    const { ended, lines } = await stopWithin(context);
+    assert.equal((await ended).code, 0);
+    assert.doesNotMatch(lines.join("\n"), CUT_SHORT);
   });
 });
