@@ -91,7 +91,7 @@ export class TakeCall {
   #hasSome(key: ByteString): boolean {
     const { of, waitMs } = this.#action;
     const { waiting, store } = this.#parts;
-    if (waitMs !== undefined) return waiting.hasFree(key, of, this.#waiter);
+    if (waitMs !== undefined) return waiting.hasFree(key, this.#waiter);
     return store.reader.withCollections.get(key)?.collection?.kind === of;
   }
 

@@ -6,6 +6,8 @@
  *
  * What the log applies wakes them, so an election changes nothing. The log decides who gets an
  * element, so two nodes that disagree about the order do not lose or double any.
+ *
+ * A line is walked only as far as its key has elements, so idle waiters cost nothing.
  */
 
 import { randomUUID } from "node:crypto";
@@ -40,7 +42,16 @@ interface Place {
   readonly waiter: Waiter;
   readonly id: number;
   readonly since: number;
+  readonly lines: readonly Line[];
   isTrying: boolean;
+}
+
+/** The waiters of one key that have the same kind and group, in the order in which they came. */
+interface Line {
+  readonly key: ByteString;
+  readonly name: string;
+  readonly places: Set<Place>;
+  trying: number;
 }
 
 export interface WaitingParts extends FeedParts {
@@ -69,8 +80,9 @@ export class Waiting {
   readonly #clock: WaitingParts["clock"];
   readonly #others: WaitingParts["others"];
   readonly #origin: string;
-  readonly #places = new TextMap<Set<Place>>();
-  readonly #all = new Set<Place>();
+  /** By key, and then by name. */
+  readonly #lines = new TextMap<TextMap<Line>>();
+  readonly #all = new Map<Waiter, Place>();
   readonly #feed: ChangeFeed<ByteString>;
   /** Keys whose elements are left to other nodes for a moment. */
   readonly #left = new TextMap<Timer>();
@@ -92,9 +104,9 @@ export class Waiting {
     this.#onLost = onLost;
     const listener: ChangeListener<ByteString> = {
       isIdle: () => this.#all.size === 0,
-      pick: (key) => (this.#places.has(key) ? key : undefined),
+      pick: (key) => (this.#lines.has(key) ? key : undefined),
       changed: (keys) => this.#serveAll([...new TextSet(keys)]),
-      gap: () => this.#serveAll([...this.#places.keys()]),
+      gap: () => this.#serveAll([...this.#lines.keys()]),
     };
     this.#feed = new ChangeFeed({ gateway, work }, listener);
   }
@@ -115,51 +127,47 @@ export class Waiting {
   }
 
   /** Whether a key has more elements than those who came before will take. */
-  hasFree(key: ByteString, of: CollectionKind, self: Waiter | undefined): boolean {
-    const found = this.#gateway.reader.withCollections.get(key)?.collection;
-    // A consumer of a group has to learn that its stream is gone.
-    if (found?.kind !== of) return self?.group !== undefined;
-    if (self?.hasMore !== undefined) return self.hasMore(key, this.#tryingExcept(key, self));
-    const [here, elsewhere] = this.#before(key, of, self);
-    return found.length > here + elsewhere.length;
-  }
-
-  #tryingExcept(key: ByteString, self: Waiter): number {
-    let trying = 0;
-    for (const { waiter, isTrying } of this.#places.get(key) ?? []) {
-      if (isTrying && waiter !== self) trying += 1;
-    }
-    return trying;
-  }
-
-  /** Returns how many came before at this node, and who at the others. */
-  #before(key: ByteString, of: CollectionKind, self: Waiter | undefined) {
-    let since = Number.POSITIVE_INFINITY;
-    let here = 0;
-    for (const place of this.#places.get(key) ?? []) {
-      if (place.waiter === self) {
-        since = place.since;
-        break;
+  hasFree(key: ByteString, self: Waiter): boolean {
+    const length = this.#lengthOf(key, self);
+    const line = this.#lines.get(key)?.get(lineNameOf(self));
+    const own = this.#all.get(self);
+    let ahead = own === undefined ? (line?.places.size ?? 0) : 0;
+    if (own !== undefined) {
+      for (const place of line?.places ?? []) {
+        if (place === own || ahead >= length) break;
+        ahead += 1;
       }
-      if (place.waiter.of === of) here += 1;
     }
-    const { waits } = this.#others;
+    return this.#isLeft(key, self, own?.since ?? Number.POSITIVE_INFINITY, length - ahead);
+  }
+
+  /** Returns 0 for a key of another kind. */
+  #lengthOf(key: ByteString, { of }: Waiter): number {
+    const found = this.#gateway.reader.withCollections.get(key)?.collection;
+    return found?.kind === of ? found.length : 0;
+  }
+
+  /** Whether the earlier waiters of other nodes leave one of so many elements. */
+  #isLeft(key: ByteString, { of }: Waiter, since: number, elements: number): boolean {
+    if (elements <= 0 || !isWaited(of)) return elements > 0;
+    return this.#others.waits.before(key, { of, since }, this.#ownNode, elements).length < elements;
+  }
+
+  get #ownNode(): number {
     this.#nodeId ??= this.#gateway.status().nodeId;
-    const elsewhere = isWaited(of) ? waits.before(key, { of, since }, this.#nodeId) : [];
-    return [here, elsewhere] as const;
+    return this.#nodeId;
   }
 
   /** Must be called in the turn in which the keys had nothing for it. Returns how to leave. */
   join(waiter: Waiter): () => void {
     this.#feed.follow(waiter.keys.map(databaseOf));
     this.#lastSince = Math.max(this.#lastSince, this.#gateway.clocks.clusterTime);
-    const place: Place = { waiter, id: this.#newNumber(), since: this.#lastSince, isTrying: false };
-    this.#all.add(place);
-    for (const key of waiter.keys) {
-      const places = this.#places.get(key) ?? new Set<Place>();
-      places.add(place);
-      this.#places.set(key, places);
-    }
+    const name = lineNameOf(waiter);
+    const lines = [...new TextSet(waiter.keys)].map((key) => this.#lineOf(key, name));
+    const id = this.#newNumber();
+    const place: Place = { waiter, id, since: this.#lastSince, lines, isTrying: false };
+    this.#all.set(waiter, place);
+    for (const { places } of lines) places.add(place);
     this.#begun.push(place);
     this.#tellSoon();
     this.#hook();
@@ -167,13 +175,23 @@ export class Waiting {
     return () => this.#leave(place);
   }
 
+  #lineOf(key: ByteString, name: string): Line {
+    const lines = this.#lines.get(key) ?? new TextMap<Line>();
+    this.#lines.set(key, lines);
+    const line = lines.get(name) ?? { key, name, places: new Set(), trying: 0 };
+    lines.set(name, line);
+    return line;
+  }
+
   #leave(place: Place): void {
-    if (!this.#all.delete(place)) return;
-    const { keys } = place.waiter;
-    for (const key of keys) {
-      const places = this.#places.get(key);
-      places?.delete(place);
-      if (places?.size === 0) this.#places.delete(key);
+    if (!this.#all.delete(place.waiter)) return;
+    this.#setTrying(place, false);
+    for (const { key, name, places } of place.lines) {
+      places.delete(place);
+      if (places.size > 0) continue;
+      const lines = this.#lines.get(key);
+      lines?.delete(name);
+      if (lines?.size === 0) this.#lines.delete(key);
     }
     if (this.#all.size === 0) {
       this.#check?.cancel();
@@ -182,14 +200,14 @@ export class Waiting {
     this.#ended.push(place.id);
     this.#tellSoon();
     // Later waiters get the elements that this waiter did not take.
-    inMicrotask(() => this.#serveAll(keys));
+    inMicrotask(() => this.#serveAround(place));
   }
 
   #hook(): void {
     if (this.#isHooked) return;
     this.#isHooked = true;
     this.#others.waits.onEnd = (keys) => this.#serveAll(keys);
-    this.#others.ownWaits = () => [...this.#all].flatMap(waitOf);
+    this.#others.ownWaits = () => [...this.#all.values()].flatMap(waitOf);
   }
 
   #tellSoon(): void {
@@ -201,49 +219,76 @@ export class Waiting {
       this.#ended = [];
       this.#others.tellWaits(begun.flatMap(waitOf), ended);
       // Elements that are left to others must not be forgotten.
-      for (const { waiter } of begun) this.#serveAll(waiter.keys);
+      for (const place of begun) this.#serveAround(place);
     });
   }
 
   #serveAll(keys: readonly ByteString[]): void {
-    if (!keys.some((key) => this.#places.has(key))) return;
+    if (!keys.some((key) => this.#lines.has(key))) return;
     this.#gateway.read(STALE, (outcome) => {
-      if (outcome.kind === "granted") for (const key of keys) this.#serve(key);
+      if (outcome.kind === "granted") for (const key of keys) this.#serveKey(key);
     });
   }
 
-  /** Wakes the waiters for which the key has elements. */
-  #serve(key: ByteString): void {
-    const isOver = new Set<string>();
-    for (const place of this.#places.get(key) ?? []) {
-      const { waiter, isTrying } = place;
-      const { of, keys, group } = waiter;
-      const alike = group === undefined ? of : `${of} ${group}`;
-      if (isTrying || isOver.has(alike)) continue;
-      if (!this.hasFree(key, of, waiter)) {
-        // Later waiters of the same kind get nothing, either.
-        if (waiter.hasMore === undefined || group !== undefined) isOver.add(alike);
-        if (waiter.hasMore === undefined) this.#leaveToOthers(key, waiter);
-        continue;
-      }
-      place.isTrying = true;
-      waiter.wake(() => {
-        place.isTrying = false;
-        // Elements may have arrived during this waiter's attempt.
-        if (this.#all.has(place)) this.#serveAll(keys);
-      });
+  #serveKey(key: ByteString): void {
+    for (const line of [...(this.#lines.get(key)?.values() ?? [])]) this.#serve(line, line.places);
+  }
+
+  /** A waiter has come, tried or left. That concerns only those who compete with that waiter. */
+  #serveAround(place: Place): void {
+    this.#gateway.read(STALE, (outcome) => {
+      if (outcome.kind !== "granted") return;
+      const own = this.#all.has(place.waiter) ? [place] : [];
+      for (const line of place.lines) this.#serve(line, competes(place.waiter) ? line.places : own);
+    });
+  }
+
+  /** Wakes those of the places for which the key has elements. */
+  #serve(line: Line, places: Iterable<Place>): void {
+    let ahead = 0;
+    for (const place of places) {
+      const isDue = !place.isTrying && this.#isDue(line, place, ahead);
+      // Later waiters get nothing, either.
+      if (!isDue && !place.isTrying && competes(place.waiter)) return;
+      if (isDue) this.#wake(place);
+      if (line.places.has(place)) ahead += 1;
     }
   }
 
-  /** If it waits only for clients of other nodes, they have to take what there is soon. */
-  #leaveToOthers(key: ByteString, waiter: Waiter): void {
-    const { collection } = this.#gateway.reader.withCollections.get(key) ?? {};
-    const [here, elsewhere] = this.#before(key, waiter.of, waiter);
-    const hasSome = collection?.kind === waiter.of && collection.length > here;
-    if (this.#left.has(key) || !hasSome) return;
+  #isDue({ key, trying }: Line, { waiter, since }: Place, ahead: number): boolean {
+    if (waiter.hasMore !== undefined) {
+      const found = this.#gateway.reader.withCollections.get(key)?.collection;
+      // A consumer of a group has to learn that its stream is gone.
+      return found?.kind === waiter.of ? waiter.hasMore(key, trying) : waiter.group !== undefined;
+    }
+    const elements = this.#lengthOf(key, waiter) - ahead;
+    if (this.#isLeft(key, waiter, since, elements)) return true;
+    if (elements > 0) this.#leaveToOthers(key, waiter, since);
+    return false;
+  }
+
+  #wake(place: Place): void {
+    this.#setTrying(place, true);
+    place.waiter.wake(() => {
+      this.#setTrying(place, false);
+      // Elements may have arrived during this waiter's attempt.
+      if (this.#all.has(place.waiter)) this.#serveAround(place);
+    });
+  }
+
+  #setTrying(place: Place, isTrying: boolean): void {
+    if (place.isTrying === isTrying) return;
+    place.isTrying = isTrying;
+    for (const line of place.lines) line.trying += isTrying ? 1 : -1;
+  }
+
+  /** The waiter waits only for clients of other nodes, which have to take what there is soon. */
+  #leaveToOthers(key: ByteString, { of }: Waiter, since: number): void {
+    if (this.#left.has(key) || !isWaited(of)) return;
     const patience = this.#clock.after(PATIENCE_MS, () => {
+      const { waits } = this.#others;
       this.#left.delete(key);
-      this.#others.waits.forget(elsewhere);
+      waits.forget(waits.before(key, { of, since }, this.#ownNode));
       this.#serveAll([key]);
     });
     this.#left.set(key, patience);
@@ -259,15 +304,24 @@ export class Waiting {
     this.#gateway.read(LINEARIZABLE, (outcome) => {
       const isLost = outcome.kind === "refused";
       if (isLost) this.#onLost?.();
-      if (!isLost) for (const key of [...this.#places.keys()]) this.#serve(key);
+      if (!isLost) for (const key of [...this.#lines.keys()]) this.#serveKey(key);
       else if (wasLost) {
         const text = readRefusalText(outcome.reason, this.#gateway);
-        for (const { waiter } of [...this.#all]) waiter.lost?.(text);
+        for (const waiter of [...this.#all.keys()]) waiter.lost?.(text);
       }
       if (this.#all.size === 0) return;
       this.#check ??= this.#clock.after(CHECK_MS, () => this.#checkCluster(isLost));
     });
   }
+}
+
+function lineNameOf({ of, group }: Waiter): string {
+  return group === undefined ? of : `${of} ${group}`;
+}
+
+/** Readers of a stream without a group take nothing from each other. */
+function competes({ hasMore, group }: Waiter): boolean {
+  return hasMore === undefined || group !== undefined;
 }
 
 /** Nothing for a client that the other nodes need not know. */

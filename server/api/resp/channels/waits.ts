@@ -34,7 +34,8 @@ interface Remote {
 
 export class Waits {
   readonly #nodes = new Map<number, Map<number, Remote>>();
-  readonly #byKey = new TextMap<Set<Remote>>();
+  /** A line for each node and kind. A node tells its waits in the order in which they began. */
+  readonly #byKey = new TextMap<Map<string, Set<Remote>>>();
   /** Called with the keys for which fewer clients wait now. */
   onEnd: (keys: readonly ByteString[]) => void = () => {};
 
@@ -46,10 +47,11 @@ export class Waits {
       if (earlier !== undefined) this.forget([earlier]);
       const remote = { node, wait };
       known.set(wait.id, remote);
+      const name = lineNameOf(remote);
       for (const key of wait.keys) {
-        const remotes = this.#byKey.get(key) ?? new Set<Remote>();
-        remotes.add(remote);
-        this.#byKey.set(key, remotes);
+        const lines = this.#byKey.get(key) ?? new Map<string, Set<Remote>>();
+        lines.set(name, (lines.get(name) ?? new Set<Remote>()).add(remote));
+        this.#byKey.set(key, lines);
       }
     }
   }
@@ -66,24 +68,40 @@ export class Waits {
     this.end(node, [...(this.#nodes.get(node)?.keys() ?? [])]);
   }
 
-  /** Returns those who began to wait for such a key before somebody at this node. */
-  before(key: ByteString, own: Pick<Wait, "of" | "since">, ownNode: number): readonly Remote[] {
-    const remotes = this.#byKey.get(key);
-    if (remotes === undefined) return [];
-    return [...remotes].filter(
-      ({ node, wait: { of, since } }) =>
-        of === own.of && (since < own.since || (since === own.since && node < ownNode)),
-    );
+  /** Returns up to `limit` of those who began to wait for such a key before somebody here. */
+  before(
+    key: ByteString,
+    own: Pick<Wait, "of" | "since">,
+    ownNode: number,
+    limit = Number.POSITIVE_INFINITY,
+  ): readonly Remote[] {
+    const found: Remote[] = [];
+    for (const line of this.#byKey.get(key)?.values() ?? []) {
+      for (const remote of line) {
+        const { of, since } = remote.wait;
+        const isEarlier = since < own.since || (since === own.since && remote.node < ownNode);
+        if (of !== own.of || !isEarlier || found.length >= limit) break;
+        found.push(remote);
+      }
+    }
+    return found;
   }
 
   forget(remotes: readonly Remote[]): void {
     for (const remote of remotes) {
       this.#nodes.get(remote.node)?.delete(remote.wait.id);
+      const name = lineNameOf(remote);
       for (const key of remote.wait.keys) {
-        const others = this.#byKey.get(key);
-        others?.delete(remote);
-        if (others?.size === 0) this.#byKey.delete(key);
+        const lines = this.#byKey.get(key);
+        const line = lines?.get(name);
+        line?.delete(remote);
+        if (line?.size === 0) lines?.delete(name);
+        if (lines?.size === 0) this.#byKey.delete(key);
       }
     }
   }
+}
+
+function lineNameOf({ node, wait }: Remote): string {
+  return `${node} ${wait.of}`;
 }
