@@ -8,6 +8,7 @@
  *   more time than what it reads, however far behind it is.
  */
 import type { Clock } from "../../raft/index.ts";
+import { SHARES_MS } from "../platform/loop-shares.ts";
 import type { SlicedWork } from "../platform/sliced-work.ts";
 
 /** The pause after a piece depends on the time to create it. Sending takes about half as long. */
@@ -17,8 +18,6 @@ const PAUSES = 15;
 const CHECK_EVERY_MS = 20;
 /** A pause that a long pass has prolonged shortens the next ones, by up to this much. */
 const LATE_MS_MAX = 200;
-/** How long a backup may keep the event loop: well below an election timeout. */
-const SLICE_MS = 50;
 
 export interface PaceParts {
   readonly clock: Pick<Clock, "after" | "now">;
@@ -68,7 +67,7 @@ export class BackupPace {
 
   #beginSlice(): void {
     const { clock, revision } = this.#parts;
-    this.#sliceEndMs = clock.now() + SLICE_MS;
+    this.#sliceEndMs = clock.now() + SHARES_MS.backup;
     this.#wasQuiet = revision() === this.#revision;
     this.#revision = revision();
   }

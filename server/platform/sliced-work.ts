@@ -1,9 +1,10 @@
 /**
  * Splits long work into short steps. Between them the process handles heartbeats, writes, and other
- * requests. All long work of the client port shares one budget, so that a hundred clients block the
- * event loop as little as one.
+ * requests. All work in one queue shares one budget, so that a hundred clients block the event
+ * loop as little as one.
  */
 import type { Clock } from "../../raft/index.ts";
+import { SHARES_MS } from "./loop-shares.ts";
 
 /** Works for a few hundred microseconds. Returns true when the work is complete. */
 export type Step = () => boolean;
@@ -12,7 +13,6 @@ export type Step = () => boolean;
 const BUDGET_MS = 1;
 /** If passes are slow, as while a disk engine tidies up, the budget is this part of the rest. */
 const SHARE = 0.25;
-const SHARE_MS_MAX = 10;
 
 export class SlicedWork {
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ export class SlicedWork {
 
   readonly #run = (): void => {
     const nowMs = this.#clock.now();
-    const shareMs = Math.min(SHARE * (nowMs - (this.#pausedAtMs ?? nowMs)), SHARE_MS_MAX);
+    const shareMs = Math.min(SHARE * (nowMs - (this.#pausedAtMs ?? nowMs)), SHARES_MS.slicedWork);
     this.#endMs = nowMs + Math.max(this.#budgetMs, shareMs);
     this.#pausedAtMs = undefined;
     do {

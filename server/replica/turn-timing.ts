@@ -9,6 +9,7 @@
  * for each turn, a node would finish the less, the more it is asked.
  */
 import type { Clock, MonotonicMs } from "../../raft/index.ts";
+import { SHARES_MS } from "../platform/loop-shares.ts";
 
 /** The number of passes of the event loop for which a turn may wait for more input. */
 const PASSES_MAX = 5;
@@ -16,8 +17,6 @@ const PASSES_MAX = 5;
 const WAIT_MS_MAX = 5;
 /** Answers and messages leave at the end of a turn, so a longer share takes several turns. */
 const TURN_MS_MAX = 8;
-/** Heartbeats wait for the whole share. */
-const SHARE_MS_MAX = 48;
 
 export class TurnTiming {
   readonly #clock: Pick<Clock, "soon" | "now">;
@@ -68,7 +67,7 @@ export class TurnTiming {
       const expectsInput = this.#inputs !== seen && passesLeft > 1 && waitedMs < WAIT_MS_MAX;
       const hasAccepted = this.#hasAccepted;
       this.#hasAccepted = false;
-      if (expectsInput || (hasAccepted && waitedMs - longestMs < SHARE_MS_MAX)) {
+      if (expectsInput || (hasAccepted && waitedMs - longestMs < SHARES_MS.turns)) {
         this.#await(passesLeft - 1, longestMs);
         return;
       }
@@ -76,7 +75,7 @@ export class TurnTiming {
       this.#turn(Math.min(waitedMs, TURN_MS_MAX));
       // A whole share would bring so much input that the waiting connections got little time.
       if (this.#isAsked && !hasAccepted)
-        this.#grant(Math.min(waitedMs, SHARE_MS_MAX) - TURN_MS_MAX);
+        this.#grant(Math.min(waitedMs, SHARES_MS.turns) - TURN_MS_MAX);
     });
   }
 

@@ -31,6 +31,7 @@ const STEP_CHUNKS_MAX = 10;
  * the chunk that passes this time, a step still ends within 20 ms.
  */
 const STEP_TIMES_MAX = 8;
+export const SNAPSHOT_STEP_MS_MAX = STEP_TIMES_MAX * STEP_MS;
 const WAIT_MS_PER_TIME = 3 * STEP_MS;
 /** An empty chunk only offers a pause. */
 const STEP_PAUSES_MAX = 32;

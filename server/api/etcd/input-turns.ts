@@ -4,10 +4,11 @@
  * be read faster than its writes are executed, or its backlog would stay in its client.
  */
 import type { Clock } from "../../../raft/index.ts";
+import { SHARES_MS } from "../../platform/loop-shares.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 
 /** The time for the input of all busy connections in one pass of the event loop. */
-export const INPUT_BUDGET_MS = 20;
+export const INPUT_BUDGET_MS = SHARES_MS.grpcInput;
 
 export class InputTurns {
   readonly #clock: Clock;

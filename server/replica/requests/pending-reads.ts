@@ -8,6 +8,7 @@
  * because the confirmation must be newer than the read (thesis 6.4).
  */
 import type { Clock, LogIndex } from "../../../raft/index.ts";
+import { SHARES_MS } from "../../platform/loop-shares.ts";
 import type { ReadOutcome } from "../outcome.ts";
 import { SlidingWindow } from "./sliding-window.ts";
 
@@ -60,7 +61,7 @@ export const UNWRITTEN_MAX = 512;
 /** A revision further ahead belongs to another cluster, so no read waits for it. */
 export const REVISIONS_AHEAD_MAX = 10_000;
 /** How long the reads of a turn may keep the node from heartbeats. The rest wait for the next. */
-export const TURN_MS_MAX = 10;
+export const TURN_MS_MAX = SHARES_MS.reads;
 
 export class PendingReads {
   readonly #clock: Pick<Clock, "now">;
