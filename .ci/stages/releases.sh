@@ -34,6 +34,12 @@ stage_whole_values() {
   long whole-values --encrypted --beside "$(script_of $LAST_RELEASE)"
 }
 
+# A load that has begun is finished, which takes up to two minutes more.
+stage_bystanders() {
+  need_release $LAST_RELEASE
+  long bystanders --seconds 6 --minutes 8 --beside "$(script_of $LAST_RELEASE)"
+}
+
 stage_loadtest() {
   npm run loadtest -- --quick
   npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
