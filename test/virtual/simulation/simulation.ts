@@ -74,7 +74,6 @@ const LATER_FAULTS: readonly (readonly [FaultKind, (cluster: Cluster) => Promise
   ["sick-minority", commitBesideSickNodes],
   ["lost-majority", loseMajority],
   ["all-slow", commitWhileSlow],
-  ["load", writeBesideLoad],
 ];
 
 export async function simulate(options: SimulationOptions): Promise<SimulationRun> {
@@ -102,14 +101,13 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
     ? plainClientele(shape.clients)
     : drawClientele(seed, shape.clients);
   const cluster = new Cluster(seed, shape, options.trace === true);
+  const failed = (error: unknown): Violation => asViolation(error, cluster.scheduler.nowMs);
   const ears = overhear();
-  let violation: Violation | undefined;
-  try {
-    await run(cluster, clientele, faults, durationMs);
-  } catch (error) {
-    violation = asViolation(error, cluster.scheduler.nowMs);
-  }
+  let violation = await run(cluster, clientele, faults, durationMs).then(() => undefined, failed);
   const traces = ears.stop();
+  // The judge of traces would take the nodes of a second cluster for those of the first.
+  if (faults.includes("load"))
+    violation ??= await writeBesideLoad(cluster).then(() => undefined, failed);
   // A caller of the core may have caught the error as one of its own.
   if (traces.broken !== undefined) violation ??= new Violation(traces.broken);
   const { tally, trace, scheduler, ledger } = cluster;
