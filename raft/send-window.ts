@@ -2,9 +2,9 @@
  * How many bytes a leader may have in flight to one follower, and whether they can explain a late
  * answer (docs/design/timeouts.md).
  *
- * Heartbeats share their link with the entries. A link that is full and a link that is slow give the
- * same round trips, so the leader finds out by sending less: the window drops to its minimum while
- * the quorum answers late, and doubles with each answer in time.
+ * Heartbeats share their link with the entries. A full link and a slow link give the same round
+ * trips, so the leader finds out by sending less: the window drops to its minimum while the
+ * quorum answers late, and doubles with each answer in time.
  */
 
 /** A link of 1 Mbit/s needs an election timeout for this much. */

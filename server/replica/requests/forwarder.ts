@@ -172,10 +172,8 @@ export class ForwardOrigin<Result> {
     while (leaving.length > 0) {
       const count = countWithin(leaving, GATHERED_BYTES_MAX);
       const requests = count === leaving.length ? leaving : leaving.slice(0, count);
-      for (const write of requests) {
-        write.id = this.#nextId++;
-        write.command = this.#rules.renewed?.(write.command) ?? write.command;
-      }
+      for (const write of requests) write.id = this.#nextId++;
+      this.#renewDates(requests);
       const message = this.#message(to, leaderTerm, requests, 0);
       const sent = send(message);
       this.#unsentTo = sent ? 0 : to;
@@ -184,6 +182,12 @@ export class ForwardOrigin<Result> {
       leaving = leaving.slice(count);
     }
     for (const write of leaving) this.#comeBack(write, leaderTerm);
+  }
+
+  #renewDates(writes: readonly ClientWrite<Result>[]): void {
+    for (const write of writes) {
+      write.command = this.#rules.renewed?.(write.command) ?? write.command;
+    }
   }
 
   #message(to: NodeId, leaderTerm: Term, requests: Forward["requests"], fence: number): Forward {

@@ -49,7 +49,7 @@ export class WriteWindow {
     return this.#bytes < this.#bytesMax;
   }
 
-  /** The window is not always quite full while writes wait: each answer leaves room for a moment. */
+  /** Half the window is enough, since each answer leaves room until the next turn. */
   isFilledWithLarger(commandBytes: number): boolean {
     const isFilled = this.#bytes >= BYTES_MIN / 2;
     return isFilled && SMALL_TIMES * weightOf(commandBytes) * this.#count <= this.#bytes;

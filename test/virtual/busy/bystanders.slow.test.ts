@@ -79,7 +79,8 @@ for (const role of ["leader", "follower"] as const) {
     const cluster = new BusyCluster();
     for (const each of cluster.nodes) cluster.limit(each, 200);
     const node = cluster[role];
-    const [own, other] = [newCaller(), newCaller()];
+    const own = newCaller();
+    const other = newCaller();
     for (let sent = 0; sent < 300; sent += 1) cluster.put(node);
     for (let sent = 0; sent < 300; sent += 1) cluster.put(node, own);
     cluster.run(50);

@@ -1,4 +1,4 @@
-/** A leader stays while a load fills its links, and is replaced if the links themselves are slow. */
+/** A leader stays while a load fills its links, and is replaced if those links are slow. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
@@ -12,7 +12,7 @@ function writesPerSecond(mbitPerSecond: number): number {
   return (mbitPerSecond * 125_000) / VALUE_BYTES;
 }
 
-/** Starts clients that each wait for their answer, one after the other, and at each node in turn. */
+/** Starts clients that each wait for their answer, one after the other, at each node in turn. */
 function rampUp(cluster: BusyCluster, clients: number, nodes: readonly GuardedNode[]): void {
   for (let client = 0; client < clients; client += 1) {
     const node = nodes[client % nodes.length] ?? assert.fail("no node");
@@ -55,7 +55,7 @@ for (const mbit of [2, 8]) {
       const rate = cluster.rateFor(20);
       assert.deepEqual([leader.replica.raft.role, leader.replica.term], ["leader", term]);
       assert.deepEqual(Object.keys(cluster.outcomes), ["applied"]);
-      // While answers wait behind forwarded writes, the leader's small window leaves its links idle.
+      // While answers wait behind forwarded writes, the small window leaves the links idle.
       const share = name === "a follower" ? 0.6 : 0.8;
       assert.ok(rate > share * writesPerSecond(mbit), `${rate} writes a second`);
     });

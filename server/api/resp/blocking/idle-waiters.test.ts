@@ -1,4 +1,4 @@
-/** Idle waiters add nothing to the cost of a job or a timeout. The test counts, and times nothing. */
+/** Idle waiters add nothing to the cost of a job or a timeout. The tests count accesses. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

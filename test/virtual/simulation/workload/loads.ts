@@ -1,4 +1,4 @@
-/** Loads with the sizes of production, which fill the window of a node or the links between nodes. */
+/** Loads with the sizes of production, which fill a node's window or the links between nodes. */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { KIB } from "../../../../server/platform/limits.ts";
 import { between, pick } from "../environment/chance.ts";
