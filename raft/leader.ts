@@ -104,7 +104,9 @@ export function handleHeartbeatResponse(
   peer.heartbeatAnswered();
   peer.roundAnswered(readRound, state.time.awakeMs);
   state.timing.followerAnswered(peer.roundTripMs, state.time.awakeMs);
-  if (isQuorumLate(state, leader)) for (const { window } of leader.peers) window.shrink();
+  if (peer.roundTripMs > state.timing.roundTripMsMax && isQuorumLate(state, leader)) {
+    for (const { window } of leader.peers) window.shrink();
+  }
   // After a restart, a voter without any entry does not know that it heard a leader, so it cannot
   // support a lease (see `leaderHeardMs`). A majority has an entry as soon as the leader has
   // committed one of its own term, and no read is confirmed before that.
