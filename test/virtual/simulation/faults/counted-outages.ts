@@ -22,6 +22,8 @@ export function countedOutages(
   return (node) => {
     // A change of the membership could make two wrong clocks a majority, so they never agree.
     const [first, second] = [1, 2].map((id) => cluster.nodes.find((each) => each.id === id));
+    // One of two voters may be polled as the sole voter before it has heard of that change.
+    for (const each of cluster.nodes) each.wrongClockVotersMin = 3;
     const errorMs = pick(random, ERRORS_MS);
     if (first !== undefined) first.wallClockErrorMs = between(random, -errorMs, errorMs);
     if (second !== undefined && cluster.shape.nodes >= 5) second.wallClockErrorMs = 400_000_000_000;

@@ -91,6 +91,8 @@ export class SimulatedNode {
   clockRate = 1;
   /** The error of the wall clock when a new process reads it. */
   wallClockErrorMs = 0;
+  /** Among set clocks, the error applies only from so many voters on. One is no minority. */
+  wrongClockVotersMin = 2;
   /** The highest feature level that new processes support. */
   featureLevelMax = FEATURE_LEVEL_MAX;
   /** The peer secret of this node. */
@@ -230,17 +232,13 @@ export class SimulatedNode {
     this.#clock?.setRate(rate);
   }
 
-  /**
-   * Among set clocks, only a minority is wrong, which takes three voters. One of two voters may be
-   * polled as the sole voter before it has heard of that change.
-   */
   #wallMsOf(clock: SimulatedClock): number {
     const errorMs = this.wallClockErrorMs;
     if (this.settings.hasSetClocks !== true) return clock.now() + errorMs;
     if (errorMs === 0) return clock.virtualMs;
     const members = this.#process?.replica.raft.configuration.members ?? [];
     const voters = members.filter(({ role }) => role === "voter").length;
-    return clock.virtualMs + (voters === 1 || voters === 2 ? 0 : errorMs);
+    return clock.virtualMs + (voters > 0 && voters < this.wrongClockVotersMin ? 0 : errorMs);
   }
 
   observe(): void {
