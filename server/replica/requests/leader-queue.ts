@@ -28,15 +28,16 @@ import { isFencedOff, type Waiter } from "./waiter.ts";
 import { type WaitingDeps, WaitingList } from "./waiting-list.ts";
 
 export interface LeaderQueueDeps<Result>
-  extends Pick<ProposerDeps, "clock" | "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
+  extends Pick<
+      ProposerDeps,
+      "clock" | "dates" | "requestClock" | "requestTimeoutMs" | "service" | "askTurn"
+    >,
     EvictionsDeps {
   readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId" | "isReplicating">;
   readonly calls?: CallRunner<Result> | undefined;
   readonly longRules?: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly room: Pick<ResultRoom, "bytes">;
-  /** Whether an accepted command only renews a lease, a lock or the claims of jobs. */
-  readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
   readonly isHolding?: () => boolean;
   readonly outageHold?: () => OutageHold | undefined;
@@ -114,6 +115,7 @@ export class LeaderQueue<Result> {
         if (mustWait) this.#hold(write);
         return mustWait;
       },
+      renewed: (command) => deps.dates?.renewed(command) ?? command,
       refusalOf: (command) =>
         service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, waiter, asOf) => proposer.proposeAlone(part, waiter, asOf),

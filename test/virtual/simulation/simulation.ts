@@ -9,6 +9,7 @@ import type { AppendOperation } from "../../judges/appends/append-history.ts";
 import { faultOf } from "../../judges/appends/check-appends.ts";
 import { NotLinearizableError, requireLinearizable } from "../../judges/linearizability/index.ts";
 import { type Overheard, overhear } from "../../judges/trace/overhear.ts";
+import { writeBesideLoad } from "./checks/bystanders.ts";
 import { watchGrowth } from "./checks/growth.ts";
 import { commitBesideSickNodes } from "./checks/healthy-majority.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
@@ -100,14 +101,13 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
     ? plainClientele(shape.clients)
     : drawClientele(seed, shape.clients);
   const cluster = new Cluster(seed, shape, options.trace === true);
+  const failed = (error: unknown): Violation => asViolation(error, cluster.scheduler.nowMs);
   const ears = overhear();
-  let violation: Violation | undefined;
-  try {
-    await run(cluster, clientele, faults, durationMs);
-  } catch (error) {
-    violation = asViolation(error, cluster.scheduler.nowMs);
-  }
+  let violation = await run(cluster, clientele, faults, durationMs).then(() => undefined, failed);
   const traces = ears.stop();
+  // The judge of traces would take the nodes of a second cluster for those of the first.
+  if (faults.includes("load"))
+    violation ??= await writeBesideLoad(cluster).then(() => undefined, failed);
   // A caller of the core may have caught the error as one of its own.
   if (traces.broken !== undefined) violation ??= new Violation(traces.broken);
   const { tally, trace, scheduler, ledger } = cluster;

@@ -73,6 +73,8 @@ export const FAULT_KINDS = [
   // These two follow the other faults as well (../checks/healthy-majority.ts, outage-cost.ts).
   "sick-minority",
   "lost-majority",
+  // A load without other faults, in a cluster of its own (../checks/bystanders.ts).
+  "load",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -218,6 +220,8 @@ export class Faults {
     const { network, nodes, scheduler } = this.#cluster;
     network.calm();
     this.#cluster.longSteps.workMs = 0;
+    // If no log is kept for a slow transfer, a member needs one snapshot after the other.
+    if (this.#cluster.shape.snapshots.heldBytesMax === 0) network.pieceMs = 0;
     for (const node of nodes) {
       for (const other of nodes) {
         while (network.isCut(node.id, other.id)) network.mend(node.id, other.id);
@@ -258,6 +262,7 @@ export class Faults {
       case "all-slow":
       case "sick-minority":
       case "lost-majority":
+      case "load":
         return;
       case "duplicate-request":
       case "bad-sequence":
