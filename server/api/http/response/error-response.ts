@@ -152,10 +152,7 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     case "forbidden":
       return ["FORBIDDEN", "The token does not allow this."];
     case "timeout":
-      return [
-        "READ_TIMEOUT",
-        "No majority confirmed the read in time, or this node lags. Try again, best at another node.",
-      ];
+      return ["READ_TIMEOUT", "No majority confirmed the read in time, or this node lags."];
     case "beyond":
       return [
         "UNKNOWN_REVISION",
