@@ -26,7 +26,7 @@ import {
   readElements,
 } from "./calls/elements.ts";
 import type { ExportedLines } from "./calls/export-lines.ts";
-import { noteRecord } from "./calls/item-expiry.ts";
+import { noteRecord, readAtMs } from "./calls/item-expiry.ts";
 import {
   countKeys,
   deleteRange,
@@ -181,7 +181,7 @@ export class KvClient {
     if (answer === undefined) return undefined;
     const record = decode(recordSchema, answer.body);
     const entry = decodeEntry(record);
-    noteRecord(entry, record, askedMs);
+    noteRecord(entry, record, readAtMs(askedMs, this.#caller.clock.now()));
     return entry as Entry<Json>;
   }
 

@@ -71,10 +71,12 @@ async function decodeAt<Value>(
   try {
     return await values.decode(entry);
   } catch (error) {
-    // A transform of the schema can throw anything.
-    const isOurs = error instanceof UnexpectedResponseError;
-    const problem = isOurs ? error.message : `${entry.key}: ${error}`;
-    const details = { outcome: "not_applied", cause: isOurs ? error.cause : error } as const;
-    throw new UnexpectedResponseError(`${problem} (at revision ${revision})`, details);
+    // A transform of the schema can throw anything, and programs know its errors by their class.
+    if (error instanceof Error) {
+      const key = error instanceof UnexpectedResponseError ? "" : `${entry.key}: `;
+      const value = `${key}${error.message} (at revision ${revision})`;
+      Reflect.defineProperty(error, "message", { value, configurable: true, writable: true });
+    }
+    throw error;
   }
 }

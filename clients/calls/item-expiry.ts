@@ -22,24 +22,31 @@ const ABSENT: Expiry = { kind: "absent" };
 /** Of the records and items that were read. A field would show in comparisons of programs. */
 const EXPIRIES = new WeakMap<object, Expiry>();
 
+/** A slower read has waited for its turn or for a leader, before the node measured the rest. */
+const ROUND_TRIP_MS_MAX = 20;
+
 /**
- * `askedMs` is when the read began. Counting from its answer would add a round trip at each write,
- * and an item that is written all the time would outlive its expiry.
+ * Returns the time from which the rest of a TTL counts. Counting from the answer would add a round
+ * trip at each write, and an item that is written all the time would outlive its expiry.
  */
+export function readAtMs(askedMs: number, answeredMs: number): number {
+  return Math.max(askedMs, answeredMs - ROUND_TRIP_MS_MAX);
+}
+
 function expiryIn(
   { lease, ttlMs }: { readonly lease?: number | undefined; readonly ttlMs?: number | undefined },
-  askedMs: number,
+  readMs: number,
 ): Expiry {
   if (lease !== undefined) return { kind: "lease", id: lease };
-  return ttlMs === undefined ? NEVER : { kind: "time", atMs: askedMs + ttlMs };
+  return ttlMs === undefined ? NEVER : { kind: "time", atMs: readMs + ttlMs };
 }
 
 export function noteRecord(
   entry: object,
   record: Parameters<typeof expiryIn>[0],
-  askedMs: number,
+  readMs: number,
 ): void {
-  const expiry = expiryIn(record, askedMs);
+  const expiry = expiryIn(record, readMs);
   if (expiry !== NEVER) EXPIRIES.set(entry, expiry);
 }
 
@@ -62,7 +69,7 @@ export async function readExpiry(
   const read = { method: "GET", path: keyPath(key) } as const;
   try {
     const body = await caller.callWhileClosing(read, { signal, timeout, timeoutMs });
-    return expiryIn(decode(recordSchema, body), askedMs);
+    return expiryIn(decode(recordSchema, body), readAtMs(askedMs, caller.clock.now()));
   } catch (error) {
     if (error instanceof RefusedError && WITHOUT_ITEM.has(error.code)) return ABSENT;
     throw error;

@@ -64,7 +64,7 @@ async function runOnce(attempt: JobAttempt): Promise<End | JobEnd> {
   try {
     const end = await Transaction.finishJob(txn, name, receipt, send);
     if (typeof end === "string" || caller.defaults.repeatsHandlers) return end;
-    if (end.isCertain) warnOnce(`a worker of ${name} drops a job whose ifItem fails`, USE_EDITION);
+    warnOnce(`a worker of ${name} drops a job whose ifItem fails`, USE_EDITION);
     return "acknowledged";
   } catch (error) {
     if (error instanceof RefusedError && error.code === "CLAIM_LOST") return "lost";

@@ -77,15 +77,15 @@ export async function acquireLock(
   const owner = options.owner ?? `${place}${digits(random)}${digits(random)}`;
   const { shutdown, holdings } = caller;
   shutdown.checkOpen();
-  const mayPassOn = options.owner === undefined && options.signal?.aborted === false;
+  const wasAborted = options.signal?.aborted !== false;
   const waiting = shutdown.endAtClose(options.signal, (signal) =>
     waitForLock(parts, name, { ...options, owner }, signal),
   );
   const needsPassingOn = (error: unknown): boolean => {
-    if (error instanceof AbortedError) return mayPassOn;
-    if (holdings === undefined || !(error instanceof ClientClosedError)) return false;
-    // A callback may still use the lock under the same owner. The close releases that lock later.
-    return options.owner === undefined || !holdings.has(`${pathOf(name)}?`);
+    // Any other client may be using the lock under a chosen owner.
+    if (options.owner !== undefined) return false;
+    if (error instanceof AbortedError) return !wasAborted;
+    return holdings !== undefined && error instanceof ClientClosedError;
   };
   const settled = waiting.then(
     () => undefined,

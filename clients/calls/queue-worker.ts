@@ -171,7 +171,7 @@ class Worker<Value> {
     });
   }
 
-  /** Returns whether there were jobs. The jobs of a claim run even after a stop or a close. */
+  /** Returns whether there were jobs. A stop does not abort a claim, whose jobs must still run. */
   #claim(): Promise<boolean> {
     const onDoubt = (cause: Error): void => {
       const message = `a claim without an answer may have hidden jobs until their visibility timeout: ${cause.message}`;
@@ -188,7 +188,9 @@ class Worker<Value> {
 
   async #process(claim: Claim<Value>, unreadable: unknown): Promise<void> {
     const { job } = claim;
-    const { caller } = this.#queue;
+    const { caller, maxDeliveries } = this.#queue;
+    // A handler cannot use a closed client, so it runs only where a delivery must not be wasted.
+    if (caller.closing.aborted && maxDeliveries === undefined) return;
     const { timeLimitMs, timeLimit } = this.#options;
     const run = new JobRun(caller, job.id, inMs(timeLimitMs, timeLimit));
     this.#unfinished += 1;

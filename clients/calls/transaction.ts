@@ -105,13 +105,10 @@ type ItemOptions = Omit<StepOptions, "type"> & Pick<PutOptions, "keepExpiry">;
 type Items = Map<string, { readonly revision: number; readonly expiry: Expiry | undefined }>;
 
 /**
- * What became of a job's transaction. An object says that an `ifItem` has failed, or, without
- * `isCertain`, that the answer lacks the results which would tell.
+ * What became of a job's transaction. An object says that an `ifItem` has failed, or that the
+ * answer lacks the results which would tell.
  */
-export type JobEnd =
-  | "acknowledged"
-  | "unacknowledged"
-  | { readonly changedKey: string; readonly isCertain: boolean };
+export type JobEnd = "acknowledged" | "unacknowledged" | { readonly changedKey: string };
 
 interface Step {
   /** A promise for an item, since a schema may be asynchronous. */
@@ -160,11 +157,14 @@ export class Transaction<
     send: Send,
   ): Promise<JobEnd> {
     if (txn.#then.length + txn.#else.length === 0) return "unacknowledged";
-    // A handler that has named an else has said what a failed condition means.
-    const items = txn.#steps === txn.#then ? [...txn.#items] : [];
+    const { repeatsHandlers } = txn.#client.defaults;
+    const hasOthers = txn.#conditions.length > txn.#items.size;
+    // A handler that has named an else has said what a failed condition means. A mere warning is
+    // not worth further reads, which could fail.
+    const isJudged = txn.#steps === txn.#then && (repeatsHandlers || !hasOthers);
+    const items = isJudged ? [...txn.#items] : [];
     const [first] = items;
-    const hasOthers = txn.#conditions.length > items.length;
-    const isAcknowledged = first === undefined || !txn.#client.defaults.repeatsHandlers;
+    const isAcknowledged = first === undefined || !repeatsHandlers;
     txn.#steps = txn.#then;
     txn.acknowledge(queue, receipt).else();
     // Only the same transaction can tell which of the conditions has failed.
@@ -172,14 +172,13 @@ export class Transaction<
     if (isAcknowledged) txn.acknowledge(queue, receipt);
     const done: Committed<List, List> = await txn.#commit(send, {});
     if (done.succeeded || first === undefined) return "acknowledged";
-    if (!hasOthers) return { changedKey: items.map(([key]) => key).join(" or "), isCertain: true };
+    if (!hasOthers) return { changedKey: items.map(([key]) => key).join(" or ") };
     const records = txn.#results;
-    if (records === undefined) return { changedKey: first[0], isCertain: false };
+    if (records === undefined) return { changedKey: first[0] };
     const changed = items.find(
       ([, { revision }], at) => (Object(records[at]).revision ?? 0) !== revision,
     );
-    if (changed !== undefined) return { changedKey: changed[0], isCertain: true };
-    return isAcknowledged ? "acknowledged" : "unacknowledged";
+    return changed === undefined ? "unacknowledged" : { changedKey: changed[0] };
   }
 
   // ---- Conditions; all of them must hold --------------------------------------------------------

@@ -41,11 +41,6 @@ export class Holdings {
     this.#held.get(path)?.callbacks.push(callback);
   }
 
-  /** Whether the path of some release begins like this. */
-  has(pathStart: string): boolean {
-    return [...this.#held.keys()].some((path) => path.startsWith(pathStart));
-  }
-
   forget({ path }: Release): void {
     this.#held.delete(path);
   }

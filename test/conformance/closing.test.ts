@@ -228,18 +228,38 @@ test("With the edition, receive hands out a job that meets the close in its last
   assert.equal((await kv.queue("q", { maxDeliveries: 1 }).receive()).length, 1);
 });
 
-for (const owner of [undefined, "host-1"]) {
-  test(`With the edition, close frees a lock whose answer is under way to the owner ${owner}`, async () => {
-    const client = new ObservedClient({ edition: 2027 });
-    const { kv, clock } = client;
-    client.beforeAnswer = () => client.sleep(100);
-    const elected = assert.rejects(kv.elect("l", { owner, ttl: "5m" }), CLOSED);
-    await client.pass(50);
-    assert.equal(await client.isLocked("l"), true);
-    await clock.settle(Promise.all([kv.close(), elected]));
-    assert.equal(await client.isLocked("l"), false);
-  });
-}
+test("Without maxDeliveries, the jobs of a claim that meets the close are released", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, store, clock } = client;
+  await store.queue("q").add(1);
+  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+  let runs = 0;
+  const working = kv.queue("q").work(() => (runs += 1));
+  await clock.settle(working.then((worker) => Promise.all([worker.stop(), kv.close()])));
+  assert.deepEqual([runs, (await store.queue("q").counts()).waiting], [0, 1]);
+});
+
+test("With the edition, close frees a lock whose answer is under way", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = client;
+  client.beforeAnswer = () => client.sleep(100);
+  const elected = assert.rejects(kv.elect("l", { ttl: "5m" }), CLOSED);
+  await client.pass(50);
+  assert.equal(await client.isLocked("l"), true);
+  await clock.settle(Promise.all([kv.close(), elected]));
+  assert.equal(await client.isLocked("l"), false);
+});
+
+test("The close of a wait leaves the lock with another client of the same owner", async () => {
+  const client = new ObservedClient({ edition: 2027 });
+  const { kv, store, clock } = client;
+  await store.elect("l", { owner: "host-1", ttl: "5m" });
+  client.beforeAnswer = () => client.sleep(100);
+  const elected = assert.rejects(kv.elect("l", { owner: "host-1", ttl: "5m" }), CLOSED);
+  await client.pass(50);
+  await clock.settle(Promise.all([kv.close(), elected]));
+  assert.equal(await client.isLocked("l"), true);
+});
 
 test("With the edition, close frees a lock whose wait a signal has just ended", async () => {
   const client = new ObservedClient({ edition: 2027 });

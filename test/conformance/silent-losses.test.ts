@@ -73,8 +73,10 @@ for (const hasOthers of [false, true]) {
       assert.deepEqual(await racing(t, "2027b"), { ...DONE, runs: 2, value: 11, warnings: 0 });
     });
 
-    test(`An earlier edition drops the job and warns after a change of ${name}`, async (t) => {
-      assert.deepEqual(await racing(t, 2027), { ...DONE, runs: 1, value: 10, warnings: 1 });
+    test(`An earlier edition drops the job after a change of ${name}`, async (t) => {
+      // The other condition may have failed, too, and then nothing is lost.
+      const warnings = hasOthers ? 0 : 1;
+      assert.deepEqual(await racing(t, 2027), { ...DONE, runs: 1, value: 10, warnings });
     });
   }
 }
@@ -151,6 +153,22 @@ test("putItem keeps the expiry of an item, however the program has read the item
     await lease.revoke();
     assert.equal(await items.get("a"), undefined, String(guard));
   }
+});
+
+test("A read that has waited does not shorten the expiry that putItem keeps", async () => {
+  let stallMs = 2_000;
+  const client: ObservedClient = new ObservedClient({ edition: "2027b" }, (fetch) => {
+    return (url, init) => client.sleep(stallMs).then(() => fetch(url, init));
+  });
+  const { kv, store, clock } = client;
+  const items = kv.collection("items");
+  await store.putJson("items/a", 1, { ttl: "1m" });
+  const item = await clock.settle(items.get("a"));
+  stallMs = 0;
+  const before = (await store.get("items/a"))?.ttlMs ?? 0;
+  await clock.settle(kv.txn().ifItem(items, "a", item).putItem(items, "a", 2).commit());
+  const after = (await store.get("items/a"))?.ttlMs ?? 0;
+  assert.ok(before > 0 && Math.abs(after - before) <= 20, `${before}, then ${after}`);
 });
 
 test("Only the transaction of a finished job reads an expiry after the close", async () => {
@@ -246,8 +264,12 @@ test("The error that ends a watch of a collection names the key and the revision
   const { kv } = open(t, undefined);
   const { revision } = await kv.putJson("c/a", "text");
   const throwing = z.unknown().transform(() => assert.fail("broken"));
-  const expected = { code: "UNEXPECTED_RESPONSE", message: RegExp(`^c/a: .*revision ${revision}`) };
-  for (const schema of [z.number(), throwing]) {
+  const message = RegExp(`^c/a: .*revision ${revision}`);
+  for (const [schema, code] of [
+    [z.number(), "UNEXPECTED_RESPONSE"],
+    [throwing, "ERR_ASSERTION"],
+  ] as const) {
+    const expected = { code, message };
     for (const options of [{ snapshot: true }, { from: revision - 1 }])
       await assert.rejects(kv.collection<unknown>("c", schema).watch(options).next(), expected);
   }

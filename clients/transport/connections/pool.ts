@@ -56,7 +56,7 @@ class Pool implements Owner {
     this.root = root;
     this.origin = new URL(root);
     this.buffer = buffer;
-    this.#common = ` HTTP/1.1\r\nhost: ${this.origin.host}\r\nuser-agent: raft-kv\r\n`;
+    this.#common = ` HTTP/1.1\r\nhost: ${this.origin.host}\r\nuser-agent: raft-kv\r\naccept-encoding: identity\r\n`;
   }
 
   send(url: string, init: SendInit): Promise<SendResponse> {

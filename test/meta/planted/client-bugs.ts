@@ -56,9 +56,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/queue-worker.ts",
-        find: "    const { job } = claim;\n    const { caller } = this.#queue;",
-        replace:
-          "    const { job } = claim;\n    const { caller } = this.#queue;\n    if (caller.closing.aborted) return;",
+        find: "caller.closing.aborted && maxDeliveries === undefined",
+        replace: "caller.closing.aborted",
       },
     ],
     finders: [testFile("test/conformance/closing.test.ts")],
@@ -69,7 +68,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/transaction.ts",
-        find: "first === undefined || !txn.#client.defaults.repeatsHandlers",
+        find: "first === undefined || !repeatsHandlers",
         replace: "true",
       },
     ],
