@@ -61,7 +61,9 @@ export class CountedCluster extends GuardedCluster {
   /** Begins behind the parser of HTTP, which needs a socket. */
   async put(keys: readonly string[], value: Buffer): Promise<void> {
     const { accelerator } = this.#app;
-    const { machine } = this.leader;
+    const { machine, replica } = this.leader;
+    // A request at the closed gate would continue in a promise, which virtual time does not await.
+    if (!replica.hasState) this.until("the node has its state", () => replica.hasState);
     const revision = machine.revision + keys.length;
     const answers = keys.map((key) => {
       const target = `/v1/kv/${key}`;
