@@ -71,7 +71,7 @@ export function serveMachine(
   { diverged, calledBack }: MemberEnds,
   { machine, checkpointer, images, store, kv }: Served,
 ): Mode {
-  const { config, clock, random, log, insight, discovery } = context;
+  const { config, clock, random, log, insight, discovery, alwaysForwards: isEmbedded } = context;
   const channels = new Channels(new SystemClock());
   const port = new PeerPort({
     ...context,
@@ -104,6 +104,7 @@ export function serveMachine(
     openTransport: port.open,
     log,
     promotesLearners: true,
+    keepsWriteOrder: isEmbedded,
     onRemoved: () => endAsRemoved(context),
     onProgress,
     confirmLock: context.confirmLock,
@@ -130,7 +131,7 @@ export function serveMachine(
     peerNeedsTokens: port.peerNeedsTokens,
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),
-    close: (done) => replica.close(GRACE_MS, done),
+    close: (done, spentMs = 0) => replica.close(GRACE_MS - spentMs, done),
   };
 }
 

@@ -74,7 +74,7 @@ export interface Mode {
   /** Transfers leadership, if this node leads, and continues to serve clients. */
   leave(done: () => void): void;
   /** Finishes the current requests within a time limit, and releases the port and the disk. */
-  close(done: () => void): void;
+  close(done: () => void, spentMs?: number): void;
 }
 
 /**

@@ -89,9 +89,10 @@ export class Modes implements NodeName {
     return this.#leaving?.gateway.replica.stopPausedMs ?? 0;
   }
 
-  close(done: () => void): void {
+  /** `spentMs` of the time for the current requests has passed already. */
+  close(done: () => void, spentMs = 0): void {
     this.#isClosing = true;
-    if (this.#changing === undefined) this.#present.close(done);
+    if (this.#changing === undefined) this.#present.close(done, spentMs);
     else void this.#changing.then(done);
   }
 

@@ -178,5 +178,6 @@ function end(running: Running, done: () => void): void {
     if (left === 0) void Promise.allSettled([insight.audit?.close(), lock.release()]).then(done);
   };
   clients.close(PORTS_GRACE_MS, oneDone, stopClock);
-  clients.finishStreams(() => modes.close(oneDone));
+  const begunMs = stopClock.now();
+  clients.finishStreams(() => modes.close(oneDone, stopClock.now() - begunMs));
 }

@@ -276,6 +276,7 @@ function buildRequests<Result>(
     dryRuns: options.dryRuns,
     longRules: options.longRules,
     isRenewal: options.isRenewal,
+    keepsWriteOrder: options.keepsWriteOrder === true,
     dates: new Dates({ ...options, node, requestTimeoutMs: timing.requestTimeoutMs }),
     eviction: options.eviction,
     tell,

@@ -6,6 +6,7 @@
  * reading of the cluster time, so a TTL loses only time that the write is known to have waited.
  */
 import type { Clock, ClusterTime, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import { featuresAt } from "../../platform/features.ts";
 import type { WallClockRules } from "../wall-clock/wall-clock-rules.ts";
 
 /** What a state machine says about the dates in its commands. */
@@ -19,6 +20,7 @@ export interface DateRules {
 interface Deps {
   readonly node: Pick<RaftNode, "clusterTime">;
   readonly clock: Pick<Clock, "now">;
+  readonly machine: { readonly featureLevel: number };
   readonly dateRules?: DateRules | undefined;
   readonly wallClockRules?: Pick<WallClockRules, "offsetMs"> | undefined;
   readonly requestTimeoutMs: number;
@@ -27,37 +29,50 @@ interface Deps {
 /** The state machine itself makes up for five times this delay. */
 const IGNORED_MS = 100;
 
+interface Wait {
+  /** Since when the TTLs of the command are unchanged on this node. */
+  readonly sinceMs: MonotonicMs;
+  /** This node has computed the deadlines. An older release may have used an old reading. */
+  readonly isOwn: boolean;
+}
+
 export class Dates {
   readonly #deps: Deps;
-  /** Since when the TTLs of a command are unchanged on this node. */
-  readonly #sinceMs = new WeakMap<Uint8Array, MonotonicMs>();
+  readonly #waits = new WeakMap<Uint8Array, Wait>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
   /** A client may submit the same bytes again after a refusal. Their wait then goes on. */
-  arrived(command: Uint8Array): void {
-    if (this.#deps.dateRules?.mayHaveDates(command) !== true || this.#sinceMs.has(command)) return;
-    this.#sinceMs.set(command, this.#deps.clock.now());
+  arrived(command: Uint8Array, from: "client" | "member"): void {
+    if (!this.#mayChange(command) || this.#waits.has(command)) return;
+    this.#waits.set(command, { sinceMs: this.#deps.clock.now(), isOwn: from === "client" });
   }
 
   /** The log has returned a command that this leader proposed at `proposedAt`. */
   deferred(command: Uint8Array, proposedAt: ClusterTime): void {
-    const { dateRules, node, clock } = this.#deps;
-    if (dateRules?.mayHaveDates(command) !== true) return;
+    if (!this.#mayChange(command)) return;
+    const { node, clock } = this.#deps;
     const nowMs = clock.now();
-    this.#sinceMs.set(command, nowMs - (node.clusterTime(nowMs) - proposedAt));
+    const sinceMs = nowMs - (node.clusterTime(nowMs) - proposedAt);
+    this.#waits.set(command, { sinceMs, isOwn: false });
+  }
+
+  /** Without origins in the log, a follower recognises its write there by the bytes. */
+  #mayChange(command: Uint8Array): boolean {
+    const { dateRules, machine } = this.#deps;
+    return dateRules?.mayHaveDates(command) === true && featuresAt(machine.featureLevel).hasOrigins;
   }
 
   /** Returns the command with the TTLs that its dates have now. */
   renewed(command: Uint8Array): Uint8Array {
     const { dateRules, node, clock } = this.#deps;
-    const sinceMs = this.#sinceMs.get(command);
-    if (sinceMs === undefined || dateRules === undefined) return command;
+    const wait = this.#waits.get(command);
+    if (wait === undefined || dateRules === undefined) return command;
     const nowMs = clock.now();
-    const waitedMs = Math.max(0, Math.floor(nowMs - sinceMs));
-    const plausibleMs = waitedMs + this.#unmeasuredMsMax;
+    const waitedMs = Math.max(0, Math.floor(nowMs - wait.sinceMs));
+    const plausibleMs = waitedMs + (wait.isOwn ? this.#unmeasuredMsMax : 0);
     if (plausibleMs <= IGNORED_MS) return command;
     const time = node.clusterTime(nowMs);
     const renewed = dateRules.withTtls(command, (ttlMs, deadline) => {
@@ -65,13 +80,13 @@ export class Dates {
       if (lateMs <= IGNORED_MS) return ttlMs;
       return Math.max(1, ttlMs - (lateMs <= plausibleMs ? lateMs : waitedMs));
     });
-    if (renewed !== command) this.#sinceMs.set(renewed, nowMs);
+    if (renewed !== command) this.#waits.set(renewed, { ...wait, sinceMs: nowMs });
     return renewed;
   }
 
   /**
    * With `clock=wall`, a deadline follows from the stored offset, and from no reading. It then also
-   * shows a wait that this node has not seen, as on the link from a follower.
+   * shows a wait that the replica has not seen, as behind earlier commands of the connection.
    */
   get #unmeasuredMsMax(): number {
     const { wallClockRules, requestTimeoutMs } = this.#deps;

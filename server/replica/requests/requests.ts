@@ -37,6 +37,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly isRenewal: ((command: Uint8Array) => boolean) | undefined;
   readonly dates: Dates;
+  readonly keepsWriteOrder: boolean;
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
   readonly dryRuns: DryRunner | undefined;

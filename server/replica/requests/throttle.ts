@@ -64,6 +64,7 @@ interface Deps<Result> {
   readonly requestClock: Pick<Clock, "now">;
   readonly requestTimeoutMs: number;
   readonly dates: Pick<Dates, "arrived">;
+  readonly keepsWriteOrder: boolean;
   readonly isRenewal: (command: Uint8Array) => boolean;
   readonly longRules: Pick<LongRules<Result>, "isLarge"> | undefined;
   readonly askTurn: () => void;
@@ -116,7 +117,7 @@ export class Throttle<Result> {
 
   submit(write: ClientWrite<Result>): void {
     const { longRules, isRenewal, service, dates } = this.#deps;
-    dates.arrived(write.command);
+    dates.arrived(write.command, "client");
     // A cancellation may follow in the same input, so a write with a caller waits for the turn.
     const mustWait = this.#size > 0 || !this.#window.hasRoom || write.caller !== undefined;
     if (!service.isOpen || longRules?.isLarge(write.command) === true)
@@ -127,9 +128,8 @@ export class Throttle<Result> {
   }
 
   #mayOvertake({ command, caller }: ClientWrite<Result>): boolean {
-    const { longRules, writes } = this.#deps;
-    // The state machine of another program gets many calls at a time, and gets them in order.
-    if (longRules === undefined || !this.#window.isFilledWithLarger(command.length)) return false;
+    const { keepsWriteOrder, writes } = this.#deps;
+    if (keepsWriteOrder || !this.#window.isFilledWithLarger(command.length)) return false;
     if (writes.isChangingOver) return false;
     // A late call must reach the queue, where its connection begins to shed.
     return (

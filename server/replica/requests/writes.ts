@@ -39,7 +39,7 @@ import { ForwardOrigin } from "./forwarder.ts";
 import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { Proposer, type ProposerDeps } from "./proposer.ts";
-import type { Done, Forwardable, Waiter } from "./waiter.ts";
+import { type Done, type Forwardable, isLogged, type Waiter } from "./waiter.ts";
 import { WaitingList } from "./waiting-list.ts";
 
 interface OwnDeps {
@@ -253,7 +253,7 @@ export class Writes<Result> {
       if (isMeant && service.distrust === "disputed") {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("disputed"));
       } else if (isMeant && service.isOpen && accepts(command, machine.featureLevel)) {
-        this.#deps.dates?.arrived(command);
+        if (logged !== undefined) this.#deps.dates?.arrived(command, "member");
         this.#accepted.add(command, { kind: "forwarded", from, incarnation, id, logged });
       } else {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("no-leader"));
@@ -336,7 +336,7 @@ export class Writes<Result> {
     forEachCommand(entry.data, (command, at) => {
       if (at !== ordinal) return;
       const { node, service, dates } = this.#deps;
-      dates?.deferred(command, entry.time);
+      if (waiter.kind !== "forwarded" || isLogged(waiter)) dates?.deferred(command, entry.time);
       if (deferral === "long" && service.isLeaving) this.#turnAway(waiter);
       else if (!this.#mayPropose || node.term !== entry.term) this.#return(command, waiter);
       else if (deferral === "long") this.#accepted.longList.add(command, waiter);

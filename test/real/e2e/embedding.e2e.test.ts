@@ -117,6 +117,18 @@ describe("a machine of one's own", () => {
   });
 });
 
+test("a small write does not pass the large ones that its program has begun before", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-embedded-"));
+  const [peer, client] = await freePorts(2);
+  const cluster = `1=127.0.0.1:${peer}/127.0.0.1:${client}`;
+  const { kv, ready, close } = createNode({ id: 1, cluster, data: directory });
+  t.after(() => close().then(() => rmSync(directory, { recursive: true })));
+  await ready();
+  const large = Array.from({ length: 100 }, (_, at) => kv.put(`k${at}`, "x".repeat(200_000)));
+  await Promise.all([...large, kv.put("k99", "last")]);
+  assert.ok((await kv.get("k99"))?.value === "last", "the earlier value has won");
+});
+
 test("settings that cannot be right are refused as on the command line", () => {
   assert.throws(
     () => createNode({ id: 4, cluster: "1=127.0.0.1:1/127.0.0.1:2" }),

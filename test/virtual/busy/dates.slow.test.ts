@@ -104,7 +104,7 @@ test("A key whose date passes while its write waits expires at once", () => {
   assert.equal(leader.machine.reader.withCollections.get("dated"), undefined);
 });
 
-test("With clock=wall, a date stays while its write waits on the link to the leader", () => {
+test("With clock=wall, only the node that has computed a deadline trusts it", () => {
   const cluster = new BusyCluster();
   const { leader, follower, scheduler } = cluster;
   const tick = (): void => {
@@ -115,10 +115,12 @@ test("With clock=wall, a date stays while its write waits on the link to the lea
   const changes = [{ name: WALL_OFFSET, value: "Infinity", ttlMs: 0 }];
   resultOf(cluster, leader, withAuthor(encodeSystemWrite({ compares: [], changes }), NODE_AUTHOR));
   cluster.until("the offset is known", () => Number.isFinite(follower.machine.wallClock.offsetMs));
+  const lateMsOf = (deadline: number): number => write(cluster, follower, { deadline }).lateMs;
+  assert.equal(lateMsOf(deadlineAt(follower) - 1_500), 0);
+  // The leader cannot tell this wait from the old reading of an earlier release.
   cluster.network.lag(follower.id, leader.id, () => 1_500);
-  const { tookMs, lateMs } = write(cluster, follower, { deadline: deadlineAt(follower) });
-  assert.ok(tookMs > 1_500, `the write took ${tookMs} ms`);
-  assert.equal(lateMs, 0);
+  const lateMs = lateMsOf(deadlineAt(follower));
+  assert.ok(lateMs >= 1_500 && lateMs < 1_800, `${lateMs} ms after the deadline`);
 });
 
 test("Without clock=wall, an outage still delays a date", () => {
