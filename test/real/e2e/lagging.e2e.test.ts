@@ -109,7 +109,7 @@ test("Reports that are late are no lost majority", async (context) => {
 
 test("A follower behind a slow link is not ready, and says why", async (context) => {
   const { standBefore, network } = networkFor(context);
-  await withCluster({ nodes: 3, standBefore }, async (cluster) => {
+  await withCluster({ nodes: 3, standBefore, flags: STEADY_LEADER }, async (cluster) => {
     const calm = await scrapeAll(cluster);
     const { nodeId: leader } = await cluster.leader();
     const [to = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);

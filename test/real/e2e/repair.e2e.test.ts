@@ -5,6 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { Redis } from "ioredis";
 import type { KvClient } from "../../../clients/index.ts";
@@ -206,9 +208,10 @@ test("while its peers are away a damaged node waits, says so, and can be stopped
       assert.equal(code, 503);
       assert.match(body, /repairing/u);
     }
-    const redis = new Redis(cluster.node(2).redis, { enableReadyCheck: false });
-    const [seconds] = await redis.time().finally(() => redis.disconnect());
-    assert.ok(Math.abs(Date.now() / 1_000 - Number(seconds)) < 60, `TIME is ${seconds}`);
+    const [host, port] = cluster.node(2).redis.split(":");
+    const redis = connect({ host, port: Number(port) });
+    redis.write("TIME\r\n");
+    assert.equal(await text(redis), "-LOADING this node is repairing its log\r\n");
     assert.equal((await cluster.end(2, "SIGTERM")).code, 0);
     cluster.startAll();
     await expectRepaired(cluster);
