@@ -67,7 +67,10 @@ for (const protocol of PROTOCOLS) {
     await held();
     gateway.clock.advance(2_900);
     gateway.raiseLevel(FEATURE_LEVEL_MAX);
-    await change(gateway, issue(token, { name: "root", admin: true }, 0, () => {}));
+    await change(
+      gateway,
+      issue(token, { name: "root", admin: true }, 0, () => {}),
+    );
     await change(gateway, requireTokens(true));
     gateway.isConfirmed = true;
     gateway.clock.advance(10);
