@@ -2,8 +2,15 @@
 import { cpSync, rmSync } from "node:fs";
 import { KvClient } from "../../../../clients/index.ts";
 import { RaftNode } from "../../../../raft/index.ts";
-import { encodePut, FEATURE_LEVEL_MAX, KvStateMachine } from "../../../../server/kv/index.ts";
+import {
+  encodePut,
+  FEATURE_LEVEL_MAX,
+  KvStateMachine,
+  NODE_AUTHOR,
+  withAuthor,
+} from "../../../../server/kv/index.ts";
 import { Compactor } from "../../../../server/replica/snapshots/compactor.ts";
+import { Snapshotter } from "../../../../server/replica/snapshots/snapshotter.ts";
 import { DurableStorage } from "../../../../storage/index.ts";
 import { flipBitIn } from "../../runs/repair/damage.ts";
 import { eventually, IDS, type Nodes } from "./nodes.ts";
@@ -12,7 +19,11 @@ import { eventually, IDS, type Nodes } from "./nodes.ts";
 export const HELD = 3;
 export const MARKED_VALUE = "<marked>".repeat(100);
 const SHORT_LOG = ["--snapshot-every-entries=20", "--log-tail-entries=5", "--segment-bytes=128KiB"];
-const MISTAKE = encodePut({ key: "mistake", value: Buffer.from("here only"), type: "text" });
+/** The node may be the leader, whose answer the client gets, so tokens must not refuse this. */
+const MISTAKE = withAuthor(
+  encodePut({ key: "mistake", value: Buffer.from("here only"), type: "text" }),
+  NODE_AUTHOR,
+);
 
 export interface Stage {
   /** The answers by which the node may name the cause, in place of those of a healthy node. */
@@ -40,6 +51,11 @@ const NO_LEADER =
 /** Until a node has caught up once, it serves no stale reads and greets no gRPC client. */
 const LATE = new RegExp(`${NO_LEADER.source}|^(?:STARTING|not greeted)$`, "u");
 const FENCED = /^(?:FENCED|CLUSTERDOWN the state of this node differs|etcdserver: unhealthy)/u;
+/** A leader with a full disk gives up its leadership, so there may be an election. */
+const FULL = new RegExp(
+  `${NO_LEADER.source}|^(?:DISK_FULL|MISCONF the disk is full|etcdserver: mvcc: database space exceeded)`,
+  "u",
+);
 const NONE = /^$/u;
 
 export async function foundFromList(nodes: Nodes, flags: readonly string[] = []): Promise<void> {
@@ -95,10 +111,20 @@ async function fallBehindTheLog(nodes: Nodes): Promise<void> {
   );
   const { lastLogIndex } = nodes.gateway(HELD).status();
   const kv = new KvClient({ endpoints: [nodes.addresses(1).http], token: nodes.adminToken });
+  for (let written = 0; written < 25; written += 1) await kv.put("filler", "v".repeat(40_000));
+  // After the large writes of the probes, no snapshot would be due for a long time.
+  const { mock } = nodes.context.mock.method(
+    Snapshotter.prototype,
+    "reasonNow",
+    function (this: Snapshotter<unknown>) {
+      return this.mayTake ? "a test" : undefined;
+    },
+  );
   await eventually("both others have a later snapshot", async () => {
-    await kv.put("filler", "v".repeat(40_000));
+    await kv.put("filler", "v");
     return [1, 2].every((id) => nodes.gateway(id).status().snapshotIndex > lastLogIndex + 20);
   });
+  mock.restore();
   await kv.close();
 }
 
@@ -271,7 +297,7 @@ export const STAGES: Readonly<Record<string, Stage>> = {
     },
   },
   "has a full disk, like all others": {
-    refusals: /^(?:DISK_FULL|MISCONF the disk is full|etcdserver: mvcc: database space exceeded)/u,
+    refusals: FULL,
     keepsState: true,
     enter: async (nodes) =>
       void nodes.context.mock.method(DurableStorage.prototype, "hasRoom", () => false),
