@@ -69,6 +69,17 @@ test("A leader with slow links is replaced, although its clients keep many write
   assert.ok(tookMs < 15_000, `${tookMs} ms`);
 });
 
+test("Links that become thin under a load cause no election", () => {
+  const cluster = thinCluster(50);
+  const { leader } = cluster;
+  const { term } = leader.replica;
+  rampUp(cluster, Math.round((writesPerSecond(4) * QUEUE_MS) / 1_000), cluster.nodes);
+  cluster.network.bandwidth.mbitPerSecond = 4;
+  cluster.run(15_000);
+  assert.deepEqual([leader.replica.raft.role, leader.replica.term], ["leader", term]);
+  assert.deepEqual(Object.keys(cluster.outcomes), ["applied"]);
+});
+
 test("A leader with slow links is replaced, although writes keep coming at a fixed rate", () => {
   const cluster = new BusyCluster();
   const { leader } = cluster;
