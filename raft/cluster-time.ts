@@ -50,9 +50,13 @@ export function dropUncommittedTime(state: NodeState): void {
  * previous leader, however long ago that was. A node that merely missed those messages cannot turn
  * the time back far: it needs every committed entry to be elected, and a leader logs the time while
  * something can expire (server/replica/health/leader-duties.ts).
+ *
+ * Only a reading from the leader of the last entry counts. That leader may have turned the time
+ * back, so the reading of any other leader could shorten the deadlines of the last entries.
  */
 export function leadTime(state: NodeState): void {
   const { nowMs, term, log } = state;
+  if (state.timeReading?.term !== log.lastTerm) state.timeReading = undefined;
   const time = Math.max(log.lastTime, state.timeReading?.time ?? 0);
   state.timeReading = { time, atMs: nowMs, term };
 }

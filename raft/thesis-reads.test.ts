@@ -345,6 +345,29 @@ describe("cluster time", () => {
     assert.equal(bench.persisted.at(-1)?.time, 100);
   });
 
+  test("before the first commit, a follower drops the time of the leader before", () => {
+    const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
+    bench.receive(2, 2, heartbeat(0, 1, 60_000));
+    bench.receive(3, 3, append(1, 1, []));
+    assert.equal(bench.node.clusterTime(bench.nowMs), 100);
+  });
+
+  test("a new leader ignores a time that the leader of its last entry had missed", () => {
+    const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
+    bench.receive(2, 1, heartbeat(1, 1, 4_000));
+    bench.receive(3, 2, append(1, 1, [{ ...command(2, 2), time: 150 }]));
+    bench.leadAndCommit([2, 3]);
+    assert.equal(bench.persisted.at(-1)?.time, 150, "a deadline of entry 2 loses no time");
+  });
+
+  test("a new leader ignores the time of a leader that never had its last entry", () => {
+    const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
+    bench.receive(2, 2, append(1, 1, [{ ...command(2, 2), time: 150 }]));
+    bench.receive(3, 3, heartbeat(1, 1, 4_000));
+    bench.leadAndCommit([2, 3]);
+    assert.equal(bench.persisted.at(-1)?.time, 150, "a deadline of entry 2 loses no time");
+  });
+
   test("no time without a leader counts, however long it was", () => {
     const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
     bench.receive(2, 1, heartbeat(1, 1, 60_000));
