@@ -147,4 +147,11 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["kill", "replace-node", "interrupted-work"],
     durationMs: 8_000,
   },
+  {
+    found:
+      "the operator never repeated a replaced move, since the moved member still had the entry",
+    seed: 412_770_119,
+    faults: ["partition", "death-in-call", "stop", "moved-member"],
+    durationMs: 4_000,
+  },
 ];

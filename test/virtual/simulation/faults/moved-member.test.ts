@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fork } from "../environment/chance.ts";
 import { Scene } from "../scene.ts";
+import { writeSteadily } from "../workload/steady-writer.ts";
 import { movedMember } from "./moved-member.ts";
 
 for (const seed of [1, 2, 3]) {
@@ -22,3 +23,35 @@ for (const seed of [1, 2, 3]) {
     scene.until("somebody leads", () => cluster.leader !== undefined);
   });
 }
+
+test("a move is repeated if only the moved member has kept the replaced change", () => {
+  const scene = new Scene(1);
+  const { cluster, leader: moved } = scene;
+  const { network, membership } = cluster;
+  const others = cluster.nodes.filter((node) => node !== moved);
+  const before = moved.peerAddress;
+  const known = () => moved.process?.replica.members.find(({ id }) => id === moved.id);
+  scene.run(500);
+  // Heartbeats pass, since a leader changes the members only while a majority answers.
+  network.conduct = (message) =>
+    message.kind === "raft" && message.envelope.message.kind === "append-entries"
+      ? { isLost: true, delayMs: 0 }
+      : undefined;
+  movedMember(cluster)(fork(1, "move"), moved);
+  scene.until("the leader has the change", () => known()?.peerAddress !== before);
+  for (const { id } of others) {
+    network.cut(moved.id, id);
+    network.cut(id, moved.id);
+  }
+  network.conduct = () => undefined;
+  scene.until("another node leads", () => others.some((node) => node === cluster.leader));
+  scene.until("the member is at its new address", () => moved.peerAddress !== before);
+  // Until their log has passed the change, the others would answer the member at any address.
+  writeSteadily(cluster, 50);
+  scene.run(1_000);
+  for (const { id } of others) {
+    network.mend(moved.id, id);
+    network.mend(id, moved.id);
+  }
+  scene.until("the move is applied", () => membership.peerAddressOf(moved.id) !== before);
+});

@@ -42,10 +42,12 @@ function move(cluster: Cluster, random: SeededRandom, place: Place, done: () => 
   // until the member is at its new address, so the operator looks at what the others know.
   if (hasMoved(cluster, place)) {
     restart(cluster, random, place);
-    // Such a change may still be replaced by another leader's entry, and must then be repeated.
-    if (membership.peerAddressOf(id) === place.peerAddress) done();
-    else scheduler.after(ANSWER_MS, () => move(cluster, random, place, done));
-    return;
+    // Another leader may replace such a change while the moved member, out of reach, keeps the
+    // entry. So the operator repeats the change until a node has applied it.
+    if (membership.peerAddressOf(id) === place.peerAddress) {
+      done();
+      return;
+    }
   }
   let isOver = false;
   const settle = (outcome: MembershipOutcome["kind"]): void => {
