@@ -12,6 +12,9 @@ import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
 
+/** New entries can fill an append in each Ready, and a peer with a backlog must gain on them. */
+const BACKLOG_APPENDS = 4;
+
 export function peerOf(leader: LeaderRole, id: NodeId): Progress | undefined {
   return leader.peers.find((peer) => peer.id === id);
 }
@@ -148,32 +151,42 @@ export function isReadRoundDue(state: NodeState, leader: LeaderRole): boolean {
 
 export function hasAppendToSend(state: NodeState, leader: LeaderRole): boolean {
   for (const peer of leader.peers) {
-    if (isAppendDue(state, leader, peer) || isLogReadDue(state, leader, peer)) return true;
+    if (isAppendDue(state, leader, peer)) return true;
+    if (dueLogRead(state, leader, peer) !== undefined) return true;
   }
   return false;
 }
 
 /**
- * Sends each peer the next part of the log, if its window allows. Each peer gets one append per
- * Ready, because encoding and sealing many large ones at once would block the host.
+ * Sends each peer the next part of the log, if its window allows. A Ready has few appends for
+ * each peer, because encoding and sealing many large ones at once would block the host.
  */
 export function replicate(state: NodeState, leader: LeaderRole): void {
   const batches = new BatchCache();
   for (const peer of leader.peers) {
-    if (isLogReadDue(state, leader, peer)) leader.logReads.ask(peer.id, peer.nextIndex);
-    if (isAppendDue(state, leader, peer)) sendAppend(state, leader, peer, batches);
+    const from = dueLogRead(state, leader, peer);
+    if (from !== undefined) leader.logReads.ask(peer.id, peer.nextIndex, from);
+    const appendsMax = peer.nextIndex < state.log.tailIndex ? BACKLOG_APPENDS : 1;
+    for (let sent = 0; sent < appendsMax && isAppendDue(state, leader, peer); sent += 1) {
+      sendAppend(state, leader, peer, batches);
+    }
   }
 }
 
 /**
- * Whether the next entries for this peer are only on disk, and no read is in progress. The read
- * does not wait for room in the window, so that both nodes work at the same time.
+ * Returns the first entry to read from the disk for this peer now. The read does not wait for room
+ * in the window, so that both nodes work at the same time.
  */
-function isLogReadDue({ log }: NodeState, { logReads }: LeaderRole, peer: Progress): boolean {
-  const { nextIndex } = peer;
-  if (nextIndex >= log.tailIndex || nextIndex < log.firstIndex) return false;
-  if (peer.state !== "replicate" && !peer.canSend) return false;
-  return !logReads.has(peer.id, nextIndex) && !logReads.isUnderWay(peer.id, nextIndex);
+function dueLogRead(state: NodeState, leader: LeaderRole, peer: Progress): LogIndex | undefined {
+  const { log, config } = state;
+  const { id, nextIndex } = peer;
+  if (nextIndex >= log.tailIndex || nextIndex < log.firstIndex) return undefined;
+  // A probe may show that the peer needs other entries, so nothing is read ahead for it.
+  const isReplicating = peer.state === "replicate";
+  if (!isReplicating && !peer.canSend) return undefined;
+  const aheadBytesMax = isReplicating ? 2 * config.inflightBytesMax : 0;
+  const from = leader.logReads.dueFrom(id, nextIndex, aheadBytesMax);
+  return from !== undefined && from < log.tailIndex ? from : undefined;
 }
 
 function isAppendDue(state: NodeState, { logReads }: LeaderRole, peer: Progress): boolean {

@@ -55,8 +55,11 @@ const LONE_BATCHES = 8;
 const SLOW_FLUSH_MS = 2;
 
 const ROOM_LOOK_MS = 2;
-/** A read takes several passes of the event loop, and must gain on the writes of those passes. */
-const READ_BACK_BYTES = 4 * 1024 * 1024;
+/**
+ * A read takes several passes of the event loop, and must gain on the writes of those passes. It
+ * ends with a whole batch, so this is a little more than half a segment, which then takes two.
+ */
+const READ_BACK_BYTES = 4.5 * 1024 * 1024;
 
 export class Loop<Result> {
   readonly transport: Transport<Result>;
