@@ -91,3 +91,33 @@ test("the kernel makes sectors in place with zlib's CRC, and changes nothing aro
     assert.equal(kernel.crc32(made, 0), crc32(made), label);
   }
 });
+
+test("The kernel gathers sectors, and refuses any changed byte or a sector out of place", () => {
+  const kernel = loadedKernel();
+  const gathers = (sectors: Buffer): boolean =>
+    kernel.fromSectors(sectors, Buffer.alloc(sectors.length));
+  const sectorsOf = (payloads: Buffer): Buffer => {
+    const sectors = Buffer.alloc((payloads.length / 480) * 512);
+    kernel.toSectors(Buffer.alloc(32, 9).fill(0, 24, 28), payloads, sectors);
+    return sectors;
+  };
+  for (const [payloads, label] of inputs([1, 2, 128, 129, 257].map((count) => 480 * count))) {
+    const sectors = sectorsOf(payloads);
+    const gathered = Buffer.alloc(payloads.length);
+    assert.ok(kernel.fromSectors(sectors, gathered) && gathered.equals(payloads), label);
+    assert.ok(sectors.equals(sectorsOf(payloads)), `the input is unchanged: ${label}`);
+  }
+  const sectors = sectorsOf(Buffer.alloc(130 * 480, "payload"));
+  // The last of these sectors is in the second slice of the input.
+  for (const sectorAt of [0, 512, 129 * 512]) {
+    for (const offset of numbers(0, 511)) {
+      const changed = Buffer.from(sectors);
+      const sector = changed.subarray(sectorAt, sectorAt + 512);
+      sector.writeUInt8(sector.readUInt8(offset) ^ 1, offset);
+      assert.equal(gathers(changed), false, `byte ${offset} of the sector at ${sectorAt}`);
+      sector.writeUInt32LE(crc32(sector.subarray(4)), 0);
+      const isHeader = offset >= 4 && offset < 32;
+      assert.equal(gathers(changed), !isHeader, `byte ${offset} with a fitting checksum`);
+    }
+  }
+});

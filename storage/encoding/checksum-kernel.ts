@@ -22,6 +22,7 @@ interface KernelExports {
   readonly memory: { readonly buffer: ArrayBuffer };
   crcByFolding(at: number, end: number, sum: number): number;
   toSectors(at: number, end: number, to: number): number;
+  fromSectors(at: number, end: number, to: number): number;
   toUtf8(at: number, end: number, to: number): number;
 }
 
@@ -34,6 +35,7 @@ export const BYTES_BEFORE_KERNEL = 4 * 1024 * 1024;
 const TABLE_BYTES = 1024;
 const SHUFFLES_AT = 16_384;
 const SECTOR_HEADER_AT = 20_800;
+const SECTOR_HEADER_BYTES = 32;
 const INPUT_AT = 24_576;
 const OUTPUT_AT = 98_304;
 export const KERNEL_INPUT_BYTES = 64 * 1024;
@@ -72,6 +74,21 @@ export class ChecksumKernel {
       target.set(this.#memory.subarray(OUTPUT_AT, outputEnd), to);
       to += outputEnd - OUTPUT_AT;
     }
+  }
+
+  /**
+   * Fills `target` with the payloads of sectors. Returns false unless all are intact, and have the
+   * header of the first one with ascending indexes.
+   */
+  fromSectors(sectors: Uint8Array, target: Uint8Array): boolean {
+    this.#memory.set(sectors.subarray(0, SECTOR_HEADER_BYTES), SECTOR_HEADER_AT);
+    for (let from = 0, to = 0; from < sectors.length; from += KERNEL_INPUT_BYTES) {
+      const end = this.#exports.fromSectors(INPUT_AT, this.#copySlice(sectors, from), OUTPUT_AT);
+      if (end === 0) return false;
+      target.set(this.#memory.subarray(OUTPUT_AT, end), to);
+      to += end - OUTPUT_AT;
+    }
+    return true;
   }
 
   /** The result is valid until the next conversion. */

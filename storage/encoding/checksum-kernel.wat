@@ -122,6 +122,33 @@
       (br_if $nextSector (i32.lt_u (local.get $at) (local.get $end))))
     (local.get $to))
 
+  ;; The reverse of `toSectors`. It destroys the sectors, and returns 0 unless each has the right
+  ;; checksum and the expected header.
+  (func (export "fromSectors") (param $at i32) (param $end i32) (param $to i32) (result i32)
+    (local $stored i32)
+    (loop $nextSector
+      (local.set $stored (i32.load (local.get $at)))
+      (i32.store (local.get $at) (i32.const 0x9226f562))
+      (if (i32.or
+            (i32.ne
+              (call $crcByTable
+                (local.get $at) (i32.add (local.get $at) (i32.const 512)) (i32.const 0))
+              (i32.xor (local.get $stored) (i32.const -1)))
+            (v128.any_true (v128.or
+              (v128.xor (v128.load offset=4 (local.get $at)) (v128.load (i32.const 20804)))
+              (v128.xor (v128.load offset=16 (local.get $at)) (v128.load (i32.const 20816))))))
+        (then (return (i32.const 0))))
+      (i32.store (i32.const 20824) (i32.add (i32.load (i32.const 20824)) (i32.const 1)))
+      (local.set $at (i32.add (local.get $at) (i32.const 32)))
+      (loop $next
+        (v128.store (local.get $to) (v128.load (local.get $at)))
+        (local.set $at (i32.add (local.get $at) (i32.const 16)))
+        (local.set $to (i32.add (local.get $to) (i32.const 16)))
+        ;; The input begins at a multiple of 512.
+        (br_if $next (i32.and (local.get $at) (i32.const 511))))
+      (br_if $nextSector (i32.lt_u (local.get $at) (local.get $end))))
+    (local.get $to))
+
   ;; Converts Latin-1 to UTF-8, sixteen characters at a time. Returns the end of the output.
   (func (export "toUtf8") (param $at i32) (param $end i32) (param $to i32) (result i32)
     (local $twoBits v128) (local $prefix v128) (local $withoutBit6 v128) (local $zeros v128)

@@ -5,9 +5,30 @@ import type { Done, FileSystem } from "../file-system/file-system.ts";
 import { decodeBatch } from "./batch-codec.ts";
 import type { EntryPlace } from "./entry-places.ts";
 import { decodeRecords } from "./record-codec.ts";
-import { classifySector, PAGE_BYTES, pagesFor, SECTOR_BYTES } from "./sector.ts";
+import {
+  classifySector,
+  gatherIfIntact,
+  gatherPayload,
+  PAGE_BYTES,
+  pagesFor,
+  SECTOR_BYTES,
+  SECTOR_PAYLOAD_BYTES,
+} from "./sector.ts";
 
 type Read = (error: Error | undefined, entries: readonly Entry[]) => void;
+
+/**
+ * The buffer of the last read, until the next collection. Entries are copies, and a new buffer for
+ * each read would cost page faults and full collections.
+ */
+let spare: WeakRef<ArrayBufferLike> | undefined;
+
+function takeBuffer(byteCount: number): Buffer {
+  const memory = spare?.deref();
+  spare = undefined;
+  const fits = memory !== undefined && memory.byteLength >= byteCount;
+  return fits ? Buffer.from(memory, 0, byteCount) : Buffer.allocUnsafeSlow(byteCount);
+}
 
 /**
  * Returns the entries from `from` to the end of the place. They do not wait until the file is
@@ -27,10 +48,11 @@ export function readEntries(
       closed(undefined);
       return;
     }
-    const bytes = Buffer.allocUnsafeSlow(place.end - place.offset);
+    const bytes = takeBuffer(place.end - place.offset);
     file.read(bytes, place.offset, (readError, bytesRead) => {
       file.close(closed);
       const read = readError ?? entriesOrDamage(bytes.subarray(0, bytesRead), path, place);
+      spare = new WeakRef(bytes.buffer);
       const { firstIndex, lastIndex } = place;
       if (read instanceof Error) done(read, []);
       else done(undefined, read.slice(from - firstIndex, lastIndex - firstIndex + 1));
@@ -59,9 +81,9 @@ function entriesIn(bytes: Buffer, path: string, place: EntryPlace): readonly Ent
   const entries: Entry[] = [];
   let at = 0;
   while (at < bytes.length) {
-    const count = sectorsOfBatch(bytes, at, path, place);
+    const payload = payloadOfBatch(bytes, at, path, place);
     try {
-      decodeRecords(decodeBatch(bytes, at, count).records, (record) => {
+      decodeRecords(decodeBatch(payload).records, (record) => {
         if (record.kind !== "entry") return;
         entries.length = Math.max(0, record.entry.index - place.firstIndex);
         entries.push(record.entry);
@@ -70,14 +92,17 @@ function entriesIn(bytes: Buffer, path: string, place: EntryPlace): readonly Ent
       if (!(error instanceof MalformedError)) throw error;
       throw new CorruptionError(path, place.offset + at, error.message);
     }
-    at += pagesFor(count) * PAGE_BYTES;
+    at += pagesFor(payload.length / SECTOR_PAYLOAD_BYTES) * PAGE_BYTES;
   }
   return entries;
 }
 
-function sectorsOfBatch(bytes: Buffer, at: number, path: string, place: EntryPlace): number {
+function payloadOfBatch(bytes: Buffer, at: number, path: string, place: EntryPlace): Buffer {
   const first = classifySector(bytes, at, place.segment);
   const count = first.state === "ours" ? first.count : 1;
+  const isFirst = first.state === "ours" && first.index === 0;
+  const intact = isFirst ? gatherIfIntact(bytes, at, count) : undefined;
+  if (intact !== undefined) return intact;
   for (let index = 0; index < count; index += 1) {
     const sectorAt = at + index * SECTOR_BYTES;
     const sector = classifySector(bytes, sectorAt, place.segment);
@@ -85,5 +110,5 @@ function sectorsOfBatch(bytes: Buffer, at: number, path: string, place: EntryPla
     const reason = sector.state === "damaged" ? sector.reason : "a sector that was durable is gone";
     throw new CorruptionError(path, place.offset + sectorAt, reason);
   }
-  return count;
+  return gatherPayload(bytes, at, count);
 }

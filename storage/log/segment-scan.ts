@@ -13,10 +13,13 @@ import { CorruptionError, MalformedError } from "../errors.ts";
 import { batchChain, decodeBatch } from "./batch-codec.ts";
 import {
   classifySector,
+  gatherIfIntact,
+  gatherPayload,
   isZeroRange,
   PAGE_BYTES,
   pagesFor,
   SECTOR_BYTES,
+  SECTOR_PAYLOAD_BYTES,
   type Sector,
   skipZeros,
 } from "./sector.ts";
@@ -212,6 +215,15 @@ class SegmentScan {
     const { count, kind } = first;
     const end = at + pagesFor(count) * PAGE_BYTES;
     if (count === 0 || end > this.#bytes.length) throw this.#corrupt(at, "a batch has no end");
+    const payload = gatherIfIntact(this.#bytes, at, count) ?? this.#gather(at, first, count);
+    // There are stale bytes in the padding, so the write that would have cleared them never
+    // finished.
+    if (payload === undefined || !this.#isZero(at + count * SECTOR_BYTES, end)) return undefined;
+    return this.#decode(at, payload, kind, expected, chain);
+  }
+
+  /** Returns the payloads of a batch's sectors, or undefined if a sector is missing. */
+  #gather(at: number, first: Sector, count: number): Buffer | undefined {
     let missing = false;
     for (let i = 1; i < count; i += 1) {
       const sectorAt = at + i * SECTOR_BYTES;
@@ -222,21 +234,19 @@ class SegmentScan {
         throw this.#corrupt(sectorAt, "a sector of another place stands here");
       }
     }
-    // There are stale bytes in the padding, so the write that would have cleared them never
-    // finished.
-    if (missing || !this.#isZero(at + count * SECTOR_BYTES, end)) return undefined;
-    return this.#decode(at, count, kind, expected, chain);
+    return missing ? undefined : gatherPayload(this.#bytes, at, count);
   }
 
   #decode(
     offset: number,
-    count: number,
+    payload: Buffer,
     kind: "batch" | "mark",
     sequence: number,
     previousChain: number,
   ): ScannedBatch {
+    const count = payload.length / SECTOR_PAYLOAD_BYTES;
     try {
-      const { header, records } = decodeBatch(this.#bytes, offset, count);
+      const { header, records } = decodeBatch(payload);
       if (header.previousChain !== previousChain) {
         throw this.#corrupt(offset, "the batch does not follow the one before");
       }

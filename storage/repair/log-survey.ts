@@ -140,7 +140,7 @@ class SurveyReplay {
   #whole({ bytes }: SurveyedSegment, batch: SurveyedBatch): boolean {
     const records: LogRecord[] = [];
     try {
-      const decoded = decodeBatch(bytes, batch.offset, batch.count);
+      const decoded = decodeBatch(gatherPayload(bytes, batch.offset, batch.count));
       decodeRecords(decoded.records, (record) => records.push(record));
     } catch (error) {
       if (error instanceof MalformedError) return false;

@@ -5,7 +5,7 @@
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { decodeBatch } from "../../../../storage/log/batch-codec.ts";
 import { decodeRecords } from "../../../../storage/log/record-codec.ts";
-import { SECTOR_BYTES } from "../../../../storage/log/sector.ts";
+import { gatherPayload, SECTOR_BYTES } from "../../../../storage/log/sector.ts";
 import { segmentSequence } from "../../../../storage/log/segment-header.ts";
 import {
   type SurveyedBatch,
@@ -42,7 +42,8 @@ export function damageHelically(
 function indexesIn({ bytes }: SurveyedSegment, batch: SurveyedBatch): readonly number[] {
   if (batch.state !== "whole") return [];
   const indexes: number[] = [];
-  decodeRecords(decodeBatch(bytes, batch.offset, batch.count).records, (record) => {
+  const { records } = decodeBatch(gatherPayload(bytes, batch.offset, batch.count));
+  decodeRecords(records, (record) => {
     if (record.kind === "entry") indexes.push(record.entry.index);
   });
   return indexes;
