@@ -37,7 +37,7 @@ import {
 
 const KEPT = 2;
 /** Each read waits for a pass of the event loop, so one read fills a piece of a transfer. */
-const SEND_BYTES = 1024 * 1024;
+const SEND_BYTES = 4 * 1024 * 1024;
 
 export interface StoredSnapshot {
   readonly file: SnapshotFile;
@@ -161,7 +161,8 @@ export class SnapshotStore {
         return;
       }
       const parser = new SnapshotParser(path, onChunk);
-      readSnapshotBytes(file, parser, this.#isCancelled, (readError) => {
+      const pace = { isCancelled: this.#isCancelled, clock: this.#clock };
+      readSnapshotBytes(file, parser, pace, (readError) => {
         file.close(() => done(readError));
       });
     });

@@ -4,8 +4,10 @@ import { test } from "node:test";
 import { ManualClock } from "../testing/manual-clock.ts";
 import { DIRECTORY, describe } from "../testing/scripted-run.ts";
 import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
-import { writeSnapshot } from "./snapshot-writer.ts";
+import { SnapshotParser } from "./snapshot-parser.ts";
+import { readSnapshotBytes, writeSnapshot } from "./snapshot-writer.ts";
 
+const PATH = `${DIRECTORY}/written`;
 const CHUNKS = 100;
 const CHUNK_BYTES = 64 * 1024;
 
@@ -17,16 +19,19 @@ function* state(clock: ManualClock, chunkMs: number): IterableIterator<Uint8Arra
 }
 
 /** Returns the number of completions for which the writer waited. */
-function passesFor(chunkMs: number, passMs = 0, stepsMs: number[] = []): number {
-  const fileSystem = new SimulatedFileSystem();
+function passesFor(
+  chunkMs: number,
+  passMs = 0,
+  stepsMs: number[] = [],
+  fileSystem = new SimulatedFileSystem(),
+): number {
   fileSystem.makeDirectorySync(DIRECTORY);
   const clock = new ManualClock();
-  const path = `${DIRECTORY}/written`;
   const writer = { clusterId: "cluster", nodeId: 1, incarnation: 1 };
   let written = 0;
   const chunks = state(clock, chunkMs);
   writeSnapshot(
-    { fileSystem, path, writer, clock },
+    { fileSystem, path: PATH, writer, clock },
     describe(10, 1, 0),
     chunks,
     () => false,
@@ -42,7 +47,7 @@ function passesFor(chunkMs: number, passMs = 0, stepsMs: number[] = []): number 
     fileSystem.deliver();
     stepsMs.push(clock.nowMs - sinceMs);
   }
-  assert.equal(written, fileSystem.bytesOf(path).length);
+  assert.equal(written, fileSystem.bytesOf(PATH).length);
   assert.ok(written > CHUNKS * CHUNK_BYTES);
   return passes;
 }
@@ -73,4 +78,35 @@ test("a step is longer if the event loop has few passes, but never longer than 2
     passesFor(chunkMs, 5_000, stepsMs);
     assert.ok(Math.max(...stepsMs) <= 20, `steps of ${stepsMs} ms`);
   }
+});
+
+/** Returns the duration of each step that restores the chunks. */
+function restoringStepsMs(msOf: (chunk: number) => number): readonly number[] {
+  const fileSystem = new SimulatedFileSystem();
+  passesFor(0, 0, [], fileSystem);
+  const clock = new ManualClock();
+  let restored = 0;
+  const parser = new SnapshotParser(PATH, (bytes) => {
+    assert.ok(Buffer.alloc(CHUNK_BYTES, restored).equals(bytes));
+    clock.nowMs += msOf(restored);
+    restored += 1;
+  });
+  const outcomes: (Error | undefined)[] = [];
+  const file = fileSystem.openSync(PATH, { access: "read" });
+  readSnapshotBytes(file, parser, { isCancelled: () => false, clock }, (error) => {
+    outcomes.push(error);
+  });
+  const stepsMs: number[] = [];
+  while (fileSystem.completionsDue > 0) {
+    const sinceMs = clock.nowMs;
+    fileSystem.deliver();
+    stepsMs.push(clock.nowMs - sinceMs);
+  }
+  assert.deepEqual([outcomes, restored], [[undefined], CHUNKS]);
+  return stepsMs;
+}
+
+test("An installation restores many quick chunks in a step, but only one slow chunk", () => {
+  assert.ok(restoringStepsMs(() => 0.125).length < CHUNKS / 10);
+  assert.ok(Math.max(...restoringStepsMs((chunk) => (chunk < 40 ? 0.125 : 5))) < 5 + 2);
 });

@@ -13,12 +13,12 @@ import { parseFailure, SnapshotParser } from "./snapshot-parser.ts";
 
 /** Written pages are flushed in steps, so that the last sync does not delay the log's. */
 const SYNC_STEP_BYTES = 8 * 1024 * 1024;
-/** The size of a chunk. Restoring several in one step would block everything else. */
+/** The size of a chunk. Restoring one of small records takes a whole step. */
 const READ_BYTES = 64 * 1024;
 /** A start reads more at once, so that few frames are cut and have to be copied. */
 const START_READ_BYTES = 1024 * 1024;
-/** What is read back in one step. Its checksums take about as long as a step of writing. */
-const READ_BACK_BYTES = 2 * 1024 * 1024;
+/** The checksums of so many bytes take about as long as a step of writing. */
+const STEP_BYTES_MAX = 2 * 1024 * 1024;
 /**
  * Each step waits for a pass of the event loop, and a busy loop has few of them. The state keeps
  * all versions until its snapshot is written, and the next start replays what was logged meanwhile.
@@ -171,8 +171,7 @@ class SnapshotWriter {
   #readBack(): void {
     const parser = new SnapshotParser(this.#file.path, () => {});
     const { isCancelled } = this.#source;
-    const done = (error: Error | undefined): void => this.#finish(error);
-    readSnapshotBytes(this.#file, parser, isCancelled, done, READ_BACK_BYTES);
+    readSnapshotBytes(this.#file, parser, { isCancelled }, (error) => this.#finish(error));
   }
 
   #finish(error: Error | undefined): void {
@@ -181,32 +180,47 @@ class SnapshotWriter {
   }
 }
 
-/** Passes a whole file to a parser. Any damage is reported as the error. */
+/**
+ * Passes a whole file to a parser. Any damage is reported as the error. With a clock, a step takes
+ * no further chunk after its time, and the next one reads twice as much as that step has used.
+ */
 export function readSnapshotBytes(
   file: File,
   parser: SnapshotParser,
-  isCancelled: () => boolean,
+  { isCancelled, clock }: Pick<Source, "isCancelled"> & Partial<Pick<Source, "clock">>,
   done: (error: Error | undefined) => void,
-  stepBytes = READ_BYTES,
 ): void {
-  const buffer = Buffer.allocUnsafeSlow(stepBytes);
-  const more = (at: number): void => {
+  const buffer = Buffer.allocUnsafeSlow(STEP_BYTES_MAX);
+  /** Returns how many bytes it has used. */
+  const feed = (bytes: Buffer): number => {
+    const endMs = (clock?.now() ?? 0) + STEP_MS;
+    let used = 0;
+    do {
+      const slice = clock === undefined ? bytes : bytes.subarray(used, used + READ_BYTES);
+      parser.feed(slice);
+      used += slice.length;
+    } while (used < bytes.length && clock !== undefined && clock.now() < endMs);
+    return used;
+  };
+  const more = (at: number, stepBytes: number): void => {
     if (isCancelled()) {
       done(cancelled());
       return;
     }
-    file.read(buffer, at, (error, bytesRead) => {
+    file.read(buffer.subarray(0, stepBytes), at, (error, bytesRead) => {
+      let used = 0;
+      const isEnd = (): boolean => used === bytesRead && bytesRead < stepBytes;
       const failed =
         error ??
         parseFailure(() => {
-          parser.feed(buffer.subarray(0, bytesRead));
-          if (bytesRead < stepBytes) parser.end();
+          used = feed(buffer.subarray(0, bytesRead));
+          if (isEnd()) parser.end();
         });
-      if (failed !== undefined || bytesRead < stepBytes) done(failed);
-      else more(at + bytesRead);
+      if (failed !== undefined || isEnd()) done(failed);
+      else more(at + used, Math.min(2 * used, STEP_BYTES_MAX));
     });
   };
-  more(0);
+  more(0, STEP_BYTES_MAX);
 }
 
 /** The synchronous version for starts. Throws errors. */

@@ -16,7 +16,12 @@ import { CHALLENGE_PATH, DISCOVERY_PATH } from "../outbound/member-calls.ts";
 import { MESSAGES_PATH } from "../outbound/post-carrier.ts";
 import { UPGRADE_PROTOCOL } from "../security/handshake.ts";
 import { REFUSAL_HEADER } from "../security/refusal-header.ts";
-import { SNAPSHOT_HEADER, SNAPSHOT_PATH } from "../snapshots/snapshot-piece.ts";
+import {
+  PIECE_BYTES_MAX,
+  PIECE_HEADER,
+  SNAPSHOT_HEADER,
+  SNAPSHOT_PATH,
+} from "../snapshots/snapshot-piece.ts";
 import { VOUCH_PATH, vouchIn } from "../vouching/vouch.ts";
 import type { Headers } from "../wire.ts";
 import type { AcceptedCall, PeerDoor, PeerRefusal } from "./peer-door.ts";
@@ -89,6 +94,7 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     const answer = await door.snapshot(context.env.incoming, context.get("call"));
     if (answer.kind === "refused") return refuse(context, answer);
     context.header(SNAPSHOT_HEADER, answer.text);
+    context.header(PIECE_HEADER, String(PIECE_BYTES_MAX));
     return taken(context);
   });
 

@@ -6,7 +6,7 @@ import { FrameReader } from "../encoding/frame-reader.ts";
 import { PeerProtocolError } from "../errors.ts";
 import {
   BODY_TAG_BYTES,
-  openedBody,
+  BodyOpener,
   RECORD_BYTES_MAX,
   RECORD_PREFIX_BYTES,
   RecordOpener,
@@ -149,7 +149,7 @@ test("no changed byte is ever accepted: 20,000 damaged streams", () => {
   }
 });
 
-test("a body is whole only with the tag behind it", async () => {
+test("a body is whole only with the tag behind it", () => {
   const pieces: Buffer[] = [];
   const body = new SealedBody(
     { write: (bytes) => void pieces.push(Buffer.from(bytes)), end: () => undefined },
@@ -161,22 +161,23 @@ test("a body is whole only with the tag behind it", async () => {
   const sealed = Buffer.concat(pieces);
   assert.equal(sealed.length, "first, second".length + BODY_TAG_BYTES);
   for (const chunkBytes of [1, 5, 32, 33, 100]) {
-    assert.equal(await opened(sealed, chunkBytes), "first, second", `chunks of ${chunkBytes}`);
+    assert.equal(opened(sealed, chunkBytes), "first, second", `chunks of ${chunkBytes}`);
   }
   for (const at of [0, 12, 13, sealed.length - 1]) {
     const damaged = Buffer.from(sealed);
     damaged[at] = (damaged[at] ?? 0) ^ 1;
-    await assert.rejects(opened(damaged, 10), PeerProtocolError, `byte ${at}`);
+    assert.throws(() => opened(damaged, 10), PeerProtocolError, `byte ${at}`);
   }
-  await assert.rejects(opened(sealed.subarray(0, -1), 10), PeerProtocolError);
-  await assert.rejects(opened(Buffer.alloc(0), 10), PeerProtocolError);
+  assert.throws(() => opened(sealed.subarray(0, -1), 10), PeerProtocolError);
+  assert.throws(() => opened(Buffer.alloc(0), 10), PeerProtocolError);
 });
 
-async function opened(body: Buffer, chunkBytes: number): Promise<string> {
-  async function* chunks(): AsyncGenerator<Buffer> {
-    for (let at = 0; at < body.length; at += chunkBytes) yield body.subarray(at, at + chunkBytes);
-  }
+function opened(body: Buffer, chunkBytes: number): string {
+  const opener = new BodyOpener(KEY);
   let text = "";
-  for await (const chunk of openedBody(chunks(), KEY)) text += chunk.toString();
+  for (let at = 0; at < body.length; at += chunkBytes) {
+    text += opener.push(body.subarray(at, at + chunkBytes)).toString();
+  }
+  opener.end();
   return text;
 }

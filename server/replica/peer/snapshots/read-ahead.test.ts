@@ -38,3 +38,18 @@ test("A receiver that asks for another offset gets that piece, also during a rea
   settle();
   assert.deepEqual(got, [1, 2, 0]);
 });
+
+test("Pieces that are smaller than a read cause no further reads", () => {
+  const file = Uint8Array.of(0, 1, 2, 3, 4, 5);
+  const reads: number[] = [];
+  const reader = new ReadAhead({
+    byteLength: file.length,
+    read: (at, done) => {
+      reads.push(at);
+      done(undefined, file.subarray(at, at + 3));
+    },
+  });
+  const got: (number | undefined)[] = [];
+  for (const at of file) reader.read(at, (_error, bytes) => got.push(bytes?.[0]));
+  assert.deepEqual([got, reads], [[...file], [0, 3]]);
+});

@@ -16,6 +16,8 @@ interface Read {
 export class ReadAhead {
   readonly #source: Source;
   #last: Read | undefined;
+  /** The bytes of the read before. A small piece uses only a part of them. */
+  #held: { readonly at: number; readonly bytes: Uint8Array } | undefined;
 
   constructor(source: Source) {
     this.#source = source;
@@ -23,6 +25,11 @@ export class ReadAhead {
 
   /** Like the source's own. The next call must wait for `done`, which may be called at once. */
   read(at: number, done: Done): void {
+    const held = this.#held;
+    if (held !== undefined && at > held.at && at < held.at + held.bytes.length) {
+      done(undefined, held.bytes.subarray(at - held.at));
+      return;
+    }
     const last = this.#last;
     if (last === undefined || (last.outcome !== undefined && last.at !== at)) {
       this.#begin(at);
@@ -30,6 +37,7 @@ export class ReadAhead {
     } else if (last.outcome === undefined) last.ended = () => this.read(at, done);
     else {
       const [error, bytes] = last.outcome;
+      this.#held = bytes && { at, bytes };
       const next = at + (bytes?.length ?? Number.POSITIVE_INFINITY);
       if (next < this.#source.byteLength) this.#begin(next);
       done(error, bytes);

@@ -18,14 +18,18 @@ import { bodyChunks } from "../encoding/messages-body.ts";
 import { decodeFrame, encodeEnvelope } from "../encoding/peer-codec.ts";
 import { PeerProtocolError, RECEIVED } from "../errors.ts";
 import type { AcceptedCall } from "../inbound/peer-door.ts";
-import { openedBody } from "../security/seal.ts";
+import { BodyOpener } from "../security/seal.ts";
 
 export const SNAPSHOT_PATH = "/raft/snapshot";
 /** In each answer: the next offset, `taken`, or the reason why the snapshot is refused. */
 export const SNAPSHOT_HEADER = "x-raft-snapshot";
 export const TAKEN = "taken";
 
-export const PIECE_BYTES_MAX = 1024 * 1024;
+/** In each answer: the size of the largest piece that the receiver takes. */
+export const PIECE_HEADER = "x-raft-snapshot-piece";
+/** Receivers that name no size take this one. */
+export const PIECE_BYTES_MIN = 1024 * 1024;
+export const PIECE_BYTES_MAX = 4 * PIECE_BYTES_MIN;
 const NUMBERS_BYTES = 16;
 
 export interface SnapshotPiece {
@@ -49,11 +53,12 @@ export async function receivePiece(
   call: AcceptedCall,
 ): Promise<SnapshotPiece> {
   const chunks: Buffer[] = [];
-  for await (const chunk of openedBody(bodyChunks(incoming), call.keys.fromCaller)) {
-    chunks.push(chunk);
-  }
+  for await (const chunk of bodyChunks(incoming)) chunks.push(chunk);
+  const opener = new BodyOpener(call.keys.fromCaller);
+  const contents = opener.push(Buffer.concat(chunks));
+  opener.end();
   const reader = new FrameReader(FRAMES);
-  reader.push(Buffer.concat(chunks));
+  reader.push(contents);
   const envelope = announced(reader.next(), call);
   const rest = reader.rest();
   const numbers = new ByteReader(rest, 0, RECEIVED);

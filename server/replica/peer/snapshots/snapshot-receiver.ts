@@ -15,7 +15,7 @@ import type { SnapshotProgress } from "../transport.ts";
 import { PIECE_BYTES_MAX, receivePiece, type SnapshotPiece, TAKEN } from "./snapshot-piece.ts";
 
 /** The space for a piece, its envelope with all members, and the seal. */
-const BODY_BYTES_MAX = 2 * PIECE_BYTES_MAX;
+const BODY_BYTES_MAX = PIECE_BYTES_MAX + 1024 * 1024;
 /** After so many seconds without a piece, another member's snapshot may replace this one. */
 const QUIET_TICKS = 5;
 /** After so many seconds without a piece, the received part is deleted. */
@@ -87,7 +87,7 @@ export class SnapshotReceiver {
     if (present.isBusy) return "BUSY";
     // If its answer was lost, a piece is sent again.
     if (piece.offset !== present.offset || piece.bytes.length === 0) return `${present.offset}`;
-    if (!(await present.write(piece.bytes))) {
+    if (!(await present.accept(piece.bytes))) {
       this.#drop(present);
       return "NOT_STORED";
     }
@@ -138,6 +138,8 @@ class Intake {
   readonly #sink: SnapshotSink;
   #offset = 0;
   #isBusy = false;
+  /** Whether the last piece was written. The next one arrives meanwhile. */
+  #isWritten = Promise.resolve(true);
 
   constructor({ envelope, fileBytes }: SnapshotPiece, sink: SnapshotSink) {
     this.envelope = envelope;
@@ -145,7 +147,7 @@ class Intake {
     this.#sink = sink;
   }
 
-  /** The number of bytes written so far. */
+  /** The number of bytes accepted so far. */
   get offset(): number {
     return this.#offset;
   }
@@ -182,15 +184,19 @@ class Intake {
   }
 
   reserve(): Promise<boolean> {
-    return this.#wait((done) => this.#sink.reserve(this.#fileBytes, done));
+    return this.#wait(succeeds((done) => this.#sink.reserve(this.#fileBytes, done)));
   }
 
-  /** Returns false if the disk refused the bytes, or if there are more than announced. */
-  async write(bytes: Buffer): Promise<boolean> {
+  /**
+   * Begins to write the bytes, and waits only for the end of the file. Returns false if the disk
+   * has refused any bytes, or if there are more than announced.
+   */
+  async accept(bytes: Buffer): Promise<boolean> {
     if (this.#offset + bytes.length > this.#fileBytes) return false;
-    const isWritten = await this.#wait((done) => this.#sink.write(bytes, done));
-    if (isWritten) this.#offset += bytes.length;
-    return isWritten;
+    if (!(await this.#wait(this.#isWritten))) return false;
+    this.#offset += bytes.length;
+    this.#isWritten = succeeds((done) => this.#sink.write(bytes, done));
+    return !this.isWhole || (await this.#wait(this.#isWritten));
   }
 
   /** Returns undefined if the file was refused. */
@@ -204,13 +210,17 @@ class Intake {
     this.#sink.abort();
   }
 
-  async #wait(run: (done: (error: Error | undefined) => void) => void): Promise<boolean> {
+  async #wait(outcome: Promise<boolean>): Promise<boolean> {
     this.#isBusy = true;
     this.idleTicks = 0;
-    const error = await new Promise<Error | undefined>(run);
+    const isDone = await outcome;
     this.#isBusy = false;
-    return error === undefined;
+    return isDone;
   }
+}
+
+function succeeds(run: (done: (error: Error | undefined) => void) => void): Promise<boolean> {
+  return new Promise((resolve) => run((error) => resolve(error === undefined)));
 }
 
 function metadataOf({ message }: Envelope): SnapshotMetadata | undefined {

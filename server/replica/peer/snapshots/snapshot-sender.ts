@@ -7,11 +7,13 @@ import type { Clock, Envelope, Member, Timer } from "../../../../raft/index.ts";
 import type { SnapshotSource } from "../../../../storage/index.ts";
 import type { CallOutcome, Conversation, PeerCaller } from "../outbound/member-calls.ts";
 import { BODY_TAG_BYTES } from "../security/seal.ts";
-import type { OutgoingBody } from "../wire.ts";
+import type { OutgoingBody, ReceivedHeaders } from "../wire.ts";
 import { ReadAhead } from "./read-ahead.ts";
 import {
   encodePieceHead,
   PIECE_BYTES_MAX,
+  PIECE_BYTES_MIN,
+  PIECE_HEADER,
   SNAPSHOT_HEADER,
   SNAPSHOT_PATH,
   TAKEN,
@@ -28,6 +30,7 @@ const TICK_MS = 1_000;
 
 export class SnapshotSender {
   readonly #caller: PeerCaller;
+  readonly #clock: Clock;
   readonly #member: Member;
   readonly #envelope: Envelope;
   readonly #source: SnapshotSource;
@@ -49,6 +52,7 @@ export class SnapshotSender {
     done: (ok: boolean) => void,
   ) {
     this.#caller = context.caller;
+    this.#clock = context.clock;
     this.#member = member;
     this.#envelope = envelope;
     this.#source = source;
@@ -80,7 +84,11 @@ export class SnapshotSender {
     const opened = (body: OutgoingBody): void => {
       body.write(head, () => this.#fill(conversation, body, offset, offset + pieceBytes));
     };
-    conversation.call(call, opened, (outcome) => this.#answered(conversation, outcome));
+    const sentMs = this.#clock.now();
+    conversation.call(call, opened, (outcome) => {
+      const bytesPerTick = (pieceBytes * TICK_MS) / Math.max(1, this.#clock.now() - sentMs);
+      this.#answered(conversation, outcome, bytesPerTick);
+    });
   }
 
   /** Reads the next bytes when the previous ones have been sent. */
@@ -103,7 +111,7 @@ export class SnapshotSender {
     });
   }
 
-  #answered(conversation: Conversation, outcome: CallOutcome): void {
+  #answered(conversation: Conversation, outcome: CallOutcome, bytesPerTick: number): void {
     if (outcome.kind !== "answered") {
       this.#failed(conversation);
       return;
@@ -115,7 +123,11 @@ export class SnapshotSender {
     const left = this.#source.byteLength - offset;
     if (answer === TAKEN) this.#finish(true);
     else if (Number.isSafeInteger(offset) && offset >= 0 && left > 0) {
-      this.#send(conversation, offset, Math.min(left, PIECE_BYTES_MAX));
+      this.#send(
+        conversation,
+        offset,
+        Math.min(left, pieceBytesFor(outcome.headers, bytesPerTick)),
+      );
     } else this.#finish(false);
   }
 
@@ -150,4 +162,14 @@ export class SnapshotSender {
     this.#conversation?.close();
     this.#conversation = undefined;
   }
+}
+
+/**
+ * Each piece costs a round trip and several passes of two busy event loops, so large ones are
+ * faster. But heartbeats may wait behind a piece on a thin link, and so does the answer that keeps
+ * the transfer alive.
+ */
+function pieceBytesFor(answer: ReceivedHeaders, bytesPerTick: number): number {
+  const isTaken = Number(answer[PIECE_HEADER]) >= PIECE_BYTES_MAX;
+  return isTaken && bytesPerTick >= 4 * PIECE_BYTES_MAX ? PIECE_BYTES_MAX : PIECE_BYTES_MIN;
 }

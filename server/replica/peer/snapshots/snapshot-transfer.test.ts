@@ -11,6 +11,7 @@ import { METADATA, MemorySnapshotSource, snapshotFile } from "../testing/memory-
 import { provenCall } from "../testing/proven-call.ts";
 
 const TIMEOUT = { timeout: 10_000 };
+const MIB = 1024 * 1024;
 const ANNOUNCEMENT: Envelope = envelope(1, 2, { kind: "install-snapshot", metadata: METADATA });
 const open: LoopbackNode[] = [];
 const hops: Hop[] = [];
@@ -53,6 +54,32 @@ test("a snapshot arrives byte for byte, with its envelope", TIMEOUT, async () =>
     event.kind === "snapshot-received" ? [event.received.byteLength] : [],
   );
   assert.deepEqual(received, [file.length]);
+});
+
+for (const [link, pieceMs, piecesMiB] of [
+  ["fast", 0, [1, 4, 1]],
+  ["thin", 1_000, [1, 1, 1, 1, 1, 1]],
+] as const) {
+  test(`A ${link} link gets pieces of up to ${piecesMiB[1]} MiB`, TIMEOUT, async ({ mock }) => {
+    const [first, second] = await pair();
+    const fromMs = first.clock.now();
+    mock.method(first.clock, "now", () => fromMs + pieceMs * second.snapshots.writes.length);
+    assert.equal(await sent(first, new MemorySnapshotSource(snapshotFile(6 * MIB))), true);
+    assert.deepEqual(
+      second.snapshots.writes.map((bytes) => bytes / MIB),
+      piecesMiB,
+    );
+  });
+}
+
+test("A write that fails ends the transfer, also if it is the last one", TIMEOUT, async () => {
+  for (const failingWrite of [1, 2]) {
+    const [first, second] = await pair();
+    second.snapshots.failingWrite = failingWrite;
+    assert.equal(await sent(first, new MemorySnapshotSource(snapshotFile(2 * MIB))), false);
+    const { writes, aborted, files } = second.snapshots;
+    assert.deepEqual([writes.length, aborted, files], [failingWrite, 1, []]);
+  }
 });
 
 test("a damaged snapshot is refused and not handed on", TIMEOUT, async () => {

@@ -48,6 +48,10 @@ export class MemorySnapshotStore implements SnapshotDestination {
   opened = 0;
   roomBytes = Number.POSITIVE_INFINITY;
   writtenBytes = 0;
+  /** The size of each write. */
+  readonly writes: number[] = [];
+  /** The write with this number fails, counted from 1. */
+  failingWrite = 0;
   /** The metadata of every received file. */
   found: SnapshotMetadata = METADATA;
   files: Buffer[] = [];
@@ -63,7 +67,8 @@ export class MemorySnapshotStore implements SnapshotDestination {
       write: (bytes, done) => {
         pieces.push(Buffer.from(bytes));
         this.writtenBytes += bytes.length;
-        setImmediate(done, undefined);
+        const isFailing = this.writes.push(bytes.length) === this.failingWrite;
+        setImmediate(done, isFailing ? new Error("no space") : undefined);
       },
       finish: (done) => {
         const file = Buffer.concat(pieces);
