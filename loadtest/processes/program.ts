@@ -75,10 +75,12 @@ export class Program {
 
 /**
  * Returns the complete output of a program. Fails if the program fails or exceeds the time limit.
+ * The signal ends it.
  */
 export function outputOf(
   { file, args, directory }: Command,
   limitSeconds: number,
+  signal?: AbortSignal,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(file, args, {
@@ -86,6 +88,7 @@ export function outputOf(
       stdio: ["ignore", "pipe", "pipe"],
       timeout: limitSeconds * 1_000,
       killSignal: "SIGKILL",
+      signal,
     });
     let text = "";
     for (const stream of [child.stdout, child.stderr]) {
@@ -94,9 +97,9 @@ export function outputOf(
       });
     }
     child.on("error", reject);
-    child.on("close", (code, signal) => {
+    child.on("close", (code, killedBy) => {
       if (code === 0) resolve(text);
-      else reject(new Error(`${file} ended with ${signal ?? code}:\n${text.slice(-TEXT_KEPT)}`));
+      else reject(new Error(`${file} ended with ${killedBy ?? code}:\n${text.slice(-TEXT_KEPT)}`));
     });
   });
 }

@@ -111,7 +111,7 @@ function columnOf(name: PartName, options: ValuesOf<typeof OPTIONS>, leftMs: num
   return {
     start: isEtcd
       ? startEtcdStore
-      : () => startOurStore({ script: build ?? serverScript(), flags, logFile }),
+      : (signal) => startOurStore({ script: build ?? serverScript(), flags, logFile, signal }),
     rows: rowsOf(options.rows ?? rows, isEtcd ? ["grpc"] : protocols),
     data: mib === undefined ? data : { ...data, keys: Math.ceil((mib * MIB) / data.valueBytes) },
     limits: (isMain || isEtcd) && !anySpeed ? REQUIRED : WIDE,

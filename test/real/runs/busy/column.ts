@@ -1,14 +1,15 @@
 /**
  * Tries the rows of one column of the table. They share a cluster, since filling one takes long.
- * A cluster that a row has left broken is replaced, so that the other rows are still tried.
+ * A cluster that a row has left broken is replaced, so that the other rows are still tried. When
+ * the time is up, the row under way fails, and its cluster, load and commands end.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+import { once } from "node:events";
 import type { Row } from "./rows.ts";
 import { NODES, type Store, untilAllReady } from "./store.ts";
 import type { Finding, Trial } from "./trial.ts";
 
 export interface Column extends Pick<Trial, "data" | "limits" | "seconds"> {
-  readonly start: () => Promise<Store>;
+  readonly start: (signal: AbortSignal) => Promise<Store>;
   readonly rows: readonly Row[];
   readonly loadAt: "leader" | "follower";
   readonly limitMs: number;
@@ -23,17 +24,20 @@ const NO_TIME: Finding = { figure: "no time left", details: [], faults: ["the ti
 
 export async function tryColumn(column: Column): Promise<Findings> {
   const findings = new Map(column.rows.map(({ title }) => [title, NO_TIME]));
-  const timeIsUp = sleep(Math.max(0, column.limitMs), undefined);
+  const signal = AbortSignal.timeout(Math.max(0, Math.round(column.limitMs)));
+  const timeIsUp = once(signal, "abort").then(() => undefined);
   const capacities: Trial["capacities"] = new Map();
   let store: Store | undefined;
   const tryNext = async (row: Row): Promise<Finding> => {
     if (store === undefined || !(await settles(store))) {
       store?.end();
-      store = await column.start();
+      signal.throwIfAborted();
+      store = await column.start(signal);
+      if (signal.aborted) store.end();
       await store.fill(column.data);
       await untilAllReady(store, SETTLE_SECONDS);
     }
-    return await tryRow(row, column, { store, capacities });
+    return await tryRow(row, column, { store, capacities, signal });
   };
   for (const row of column.rows) {
     const finding = await Promise.race([tryNext(row).catch(failure), timeIsUp]);
@@ -60,7 +64,7 @@ async function settles(store: Store): Promise<boolean> {
 async function tryRow(
   { run, protocol }: Row,
   column: Column,
-  cluster: Pick<Trial, "store" | "capacities">,
+  cluster: Pick<Trial, "store" | "capacities" | "signal">,
 ): Promise<Finding> {
   const { store } = cluster;
   const leader = await store.leader();

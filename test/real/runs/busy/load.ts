@@ -15,6 +15,8 @@ export interface Target {
   readonly address: string;
   readonly data: Data;
   readonly httpConnectionsMax: number;
+  /** Stops the load. */
+  readonly signal?: AbortSignal;
 }
 
 type Result = Outcome | "unsent";
@@ -34,11 +36,14 @@ export class Load {
   readonly #counts = { offered: 0, succeeded: 0, refused: 0, unanswered: 0, unsent: 0 };
   readonly #data: Data;
   readonly #pool: Pool;
+  readonly #signal: AbortSignal | undefined;
   readonly #retries: (() => void)[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
 
-  constructor({ protocol, address, data, httpConnectionsMax }: Target, connections: number) {
+  constructor(target: Target, connections: number) {
+    const { protocol, address, data, httpConnectionsMax, signal } = target;
+    this.#signal = signal;
     this.#data = data;
     this.#pool = new Pool(
       protocol,
@@ -134,7 +139,7 @@ export class Load {
 
   #offer(retries: number, succeeded?: () => void): void {
     const attempt = (left: number): void => {
-      if (this.#isStopped) return;
+      if (this.#isStopped || this.#signal?.aborted === true) return;
       this.write((result) => {
         if (result === "succeeded") succeeded?.();
         else if (left > 0) this.#retryLater(() => attempt(left - 1));

@@ -42,7 +42,7 @@ export function restart(trial: Trial, node: number, downSeconds: number): Promis
   return underLoad(trial, {
     prepare: async () => {
       await store.stop(node);
-      await sleep(1_000 * downSeconds);
+      await sleep(1_000 * downSeconds, undefined, { signal: trial.signal });
       store.start(node);
     },
     run: () => untilReady(store, node, limits.readySeconds),

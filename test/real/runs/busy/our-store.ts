@@ -11,6 +11,8 @@ export interface OurOptions {
   readonly script: string;
   readonly flags: readonly string[];
   readonly logFile: string | undefined;
+  /** Ends the commands under way. */
+  readonly signal: AbortSignal;
 }
 
 const PORTS = { grpc: "etcd", http: "client", redis: "redis" } as const;
@@ -18,7 +20,8 @@ const PORTS = { grpc: "etcd", http: "client", redis: "redis" } as const;
 const FEW_WATCHES = "--max-watches=100";
 const SETTINGS_SECONDS = 30;
 
-export async function startOurStore({ script, flags, logFile }: OurOptions): Promise<Store> {
+export async function startOurStore(options: OurOptions): Promise<Store> {
+  const { script, flags, logFile, signal } = options;
   const lines: string[] = [];
   const onLine = (_id: number, line: string): void => {
     lines.push(line);
@@ -43,7 +46,7 @@ export async function startOurStore({ script, flags, logFile }: OurOptions): Pro
     ...words: readonly string[]
   ): Promise<void> => {
     const args = [script, ...words, "--endpoint", address(node, "http")];
-    await outputOf({ file: process.execPath, args, directory: tmpdir() }, limitSeconds);
+    await outputOf({ file: process.execPath, args, directory: tmpdir() }, limitSeconds, signal);
   };
   return {
     kind: "raft-kv",

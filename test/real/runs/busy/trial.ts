@@ -55,6 +55,8 @@ export interface Trial {
   readonly loaded: number;
   /** A follower that gets no writes from clients. */
   readonly follower: number;
+  /** Is aborted when the time is up. */
+  readonly signal: AbortSignal;
 }
 
 export interface Finding {
@@ -67,9 +69,9 @@ export interface Finding {
 /** A node at its limit would close the idle connections of other clients. */
 const SPARE_CONNECTIONS = 100;
 
-export function targetOf({ store, protocol, data, loaded }: Trial): Target {
+export function targetOf({ store, protocol, data, loaded, signal }: Trial): Target {
   const httpConnectionsMax = store.connectionsMax - SPARE_CONNECTIONS;
-  return { protocol, data, httpConnectionsMax, address: store.address(loaded, protocol) };
+  return { protocol, data, httpConnectionsMax, signal, address: store.address(loaded, protocol) };
 }
 
 export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
