@@ -193,7 +193,7 @@ export {
 } from "./3-execution/limits/budget.ts";
 export { COORDINATION_LIMITS } from "./3-execution/limits/coordination-limits.ts";
 export { limitMetBy } from "./3-execution/limits/limit-met.ts";
-export { type CommandLimits, FIXED_LIMITS } from "./3-execution/limits/limits.ts";
+export { type CommandLimits, FIXED_LIMITS, NEAR_LIMIT } from "./3-execution/limits/limits.ts";
 export { BLANK_RECORD } from "./3-execution/limits/result-room.ts";
 export { parseInteger } from "./3-execution/numbers/integer.ts";
 export { rightsOf } from "./3-execution/operations/table.ts";
@@ -233,6 +233,7 @@ export type {
   PageQuery,
   PendingEntry,
 } from "./4-read-only/reader/key-view.ts";
+export type { Limit, LimitUse } from "./4-read-only/reader/limit-uses.ts";
 export { hasDroppedValue } from "./4-read-only/reader/list-page.ts";
 export {
   ITEM_BYTES,

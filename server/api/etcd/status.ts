@@ -117,6 +117,12 @@ export const TOO_MANY_REQUESTS = new Status(
   "etcdserver: too many requests",
 );
 const NO_SPACE = new Status(CODES.resourceExhausted, "etcdserver: mvcc: database space exceeded");
+const DATA_LIMIT = new Status(
+  NO_SPACE.code,
+  NO_SPACE.text,
+  false,
+  "The store has reached the leader's --state-bytes-max. Deletes are still allowed.",
+);
 export const NO_LEADER = unavailable("etcdserver: no leader");
 export const STOPPED = unavailable("etcdserver: server stopped");
 /** After exactly this text, clients in Go repeat a write by themselves, at the next node. */
@@ -194,7 +200,7 @@ const KINDS: Readonly<Partial<Record<Code, Failure>>> = {
 export function failureOf(status: Status): Failure | undefined {
   if (status === OK || status === GIVEN_UP) return undefined;
   if (status === USER_EMPTY || status === AUTH_FAILED) return "unauthenticated";
-  return status === NO_SPACE ? "full" : (KINDS[status.code] ?? "invalid");
+  return status.text === NO_SPACE.text ? "full" : (KINDS[status.code] ?? "invalid");
 }
 
 /** `text` says what to use instead. */
@@ -215,7 +221,7 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   disputed: UNHEALTHY,
   fenced: UNHEALTHY,
   "too-large": REQUEST_TOO_LARGE,
-  "over-quota": NO_SPACE,
+  "over-quota": DATA_LIMIT,
   upgrading: UPGRADING,
   survivor: SURVIVOR,
   "no-token": INVALID_TOKEN,
@@ -264,7 +270,9 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "claim-lost": KEY_NOT_FOUND,
   "no-such-lease": LEASE_NOT_FOUND,
   compacted: COMPACTED,
-  "lease-full": invalid("raft-kv: the lease has the maximum number of keys"),
+  "lease-full": invalid(
+    "raft-kv: the lease has the maximum number of keys, which the setting command-elements limits",
+  ),
   // Among the commands of etcd, only the grant of a lease has this refusal.
   "no-room": tooManyRequests(LEASE_LIMIT_REACHED),
   "no-such-key": KEY_NOT_FOUND,

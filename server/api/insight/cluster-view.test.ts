@@ -54,6 +54,7 @@ class Watched {
       quotasWarned: () => 0,
       sessionCrowdedness: () => 0,
       historyFullness: () => 0,
+      limitUses: () => [],
       hasInheritedErrors: () => false,
     });
     const ask = (_members: readonly Member[], done: typeof this.answerOf): void => {

@@ -8,12 +8,13 @@
  */
 import type { ClusterResponse, MemberView, Report } from "../../../clients/contract.ts";
 import type { Clock, Member } from "../../../raft/index.ts";
+import type { LimitUse } from "../../kv/index.ts";
 import type { PeerTransport, Reported } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
 import type { ReplicaStatus } from "../gateway.ts";
 import { adviceOf } from "./advice.ts";
 import { findingsOf, LATE_REPORT } from "./findings.ts";
-import { adviceOnLeases } from "./lease-limit.ts";
+import { adviceOnLimits, findingsOnLimits } from "./limits.ts";
 import { readReport } from "./report.ts";
 
 /** Viewers within this time get the same reports. */
@@ -47,6 +48,7 @@ export interface ClusterSources {
   readonly quotasWarned: () => number;
   readonly sessionCrowdedness: () => number;
   readonly historyFullness: () => number;
+  readonly limitUses: () => readonly LimitUse[];
   readonly hasInheritedErrors: () => boolean;
 }
 
@@ -181,8 +183,9 @@ export class ClusterWatch {
     };
     // A node that waits to join is not among the members, and its advice may say why.
     const unlisted = members.some(({ id }) => id === nodeId) ? [] : (own.advice ?? []);
-    const advice = [...unlisted, ...adviceOf(view), ...adviceOnLeases(now.holdings?.leases ?? 0)];
-    return { ...view, findings: findingsOf(view, known), advice };
+    const uses = this.#sources.limitUses();
+    const advice = [...unlisted, ...adviceOf(view), ...adviceOnLimits(uses)];
+    return { ...view, findings: [...findingsOf(view, known), ...findingsOnLimits(uses)], advice };
   }
 
   #memberView(member: Member, end: number, status: ReplicaStatus): MemberView {

@@ -231,7 +231,7 @@ test("The leader is advised to move only if a majority has much faster disks", (
 test("docs/troubleshooting.md has a heading for every finding and all advice", () => {
   const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
   const ofCommand = ["doctor", "other-clusters"].map((name) => `../../../clients/cli/${name}.ts`);
-  const source = ["./findings.ts", "./advice.ts", ...ofCommand].map(read).join();
+  const source = ["./findings.ts", "./advice.ts", "./limits.ts", ...ofCommand].map(read).join();
   const documented = read("../../../docs/troubleshooting.md");
   const found = [...source.matchAll(/code: "([\w-]+)"/gu)].map(([, code = ""]) => code);
   assert.ok(found.length >= 12);

@@ -306,6 +306,7 @@ test("The limit of leases is named in the advice, and once in the log", async (t
   const { mock } = t.mock.method(SILENT, "warn");
   insight.start({ ...NOTHING, gateway: () => gateway });
   t.after(() => insight.stop());
+  const uses = t.mock.method(gateway.reader, "limitUses");
   const others = { keys: 0, locks: 0, sessions: 0, memoryBytes: 0, stateBytes: 0 };
   for (const [leases, isAdvised, lines] of [
     [79_999, false, 0],
@@ -318,11 +319,17 @@ test("The limit of leases is named in the advice, and once in the log", async (t
   ] as const) {
     const holdings = { ...others, leases, stateBytesMax: undefined };
     gateway.statusOverrides = { holdings, members: [] };
+    uses.mock.mockImplementation(() => [{ limit: "leases", used: leases, most: 100_000 }]);
     clock.advance(2_000);
     const view = await insight.cluster();
     const advice = JSON.stringify(view?.advice);
     assert.equal(advice.includes(`${leases} of at most 100000 leases`), isAdvised, advice);
-    assert.doesNotMatch(JSON.stringify(view?.findings), /lease/u);
+    const found = view?.findings.filter(({ text }) => text.includes("lease"));
+    assert.deepEqual(
+      found?.map(({ code }) => code),
+      leases === 100_000 ? ["limit-reached"] : [],
+    );
+    assert.equal(advice.includes('"lease-limit"'), isAdvised);
     const logged = mock.calls.filter((call) => call.arguments[0]?.event === "lease-limit");
     assert.equal(logged.length, lines, `at ${leases} leases`);
   }

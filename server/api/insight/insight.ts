@@ -20,7 +20,7 @@ import { Causes } from "./causes.ts";
 import { adviceOnCertificate } from "./certificate-advice.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
-import { LeaseLimitWatch } from "./lease-limit.ts";
+import { LeaseLimitWatch } from "./limits.ts";
 import { Pulse } from "./pulse.ts";
 import { QueueCensus } from "./queue-figures.ts";
 import { QuotaWatch } from "./quota-watch.ts";
@@ -151,6 +151,7 @@ export class Insight {
       quotasWarned,
       sessionCrowdedness,
       historyFullness,
+      limitUses: () => served.gateway().reader.limitUses(),
       hasInheritedErrors: () => hasInheritedErrors(served.gateway().reader.system),
     };
     this.#cluster = new ClusterWatch({ clock, wallTimeMs, status, report, ...known });
@@ -215,12 +216,16 @@ export class Insight {
     const served = this.#served;
     if (served === undefined) return undefined;
     void this.#surroundings.refresh();
+    const queues = await this.#censusOf(served).series(mayRead);
+    const { exposition } = await import("./exposition.ts");
+    return await exposition(this.#sources(served, queues));
+  }
+
+  #censusOf(served: Served): QueueCensus {
     const gateway = served.gateway();
     const census = this.#queues.get(gateway) ?? new QueueCensus(gateway, this.#options.clock);
     this.#queues.set(gateway, census);
-    const queues = await census.series(mayRead);
-    const { exposition } = await import("./exposition.ts");
-    return await exposition(this.#sources(served, queues));
+    return census;
   }
 
   get lastEventId(): number {
@@ -236,6 +241,12 @@ export class Insight {
     const cluster = this.#cluster;
     if (cluster === undefined) return Promise.resolve(undefined);
     return new Promise((resolve) => cluster.look(resolve));
+  }
+
+  /** Like `cluster`, but first looks for loaded streams, whose limits the findings cover. */
+  async checkup(): Promise<ClusterView | undefined> {
+    if (this.#served !== undefined) await this.#censusOf(this.#served).search();
+    return await this.cluster();
   }
 
   /** Asks all members what their clients do. Resolves with undefined before the node serves. */

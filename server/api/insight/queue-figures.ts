@@ -20,6 +20,7 @@ const KEPT_MS_PER_QUEUE = 6;
 const PATIENCE_MS = { first: 2_000, later: 250 } as const;
 
 const ALL = { start: "", isBeyond: () => false, includes: () => true } as const;
+const NONE = { ...ALL, isBeyond: () => true } as const;
 const NO_JOBS: QueueCounts = { waiting: 0, delayed: 0, claimed: 0, dead: 0, oldestMs: 0 };
 
 type Total = Omit<QueueSeries, "labels">;
@@ -38,6 +39,7 @@ export class QueueCensus {
   readonly #work: SlicedWork;
   #last: Census | undefined;
   #counting: Promise<void> | undefined;
+  #searching: Promise<void> | undefined;
 
   constructor(source: QueueSource, clock: Clock) {
     this.#source = source;
@@ -59,6 +61,15 @@ export class QueueCensus {
     return series.length < this.#last.queues ? [...series, { ...others, labels: {} }] : series;
   }
 
+  /** Completes the index of a loaded state. A long search continues after the promise resolves. */
+  async search(): Promise<void> {
+    if (this.#source.reader.withCollections.queueIndex.isComplete) return;
+    this.#searching ??= visitQueues(this.#source, this.#work, NONE, () => false).finally(() => {
+      this.#searching = undefined;
+    });
+    await this.#waitFor(this.#searching, PATIENCE_MS.later);
+  }
+
   async #refresh(): Promise<void> {
     const { queueIndex } = this.#source.reader.withCollections;
     if (queueIndex.isComplete && queueIndex.first("") === undefined) {
@@ -68,11 +79,13 @@ export class QueueCensus {
     this.#counting ??= this.#count().finally(() => {
       this.#counting = undefined;
     });
-    const counting = this.#counting;
-    await new Promise<void>((resolve, reject) => {
-      const patienceMs = PATIENCE_MS[this.#last === undefined ? "first" : "later"];
+    await this.#waitFor(this.#counting, PATIENCE_MS[this.#last === undefined ? "first" : "later"]);
+  }
+
+  #waitFor(work: Promise<void>, patienceMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
       const timer = this.#clock.after(patienceMs, resolve);
-      void counting.then(resolve, reject).finally(() => timer.cancel());
+      void work.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 

@@ -302,6 +302,19 @@ test("sessions that nobody closes", async () => {
   });
 });
 
+test("workers that read a stream under ever new names", async (context) => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const redis = new Redis(`redis://${cluster.node(1).redis}`);
+    context.after(() => redis.disconnect());
+    await redis.xgroup("CREATE", "jobs", "workers", 0, "MKSTREAM");
+    const start = (at: number) => redis.xgroup("CREATECONSUMER", "jobs", "workers", `pod-${at}`);
+    await Promise.all(Array.from({ length: 20_000 }, (_, at) => start(at)));
+    await assert.rejects(start(20_000), /20,000 consumers/u);
+    redis.disconnect();
+    await complains(cluster.endpoints, "limit-reached");
+  });
+});
+
 test("an address of another cluster", async () => {
   await withCluster({ nodes: 3 }, async (cluster) => {
     await withCluster({ nodes: 1 }, async (other) => {

@@ -36,7 +36,7 @@ insightRoutes.add(
     const { request, query } = c.var;
     // It waits for members that are down, and each open dashboard would fill the slow log.
     if (request.record !== undefined) request.record.startedMs = undefined;
-    const view = await insight?.cluster();
+    const view = await insight?.checkup();
     if (insight === undefined || view === undefined) return notKept(insight);
     const trend = query.trend === undefined ? undefined : insight.trendAfter(query.trend);
     return respondJson({ ...view, lastEventId: insight.lastEventId, trend });

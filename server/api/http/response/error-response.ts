@@ -272,7 +272,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "claim-lost": ["CLAIM_LOST", "The job is gone, was given back, or belongs to another claim."],
   "no-such-lease": ["NO_SUCH_LEASE", "The lease is unknown, has expired or was revoked."],
   "lease-exists": ["NO_ROOM", "Another lease has this id."],
-  "lease-full": ["LEASE_FULL", "The lease has the maximum number of keys."],
+  "lease-full": [
+    "LEASE_FULL",
+    "The lease has the maximum number of keys. Use several leases, or raise the limit: raft-kv settings command-elements=N.",
+  ],
   "no-room": [
     "NO_ROOM",
     "The maximum number of leases, locks or waiting clients is reached: 100,000 leases, 100,000 holders and waiters of all locks, or 10,000 waiters of one.",

@@ -29,7 +29,7 @@ const REFUSALS: Readonly<Record<Exclude<Refusal, Overload>, string>> = {
   disputed: "CLUSTERDOWN the states of the nodes differ; nothing was done",
   fenced: "CLUSTERDOWN the state of this node differs from the others'; nothing was done",
   "too-large": "ERR the command is too large; nothing was done",
-  "over-quota": "OOM command not allowed when the store has reached its limit",
+  "over-quota": "OOM command not allowed when the store has reached its limit (--state-bytes-max)",
   survivor: "READONLY this node only shows the data on its disk",
   "no-token": "NOAUTH Authentication required.",
   forbidden: "NOPERM this token does not allow this; nothing was done",

@@ -3,7 +3,7 @@
  * own index in memory. The index is no part of the state, so it covers the data of any release.
  *
  * Every queue is in the index once `isComplete`. Other keys may be there, too, until a reader finds
- * out and removes them.
+ * out and removes them. The index also knows the few streams that may be near a limit.
  */
 import { type ByteRange, keyRangeOf, rangeIn, textOf } from "../../1-store/bytes/byte-range.ts";
 import { DATABASE_COUNT, databaseOf, keyIn } from "../../1-store/records/database.ts";
@@ -11,9 +11,11 @@ import { OrderedMap } from "../../1-store/records/ordered-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordView } from "../../1-store/records/record-store.ts";
 import { type Head, headIn } from "../formats/head.ts";
+import { mayBeCrowded } from "../limits/stream-limits.ts";
 
 export class QueueIndex {
   readonly #keys = new OrderedMap<true>();
+  readonly #crowded = new Set<ByteString>();
   /** Where the search continues among heads that came from a snapshot or an engine's file. */
   #unsearched: ByteString | undefined;
 
@@ -25,13 +27,21 @@ export class QueueIndex {
     return this.#unsearched === undefined;
   }
 
+  /** The streams that are, or once were, near a limit on groups or consumers. */
+  get crowded(): ReadonlySet<ByteString> {
+    return this.#crowded;
+  }
+
   /** Called for each head that is written. */
   note(key: ByteRange, head: Head): void {
-    if (hasGroups(head)) this.#keys.set(textOf(key), true);
+    if (!hasGroups(head)) return;
+    this.#keys.set(textOf(key), true);
+    if (mayBeCrowded(head)) this.#crowded.add(textOf(key));
   }
 
   noteRemoved(key: ByteRange): void {
     if (this.#keys.size > 0) this.remove(textOf(key));
+    if (this.#crowded.size > 0) this.#crowded.delete(textOf(key));
   }
 
   remove(key: ByteString): void {

@@ -60,6 +60,13 @@ export class Book {
     return this.#store.size;
   }
 
+  /** The length of the longest queue. */
+  get mostWaiters(): number {
+    let most = 0;
+    for (const count of this.#waiting.values()) most = Math.max(most, count);
+    return most;
+  }
+
   get next(): number | undefined {
     return this.#deadlines.next;
   }

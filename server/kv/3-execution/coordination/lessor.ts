@@ -58,10 +58,15 @@ export class Lessor {
   /** Returns why this many more keys cannot be attached to a lease. */
   refusalOf(lease: Int64, more: number): Refused["reason"] | undefined {
     if (this.table.find(lease) === undefined) return "no-such-lease";
-    return this.#endings.countOf(lease) + more > this.#keysMax ? "lease-full" : undefined;
+    return this.#endings.countOf(lease) + more > this.keysMax ? "lease-full" : undefined;
   }
 
-  get #keysMax(): number {
+  /** The number of keys of the fullest lease. */
+  get mostKeys(): number {
+    return this.#endings.highestCount;
+  }
+
+  get keysMax(): number {
     if (this.features.hasBudget) return budgetIn(this.#system).elementsMax;
     return this.features.hasQuietLeases ? LARGE_LEASE_KEYS : COORDINATION_LIMITS.keysPerLeaseMax;
   }

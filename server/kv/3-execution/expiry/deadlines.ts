@@ -146,6 +146,15 @@ export class Deadlines implements EndingRecords, Expiring {
     return keys;
   }
 
+  /** The number of keys of the lease that has the most. */
+  get highestCount(): number {
+    let most = 0;
+    for (const index of [this, ...this.#others]) {
+      for (const lease of index.#countByLease.keys()) most = Math.max(most, this.countOf(lease));
+    }
+    return most;
+  }
+
   /** Returns the number of keys of this lease. */
   countOf(lease: Int64): number {
     const own = this.#countByLease.get(lease) ?? 0;

@@ -121,3 +121,6 @@ function isSameBudget(one: CommandBudget, other: CommandBudget): boolean {
     one.valueBytesMax === other.valueBytesMax
   );
 }
+
+/** The used part of a limit from which on the operator gets advice. */
+export const NEAR_LIMIT = 0.8;

@@ -14,13 +14,10 @@ import { LAST_ID, nextId, ZERO_ID } from "../formats/stream-id.ts";
 import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "../formats/stream-key.ts";
 import { type GroupState, groupIn, ORDINAL_MAX } from "../formats/stream-records.ts";
 import type { CommandLimits } from "../limits/limits.ts";
+import { CONSUMERS_MAX, GROUPS_MAX } from "../limits/stream-limits.ts";
 import { deliveredMax } from "./stream-sizes.ts";
 
 type Reason = Refused["reason"];
-
-export const GROUPS_MAX = 1_000;
-/** For each group. */
-export const CONSUMERS_MAX = 20_000;
 
 export function refusalOfWrite(
   keys: KeyStores,

@@ -132,7 +132,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#lessor.table;
   }
 
-  get lessor(): Pick<Lessor, "isLarge" | "isLargeDue"> {
+  get lessor(): Pick<Lessor, "isLarge" | "isLargeDue" | "keysMax" | "mostKeys"> {
     return this.#lessor;
   }
 

@@ -25,6 +25,7 @@ import type { SystemReader } from "../../3-execution/system/system-space.ts";
 import type { Used } from "../../3-execution/system/usage.ts";
 import type { Draft } from "../draft/draft.ts";
 import type { HeldKeys, KeyView } from "./key-view.ts";
+import type { LimitUse } from "./limit-uses.ts";
 import type { PausableLimits, PausableReader } from "./pausable-reader.ts";
 
 /** The keys to read, and their order. */
@@ -184,6 +185,8 @@ export interface KvReader extends RevisionReader {
   noteRead(key: ByteString, isFound?: boolean): void;
   /** From 0 to 1: how near the cluster, or any one source, is to its limit on sessions. */
   readonly sessionCrowdedness: number;
+  /** Streams that were loaded count only once the `queueIndex` has found them. */
+  limitUses(): readonly LimitUse[];
   readonly expiring: Expiring;
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused;

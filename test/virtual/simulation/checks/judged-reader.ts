@@ -72,6 +72,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.sessionCrowdedness;
   }
 
+  limitUses(): ReturnType<KvReader["limitUses"]> {
+    return this.#reader.limitUses();
+  }
+
   nextScriptTimeUs(wallMs: number): number {
     return this.#reader.nextScriptTimeUs(wallMs);
   }
