@@ -2,7 +2,7 @@
  * What each edition turns on. A client resolves its edition once, and all other code asks for a
  * default by its name. A released edition is final.
  */
-import type { Edition } from "./options.ts";
+import type { AnyEdition } from "./options.ts";
 
 export interface Defaults {
   /** A collection stores the schema's output. */
@@ -25,15 +25,15 @@ export interface Defaults {
   readonly refusesChangedJobs: boolean;
 }
 
-const EDITIONS: readonly (Edition | undefined)[] = [undefined, 2027, "2027b"];
+const EDITIONS: readonly (AnyEdition | undefined)[] = [undefined, 2027, "2027b"];
 
-export function isEdition(value: unknown): value is Edition {
+export function isEdition(value: unknown): value is AnyEdition {
   return value !== undefined && EDITIONS.some((edition) => edition === value);
 }
 
 /** Each edition includes the earlier ones. */
-export function defaultsOf(edition: Edition | undefined): Defaults {
-  const since = (first: Edition) => EDITIONS.indexOf(edition) >= EDITIONS.indexOf(first);
+export function defaultsOf(edition: AnyEdition | undefined): Defaults {
+  const since = (first: AnyEdition) => EDITIONS.indexOf(edition) >= EDITIONS.indexOf(first);
   return {
     storesParsed: since(2027),
     refusesUnreadable: since(2027),

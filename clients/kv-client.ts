@@ -96,7 +96,7 @@ import type {
   History,
   HistoryOptions,
   ImportOptions,
-  KvClientOptions,
+  KvClientSettings,
   LeaseOptions,
   ListOptions,
   LockOptions,
@@ -132,7 +132,7 @@ export class KvClient {
    * const client = new KvClient({ edition: "2027b", endpoints: "127.0.0.1:8001,127.0.0.1:8002" });
    * await client.close();
    */
-  constructor(options: KvClientOptions) {
+  constructor(options: KvClientSettings) {
     const edition = ofEdition(options?.edition ?? undefined);
     const wanted = Check.CLIENT.check(options, "KvClient", edition);
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;

@@ -8,12 +8,13 @@ import type { RetryOptions } from "./transport/retry.ts";
 
 export type Value = string | Uint8Array;
 
-/** Names a set of defaults, which includes the earlier sets. It never changes after its release. */
-export type Edition = 2027 | "2027b";
+/** The first edition. Programs compare it as a number, so later ones are only in `AnyEdition`. */
+export type Edition = 2027;
+/** Names a set of defaults, which includes the earlier sets. Each new edition is a new member. */
+export type AnyEdition = Edition | "2027b";
 
-export interface KvClientOptions {
-  /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
-  readonly endpoints: string | readonly string[];
+/** What `new KvClient` accepts. A program may read the edition of its `KvClientOptions`. */
+export interface KvClientSettings extends Omit<KvClientOptions, "edition"> {
   /**
    * Turns on the recommended defaults; use "2027b". With 2027, collections store the parsed value
    * and refuse one that they could not read back, updates keep a key's expiry, an option that a
@@ -21,6 +22,13 @@ export interface KvClientOptions {
    * never cached. With "2027b", a worker also runs its handler again if an `ifItem` fails,
    * `putItem` keeps an expiry, and a job that JSON would change is refused.
    */
+  readonly edition?: AnyEdition | undefined;
+}
+
+export interface KvClientOptions {
+  /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
+  readonly endpoints: string | readonly string[];
+  /** For "2027b", use the type `KvClientSettings`. */
   readonly edition?: Edition | undefined;
   /** The serializer of all collections, queues and jobs in transactions that are given none. */
   readonly serializer?: Serializer | undefined;

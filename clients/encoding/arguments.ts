@@ -25,7 +25,7 @@ import type {
   GuardedOptions,
   HistoryOptions,
   ImportOptions,
-  KvClientOptions,
+  KvClientSettings,
   LeaseOptions,
   ListOptions,
   LockOptions,
@@ -328,7 +328,7 @@ export const LOCK = exact<LockOptions>({
   owner: text,
 });
 export const LEASE = exact<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
-const client: Table<KvClientOptions> = {
+const client: Table<KvClientSettings> = {
   endpoints: addresses,
   edition: { what: '"2027b" or the number 2027', accepts: isEdition },
   serializer,

@@ -4,7 +4,7 @@
  */
 import { type Defaults, defaultsOf } from "../edition.ts";
 import { InvalidArgumentError } from "../errors.ts";
-import type { Edition, Serializer } from "../options.ts";
+import type { AnyEdition, Serializer } from "../options.ts";
 import { shown } from "./any-value.ts";
 import { calledHere, withoutAnswer } from "./passed-over.ts";
 import { warnOnce } from "./warnings.ts";
@@ -16,7 +16,7 @@ export interface ClientDefaults {
 }
 
 /** For the options that are checked before there is a client. */
-export function ofEdition(edition: Edition | undefined): ClientDefaults {
+export function ofEdition(edition: AnyEdition | undefined): ClientDefaults {
   return { defaults: defaultsOf(edition) };
 }
 

@@ -22,7 +22,7 @@ import {
 import type {
   CallOptions,
   GuardedOptions,
-  KvClientOptions,
+  KvClientSettings,
   ReadOptions,
   Serializer,
 } from "../options.ts";
@@ -101,7 +101,7 @@ export class ClusterCaller {
   readonly shutdown: Shutdown;
   /** Undefined unless `close` releases them. */
   readonly holdings: Holdings | undefined;
-  readonly #options: KvClientOptions;
+  readonly #options: KvClientSettings;
   readonly #heartbeats: Heartbeats;
   readonly #requester: Requester;
   readonly #leader: EndpointChooser;
@@ -120,7 +120,7 @@ export class ClusterCaller {
   readonly #drained = new AbortController();
   #closed: Promise<void> | undefined = undefined;
 
-  constructor(options: KvClientOptions, database: number | undefined) {
+  constructor(options: KvClientSettings, database: number | undefined) {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
     const defaults = defaultsOf(options.edition);

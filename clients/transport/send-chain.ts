@@ -1,7 +1,7 @@
 /** Chooses how a client sends its requests, and adds all that applies to each of them. */
 import type { ClientClock } from "../clock.ts";
 import type { Defaults } from "../edition.ts";
-import type { KvClientOptions } from "../options.ts";
+import type { KvClientSettings } from "../options.ts";
 import { unlessAborted } from "./aborts.ts";
 import type { Runtime } from "./connections/runtime.ts";
 import { type Fetch, type Send, type SendInit, sendWith } from "./http-try.ts";
@@ -18,7 +18,7 @@ interface ChainParts {
   readonly clock: ClientClock;
 }
 
-export function sendChain(options: KvClientOptions, parts: ChainParts): Send {
+export function sendChain(options: KvClientSettings, parts: ChainParts): Send {
   const { defaults, runtime, database, endpoints, clock } = parts;
   const given: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
   // Next.js 14 caches the answers of `fetch`, whatever their headers say.
@@ -42,7 +42,7 @@ function onConnections(runtime: Runtime): Send {
  * Adds the token to every request. A function is called each time, so that it can return a newer
  * token.
  */
-function signed(send: Send, token: KvClientOptions["token"]): Send {
+function signed(send: Send, token: KvClientSettings["token"]): Send {
   if (token === undefined) return send;
   const sendAs = (bearer: string, url: string, init: SendInit) =>
     send(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });

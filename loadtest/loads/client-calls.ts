@@ -1,7 +1,7 @@
 /** Measures what a library's calls cost its process, which runs nothing else. */
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
-import { type Edition, KvClient } from "../../clients/index.ts";
+import { type AnyEdition, KvClient } from "../../clients/index.ts";
 import { keyName } from "./key-space.ts";
 
 export const AT_ONCE = 50;
@@ -13,7 +13,7 @@ export type Library =
   | {
       readonly kind: "client";
       readonly endpoints: readonly string[];
-      readonly edition?: Edition;
+      readonly edition?: AnyEdition;
       /** The index.js of another build's client. */
       readonly file?: string;
     };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { Transaction } from "../../clients/calls/transaction.ts";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import { type Edition, KvClient, KvClientError } from "../../clients/index.ts";
+import { type AnyEdition, KvClient, KvClientError } from "../../clients/index.ts";
 import { methodsOf } from "../../clients/testing/methods.ts";
 import { tlsFetch } from "../../clients/tls.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
@@ -80,7 +80,9 @@ const WITHOUT_OPTIONS = /^kv\.(close|database)$|^txn\.(if\w*|else|range|acknowle
 const OF_QUEUES = /queue/u;
 
 /** A client that can read one key. All other requests are refused, so nothing changes. */
-async function observedClient(edition?: Edition): Promise<{ kv: KvClient; requests: unknown[] }> {
+async function observedClient(
+  edition?: AnyEdition,
+): Promise<{ kv: KvClient; requests: unknown[] }> {
   const store = openKv(":memory:");
   await store.putJson("c/k", 1);
   const requests: unknown[] = [];

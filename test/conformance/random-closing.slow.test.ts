@@ -1,7 +1,7 @@
 /** Random calls are under way, and a close or a failure comes at a random moment. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { KvClientError, type KvClientOptions } from "../../clients/index.ts";
+import { KvClientError, type KvClientSettings } from "../../clients/index.ts";
 import { connectionError } from "../../clients/testing/fake-cluster.ts";
 import { overSockets } from "../../clients/testing/fake-sockets.ts";
 import { SeededRandom } from "../../raft/index.ts";
@@ -28,7 +28,7 @@ class Program {
   readonly #unexpected: unknown[] = [];
   #isDown = false;
 
-  constructor(random: SeededRandom, options: Partial<KvClientOptions>) {
+  constructor(random: SeededRandom, options: Partial<KvClientSettings>) {
     this.#random = random;
     // With a second endpoint, the client also surveys and probes the nodes.
     const all = this.#pick(["first:8001", "first:8001,second:8001"]);

@@ -4,7 +4,7 @@ import { beforeEach, type TestContext, test } from "node:test";
 import superjson from "superjson";
 import * as z from "zod";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import type { Edition, QueueOptions, Transaction } from "../../clients/index.ts";
+import type { AnyEdition, QueueOptions, Transaction } from "../../clients/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 import { ObservedClient } from "./observed-client.ts";
 
@@ -13,7 +13,7 @@ const EARLIER = [undefined, 2027] as const;
 
 beforeEach(forgetWarnings);
 
-function open(context: TestContext, edition: Edition | undefined) {
+function open(context: TestContext, edition: AnyEdition | undefined) {
   const warnings: string[] = [];
   context.mock.method(console, "warn", (text: string) => warnings.push(text));
   const kv = openKv(":memory:", { edition });
@@ -57,7 +57,7 @@ test("Each job of a worker takes effect although the jobs compete for an item", 
 for (const hasOthers of [false, true]) {
   for (const wasAbsent of [false, true]) {
     const name = `${wasAbsent ? "an absent" : "a present"} item ${hasOthers ? "beside another condition" : "alone"}`;
-    const racing = async (t: TestContext, edition: Edition | undefined) => {
+    const racing = async (t: TestContext, edition: AnyEdition | undefined) => {
       const { kv, items, warnings } = open(t, edition);
       if (!wasAbsent) await items.put("a", 1);
       const end = await workOnce(kv, async (txn, run) => {

@@ -13,7 +13,7 @@ import { DECLARATIONS_FILE, loadDeclarations } from "../meta/declarations/shapes
 import { ROOT, serverScript } from "../real/support/cluster-process.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
-/** A parameter accepts more. */
+/** A parameter may accept more. An exported type may not, because programs read it. */
 const OPT_OUT = "raft-kv KvClient.collection(options).serializer: new member false";
 
 /**
@@ -21,13 +21,7 @@ const OPT_OUT = "raft-kv KvClient.collection(options).serializer: new member fal
  * docs/stability.md permits belongs here, such as a new error code.
  */
 const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
-  // Each new edition is a new member.
-  "0.8.0": [
-    "raft-kv Edition: 2027 became union",
-    "raft-kv/client Edition: 2027 became union",
-    'raft-kv KvClientOptions.edition: new member "2027b"',
-    OPT_OUT,
-  ],
+  "0.8.0": ['raft-kv KvClient(options).edition: new member "2027b"', OPT_OUT],
   // A callback may return `SKIP`, too.
   "0.7.0": [
     "raft-kv Queue.schedule(job)(): new member unique symbol",

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { CLUSTER_HEADER } from "../../contract.ts";
 import { KvClient } from "../../kv-client.ts";
-import type { KvClientOptions } from "../../options.ts";
+import type { KvClientSettings } from "../../options.ts";
 import { Cancellation } from "../cancellation.ts";
 import { sharedSend } from "./pool.ts";
 import { nodeRuntime } from "./runtime.ts";
@@ -18,7 +18,11 @@ const ANSWER = `${HEAD}content-length: ${WRITTEN.length}\r\n\r\n${WRITTEN}`;
 type Script = (socket: Socket) => unknown;
 
 /** The client has no session, so a lost attempt shows as an error. */
-async function serve(context: TestContext, script: Script, options: Partial<KvClientOptions> = {}) {
+async function serve(
+  context: TestContext,
+  script: Script,
+  options: Partial<KvClientSettings> = {},
+) {
   const sockets: Socket[] = [];
   const requests: string[] = [];
   const server = createServer((socket) => {

@@ -4,7 +4,7 @@ import { request } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { type Edition, KvClient } from "../../../clients/index.ts";
+import { type AnyEdition, KvClient } from "../../../clients/index.ts";
 import { type Cluster, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
 
 /** More calls than a node accepts connections. */
@@ -21,7 +21,7 @@ for (const edition of [undefined, "2027b"] as const) {
     sendOnSlowLine(edition));
 }
 
-async function sendBurst(edition: Edition | undefined): Promise<void> {
+async function sendBurst(edition: AnyEdition | undefined): Promise<void> {
   await withCluster({ nodes: 3, flags: [] }, async (cluster) => {
     // The total time depends on the machine, because each call waits for all earlier ones.
     const kv = new KvClient({ edition, endpoints: cluster.endpoints, timeoutMs: 3 * PATIENCE_MS });
@@ -46,7 +46,7 @@ async function sendBurst(edition: Edition | undefined): Promise<void> {
   });
 }
 
-async function sendOnSlowLine(edition: Edition | undefined): Promise<void> {
+async function sendOnSlowLine(edition: AnyEdition | undefined): Promise<void> {
   await withCluster({ nodes: 3, flags: [] }, async (cluster) => {
     const leader = await cluster.leader(PATIENCE_MS);
     const line = slowLine(Number(leader.leader?.split(":")[1]));

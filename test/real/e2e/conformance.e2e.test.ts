@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { type Edition, KvClient } from "../../../clients/index.ts";
+import { type AnyEdition, KvClient } from "../../../clients/index.ts";
 import { conformance } from "../../conformance/suite.ts";
 import { type Cluster, PATIENCE_MS, startCluster } from "../support/cluster-process.ts";
 
@@ -14,7 +14,7 @@ for (const fastPath of ["on", "off"]) {
 }
 describe("a real cluster on the client's own connections", () => onCluster("on", "2027b"));
 
-function onCluster(fastPath: string, edition?: Edition): void {
+function onCluster(fastPath: string, edition?: AnyEdition): void {
   let cluster: Cluster;
   let kv: KvClient | undefined;
   let other: KvClient | undefined;

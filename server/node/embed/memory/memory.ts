@@ -20,6 +20,7 @@ import {
   type Fetch,
   KvClient,
   type KvClientOptions,
+  type KvClientSettings,
 } from "../../../../clients/index.ts";
 import {
   type App,
@@ -48,6 +49,14 @@ export interface MemoryOptions {
   readonly stateBytesMax?: number | undefined;
   /** Options for the client. */
   readonly client?: Omit<KvClientOptions, "endpoints" | "fetch" | "clock"> | undefined;
+}
+
+/** What `openKv` accepts: `MemoryOptions` with any edition. */
+export interface MemorySettings extends Omit<MemoryOptions, "edition" | "client"> {
+  /** Turns on the recommended defaults of the client. */
+  readonly edition?: KvClientSettings["edition"];
+  /** Options for the client. */
+  readonly client?: Omit<KvClientSettings, "endpoints" | "fetch" | "clock"> | undefined;
 }
 
 const OPTIONS = unchecked(["edition", "client", "valueBytesMax", "stateBytesMax"]);
@@ -80,7 +89,7 @@ class MemoryStore implements Store {
   readonly #app: App;
   readonly #node: NodeHeaders;
 
-  constructor({ valueBytesMax, stateBytesMax = Number.POSITIVE_INFINITY }: MemoryOptions) {
+  constructor({ valueBytesMax, stateBytesMax = Number.POSITIVE_INFINITY }: MemorySettings) {
     const clock = this.#clock;
     const clusterId = `memory-${randomUUID()}`;
     const gateway = new MemoryGateway({ clock, clusterId, beganMs: wallTimeMs(), stateBytesMax });
@@ -121,7 +130,7 @@ class MemoryStore implements Store {
   };
 }
 
-function clientOptions({ edition, client }: MemoryOptions): NonNullable<MemoryOptions["client"]> {
+function clientOptions({ edition, client }: MemorySettings): NonNullable<MemorySettings["client"]> {
   return { ...client, edition: client?.edition ?? edition };
 }
 
@@ -129,10 +138,10 @@ function clientOptions({ edition, client }: MemoryOptions): NonNullable<MemoryOp
 export class MemoryKv extends KvClient {
   readonly #store: Store;
   readonly #process: Process;
-  readonly #options: MemoryOptions;
+  readonly #options: MemorySettings;
 
   /** Use `openKv(":memory:")`. */
-  constructor(store: Store, options: MemoryOptions) {
+  constructor(store: Store, options: MemorySettings) {
     const process = store.newProcess();
     super({
       retry: RETRY,
@@ -175,10 +184,10 @@ export class MemoryKv extends KvClient {
 }
 
 /** Creates an empty store in memory. */
-export function openKv(where: ":memory:", options?: MemoryOptions): MemoryKv;
+export function openKv(where: ":memory:", options?: MemorySettings): MemoryKv;
 /** Creates a client for a cluster with one or more addresses, separated by commas. */
-export function openKv(where: string, options?: MemoryOptions): KvClient;
-export function openKv(where: string, options: MemoryOptions = {}): KvClient {
+export function openKv(where: string, options?: MemorySettings): KvClient;
+export function openKv(where: string, options: MemorySettings = {}): KvClient {
   OPTIONS.check(options, "openKv", ofEdition(clientOptions(options).edition));
   if (where !== ":memory:") return new KvClient({ ...clientOptions(options), endpoints: where });
   return new MemoryKv(new MemoryStore(options), options);

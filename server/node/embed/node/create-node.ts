@@ -13,7 +13,11 @@
 // biome-ignore lint/suspicious/noTsIgnore: the error occurs only in programs without Hono.
 /** @ts-ignore Hono is optional. This form of comment stays in the published types. */
 import type { Hono } from "hono";
-import { KvClient, type KvClientOptions } from "../../../../clients/index.ts";
+import {
+  KvClient,
+  type KvClientOptions,
+  type KvClientSettings,
+} from "../../../../clients/index.ts";
 import {
   answerFetch,
   answerLocally,
@@ -27,6 +31,12 @@ import { mountedApp } from "./mounted-app.ts";
 export interface NodeOptions extends MemberOptions {
   /** Options for `kv`. */
   readonly client?: Omit<KvClientOptions, "endpoints" | "fetch"> | undefined;
+}
+
+/** What `createNode` accepts: `NodeOptions` with any edition. */
+export interface NodeSettings extends Omit<NodeOptions, "client"> {
+  /** Options for `kv`. */
+  readonly client?: Omit<KvClientSettings, "endpoints" | "fetch"> | undefined;
 }
 
 export interface KvNode {
@@ -43,7 +53,7 @@ export interface KvNode {
 }
 
 /** Starts at once. Requests wait until the node serves them. */
-export function createNode(options: NodeOptions): KvNode {
+export function createNode(options: NodeSettings): KvNode {
   const member = new EmbeddedMember(options);
   const answer = async (request: Request, received?: Received): Promise<Response> => {
     const { app, headers } = await member.server;
