@@ -71,7 +71,7 @@ export function serveMachine(
   { diverged, calledBack }: MemberEnds,
   { machine, checkpointer, images, store, kv }: Served,
 ): Mode {
-  const { config, clock, random, log, insight, discovery, alwaysForwards: isEmbedded } = context;
+  const { config, clock, random, log, insight, discovery, isEmbedded } = context;
   const channels = new Channels(new SystemClock());
   const port = new PeerPort({
     ...context,
@@ -123,7 +123,7 @@ export function serveMachine(
     readLog: (from, done) => replica.readLog(from, done),
     status: statusSource({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
-    alwaysForwards: context.alwaysForwards,
+    alwaysForwards: isEmbedded,
   });
   return {
     gateway,

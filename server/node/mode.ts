@@ -43,11 +43,11 @@ export interface NodeContext {
    */
   readonly servesOnce: boolean;
   /**
-   * Whether requests are always forwarded to the leader, even if they ask for something else. This
-   * is for clients that connect to the program around the node: nobody knows under which path the
-   * leader's program serves them.
+   * Whether the node runs inside a program, and has no client port. Such a node keeps the order of
+   * the program's writes. It also forwards every request to the leader, because nobody knows under
+   * which path the leader's program serves clients.
    */
-  readonly alwaysForwards: boolean;
+  readonly isEmbedded: boolean;
   /** Set if members of another cluster than that of the settings have called this node back. */
   readonly recalled?: Recall | undefined;
   /** Set if a caller claims this, but cannot prove it. */

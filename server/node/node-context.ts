@@ -80,7 +80,7 @@ export function nodeContext(
     serve: own,
     closeIfStartFails: surroundings.closeIfStartFails ?? (() => {}),
     servesOnce: own !== serve || !hasClientPort,
-    alwaysForwards: !hasClientPort,
+    isEmbedded: !hasClientPort,
     log,
     fail,
     removed,

@@ -28,7 +28,7 @@ interface Parts extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "sta
   readonly replica: Answering;
   /** Absent where no entry is applied. */
   readonly onHandOver?: NodeGateway["onHandOver"];
-  /** See `NodeContext`. */
+  /** Overrides the `forward` of each request. `NodeContext.isEmbedded` says why. */
   readonly alwaysForwards: boolean;
 }
 

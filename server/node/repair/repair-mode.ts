@@ -115,7 +115,7 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
       members: replica.configuration.members,
       uptimeMs: clock.now() - startedAtMs,
     }),
-    alwaysForwards: context.alwaysForwards,
+    alwaysForwards: context.isEmbedded,
   });
   return {
     gateway,
