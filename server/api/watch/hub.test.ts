@@ -19,7 +19,7 @@ function wantedOf(interest: Partial<Interest>, more: Partial<Wanted> = {}): Want
 function listen(node: WatchedNode, wanted: Wanted, start = NOW, isSlow = false): Listener {
   const listener = new Listener();
   listener.isSlow = isSlow;
-  listener.watcher = node.hub.join(wanted, start, listener);
+  listener.watcher = node.hub.join(wanted, start, listener, () => true);
   node.settle();
   return listener;
 }
@@ -266,7 +266,7 @@ function streamsBehindLargeChange(node: WatchedNode, count: number, areDistinct 
       },
     };
     const events = new EventStream(sink);
-    return { sink, events, watcher: node.hub.join(wanted, NOW, events) };
+    return { sink, events, watcher: node.hub.join(wanted, NOW, events, () => true) };
   });
   node.settle();
   put(node, "k", LARGE);
@@ -304,7 +304,7 @@ test("large and small JSON values lose their line ends only in an event stream",
     const written: Buffer[] = [];
     const write = (bytes: Uint8Array): boolean => written.push(Buffer.from(bytes)) > 0;
     const wanted = wantedOf({ prefixes: [""] }, { format, previous: true });
-    node.hub.join(wanted, start, new EventStream({ write, end() {}, unsentBytes: 0 }));
+    node.hub.join(wanted, start, new EventStream({ write, end() {}, unsentBytes: 0 }), () => true);
     node.settle();
     return written;
   };
@@ -340,7 +340,12 @@ test("a snapshot comes first, and what is written meanwhile behind it", () => {
   for (let n = 0; n < 1_000; n += 1) put(node, `k${String(n).padStart(4, "0")}`);
   const listener = new Listener();
   listener.isSlow = true;
-  listener.watcher = node.hub.join(wantedOf({ prefixes: ["k"] }), { kind: "snapshot" }, listener);
+  listener.watcher = node.hub.join(
+    wantedOf({ prefixes: ["k"] }),
+    { kind: "snapshot" },
+    listener,
+    () => true,
+  );
   node.settle();
   put(node, "k0000", "late");
   while (listener.unsentBytes > 0) {

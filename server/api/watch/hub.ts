@@ -83,12 +83,7 @@ export class WatchHub {
   }
 
   /** The subscriber is never called before this returns, and gets data only while `isAllowed`. */
-  join(
-    wanted: Wanted,
-    start: Start,
-    subscriber: Subscriber,
-    isAllowed = (): boolean => true,
-  ): Watcher {
+  join(wanted: Wanted, start: Start, subscriber: Subscriber, isAllowed: () => boolean): Watcher {
     const { clock } = this.#parts;
     if (this.#watchers.size === 0) this.#start();
     const watcher: Watcher = new Watcher(this.#feedFor(wanted), start, subscriber, {

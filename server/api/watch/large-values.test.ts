@@ -37,7 +37,12 @@ function listen(node: WatchedNode, name: string) {
     return json;
   };
   const { listener } = counted;
-  listener.watcher = node.hub.join(wantedOf({ ...POLL_FORMAT, name, rewrite }), NOW, listener);
+  listener.watcher = node.hub.join(
+    wantedOf({ ...POLL_FORMAT, name, rewrite }),
+    NOW,
+    listener,
+    () => true,
+  );
   node.settle();
   return counted;
 }
@@ -75,7 +80,7 @@ test("a large revision is read for a watcher part by part, and survives a compac
 test("a quiet watcher gets a revision that its feed has skipped", () => {
   const node = open();
   const listener = new Listener();
-  listener.watcher = node.hub.join(wantedOf(POLL_FORMAT, "c"), NOW, listener);
+  listener.watcher = node.hub.join(wantedOf(POLL_FORMAT, "c"), NOW, listener, () => true);
   listen(node, "all");
   put(node, "x", "1");
   put(node, "x", "2");
@@ -122,7 +127,12 @@ test("watchers that catch up together copy only the values that the account has 
   };
   for (const listener of listeners) {
     listener.isSlow = true;
-    listener.watcher = node.hub.join(wantedOf({ ...POLL_FORMAT, rewrite }), start, listener);
+    listener.watcher = node.hub.join(
+      wantedOf({ ...POLL_FORMAT, rewrite }),
+      start,
+      listener,
+      () => true,
+    );
   }
   node.settle();
   assert.equal(copied, 1);
@@ -138,7 +148,7 @@ test("a long value is escaped while its client reads, and not when its stream en
     const written: Uint8Array[] = [];
     const write = (bytes: Uint8Array): boolean => written.push(bytes) < 3;
     const events = new EventStream({ write, end() {}, unsentBytes: 0 });
-    node.hub.join(wantedOf(EVENT_FORMAT), NOW, events);
+    node.hub.join(wantedOf(EVENT_FORMAT), NOW, events, () => true);
     return { events, text: () => Buffer.concat(written).toString() };
   });
   assert(reading !== undefined && ending !== undefined);
@@ -162,7 +172,7 @@ test("a stream that ends within an event is aborted, so that the event does not 
     destroy: () => ends.push("aborted"),
     unsentBytes: 0,
   });
-  node.hub.join(wantedOf(EVENT_FORMAT), NOW, events);
+  node.hub.join(wantedOf(EVENT_FORMAT), NOW, events, () => true);
   node.settle();
   put(node, "k", "\x01".repeat(PART_LENGTH_MAX + 1), "text");
   node.settle();

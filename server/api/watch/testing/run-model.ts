@@ -136,7 +136,7 @@ class Model {
   #listen(interest: Interest, start: Start): Listener {
     const listener = new Listener();
     const wanted: Wanted = { interest, types: "all", previous: false, format: Listener.format };
-    listener.watcher = this.#node.hub.join(wanted, start, listener);
+    listener.watcher = this.#node.hub.join(wanted, start, listener, () => true);
     return listener;
   }
 

@@ -111,7 +111,7 @@ export class Onlooker implements Client {
         previous: false,
         format: POLL_FORMAT,
       } as const;
-      connection.join(this.#hubs, (hub) => hub.join(wanted, this.#start(), connection));
+      connection.join(this.#hubs, (hub) => hub.join(wanted, this.#start(), connection, () => true));
     });
   }
 
