@@ -100,8 +100,8 @@ export class UnitRun {
   }
 
   /**
-   * In Redis, the commands before a failed one stay. But Redis would not have failed here, so no
-   * program expects that half. A script that catches the refusal has seen it, and goes on.
+   * A command that meets one of our limits undoes the whole unit: Redis has no such limit, so no
+   * program expects that only a part is done. A script that catches the refusal continues.
    */
   #one(words: readonly ByteString[]): ByteString {
     const { limitsMet } = this.#dispatcher;
