@@ -58,8 +58,8 @@ export const LIMITS = {
   shortKeyBytesMax: 1024,
   /** The longest name of a lock, its owner or a channel, and the longest prefix of a role. */
   nameBytesMax: 1024,
-  /** The limit of the oldest clusters. A current one takes 32 MiB by default. */
-  valueBytesMax: 1024 * 1024,
+  /** The longest value below feature level 6. Later levels allow 32 MiB by default. */
+  shortValueBytesMax: 1024 * 1024,
   urlBytesMax: 8 * 1024,
   /** Enough for a prefix, two bounds and a cursor of the longest keys. */
   tunnelledUrlBytesMax: 256 * 1024,

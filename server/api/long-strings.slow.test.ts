@@ -65,7 +65,7 @@ test("long keys, members, channels and scripts of Redis clients", async (context
 });
 
 test("long keys and members over HTTP, and of etcd's clients", async (context) => {
-  const { ask } = await openPorts(context, { valueBytesMax: LIMITS.valueBytesMax });
+  const { ask } = await openPorts(context, { valueBytesMax: LIMITS.shortValueBytesMax });
   const places = placesOfLongStrings(context);
   const puts = [A, B].map((key) => ({ request_put: { key: btoa(key), value: "" } }));
   const requests = [

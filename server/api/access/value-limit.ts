@@ -31,7 +31,7 @@ export function valueLimit(
     const { system, budget } = gateway.reader;
     const explicit = system.setting(VALUE_RECORD) ?? own;
     if (budget === undefined)
-      return Math.min(explicit ?? LIMITS.valueBytesMax, ENTRY_VALUE_BYTES_MAX);
+      return Math.min(explicit ?? LIMITS.shortValueBytesMax, ENTRY_VALUE_BYTES_MAX);
     return Math.min(explicit ?? Infinity, largestValueOf(budget), MEMORY_BYTES_MAX);
   };
 }
@@ -51,7 +51,8 @@ export function carriedLimitOf(
 /** Says what to do about a value beyond the limit `most`. */
 export function valueAdvice(most: number, { featureLevel, budget }: Cluster): string {
   const { hasBudget, hasLargeValues } = featuresAt(featureLevel);
-  const isOfLevel = most === ENTRY_VALUE_BYTES_MAX || (most === LIMITS.valueBytesMax && !hasBudget);
+  const isOfLevel =
+    most === ENTRY_VALUE_BYTES_MAX || (most === LIMITS.shortValueBytesMax && !hasBudget);
   if (!hasLargeValues && isOfLevel) {
     return "For larger values, upgrade all nodes, and then run raft-kv upgrade finish";
   }

@@ -125,7 +125,7 @@ export class HttpServer {
   constructor(options: HttpServerOptions) {
     this.#options = options;
     this.#origins = new Origins(options.allowedOrigins ?? []);
-    const bodyBytesMax = options.bodyBytesMax ?? (() => LIMITS.valueBytesMax);
+    const bodyBytesMax = options.bodyBytesMax ?? (() => LIMITS.shortValueBytesMax);
     this.#gate = new RequestGate(new SiteCheck(options), bodyBytesMax, options.bodyAdvice);
     const limits = {
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,

@@ -7,7 +7,7 @@ import { errorCode, type Fixture, request, startFixture } from "../testing/http-
 
 let fixture: Fixture;
 before(async () => {
-  fixture = await startFixture({ valueBytesMax: LIMITS.valueBytesMax });
+  fixture = await startFixture({ valueBytesMax: LIMITS.shortValueBytesMax });
 });
 after(() => fixture.close());
 
@@ -196,7 +196,7 @@ test("what cannot be done says why, and changes nothing", async () => {
     [{ op: "add", key: "no/text", by: 1 }, 409, "NOT_A_NUMBER"],
     [{ op: "add", key: "no/most", by: 1 }, 409, "NUMBER_OVERFLOW"],
     [{ ...put("no/lease", "1"), lease: 7 }, 409, "NO_SUCH_LEASE"],
-    [{ ...put("no/large", "v".repeat(LIMITS.valueBytesMax + 1)) }, 413, "BODY_TOO_LARGE"],
+    [{ ...put("no/large", "v".repeat(LIMITS.shortValueBytesMax + 1)) }, 413, "BODY_TOO_LARGE"],
   ] as const;
   for (const [operation, status, code] of cases) {
     const answer = await post({ then: [put("no/a", "1"), operation] });

@@ -44,9 +44,9 @@ export const FIXED_LIMITS = {
   /** The size of the elements that a transaction removes and shows. */
   takenBytesMax: 4 * MIB,
   /** The size of a value after it grew. */
-  valueBytesMax: LIMITS.valueBytesMax,
+  valueBytesMax: LIMITS.shortValueBytesMax,
   /** The size of an element with its name, of a stream entry, or of a job. */
-  elementBytesMax: LIMITS.valueBytesMax,
+  elementBytesMax: LIMITS.shortValueBytesMax,
 } as const;
 
 export type CommandLimits = Readonly<Record<keyof typeof FIXED_LIMITS, number>>;
