@@ -75,7 +75,7 @@ class BusyNode {
       const command = this.#encode(`key ${this.#writes % this.#keys}`, this.#writes);
       left -= command.length;
       for (const each of [command, ...machine.wanted(clocks.clusterTime)]) {
-        this.gateway.submit(each, true, () => {});
+        this.gateway.submit({ command: each, forward: true }, () => {});
       }
       this.gateway.release();
       machine.tidy();

@@ -24,7 +24,7 @@ import {
 async function put(gateway: FakeGateway, key: string): Promise<void> {
   const command = encodePut({ key, value: Buffer.from("secret"), type: "text" });
   const { revision } = gateway.reader;
-  await new Promise((done) => asNode(gateway).submit(command, true, done));
+  await new Promise((done) => asNode(gateway).submit({ command, forward: true }, done));
   assert.ok(gateway.reader.revision > revision, "the put is applied");
 }
 

@@ -9,13 +9,12 @@ import type { LogIndex, Member, Role } from "../../raft/index.ts";
 import type { Clocks, HandOver, KvReader, StateHash } from "../kv/index.ts";
 import type { AppliedEntries, MemberAnswer, MemberQuestion, StartDoubt } from "../replica/index.ts";
 import type {
-  Milestones,
+  ClientWrite,
   OverloadCounts,
   ReadOutcome,
   ReadRequest,
   SharedConnection,
   WaitingUpgrade,
-  WriteCaller,
   WriteOutcome,
 } from "../replica/outcome.ts";
 import type { SnapshotProgress } from "../replica/peer/index.ts";
@@ -151,19 +150,8 @@ export interface Gateway {
   /** By which the time that records have left is shown. */
   readonly clocks: Clocks;
 
-  /**
-   * `command` is one encoded command (server/kv/2-commands/command/); the gateway owns the bytes
-   * from here. With `forward` false a node that does not lead refuses instead of forwarding. `done`
-   * may be called before `submit` returns (a refusal) or later. `milestones` are filled in by then.
-   * A write whose `caller` has given up is neither proposed nor forwarded.
-   */
-  submit(
-    command: Uint8Array,
-    forward: boolean,
-    done: (outcome: WriteOutcome) => void,
-    milestones?: Milestones,
-    caller?: WriteCaller,
-  ): void;
+  /** `done` may be called before `submit` returns (a refusal) or later. */
+  submit(write: ClientWrite, done: (outcome: WriteOutcome) => void): void;
 
   /** `done` may be called before `read` returns (stale reads, leases). */
   read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void;

@@ -12,13 +12,13 @@ import { httpRequest, openPorts, WATCHING, writing } from "./testing/three-ports
 async function writeOthers(gateway: FakeGateway, count: number): Promise<void> {
   for (let at = 0; at < count; at += 1) {
     const command = encodePut({ key: "other", value: "v", type: "text" });
-    await new Promise((done) => gateway.submit(command, true, done));
+    await new Promise((done) => gateway.submit({ command, forward: true }, done));
   }
 }
 
 async function compact(gateway: FakeGateway): Promise<void> {
   const command = encodeCompaction(gateway.reader.revision - 2);
-  await new Promise((done) => gateway.submit(command, true, done));
+  await new Promise((done) => gateway.submit({ command, forward: true }, done));
   // The hubs read the history in the next pass of the event loop.
   await nextTurn();
 }

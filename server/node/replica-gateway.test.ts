@@ -8,7 +8,7 @@ const COMMAND = encodePut({ key: "a", value: Buffer.from("1"), type: "text" });
 
 function replicaOf(fake: FakeGateway): Answering {
   return {
-    submit: (command, forward, done) => fake.submit(command, forward, done),
+    submit: (write, done) => fake.submit(write, done),
     read: (request, done) => fake.read(request, done),
     askMembers: (question, done) => fake.askMembers(question, done),
     onAdvance: (listener) => fake.onAdvance(listener),
@@ -24,7 +24,7 @@ test("A node within a program always forwards, and any other node as the client 
     const { reader, clocks } = fake;
     const parts = { replica: replicaOf(fake), reader, clocks, status: () => fake.status() };
     const gateway = new ReplicaGateway({ ...parts, alwaysForwards });
-    gateway.submit(COMMAND, false, () => {});
+    gateway.submit({ command: COMMAND, forward: false }, () => {});
     gateway.read({ consistency: "stale", minRevision: 7, forward: false }, () => {});
     assert.equal(fake.lastForward, alwaysForwards);
     assert.deepEqual(fake.lastRead, {

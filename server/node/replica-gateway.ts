@@ -4,11 +4,10 @@ import type { NodeGateway, ReadLog } from "../api/gateway.ts";
 import type { Clocks, KvReader, KvResult } from "../kv/index.ts";
 import type { MemberAnswer, MemberQuestion, Replica } from "../replica/index.ts";
 import type {
-  Milestones,
+  ClientWrite,
   ReadOutcome,
   ReadRequest,
   SharedConnection,
-  WriteCaller,
   WriteOutcome,
 } from "../replica/outcome.ts";
 
@@ -51,14 +50,9 @@ export class ReplicaGateway implements NodeGateway {
     this.#alwaysForwards = parts.alwaysForwards;
   }
 
-  submit(
-    command: Uint8Array,
-    forward: boolean,
-    done: (outcome: WriteOutcome) => void,
-    milestones?: Milestones,
-    caller?: WriteCaller,
-  ): void {
-    this.replica.submit(command, forward || this.#alwaysForwards, done, milestones, caller);
+  submit(write: ClientWrite, done: (outcome: WriteOutcome) => void): void {
+    const mustForward = this.#alwaysForwards && !write.forward;
+    this.replica.submit(mustForward ? { ...write, forward: true } : write, done);
   }
 
   shedWrite(connection: SharedConnection, isLate: boolean): boolean {

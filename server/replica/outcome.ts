@@ -94,6 +94,18 @@ export interface WriteCaller {
   isCancelled(): boolean;
 }
 
+/** A write on its way from a protocol to the log. */
+export interface ClientWrite {
+  /** One encoded command (server/kv/2-commands/command/). The receiver owns the bytes from here. */
+  readonly command: Uint8Array;
+  /** With false, a node that does not lead refuses instead of forwarding. */
+  readonly forward: boolean;
+  /** Filled in by the time of the outcome. */
+  readonly milestones?: Milestones | undefined;
+  /** A write whose caller has given up is neither proposed nor forwarded. */
+  readonly caller?: WriteCaller | undefined;
+}
+
 /** A connection with many calls at a time. */
 export interface SharedConnection {
   /** Reads no more input until `release`. */

@@ -91,7 +91,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const requests: Requests<Result> = buildRequests(options, forRequests, owner, () => wallTime);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
-    requests.writes.submit(command, false, done);
+    requests.writes.submit({ command, forward: false }, done);
   };
   const { grace } = longWork;
   const trustsState = (): boolean => stateGuard.trustsState;

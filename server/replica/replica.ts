@@ -12,11 +12,10 @@ import type { MembershipOutcome } from "./members/membership-changes.ts";
 import type { MemberAnswer, MemberQuestion } from "./members/talk.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
 import type {
-  Milestones,
+  ClientWrite,
   ReadOutcome,
   ReadRequest,
   SharedConnection,
-  WriteCaller,
   WriteOutcome,
 } from "./outcome.ts";
 import { buildParts, type Parts } from "./parts.ts";
@@ -56,16 +55,10 @@ export class Replica<Result> implements MembershipView {
   // ---- What it is asked for --------------------------------------------------------------------
 
   /** Proposes a command here, or forwards it to the leader. `done` is called exactly once. */
-  submit(
-    command: Uint8Array,
-    forward: boolean,
-    done: (outcome: WriteOutcome<Result>) => void,
-    milestones?: Milestones,
-    caller?: WriteCaller,
-  ): void {
+  submit(write: ClientWrite, done: (outcome: WriteOutcome<Result>) => void): void {
     const { throttle, service } = this.#parts.requests;
     if (this.#loop.isClosed) done(service.writeRefusal(this.#endReason));
-    else throttle.submit({ command, forward, done, milestones, caller });
+    else throttle.submit(write, done);
   }
 
   /** See NodeGateway. */

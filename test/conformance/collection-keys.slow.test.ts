@@ -24,7 +24,9 @@ const OTHERS = "a hash, a list, a set or a stream of Redis clients";
 
 function execute(operation: Operation<string>): Promise<unknown> {
   const { gateway } = fixture;
-  return new Promise((done) => gateway.submit(encodeOperation(operation, {}), false, done));
+  return new Promise((done) =>
+    gateway.submit({ command: encodeOperation(operation, {}), forward: false }, done),
+  );
 }
 
 function addMember(key: string): Promise<unknown> {

@@ -331,7 +331,7 @@ describe("an export of all types", () => {
       encodeLease({ kind: "grant", lease, ttlMs: 60_000 }),
       encodeNested({ compares: [], whenMet: [put], otherwise: [] }),
     ]) {
-      await new Promise((done) => store.gateway.submit(command, false, done));
+      await new Promise((done) => store.gateway.submit({ command, forward: false }, done));
     }
     const text = await exported(store);
     assert.match(text, /"leaseId":"7587869753155394567"/u);

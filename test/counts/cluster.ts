@@ -54,7 +54,7 @@ export class CountedCluster extends GuardedCluster {
     const { clock, replica, machine } = this.leader;
     const command = encodeSystemWrite({ compares: [], changes });
     this.until("the level is raised", () => machine.featureLevel === this.featureLevel);
-    clock.deliver(() => replica.submit(command, true, () => {}));
+    clock.deliver(() => replica.submit({ command, forward: true }, () => {}));
     this.until("the quota is set", () => machine.reader.quotas.length > 0);
   }
 

@@ -25,7 +25,10 @@ test("a replica that has ended answers every request at once", () => {
   for (const consistency of ["linearizable", "stale", "past"] as const) {
     replica.read({ consistency, minRevision: 0, forward: true }, note);
   }
-  replica.submit(encodePut({ key: "a", value: "1", type: "text" }), true, note);
+  replica.submit(
+    { command: encodePut({ key: "a", value: "1", type: "text" }), forward: true },
+    note,
+  );
   replica.askMembers({ wish: { kind: "look" }, isDryRun: false }, note);
   assert.deepEqual(reasons, Array(5).fill("stopping"));
 });

@@ -15,9 +15,13 @@ test("a write says how far it came when, in order, and only on the leader", () =
   const command = encodePut({ key: "k", value: Buffer.alloc(1), type: "text" });
   const kinds: string[] = [];
   // The writes to explain are among others.
-  leader.replica.submit(command, true, ({ kind }) => kinds.push(kind));
-  leader.replica.submit(command, true, ({ kind }) => kinds.push(kind), here);
-  follower.replica.submit(command, true, ({ kind }) => kinds.push(kind), there);
+  leader.replica.submit({ command, forward: true }, ({ kind }) => kinds.push(kind));
+  leader.replica.submit({ command, forward: true, milestones: here }, ({ kind }) =>
+    kinds.push(kind),
+  );
+  follower.replica.submit({ command, forward: true, milestones: there }, ({ kind }) =>
+    kinds.push(kind),
+  );
   cluster.until("all are answered", () => kinds.length === 3);
   assert.deepEqual(new Set(kinds), new Set(["applied"]));
 

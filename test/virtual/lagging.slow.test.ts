@@ -70,7 +70,7 @@ class Scene {
       const condition = { kind: keys === 0 ? "exists" : "none" } as const;
       const command = encodePut({ key, value, type: "text", condition });
       this.leader.clock.deliver(() =>
-        this.leader.replica.submit(command, true, ({ kind }) => {
+        this.leader.replica.submit({ command, forward: true }, ({ kind }) => {
           assert.equal(kind, "applied");
           this.answered += 1;
         }),
@@ -207,7 +207,7 @@ test("A lagging node that wins a transfer is ready once it has applied the log t
   const command = encodePut({ key: "later", value: "v", type: "text" });
   scene.run(4 * TIMEOUT_MS, () =>
     slow.clock.deliver(() => {
-      slow.replica.submit(command, true, () => {});
+      slow.replica.submit({ command, forward: true }, () => {});
       assert.ok(!slow.replica.isReady || slow.replica.raft.appliedIndex >= lastIndex);
       assert.ok(slow.replica.isReady || slow.replica.raft.appliedIndex < lastIndex + 5);
     }),

@@ -37,7 +37,7 @@ test("on every node a read may wait for the next write", () => {
   cluster.run(WAIT_MS / 2);
   assert.deepEqual([...waiting.flat(), ...hasty], ["beyond"]);
   const command = encodePut({ key: "a", value: Buffer.from("1"), type: "text" });
-  cluster.leader.replica.submit(command, true, () => {});
+  cluster.leader.replica.submit({ command, forward: true }, () => {});
   cluster.run(WAIT_MS);
   assert.deepEqual(waiting.flat(), Array(6).fill(`at ${cluster.leader.machine.revision}`));
 });

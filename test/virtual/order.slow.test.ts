@@ -21,10 +21,13 @@ function pipeline(seed: number, lose: (leader: GuardedNode, cluster: GuardedClus
   const send = (): void => {
     const at = sent++;
     const value = Buffer.from(String(at));
-    through.replica.submit(encodePut({ key: "k", value, type: "text" }), true, (outcome) => {
-      if (outcome.kind !== "applied" || outcome.result.kind !== "put") return;
-      revisions[at] = outcome.result.revision;
-    });
+    through.replica.submit(
+      { command: encodePut({ key: "k", value, type: "text" }), forward: true },
+      (outcome) => {
+        if (outcome.kind !== "applied" || outcome.result.kind !== "put") return;
+        revisions[at] = outcome.result.revision;
+      },
+    );
     if (sent < WRITES) cluster.scheduler.after(1, send);
   };
   send();

@@ -9,7 +9,7 @@ test("whoever is cut off still reads the past that it has, and nothing newer", (
   const { leader } = cluster;
   for (let write = 0; write < 3; write += 1) {
     const command = encodePut({ key: "a", value: Buffer.from(String(write)), type: "text" });
-    leader.replica.submit(command, true, () => {});
+    leader.replica.submit({ command, forward: true }, () => {});
   }
   cluster.run(1_000);
   cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });

@@ -93,7 +93,9 @@ function truthOf({ nodes }: RedisCluster, database: number, key: string): string
 }
 
 function compact({ clock, replica, machine }: GuardedNode): void {
-  clock.deliver(() => replica.submit(encodeCompaction(machine.revision), true, () => {}));
+  clock.deliver(() =>
+    replica.submit({ command: encodeCompaction(machine.revision), forward: true }, () => {}),
+  );
 }
 
 function pick<Item>(random: SeededRandom, items: readonly Item[]): Item {

@@ -49,7 +49,7 @@ test("a key of an idle single node expires on time, wherever its deadline falls 
     );
     const fromMs = cluster.scheduler.nowMs;
     const { revision } = machine;
-    replica.submit(put, true, () => {});
+    replica.submit({ command: put, forward: true }, () => {});
     cluster.until("the key has expired", () => machine.revision === revision + 2);
     const lateMs = cluster.scheduler.nowMs - fromMs - ttlMs;
     assert.ok(lateMs >= -1 && lateMs <= LATE_MS_MAX, `${lateMs} ms late after ${ttlMs} ms`);

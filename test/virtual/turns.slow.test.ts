@@ -44,7 +44,7 @@ test("values of the largest size are written through a follower, several at a ti
   const value = Buffer.alloc(ENTRY_VALUE_BYTES_MAX, "v");
   for (const key of ["a", "b", "c"]) {
     const command = encodePut({ key, value, type: "text" });
-    follower.replica.submit(command, true, ({ kind }) => outcomes.push(kind));
+    follower.replica.submit({ command, forward: true }, ({ kind }) => outcomes.push(kind));
   }
   cluster.until("all are answered", () => outcomes.length === 3);
   assert.deepEqual(outcomes, ["applied", "applied", "applied"]);
@@ -66,8 +66,7 @@ test("a leader whose entries do not commit is not ready, though all say that it 
     return isAppend ? { isLost: true, delayMs: 0 } : undefined;
   };
   leader.replica.submit(
-    encodePut({ key: "k", value: Buffer.alloc(1), type: "text" }),
-    true,
+    { command: encodePut({ key: "k", value: Buffer.alloc(1), type: "text" }), forward: true },
     () => {},
   );
   cluster.run(1_500);
@@ -92,7 +91,7 @@ test("many large values leave the leader one by one, with other work in between"
   let answered = 0;
   for (let at = 0; at < 16; at += 1) {
     const command = encodePut({ key: `k${at}`, value, type: "text" });
-    leader.replica.submit(command, true, () => answered++);
+    leader.replica.submit({ command, forward: true }, () => answered++);
   }
   cluster.until("all are answered", () => answered === 16);
   const most = Math.max(...sent.values());
@@ -131,7 +130,7 @@ function appendToHeldDisk(
   });
   before(follower);
   const command = encodePut({ key: "next", value: Buffer.alloc(1), type: "text" });
-  cluster.leader.replica.submit(command, true, () => {});
+  cluster.leader.replica.submit({ command, forward: true }, () => {});
   cluster.until("the follower flushes", () => start !== undefined);
   const isApplied = (): boolean => follower.machine.revision === revision;
   const release = (end = (done: () => void): void => done()): void => start?.(end);
@@ -142,7 +141,8 @@ test("a small batch shortly after a busy one does not count as a lone write", (t
   const cluster = new GuardedCluster(1);
   const command = encodePut({ key: "busy", value: Buffer.alloc(1), type: "text" });
   let answered = 0;
-  for (let at = 0; at < 8; at += 1) cluster.leader.replica.submit(command, true, () => answered++);
+  for (let at = 0; at < 8; at += 1)
+    cluster.leader.replica.submit({ command, forward: true }, () => answered++);
   cluster.until("all are answered", () => answered === 8);
   cluster.write(2);
   assert.equal(appendToHeldDisk(t, undefined, cluster).isApplied(), true);

@@ -16,7 +16,7 @@ const DELETION = encodeNested({
 });
 
 function submit(gateway: Pick<FakeGateway, "submit">, command: Buffer): Promise<WriteOutcome> {
-  return new Promise((resolve) => gateway.submit(command, true, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 function put(gateway: FakeGateway, key: string): Promise<WriteOutcome> {

@@ -25,11 +25,10 @@ import {
 import { featuresAt } from "../../platform/features.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
 import {
+  type ClientWrite,
   LINEARIZABLE,
-  type Milestones,
   type ReadOutcome,
   type ReadRequest,
-  type WriteCaller,
   type WriteOutcome,
 } from "../../replica/outcome.ts";
 import type { Gateway, Guard, ReadLog, ReplicaStatus } from "../gateway.ts";
@@ -67,14 +66,9 @@ export class GuardedGateway implements Gateway {
     };
   }
 
-  submit(
-    command: Uint8Array,
-    forward: boolean,
-    done: (outcome: WriteOutcome) => void,
-    milestones?: Milestones,
-    call?: WriteCaller,
-  ): void {
+  submit(write: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     const { caller } = this;
+    const { command } = write;
     // The leader checks what a call does.
     if (caller !== EVERYBODY && !caller.isAdmin && !isCall(command)) {
       const missing = this.#missing(caller, command);
@@ -84,22 +78,17 @@ export class GuardedGateway implements Gateway {
       }
     }
     if (mayHaveLongKeys(command) && !featuresAt(this.reader.featureLevel).hasLongKeys) {
-      this.#submitWithShortEnds(command, forward, done, milestones, call);
-    } else if (caller === EVERYBODY) this.#gateway.submit(command, forward, done, milestones, call);
-    else this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones, call);
+      this.#submitWithShortEnds(write, done);
+    } else if (caller === EVERYBODY) this.#gateway.submit(write, done);
+    else this.#gateway.submit({ ...write, command: withAuthor(command, caller.number) }, done);
   }
 
   /** If the guard of short-ends.ts fails, this node catches up and submits the command again. */
-  #submitWithShortEnds(
-    given: Uint8Array,
-    forward: boolean,
-    done: (outcome: WriteOutcome) => void,
-    milestones: Milestones | undefined,
-    call: WriteCaller | undefined,
-  ): void {
-    const { command, isGuarded } = withShortEnds(given, this.reader.revision);
+  #submitWithShortEnds(write: ClientWrite, done: (outcome: WriteOutcome) => void): void {
+    const { forward } = write;
+    const { command, isGuarded } = withShortEnds(write.command, this.reader.revision);
     const again = (read: ReadOutcome): void => {
-      if (read.kind === "granted") this.submit(given, forward, done, milestones, call);
+      if (read.kind === "granted") this.submit(write, done);
       else done({ kind: "not-applied", reason: "upgrading", leader: undefined });
     };
     const unwrap = (outcome: WriteOutcome): void => {
@@ -112,7 +101,7 @@ export class GuardedGateway implements Gateway {
       else this.#gateway.read({ consistency: "linearizable", minRevision: 0, forward }, again);
     };
     const signed = this.caller === EVERYBODY ? command : withAuthor(command, this.caller.number);
-    this.#gateway.submit(signed, forward, isGuarded ? unwrap : done, milestones, call);
+    this.#gateway.submit({ ...write, command: signed }, isGuarded ? unwrap : done);
   }
 
   #missing(principal: Principal, data: Uint8Array): string | undefined {

@@ -27,7 +27,7 @@ test("A script that repeats clock=wall keeps the stored offset", async () => {
   const gateway = new FakeGateway();
   await change(gateway, { clock: "wall" });
   const command = gateway.machine.wallClock.commandToStore(7);
-  await new Promise((resolve) => gateway.submit(command, true, resolve));
+  await new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
   await change(gateway, { clock: "wall" });
   assert.equal(gateway.reader.system.setting(WALL_OFFSET), 7);
 });

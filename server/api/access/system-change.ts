@@ -35,8 +35,8 @@ export function asNode(gateway: Writable): Writable {
     },
     status: () => gateway.status(),
     read: (request, done) => gateway.read(request, done),
-    submit: (command, forward, done) =>
-      gateway.submit(withAuthor(command, NODE_AUTHOR), forward, done),
+    submit: ({ command, forward }, done) =>
+      gateway.submit({ command: withAuthor(command, NODE_AUTHOR), forward }, done),
   };
 }
 
@@ -51,7 +51,7 @@ export function changeSystem<Refusal>(
     if (read.kind !== "granted") return done(read);
     const write = decide(gateway.reader.system);
     if ("refusal" in write) return done({ kind: "decided-not-to", refusal: write.refusal });
-    gateway.submit(encodeSystemWrite(write), forward, (outcome) => {
+    gateway.submit({ command: encodeSystemWrite(write), forward }, (outcome) => {
       if (outcome.kind !== "applied") return done(outcome);
       const { result } = outcome;
       if (result.kind === "refused" && result.reason === "no-token") {

@@ -152,9 +152,9 @@ test("Retries alone keep a connection shedding for a minute at most", () => {
 function recordCallers(gateway: Gateway): readonly (WriteCaller | undefined)[] {
   const callers: (WriteCaller | undefined)[] = [];
   const plain = gateway.submit.bind(gateway);
-  const submit: Gateway["submit"] = (command, forward, done, _milestones, caller) => {
+  const submit: Gateway["submit"] = ({ command, forward, caller }, done) => {
     callers.push(caller);
-    plain(command, forward, done);
+    plain({ command, forward }, done);
   };
   Object.assign(gateway, { submit, shedWrite: () => true });
   return callers;

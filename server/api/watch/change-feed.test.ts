@@ -48,7 +48,9 @@ function follow(changesMax: number, openStore = openMemoryStore) {
   const write = async (lines: string): Promise<void> =>
     assert.doesNotMatch(await writer.say(`${lines.replaceAll(";", "\r\n")}\r\n`), /^-/mu);
   const compact = async (): Promise<void> => {
-    await new Promise((done) => gateway.submit(encodeCompaction(reader.revision), true, done));
+    await new Promise((done) =>
+      gateway.submit({ command: encodeCompaction(reader.revision), forward: true }, done),
+    );
     for (let tick = 0; tick < 10; tick += 1) gateway.machine.tidy();
   };
   /** Returns what the listener gets until the feed has caught up. */

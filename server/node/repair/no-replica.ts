@@ -1,6 +1,6 @@
 /** Replaces the replica while a node is not a member. It refuses all requests, and says why. */
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
-import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
+import type { ClientWrite, ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
 import type { Answering } from "../replica-gateway.ts";
 
 export class NoReplica implements Answering {
@@ -14,7 +14,7 @@ export class NoReplica implements Answering {
     this.#reason = reason;
   }
 
-  submit(_command: Uint8Array, _forward: boolean, done: (outcome: WriteOutcome) => void): void {
+  submit(_write: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     done({ kind: "not-applied", reason: this.#reason, leader: undefined });
   }
 

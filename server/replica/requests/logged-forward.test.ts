@@ -190,7 +190,7 @@ test("A fence ends the staging of a large command, so that its next attempt need
 test("A leader that is elected again holds forwarded writes until its old entries are decided", () => {
   const pair = new ForwardingPair();
   pair.leader.node.term = 2;
-  pair.leader.writes.submit(Uint8Array.of(9), true, () => {});
+  pair.leader.writes.submit({ command: Uint8Array.of(9), forward: true }, () => {});
   pair.deliverForwards();
   pair.leader.node.term = 4;
   pair.submit(1);

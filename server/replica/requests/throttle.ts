@@ -16,9 +16,9 @@ import { Fifo } from "../../platform/fifo.ts";
 import { KIB, MIB } from "../../platform/limits.ts";
 import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import {
+  type ClientWrite,
   countOverload,
   hasGivenUp,
-  type Milestones,
   type Refusal,
   type SharedConnection,
   WITHDRAWN,
@@ -70,16 +70,9 @@ interface Deps<Result> {
   readonly askTurn: () => void;
 }
 
-export interface ClientWrite<Result> {
-  readonly command: Uint8Array;
-  readonly forward: boolean;
-  readonly done: Done<Result>;
-  readonly milestones?: Milestones | undefined;
-  readonly caller?: WriteCaller | undefined;
-}
-
 interface Waiting<Result> {
-  readonly write: ClientWrite<Result>;
+  readonly write: ClientWrite;
+  readonly done: Done<Result>;
   readonly sinceMs: MonotonicMs;
 }
 
@@ -115,19 +108,19 @@ export class Throttle<Result> {
     return this.#window.saturatedMs;
   }
 
-  submit(write: ClientWrite<Result>): void {
+  submit(write: ClientWrite, done: Done<Result>): void {
     const { longRules, isRenewal, service, dates } = this.#deps;
     dates.arrived(write.command, "client");
     // A cancellation may follow in the same input, so a write with a caller waits for the turn.
     const mustWait = this.#size > 0 || !this.#window.hasRoom || write.caller !== undefined;
     if (!service.isOpen || longRules?.isLarge(write.command) === true)
-      this.#pass(write, write.done);
+      this.#deps.writes.submit(write, done);
     else if (mustWait && !this.#mayOvertake(write) && !isRenewal(write.command))
-      this.#enqueue(write);
-    else this.#admit(write);
+      this.#enqueue(write, done);
+    else this.#admit(write, done);
   }
 
-  #mayOvertake({ command, caller }: ClientWrite<Result>): boolean {
+  #mayOvertake({ command, caller }: ClientWrite): boolean {
     const { keepsWriteOrder, writes } = this.#deps;
     if (keepsWriteOrder || !this.#window.isFilledWithLarger(command.length)) return false;
     if (writes.isChangingOver) return false;
@@ -137,12 +130,12 @@ export class Throttle<Result> {
     );
   }
 
-  #enqueue(write: ClientWrite<Result>): void {
+  #enqueue(write: ClientWrite, done: Done<Result>): void {
     const { requestClock, askTurn } = this.#deps;
     const connection = write.caller?.connection;
     const known = connection && this.#byConnection.get(connection);
     if (known === undefined && this.#bytes >= ALL_BYTES_MAX) {
-      this.#refuse(write);
+      this.#refuse(done);
       return;
     }
     if (this.#bytes >= WAITING_BYTES_MAX) known?.connection?.holdBack();
@@ -153,7 +146,7 @@ export class Throttle<Result> {
       servedMs: sinceMs,
       turnBytes: 0,
     };
-    flow.waiting.push({ write, sinceMs });
+    flow.waiting.push({ write, done, sinceMs });
     if (known === undefined) {
       this.#flows.push(flow);
       if (connection !== undefined) this.#byConnection.set(connection, flow);
@@ -192,9 +185,9 @@ export class Throttle<Result> {
       const waitedMs = nowMs - next.sinceMs;
       const { caller } = next.write;
       if (caller !== undefined && isHopeless(caller, neededMs)) {
-        this.#missed(this.#take(flow), caller);
+        this.#missed(this.#take(flow).done, caller);
       } else if (Math.min(waitedMs, nowMs - flow.servedMs) >= patienceMs) {
-        this.#refuse(this.#take(flow));
+        this.#refuse(this.#take(flow).done);
       } else if (this.#window.hasRoom && !isChangingOver) {
         this.#serve(flow, waitedMs, nowMs);
       } else return;
@@ -202,15 +195,15 @@ export class Throttle<Result> {
     if (this.#size > 0) this.#deps.askTurn();
   }
 
-  #missed(write: ClientWrite<Result>, caller: WriteCaller): void {
+  #missed(done: Done<Result>, caller: WriteCaller): void {
     // A client may also cancel a call for reasons of its own.
     if (caller.leftMs() < caller.timeoutMs / 2) caller.connection.missed(caller.timeoutMs);
-    if (hasGivenUp(caller)) write.done(WITHDRAWN);
-    else this.#refuse(write);
+    if (hasGivenUp(caller)) done(WITHDRAWN);
+    else this.#refuse(done);
   }
 
   #serve(flow: Flow<Result>, waitedMs: number, nowMs: MonotonicMs): void {
-    const write = this.#take(flow);
+    const { write, done } = this.#take(flow);
     flow.servedMs = nowMs;
     flow.turnBytes += weightOf(write.command.length);
     if (this.#flows.first === flow && flow.turnBytes >= TURN_BYTES) {
@@ -218,38 +211,37 @@ export class Throttle<Result> {
       this.#flows.shift();
       this.#flows.push(flow);
     }
-    this.#admit(write);
+    this.#admit(write, done);
     if (write.milestones !== undefined) write.milestones.takenMs -= waitedMs;
   }
 
   refuseAll(reason: Refusal): void {
-    const writes: ClientWrite<Result>[] = [];
+    const writes: Waiting<Result>[] = [];
     while (this.#flows.first !== undefined) writes.push(this.#take(this.#flows.first));
     for (const { done } of writes) done(this.#deps.service.writeRefusal(reason));
   }
 
   /** Removes the next write of the first flow. */
-  #take({ connection, waiting }: Flow<Result>): ClientWrite<Result> {
-    const write = waiting.shift()?.write;
-    assert(write !== undefined, "a flow has a write");
+  #take({ connection, waiting }: Flow<Result>): Waiting<Result> {
+    const next = waiting.shift();
+    assert(next !== undefined, "a flow has a write");
     this.#size -= 1;
-    this.#bytes -= write.command.length + REQUEST_BYTES;
+    this.#bytes -= next.write.command.length + REQUEST_BYTES;
     const isLast = waiting.first === undefined;
     if (isLast) this.#flows.shift();
     if (isLast && connection !== undefined) this.#byConnection.delete(connection);
     if (isLast || this.#bytes < WAITING_BYTES_MAX) connection?.release();
-    return write;
+    return next;
   }
 
-  #admit(write: ClientWrite<Result>): void {
+  #admit(write: ClientWrite, done: Done<Result>): void {
     const { clock, askTurn } = this.#deps;
     const fromMs = clock.now();
     const window = this.#window;
-    const { done } = write;
     const { length } = write.command;
     const isLone = window.isEmpty;
     window.enter(length);
-    this.#pass(write, (outcome: WriteOutcome<Result>) => {
+    this.#deps.writes.submit(write, (outcome: WriteOutcome<Result>) => {
       window.leave(length);
       if (outcome.kind !== "not-applied") {
         window.measured(length, fromMs, clock.now(), isLone);
@@ -259,11 +251,7 @@ export class Throttle<Result> {
     });
   }
 
-  #pass({ command, forward, milestones, caller }: ClientWrite<Result>, done: Done<Result>): void {
-    this.#deps.writes.submit(command, forward, done, milestones, caller);
-  }
-
-  #refuse({ done }: ClientWrite<Result>): void {
+  #refuse(done: Done<Result>): void {
     const { node, service } = this.#deps;
     this.#isOverloaded = true;
     done(service.writeRefusal(node.leaderId === 0 ? "no-leader" : "saturated"));

@@ -77,7 +77,9 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     isLinked: () => true,
   });
   const submit = (name: number) =>
-    writes.submit(Uint8Array.of(name), true, ({ kind }) => log.push(`${name}: ${kind}`));
+    writes.submit({ command: Uint8Array.of(name), forward: true }, ({ kind }) =>
+      log.push(`${name}: ${kind}`),
+    );
   const turn = () => writes.startTurn({ forward: (message) => sent.push(message) > 0 });
   return { node, service, room, writes, proposed, sent, log, submit, turn };
 }
@@ -93,7 +95,9 @@ test("a write that comes back is done before those that waited until this node l
   Object.assign(node, { role: "leader", term: 5, leaderId: 2 });
   turn();
   submit(3);
-  writes.submit(Uint8Array.of(4), false, ({ kind }) => log.push(`4: ${kind}`));
+  writes.submit({ command: Uint8Array.of(4), forward: false }, ({ kind }) =>
+    log.push(`4: ${kind}`),
+  );
   turn();
   assert.deepEqual(proposed, []);
   const outcome = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
@@ -142,7 +146,9 @@ test("what not every member understands yet is refused by the node that is asked
     const { node, writes, proposed, sent, turn } = setUp(2);
     Object.assign(node, { role, leaderId: role === "leader" ? 2 : 1 });
     const outcomes: unknown[] = [];
-    writes.submit(Uint8Array.of(100), true, (outcome) => outcomes.push(outcome));
+    writes.submit({ command: Uint8Array.of(100), forward: true }, (outcome) =>
+      outcomes.push(outcome),
+    );
     turn();
     assert.deepEqual(outcomes, [{ kind: "not-applied", reason: "upgrading", leader: undefined }]);
     assert.deepEqual([proposed, sent], [[], []]);
@@ -180,7 +186,7 @@ test("a large command is an entry alone, and order stays", () => {
   const { node, writes, proposed, submit, turn } = setUp();
   Object.assign(node, { role: "leader", leaderId: 2 });
   submit(1);
-  writes.submit(new Uint8Array(70_000).fill(4), true, () => {});
+  writes.submit({ command: new Uint8Array(70_000).fill(4), forward: true }, () => {});
   submit(3);
   turn();
   assert.deepEqual(proposed, [[1], [4], [3]]);
@@ -202,7 +208,9 @@ test("what a leader took and did not propose goes first to the next one", () => 
 test("what is not to be forwarded is refused when this node stops leading before it proposes", () => {
   const { node, writes, sent, log, submit, turn } = setUp();
   Object.assign(node, { role: "leader", leaderId: 2 });
-  writes.submit(Uint8Array.of(1), false, ({ kind }) => log.push(`1: ${kind}`));
+  writes.submit({ command: Uint8Array.of(1), forward: false }, ({ kind }) =>
+    log.push(`1: ${kind}`),
+  );
   submit(4);
   Object.assign(node, { role: "follower", term: 5, leaderId: 3 });
   turn();
@@ -215,7 +223,7 @@ test("what comes while leadership is handed over waits until it is known who lea
   const { node, writes, proposed, sent, log, submit, turn } = setUp();
   Object.assign(node, { role: "leader", leaderId: 2, isLeaderChanging: true });
   const stay = (name: number) =>
-    writes.submit(Uint8Array.of(name), false, (outcome) => {
+    writes.submit({ command: Uint8Array.of(name), forward: false }, (outcome) => {
       log.push(`${name}: ${outcome.kind === "not-applied" ? outcome.reason : outcome.kind}`);
     });
   submit(1);
@@ -250,7 +258,7 @@ test("what waited for a hand-over that came to nothing is done here, in its orde
 test("nobody waits for a hand-over forever", () => {
   const { node, writes, log } = setUp();
   Object.assign(node, { leaderId: 0, isLeaderChanging: true });
-  writes.submit(Uint8Array.of(1), false, ({ kind }) => log.push(kind));
+  writes.submit({ command: Uint8Array.of(1), forward: false }, ({ kind }) => log.push(kind));
   writes.tick(999);
   assert.deepEqual(log, []);
   writes.tick(1_000);
@@ -305,7 +313,7 @@ function withLittleRoom(rules: Partial<LongRules<string>>) {
 test("A long command whose result has no room is refused before the log gets it", () => {
   const { writes, proposed, turn } = withLittleRoom({ refusalByMemory: (_, room) => `${room}` });
   const outcomes: unknown[] = [];
-  writes.submit(Uint8Array.of(1), true, (outcome) => outcomes.push(outcome));
+  writes.submit({ command: Uint8Array.of(1), forward: true }, (outcome) => outcomes.push(outcome));
   turn();
   assert.deepEqual([proposed, outcomes], [[], [{ kind: "applied", result: "100" }]]);
 });
@@ -333,9 +341,9 @@ test("A stop refuses the writes that wait for a change of the leader, and forwar
   const { node, writes, proposed, sent, turn } = parts;
   const outcomes: unknown[] = [];
   Object.assign(node, { role: "leader", leaderId: 2 });
-  writes.submit(Uint8Array.of(1), true, (outcome) => outcomes.push(outcome));
+  writes.submit({ command: Uint8Array.of(1), forward: true }, (outcome) => outcomes.push(outcome));
   node.isLeaderChanging = true;
-  writes.submit(Uint8Array.of(4), false, (outcome) => outcomes.push(outcome));
+  writes.submit({ command: Uint8Array.of(4), forward: false }, (outcome) => outcomes.push(outcome));
   stop(parts);
   assert.deepEqual([outcomes, writes.size], [[STOPPING, STOPPING], 0]);
   Object.assign(node, { role: "follower", term: 5, leaderId: 3, isLeaderChanging: false });
@@ -398,7 +406,7 @@ test("each overload is refused with its cause, and counted", () => {
       count += 1;
       reasons.add(outcome.kind === "not-applied" ? outcome.reason : outcome.kind);
     };
-    for (const command of commands) writes.submit(command, forward, done);
+    for (const command of commands) writes.submit({ command, forward }, done);
     if (isLate) writes.tick(5_000);
     if (hasTurn) turn();
     assert.deepEqual(Object.values(service.overloads), [count]);

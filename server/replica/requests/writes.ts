@@ -23,6 +23,7 @@ import {
 import { featuresAt } from "../../platform/features.ts";
 import { scaled } from "../../platform/memory.ts";
 import {
+  type ClientWrite,
   countOverload,
   type Milestones,
   type Refusal,
@@ -133,13 +134,7 @@ export class Writes<Result> {
 
   // ---- From clients and peers ------------------------------------------------------------------
 
-  submit(
-    command: Uint8Array,
-    forward: boolean,
-    done: Done<Result>,
-    milestones?: Milestones,
-    caller?: WriteCaller,
-  ): void {
+  submit({ command, forward, milestones, caller }: ClientWrite, done: Done<Result>): void {
     if (milestones === undefined) {
       this.#submit(command, forward, done, undefined, caller);
       return;

@@ -72,7 +72,7 @@ export class ForwardingPair {
   /** Submits the commands at the origin, in one turn. */
   submit(...names: readonly number[]): void {
     for (const name of names) {
-      this.origin.writes.submit(Uint8Array.of(name), true, (outcome) => {
+      this.origin.writes.submit({ command: Uint8Array.of(name), forward: true }, (outcome) => {
         this.outcomes.push(`${name}: ${"result" in outcome ? outcome.result : outcome.reason}`);
       });
     }

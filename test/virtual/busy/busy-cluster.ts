@@ -76,7 +76,7 @@ export class BusyCluster extends GuardedCluster {
       this.#answered += 1;
       done?.();
     };
-    node.clock.deliver(() => node.replica.submit(command, true, count, undefined, caller));
+    node.clock.deliver(() => node.replica.submit({ command, forward: true, caller }, count));
   }
 
   /** Sends all writes at once, and waits for their answers. */

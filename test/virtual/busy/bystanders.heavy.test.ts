@@ -89,7 +89,9 @@ for (const role of ["leader", "follower"] as const) {
       const note = (): void => {
         appliedBefore[key] = cluster.applied;
       };
-      node.clock.deliver(() => node.replica.submit(smallPut(key), true, note, undefined, caller));
+      node.clock.deliver(() =>
+        node.replica.submit({ command: smallPut(key), forward: true, caller }, note),
+      );
     }
     cluster.until("both are answered", () => Object.keys(appliedBefore).length === 2);
     assert.equal(appliedBefore["own"], 600);
@@ -102,7 +104,7 @@ test("A flood of small writes passes a full window only up to a third of its siz
   const { replica } = cluster.leader;
   const submit = (bytes: number): void => {
     const command = encodePut({ key: "k", value: Buffer.alloc(bytes), type: "text" });
-    replica.submit(command, true, () => {});
+    replica.submit({ command, forward: true }, () => {});
   };
   while (replica.condition.waitingWrites === 0) submit(VALUE_BYTES);
   let passedBytes = 0;

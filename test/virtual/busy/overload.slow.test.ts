@@ -31,7 +31,7 @@ function callAt(node: GuardedNode, timeoutMs: number, connection = connectTo(nod
 function timeOf({ replica, clock }: GuardedNode, command: Uint8Array, meanwhile: () => void) {
   const fromMs = clock.now();
   let tookMs: number | undefined;
-  replica.submit(command, true, (outcome) => {
+  replica.submit({ command, forward: true }, (outcome) => {
     assert.equal(outcome.kind === "applied" && outcome.result.kind, "lease");
     tookMs = clock.now() - fromMs;
   });

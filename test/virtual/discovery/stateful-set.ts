@@ -155,7 +155,7 @@ export class StatefulSet implements PodWorld {
     const key = `key${this.#writes}`;
     const command = encodePut({ key, value: Buffer.from(key), type: "text" });
     pickAny(this.random, this.pods)?.run(({ replica }) => {
-      replica.submit(command, true, ({ kind }) => {
+      replica.submit({ command, forward: true }, ({ kind }) => {
         if (kind === "applied") this.#acknowledged.push(key);
       });
     });

@@ -411,7 +411,7 @@ export class GuardedCluster {
     this.#written += 1;
     const value = Buffer.from(`value ${this.#written}`);
     const command = encodePut({ key: `key ${this.#written % 50}`, value, type: "text" });
-    replica.submit(command, true, (outcome) => outcomes.push(outcome));
+    replica.submit({ command, forward: true }, (outcome) => outcomes.push(outcome));
   }
 
   until(what: string, isSo: () => boolean): void {

@@ -94,10 +94,10 @@ test("a stored union is done although its source changes during each attempt", (
   const { replica } = follower;
   const submit = replica.submit.bind(replica);
   let attempts = 0;
-  context.mock.method(replica, "submit", ((command, forward, done) => {
+  context.mock.method(replica, "submit", ((write, done) => {
     attempts += 1;
     cluster.send(leader, [["ZINCRBY", "scores", "1", "a"]]);
-    follower.clock.after(50, () => submit(command, forward, done));
+    follower.clock.after(50, () => submit(write, done));
   }) satisfies typeof submit);
   cluster.ask(leader, ["ZADD", "scores", "0", "a", "0", "b"]);
   assert.equal(cluster.ask(follower, ["ZUNIONSTORE", "copy", "1", "scores"]), ":2");

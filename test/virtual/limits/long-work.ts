@@ -19,7 +19,9 @@ export const GENERATIONS = [
 
 export function submit(node: GuardedNode, command: Uint8Array): readonly WriteOutcome[] {
   const outcomes: WriteOutcome[] = [];
-  node.clock.deliver(() => node.replica.submit(command, true, (one) => outcomes.push(one)));
+  node.clock.deliver(() =>
+    node.replica.submit({ command, forward: true }, (one) => outcomes.push(one)),
+  );
   return outcomes;
 }
 

@@ -110,7 +110,7 @@ export function talkerWith(open?: OpenStore): Talker {
 export async function setSystem({ gateway }: Talker, name: string, value: string): Promise<void> {
   const command = encodeSystemWrite({ compares: [], changes: [{ name, value, ttlMs: 0 }] });
   const kind = await new Promise((resolve) => {
-    gateway.submit(command, true, (outcome) =>
+    gateway.submit({ command, forward: true }, (outcome) =>
       resolve(outcome.kind === "applied" && outcome.result.kind),
     );
   });

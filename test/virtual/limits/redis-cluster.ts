@@ -145,7 +145,10 @@ export class RedisCluster extends GuardedCluster {
     ];
     const { clock, replica } = this.leader;
     clock.deliver(() =>
-      replica.submit(encodeSystemWrite({ compares: [], changes }), true, () => {}),
+      replica.submit(
+        { command: encodeSystemWrite({ compares: [], changes }), forward: true },
+        () => {},
+      ),
     );
     this.until("all nodes have the budget", () =>
       this.nodes.every(({ machine }) => machine.reader.budget?.elementsMax === elementsMax),
@@ -158,7 +161,7 @@ export class RedisCluster extends GuardedCluster {
     const changes = [{ name: quotaToName(prefix), value, ttlMs: 0 }];
     const { clock, replica } = this.leader;
     const command = encodeSystemWrite({ compares: [], changes });
-    clock.deliver(() => replica.submit(command, true, () => {}));
+    clock.deliver(() => replica.submit({ command, forward: true }, () => {}));
   }
 }
 
@@ -170,7 +173,7 @@ export function gatewayOf(node: GuardedNode): NodeGateway {
   return {
     reader: machine.reader,
     clocks: node.clocks,
-    submit: (command, forward, done) => replica.submit(command, forward, done),
+    submit: ({ command, forward }, done) => replica.submit({ command, forward }, done),
     read: (request, done) => replica.read(request, done),
     doLongWork: (work) => replica.doLongWork(work),
     get longWorkMs() {

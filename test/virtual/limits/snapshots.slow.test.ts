@@ -30,7 +30,7 @@ function load(
     if (isDone(count)) running -= 1;
     else {
       const command = encodeRun([{ kind: "operation", operation: next(count++) }], {});
-      replica.submit(command, true, (outcome) => {
+      replica.submit({ command, forward: true }, (outcome) => {
         if (outcome.kind !== "applied") assert.fail(JSON.stringify(outcome));
         clock.soon(write);
       });

@@ -82,7 +82,7 @@ test("a pipeline of refused transactions is tried twice, and not once for each",
   const submit = context.mock.method(leader.replica, "submit");
   const replies = cluster.askAll(leader, Array(50).fill(MOVE_BOTH["transaction"]).flat());
   assert.equal(replies.filter((reply) => String(reply).startsWith("-OOM ")).length, 50);
-  const lengths = submit.mock.calls.map((call) => call.arguments[0].length);
+  const lengths = submit.mock.calls.map((call) => call.arguments[0].command.length);
   assert.ok(lengths.reduce((sum, one) => sum + one) < 3 * Math.max(...lengths), `${lengths}`);
 });
 
@@ -182,8 +182,8 @@ for (const [fill, command] of IN_PARTS) {
     const { revision } = leader.machine;
     const { replica } = leader;
     const submit = replica.submit.bind(replica);
-    context.mock.method(replica, "submit", ((part, forward, done) => {
-      if (leader.machine.revision === revision) submit(part, forward, done);
+    context.mock.method(replica, "submit", ((write, done) => {
+      if (leader.machine.revision === revision) submit(write, done);
       else done({ kind: "not-applied", reason: "disk-full", leader: undefined });
     }) satisfies typeof submit);
     const partly = /^-ERR the command is only partly done: it removed [24], and then: MISCONF/u;
@@ -220,7 +220,9 @@ for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
         return { kind: "change-stream", key: "s", change } as const;
       });
       const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});
-      clock.deliver(() => replica.submit(command, true, ({ kind }) => outcomes.push(kind)));
+      clock.deliver(() =>
+        replica.submit({ command, forward: true }, ({ kind }) => outcomes.push(kind)),
+      );
     }
     cluster.until("all transactions are answered", () => outcomes.length === 3);
     assert.deepEqual(outcomes, ["applied", "applied", "not-applied"]);

@@ -89,7 +89,7 @@ class ExpiringCluster extends RedisCluster {
   answersTo(commands: readonly Uint8Array[], node = this.leader): readonly Answer[] {
     const answers = new Map<Uint8Array, Answer>();
     for (const command of commands) {
-      node.replica.submit(command, true, (outcome) => {
+      node.replica.submit({ command, forward: true }, (outcome) => {
         assert(outcome.kind === "applied", JSON.stringify(outcome));
         answers.set(command, { result: outcome.result, hasPassed: expiredAt(node) < KEYS });
       });

@@ -51,7 +51,7 @@ export class StallingWorld {
 
   /** Adds an entry, as a leader does when something is due. */
   #tick(): void {
-    this.gateway.submit(NO_KEY, true, () => {});
+    this.gateway.submit({ command: NO_KEY, forward: true }, () => {});
     this.clock.after(TICK_MS, () => this.#tick());
   }
 }

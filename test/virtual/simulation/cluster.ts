@@ -216,7 +216,7 @@ export class Cluster {
           : { kind: "not-applied", reason: "starting", leader: undefined },
       );
     this.call(node, gone, (process, settle) => {
-      process.replica.submit(command, forward, (outcome) => {
+      process.replica.submit({ command, forward }, (outcome) => {
         settle();
         this.trace.mix(4, node.id, outcome.kind.length, 0);
         done(outcome);

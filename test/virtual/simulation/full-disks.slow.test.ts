@@ -79,7 +79,7 @@ test("writes that come together do not take the space that elections need", () =
         const intent = { kind: "put", key: `key ${count}`, value, ...rest } as const;
         const attempt = cluster.ledger.begin(intent, cluster.ledger.seen);
         const command = encode(intent, attempt.id, fork(seed, `write ${count}`));
-        process.replica.submit(command, true, (outcome) => {
+        process.replica.submit({ command, forward: true }, (outcome) => {
           cluster.ledger.told(attempt, outcome);
           answers.push(outcome.kind === "applied" ? "applied" : outcome.reason);
         });

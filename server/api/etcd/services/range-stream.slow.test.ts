@@ -42,7 +42,11 @@ async function submitEach(
   commandOf: (key: string) => Uint8Array,
 ) {
   const commands = Array.from({ length }, (_, at) => commandOf(keyAt(at)));
-  await Promise.all(commands.map((one) => new Promise((done) => gateway.submit(one, true, done))));
+  await Promise.all(
+    commands.map(
+      (one) => new Promise((done) => gateway.submit({ command: one, forward: true }, done)),
+    ),
+  );
 }
 
 function fill(port: EtcdPort, count = 200, bytes = 10 * KIB): Promise<void> {

@@ -19,7 +19,9 @@ const ALL = { key: "\0", range_end: "\0" };
 async function fill({ gateway }: EtcdPort, records: readonly (readonly [string, string])[]) {
   const writes = records.map(([key, value]) => {
     return new Promise<void>((resolve) => {
-      gateway.submit(encodePut({ key, value, type: "text" }), true, () => resolve());
+      gateway.submit({ command: encodePut({ key, value, type: "text" }), forward: true }, () =>
+        resolve(),
+      );
     });
   });
   await Promise.all(writes);

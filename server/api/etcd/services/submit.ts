@@ -41,7 +41,7 @@ export function submit(
     else if (outcome.result.kind === "refused") done(statusOfFailure(outcome.result));
     else done(outcome.result);
   };
-  gateway.submit(command, true, ended, undefined, caller);
+  gateway.submit({ command, forward: true, caller }, ended);
 }
 
 /** The store answers each command with the result of its kind. */

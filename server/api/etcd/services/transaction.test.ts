@@ -163,7 +163,9 @@ test("a key with a list of a Redis client can neither be created nor be read as 
     const { gateway, client } = port;
     const how = { end: "last", onlyExisting: false } as const;
     const push = { kind: "push", key: "a", values: [Buffer.from("x")], ...how } as const;
-    await new Promise((done) => gateway.submit(encodeOperation(push, {}), false, done));
+    await new Promise((done) =>
+      gateway.submit({ command: encodeOperation(push, {}), forward: false }, done),
+    );
     const put = { key: "a", value: "1" };
     const created = await transact(port, {
       compare: [{ target: 1, key: "a", create_revision: 0 }],

@@ -29,7 +29,7 @@ async function write(
   for (const keys of [...revisions, ["z"]]) {
     const whenMet = keys.map((key) => ({ ...plain, key }));
     const command = encodeNested({ compares: [], whenMet, otherwise: [] });
-    await new Promise((done) => gateway.submit(command, true, done));
+    await new Promise((done) => gateway.submit({ command, forward: true }, done));
   }
   return gateway.reader.revision;
 }

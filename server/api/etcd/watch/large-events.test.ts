@@ -48,7 +48,7 @@ function put({ gateway }: EtcdPort, keys: string, value = VALUE): Promise<unknow
     (key) => ({ ...PLAIN, kind: "put", key, value, type: "binary", wantPrevious: false }) as const,
   );
   const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});
-  return new Promise((resolve) => gateway.submit(command, true, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 async function watch({ client }: EtcdPort, key: string, range_end = "", fragment = false) {

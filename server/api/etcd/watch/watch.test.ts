@@ -8,12 +8,16 @@ import { WATCH_REQUEST, WATCH_RESPONSE, type WatchCreate } from "../wire/watch-m
 
 function put({ gateway }: EtcdPort, key: string, value: string): Promise<void> {
   return new Promise((resolve) => {
-    gateway.submit(encodePut({ key, value, type: "text" }), true, () => resolve());
+    gateway.submit({ command: encodePut({ key, value, type: "text" }), forward: true }, () =>
+      resolve(),
+    );
   });
 }
 
 function remove({ gateway }: EtcdPort, key: string): Promise<void> {
-  return new Promise((resolve) => gateway.submit(encodeDelete({ key }), true, () => resolve()));
+  return new Promise((resolve) =>
+    gateway.submit({ command: encodeDelete({ key }), forward: true }, () => resolve()),
+  );
 }
 
 function watch(stream: GrpcStream, create_request: Given<WatchCreate>): void {
@@ -115,7 +119,7 @@ test("a compaction of the newest revisions cancels no watch that waits for them"
     watch(stream, { key: "a", prev_kv: true });
     await stream.take(WATCH_RESPONSE, 1);
     for (const value of ["1", "2", "3"]) void put(port, "a", value);
-    port.gateway.submit(encodeCompactBefore(4), true, () => {});
+    port.gateway.submit({ command: encodeCompactBefore(4), forward: true }, () => {});
     await put(port, "a", "4");
     assert.deepEqual(await eventsOf(stream, 4), [
       "0 put a=1@2",

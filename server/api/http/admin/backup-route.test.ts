@@ -26,7 +26,7 @@ beforeEach(async () => {
 
 function put(key: string, value: string): Promise<unknown> {
   const command = encodePut({ key, value: Buffer.from(value.repeat(30)), type: "text" });
-  return new Promise((resolve) => gateway.submit(command, true, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 /** Resolves with the value of `promise`. Until then it runs the event loop and lets time pass. */

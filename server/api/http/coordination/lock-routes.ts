@@ -207,7 +207,7 @@ function waitInQueue(
         return;
       }
       const command = encodeCoordination({ kind: "lock-leave", name, place, revision });
-      gateway.submit(command, true, (outcome) => {
+      gateway.submit({ command, forward: true }, (outcome) => {
         if (outcome.kind === "applied") giveUp();
         else resolve(writeFailedResponse(outcome));
       });

@@ -84,7 +84,7 @@ export class LockWaits {
     const { name, place } = waiting;
     const command = encodeCoordination({ kind: "lock-leave", name, place, revision: NO_REVISION });
     // The leader's answer may arrive before this node has applied the command.
-    this.#gateway.submit(command, true, () => {
+    this.#gateway.submit({ command, forward: true }, () => {
       this.#gateway.read(LINEARIZABLE, () => this.#later(giveUp));
     });
   }

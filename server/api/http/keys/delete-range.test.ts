@@ -15,7 +15,7 @@ const VALUE = new Uint8Array(0);
 async function fill(...keys: readonly string[]): Promise<void> {
   for (const key of keys) {
     const command = encodePut({ key, value: VALUE, type: "text" });
-    await new Promise((resolve) => fixture.gateway.submit(command, true, resolve));
+    await new Promise((resolve) => fixture.gateway.submit({ command, forward: true }, resolve));
   }
 }
 

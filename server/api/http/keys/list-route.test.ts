@@ -178,7 +178,9 @@ test("a count says how many keys it lacks, since they have a collection", async 
   const { gateway } = fixture;
   const values = ["item"];
   const push = { kind: "push", key: "b/list", end: "last", values, onlyExisting: false } as const;
-  await new Promise((done) => gateway.submit(encodeOperation(push, {}), false, done));
+  await new Promise((done) =>
+    gateway.submit({ command: encodeOperation(push, {}), forward: false }, done),
+  );
   const counted = async (query: string) =>
     JSON.parse((await request(port, `GET /v1/kv${query}`)).body);
   const { count, collections } = await counted("?prefix=b/&count=true");

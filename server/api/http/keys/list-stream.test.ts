@@ -23,7 +23,7 @@ beforeEach(async () => {
 const keyOf = (number: number): string => `k/${10_000 + number}`;
 
 function submit(command: Uint8Array): Promise<unknown> {
-  return new Promise((resolve) => gateway.submit(command, true, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 function put(key: number, value: string): Promise<unknown> {

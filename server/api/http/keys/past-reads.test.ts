@@ -170,7 +170,7 @@ test("a page is full however many keys were deleted before its items", async () 
   const { gateway } = fixture;
   const plain = { condition: { kind: "none" }, session: undefined, wantPrevious: false } as const;
   const submit = (command: Uint8Array) =>
-    new Promise((resolve) => gateway.submit(command, true, resolve));
+    new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
   for (let at = 0; at < 6_000; at += 1) {
     const key = `b/${at}`;
     await submit(encodePut({ key, value: Buffer.from("x"), type: "text", ...plain }));

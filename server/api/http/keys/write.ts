@@ -67,7 +67,7 @@ export function submit(
   command: Uint8Array,
   forward: boolean,
 ): Promise<WriteOutcome> {
-  return new Promise((resolve) => gateway.submit(command, forward, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward }, resolve));
 }
 
 /** Creates the answer in the gateway's callback, so that a write needs only one promise. */
@@ -95,7 +95,7 @@ export function runWrite(
       const write = { command, requestFingerprint, earlierCommand, forward, milestones };
       submitRepeatable(gateway, write, done);
     } else {
-      gateway.submit(command, forward, done, milestones);
+      gateway.submit({ command, forward, milestones }, done);
     }
   });
 }

@@ -92,7 +92,7 @@ test("a program that changes the bytes of a response does not change the stored 
   const shown = { json: JSON.parse(text), text, binary: value.toString("base64") };
   for (const type of ["json", "text", "binary"] as const) {
     await new Promise((resolve) =>
-      gateway.submit(encodePut({ key: "large", value, type }), true, resolve),
+      gateway.submit({ command: encodePut({ key: "large", value, type }), forward: true }, resolve),
     );
     for (const target of ["/v1/kv/large", "/v1/kv/large?raw=true"]) {
       const { body } = await call(target);

@@ -27,7 +27,7 @@ async function open(level: number = FEATURE_LEVEL_MAX) {
   const { gateway, clock } = talker;
   const changes = [{ name: VALUE_RECORD, value: "8000000", ttlMs: 0 }];
   const command = encodeSystemWrite({ compares: [], changes });
-  await new Promise((resolve) => gateway.submit(command, true, resolve));
+  await new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
   const memory = accountOf(clock, 1_000_000, Number.POSITIVE_INFINITY);
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
   const app = createApp({ gateway, clock, logger, memory, version: "0.0.0" });
@@ -205,7 +205,7 @@ test("a long poll whose revision is lost half way does not look whole", async ()
 test("the keys of a lease are sent in pieces", async () => {
   const { talker, text } = await open();
   const submit = (command: Uint8Array) =>
-    new Promise((resolve) => talker.gateway.submit(command, true, resolve));
+    new Promise((resolve) => talker.gateway.submit({ command, forward: true }, resolve));
   await submit(encodeLease({ kind: "grant", lease: 7, ttlMs: 60_000 }));
   const whenMet = [..."abcde"].map((first) => {
     const key = `${first}${"\x01".repeat(16_000)}`;

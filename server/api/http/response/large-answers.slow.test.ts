@@ -36,7 +36,7 @@ const PLAIN = { condition: { kind: "none" }, session: undefined, wantPrevious: f
 
 function put(key: string, value: string): Promise<unknown> {
   const command = encodePut({ key, value: Buffer.from(value), type: "text", ...PLAIN });
-  return new Promise((resolve) => gateway.submit(command, true, resolve));
+  return new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 /** Resolves with the value of `promise`, and the number of turns of the event loop until then. */
@@ -68,7 +68,7 @@ test("a long list is one moment's, whatever is written while it is made and sent
   await new Promise((next) => setImmediate(next));
   await put("k/3000", "new");
   const command = encodeDelete({ key: "k/3001", ...PLAIN });
-  await new Promise((resolve) => gateway.submit(command, true, resolve));
+  await new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
   const [response] = await play(answered);
   await put("k/3002", "new");
   const [body, passes] = await play(response.json());
@@ -95,7 +95,7 @@ test("a long count, and a long list in reverse with groups, show the state of on
     const [response] = await play(answered);
     const [body] = await play(response.json());
     await new Promise((resolve) =>
-      gateway.submit(encodeDelete({ key: "2", ...PLAIN }), true, resolve),
+      gateway.submit({ command: encodeDelete({ key: "2", ...PLAIN }), forward: true }, resolve),
     );
     return [body, gateway.reader.revision];
   };

@@ -16,8 +16,8 @@ async function start(context: TestContext, level: number) {
   const submit = context.mock.method(fixture.gateway, "submit");
   /** The fingerprint of the request in each submitted command. */
   const submitted = (): readonly (number | undefined)[] =>
-    submit.mock.calls.map(({ arguments: [data] }) => {
-      const command = decodeCommand(data);
+    submit.mock.calls.map(({ arguments: [write] }) => {
+      const command = decodeCommand(write.command);
       return "requestFingerprint" in command ? command.requestFingerprint : undefined;
     });
   return { port: fixture.port, submit, submitted };
@@ -79,7 +79,7 @@ test("a request that differs in one part is a conflict", async (context) => {
 
 test("a write succeeds if the leader has not reached level 8 yet", async (context) => {
   const { port, submit, submitted } = await start(context, LEVEL_8);
-  submit.mock.mockImplementationOnce((_command, _forward, done) =>
+  submit.mock.mockImplementationOnce((_write, done) =>
     queueMicrotask(() => done({ kind: "not-applied", reason: "upgrading", leader: undefined })),
   );
   assert.equal((await request(port, "PUT /v1/kv/a", [KEY], "1")).status, 200);

@@ -60,17 +60,17 @@ function submitWithFingerprint(
   done: (outcome: WriteOutcome) => void,
 ): void {
   if (!featuresAt(gateway.reader.featureLevel).hasRequestFingerprints) {
-    gateway.submit(command, forward, done, milestones);
+    gateway.submit({ command, forward, milestones }, done);
     return;
   }
   const answered = (outcome: WriteOutcome): void => {
     // The leader may apply the entry that raises the level later than this node.
     const isEarly = outcome.kind === "not-applied" && outcome.reason === "upgrading";
-    if (isEarly) gateway.submit(command, forward, done, milestones);
+    if (isEarly) gateway.submit({ command, forward, milestones }, done);
     else done(outcome);
   };
   const marked = withRequestFingerprint(command, requestFingerprint);
-  gateway.submit(marked, forward, answered, milestones);
+  gateway.submit({ command: marked, forward, milestones }, answered);
 }
 
 function isConflict(outcome: WriteOutcome): boolean {

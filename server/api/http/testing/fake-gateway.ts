@@ -17,7 +17,12 @@ import {
 import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
-import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
+import type {
+  ClientWrite,
+  ReadOutcome,
+  ReadRequest,
+  WriteOutcome,
+} from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
 import { Channels } from "../../resp/channels/channels.ts";
 import type { RespLimits } from "../../resp/limits.ts";
@@ -114,7 +119,7 @@ export class FakeGateway implements NodeGateway {
     if (level > 0) this.raiseLevel(level);
   }
 
-  submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
+  submit({ command, forward }: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     this.submitted += 1;
     this.lastForward = forward;
     if (this.#calls.isCall(command) && this.writeOutcome === undefined) {

@@ -61,7 +61,7 @@ export function giveBack(parts: TakeParts, back: Back): void {
       ? encodeRun([{ kind: "transaction", transaction }], {})
       : encodeTransaction(transaction, { requestKey });
     const { length } = command;
-    store.forCleanUp.submit(command, true, (outcome) => {
+    store.forCleanUp.submit({ command, forward: true }, (outcome) => {
       if (hasNoRoom(outcome)) {
         waitForRoom(parts, back, length);
         return;

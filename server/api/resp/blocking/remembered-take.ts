@@ -47,7 +47,8 @@ export function submitTake(parts: TakeParts, transaction: Transaction<Bytes>, do
       named.kind === "applied" && named.result.kind === "refused" && named.result.reason;
     const isLarge = reason === "too-many-keys" || reason === "too-large";
     if (!isLarge || !featuresAt(store.reader.featureLevel).hasBudget) return done(named);
-    store.submit(encodeRun([{ kind: "transaction", transaction }], {}), true, (outcome) => {
+    const command = encodeRun([{ kind: "transaction", transaction }], {});
+    store.submit({ command, forward: true }, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "run") return done(outcome);
       const [result] = outcome.result.results;
       const isStep = result !== undefined && result.kind !== "block";
@@ -61,7 +62,7 @@ function submitNamed(parts: TakeParts, transaction: Transaction<Bytes>, done: Do
   const { unnamed } = waiting;
   const { clusterTime } = store.clocks;
   if (clusterTime < unnamed.untilMs) {
-    store.submit(encodeTransaction(transaction, {}), true, done);
+    store.submit({ command: encodeTransaction(transaction, {}), forward: true }, done);
     return;
   }
   // Names of HTTP clients have no spaces, so none of them can ask for the elements.
@@ -76,7 +77,8 @@ function submitNamed(parts: TakeParts, transaction: Transaction<Bytes>, done: Do
     timer.cancel();
     done(outcome);
   };
-  store.submit(encodeTransaction(transaction, { requestKey }), true, (outcome) => {
+  const command = encodeTransaction(transaction, { requestKey });
+  store.submit({ command, forward: true }, (outcome) => {
     if (outcome.kind === "unknown") {
       const ask = { requestKey, isCertain: () => isCertain && !hasJumped() };
       settle(parts, ask, (fate) => finish(fate ?? outcome));
@@ -99,7 +101,8 @@ interface Question {
 
 /** Calls `done` without an outcome if that cannot be found out. */
 function settle(parts: TakeParts, question: Question, done: (fate?: TakeOutcome) => void): void {
-  parts.store.forCleanUp.submit(encodeSettle(question.requestKey), true, (outcome) => {
+  const command = encodeSettle(question.requestKey);
+  parts.store.forCleanUp.submit({ command, forward: true }, (outcome) => {
     if (outcome.kind === "applied") {
       const { result } = outcome;
       if (result.kind === "request-settled" && question.isCertain()) done({ kind: "undone" });

@@ -230,10 +230,11 @@ test("an element is given back once, although the leader changes meanwhile", asy
     await waiting.say("");
     waiting.connection.closed();
     const { submit } = gateway;
-    gateway.submit = (command, forward, done) => {
+    gateway.submit = ({ command, forward }, done) => {
       gateway.submit = submit;
       // What is unknown was done here, and must not be done twice.
-      if (outcome.kind === "unknown") submit.call(gateway, command, forward, () => done(outcome));
+      if (outcome.kind === "unknown")
+        submit.call(gateway, { command, forward }, () => done(outcome));
       else done(outcome);
     };
     gateway.isHolding = false;
@@ -253,9 +254,9 @@ const LINK_LOST = { kind: "unknown", reason: "link-lost" } as const;
 /** The leader dies with the next write of a client, before or after the log has it. */
 function loseLeader({ gateway }: Talker, moment: "before" | "after"): void {
   const { submit } = gateway;
-  gateway.submit = (command, forward, done) => {
+  gateway.submit = ({ command, forward }, done) => {
     gateway.submit = submit;
-    if (moment === "after") submit.call(gateway, command, forward, () => done(LINK_LOST));
+    if (moment === "after") submit.call(gateway, { command, forward }, () => done(LINK_LOST));
     else done(LINK_LOST);
   };
 }
@@ -288,9 +289,9 @@ async function leftInDoubt() {
   const { gateway } = taking;
   await other.command("RPUSH", "jobs", "1", "2");
   const { submit } = gateway;
-  gateway.submit = (command, forward, done) => {
+  gateway.submit = ({ command, forward }, done) => {
     gateway.submit = submit;
-    submit.call(gateway, command, forward, () => {
+    submit.call(gateway, { command, forward }, () => {
       gateway.writeOutcome = { kind: "not-applied", reason: "no-leader", leader: undefined };
       done(LINK_LOST);
     });
@@ -333,7 +334,7 @@ async function jumpAnHour({ gateway }: Talker): Promise<void> {
   gateway.clocks.clusterTime += 3_600_000;
   const changes = [{ name: WALL_OFFSET, value: "0", ttlMs: 0 }];
   const command = encodeSystemWrite({ compares: [], changes });
-  await new Promise((resolve) => gateway.submit(command, true, resolve));
+  await new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
 }
 
 test("a pop in doubt stays unknown after a jump of the time, and is not done twice", async () => {
@@ -386,7 +387,7 @@ test("pops go on when the log has no room to remember them", async () => {
   const { gateway } = taking;
   await taking.command("RPUSH", "jobs", "1");
   const { submit } = gateway;
-  gateway.submit = (_command, _forward, done) => {
+  gateway.submit = (_write, done) => {
     gateway.submit = submit;
     done({ kind: "applied", result: { kind: "requests-full" } });
   };
@@ -396,7 +397,10 @@ test("pops go on when the log has no room to remember them", async () => {
 /** Limits the size of all keys that begin with "jobs". */
 function limit({ gateway }: Talker, bytesMax: number): void {
   const changes = [{ name: `${QUOTAS}jobs`, value: quotaToValue({ bytesMax }), ttlMs: 0 }];
-  gateway.submit(encodeSystemWrite({ compares: [], changes }), true, () => {});
+  gateway.submit(
+    { command: encodeSystemWrite({ compares: [], changes }), forward: true },
+    () => {},
+  );
 }
 
 test("an element is given back only once its quota has room", async () => {

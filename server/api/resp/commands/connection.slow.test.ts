@@ -162,7 +162,7 @@ test("after CLIENT NO-TOUCH ON, only TOUCH counts as a read of a cache", async (
   const value = quotaToValue({ keysMax: 10, evict: "allkeys" });
   const changes = [{ name: quotaToName(""), value, ttlMs: 0 }];
   await new Promise((done) =>
-    gateway.submit(encodeSystemWrite({ compares: [], changes }), true, done),
+    gateway.submit({ command: encodeSystemWrite({ compares: [], changes }), forward: true }, done),
   );
   await client.say("SET a 1\r\nHSET h f 1\r\n");
   const readsAfter = async (command: string): Promise<number> => {

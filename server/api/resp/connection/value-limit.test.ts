@@ -24,7 +24,10 @@ const TOO_LONG = /^-.*(?:exceeds maximum allowed size|the limit is|too large|too
 function limitValues({ gateway }: Talker, most: number): Promise<unknown> {
   const changes = [{ name: VALUE_RECORD, value: `${most}`, ttlMs: 0 }];
   return new Promise((resolve) =>
-    gateway.submit(encodeSystemWrite({ compares: [], changes }), true, resolve),
+    gateway.submit(
+      { command: encodeSystemWrite({ compares: [], changes }), forward: true },
+      resolve,
+    ),
   );
 }
 

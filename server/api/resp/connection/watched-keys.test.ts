@@ -24,7 +24,7 @@ async function watching(before: string) {
   const compact = async (): Promise<void> => {
     await send(other, "INCR other");
     const command = encodeCompaction(gateway.reader.revision);
-    await new Promise((done) => gateway.submit(command, true, done));
+    await new Promise((done) => gateway.submit({ command, forward: true }, done));
   };
   return { client, other, gateway, compact };
 }

@@ -108,7 +108,7 @@ export function derive(
     const valueBytesMax = carriedLimitOf(parts.valueBytesMax(), store.reader);
     const command = encodeRun([write.step], { valueBytesMax });
     holding.add(command.length);
-    store.submit(command, true, (written) => {
+    store.submit({ command, forward: true }, (written) => {
       holding.close();
       if (written.kind === "unknown") return fail(UNKNOWN);
       if (written.kind === "not-applied") return fail(refusalText(written.reason));

@@ -10,7 +10,12 @@
  *   log goes on.
  */
 import type { Clock, MonotonicMs } from "../../../../raft/index.ts";
-import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
+import type {
+  ClientWrite,
+  ReadOutcome,
+  ReadRequest,
+  WriteOutcome,
+} from "../../../replica/outcome.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 
 /** Counted from the first refusal, which takes a second if there is no leader. */
@@ -114,7 +119,7 @@ export class PatientStore implements Store {
     return this.hasty.status();
   }
 
-  submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
+  submit({ command, forward }: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     this.#submit(command, forward, done, undefined);
   }
 
@@ -133,7 +138,7 @@ export class PatientStore implements Store {
       done(CLIENT_LEFT);
       return;
     }
-    this.hasty.submit(command, forward && !this.#outage.isLong, (outcome) => {
+    this.hasty.submit({ command, forward: forward && !this.#outage.isLong }, (outcome) => {
       const isOver = outcome.kind !== "not-applied" || !isLeaderOutOfReach(outcome.reason);
       const again = (nextUntilMs: MonotonicMs): void =>
         this.#submit(command, forward, done, nextUntilMs);

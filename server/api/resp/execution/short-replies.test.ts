@@ -16,13 +16,13 @@ async function talkerAt(level: number): Promise<Talker> {
   const talker = Talker.at(level);
   const { gateway } = talker;
   const submit = gateway.submit.bind(gateway);
-  gateway.submit = (command, forward, done) => {
+  gateway.submit = ({ command, forward }, done) => {
     const result = gateway.reader.refusalByMemory(command, REPLY_BYTES_MAX);
-    if (result === undefined) submit(command, forward, done);
+    if (result === undefined) submit({ command, forward }, done);
     else done({ kind: "applied", result });
   };
   const command = encodePut({ key: "k", value: Buffer.alloc(VALUE_BYTES, 1), type: "text" });
-  await new Promise((resolve) => talker.gateway.submit(command, true, resolve));
+  await new Promise((resolve) => talker.gateway.submit({ command, forward: true }, resolve));
   await talker.command("SET", "small", "1");
   return talker;
 }

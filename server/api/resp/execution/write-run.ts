@@ -46,7 +46,8 @@ export function writeRun(
   const steps = stepsOf(run, featureLevel);
   const sending =
     first?.kind === "write" ? rulesAt(featureLevel).sendingOf(first, steps) : undefined;
-  store.submit(sending?.command ?? encodeSteps(steps, parts), true, (outcome) => {
+  const command = sending?.command ?? encodeSteps(steps, parts);
+  store.submit({ command, forward: true }, (outcome) => {
     const results = resultsOf(outcome);
     if (typeof results !== "string") {
       done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, parts));

@@ -8,7 +8,10 @@ import { drawKey } from "./random-key.ts";
 async function drawn(keys: readonly string[], draws: number): Promise<ReadonlyMap<string, number>> {
   const gateway = new FakeGateway();
   for (const key of keys) {
-    gateway.submit(encodePut({ key, value: "", type: "text" }), true, () => {});
+    gateway.submit(
+      { command: encodePut({ key, value: "", type: "text" }), forward: true },
+      () => {},
+    );
   }
   await new Promise((resolve) => setImmediate(resolve));
   const random = new SeededRandom(7);

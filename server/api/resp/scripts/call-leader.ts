@@ -74,7 +74,7 @@ export function callLeader(
       isSuspect: calls.some((call) => suspects.has(call)),
       valueBytesMax: carriedLimitOf(parts.valueBytesMax(), store.reader),
     });
-    store.submit(encodeCall(text), true, (outcome) => {
+    store.submit({ command: encodeCall(text), forward: true }, (outcome) => {
       if (outcome.kind === "not-applied" && outcome.reason === "leader-silent") {
         const scripts = calls.filter((call) => hasScripts(unitOf(call)));
         const isSecond = scripts.some((call) => suspects.has(call));

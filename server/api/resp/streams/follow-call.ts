@@ -92,7 +92,7 @@ export class FollowCall {
     const { operations: whenMet, understand, refusal } = attempt;
     const transaction = { compares: [], whenMet, otherwise: [] };
     const command = encodeRun([{ kind: "transaction", transaction }], {});
-    this.#parts.store.submit(command, true, (outcome) => {
+    this.#parts.store.submit({ command, forward: true }, (outcome) => {
       if (outcome.kind !== "applied") {
         this.#pending.fail(outcome.kind === "unknown" ? UNKNOWN : refusalText(outcome.reason));
         return after();

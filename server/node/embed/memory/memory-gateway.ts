@@ -17,7 +17,7 @@ import {
 } from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type {
-  Milestones,
+  ClientWrite,
   ReadOutcome,
   ReadRequest,
   WriteOutcome,
@@ -69,12 +69,7 @@ export class MemoryGateway implements NodeGateway {
     this.#apply({ ...this.#place(), type: "feature-level", level: FEATURE_LEVEL_MAX });
   }
 
-  submit(
-    command: Uint8Array,
-    _forward: boolean,
-    done: (outcome: WriteOutcome) => void,
-    milestones?: Milestones,
-  ): void {
+  submit({ command, milestones }: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     if (!this.#quota.admits(command, 0)) {
       done({ kind: "not-applied", reason: "over-quota", leader: MEMBER });
       return;

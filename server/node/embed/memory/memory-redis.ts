@@ -26,11 +26,11 @@ export function memoryRedis({ gateway: store, clock, version, valueBytesMax }: P
   const gateway: NodeGateway = {
     reader,
     clocks,
-    submit: (command, forward, done) => {
+    submit: (write, done) => {
       // The store answers while it applies an entry, when the next command must not begin yet.
       const later = (outcome: WriteOutcome): void => clock.soon(() => done(outcome));
-      if (scripts.isCall(command)) runScripts(scripts, store, command, later);
-      else store.submit(command, forward, later);
+      if (scripts.isCall(write.command)) runScripts(scripts, store, write.command, later);
+      else store.submit(write, later);
     },
     read: (request, done) => clock.soon(() => store.read(request, done)),
     doLongWork: (work) => store.doLongWork(work),
@@ -63,7 +63,7 @@ function runScripts(
   };
   if (run.command === undefined) answer(undefined);
   else {
-    store.submit(run.command, false, (outcome) =>
+    store.submit({ command: run.command, forward: false }, (outcome) =>
       outcome.kind === "applied" ? answer(outcome.result) : done(outcome),
     );
   }

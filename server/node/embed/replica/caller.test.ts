@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SystemClock } from "../../../platform/clock.ts";
-import type { WriteOutcome } from "../../../replica/outcome.ts";
+import type { ClientWrite, WriteOutcome } from "../../../replica/outcome.ts";
 import { decodeCall } from "./call.ts";
 import { Caller } from "./caller.ts";
 
@@ -16,7 +16,7 @@ test("A call takes the current time until one of its attempts may have been appl
   const gateway = {
     clocks: { clusterTime: 0, wallTimeMs: 0 },
     read: () => assert.fail("a call reads nothing"),
-    submit: (command: Uint8Array, _forward: boolean, done: (outcome: WriteOutcome) => void) => {
+    submit: ({ command }: ClientWrite, done: (outcome: WriteOutcome) => void) => {
       times.push(decodeCall(command)?.sentAt);
       gateway.clocks = { clusterTime: 1_000 * times.length, wallTimeMs: 0 };
       done(outcomes.shift() ?? assert.fail("too many attempts"));

@@ -108,6 +108,8 @@ export class Caller {
   }
 
   #send(call: MachineCall): Promise<WriteOutcome> {
-    return new Promise((resolve) => this.#gateway().submit(encodeCall(call), true, resolve));
+    return new Promise((resolve) =>
+      this.#gateway().submit({ command: encodeCall(call), forward: true }, resolve),
+    );
   }
 }

@@ -22,7 +22,7 @@ interface Parts {
 export function watchOutcomes(replica: Replica<KvResult>, parts: Parts): void {
   const { machine, clock, timing, around } = parts;
   const submit = replica.submit.bind(replica);
-  replica.submit = (command, forward, done, milestones) => {
+  replica.submit = ({ command, forward, milestones }, done) => {
     const { featureLevel, appliedIndex } = machine;
     const sentMs = clock.now();
     const causeOf = (reason: string): string | undefined => {
@@ -45,6 +45,6 @@ export function watchOutcomes(replica: Replica<KvResult>, parts: Parts): void {
       }
       done(outcome);
     };
-    submit(command, forward, check, milestones);
+    submit({ command, forward, milestones }, check);
   };
 }

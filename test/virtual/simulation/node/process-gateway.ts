@@ -18,7 +18,12 @@ import { OFFSET_REQUEST_ID } from "../../../../server/kv/2-commands/command/comm
 import { WIDE_VERSION } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { type KvReader, SESSION_RANDOM_BYTES } from "../../../../server/kv/index.ts";
 import { memberStatus } from "../../../../server/node/member-status.ts";
-import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../../server/replica/outcome.ts";
+import type {
+  ClientWrite,
+  ReadOutcome,
+  ReadRequest,
+  WriteOutcome,
+} from "../../../../server/replica/outcome.ts";
 import { JudgedReader } from "../checks/judged-reader.ts";
 import { Violation } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
@@ -43,7 +48,7 @@ export class ProcessGateway implements NodeGateway {
     return { clusterTime: this.#process.replica.clusterTime, wallTimeMs: 0 };
   }
 
-  submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
+  submit({ command, forward }: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     this.#process.clock.deliver(() => this.#write(command, forward, done));
   }
 
@@ -61,7 +66,7 @@ export class ProcessGateway implements NodeGateway {
     const attempt = ledger.begin(intent, ledger.seen);
     const command = this.#named(sent, intent, attempt.id);
     if (trace.keepsLines) trace.line(`a request is attempt ${attempt.id}: ${jsonOf(intent)}`);
-    this.#process.replica.submit(command, forward, (outcome) => {
+    this.#process.replica.submit({ command, forward }, (outcome) => {
       trace.mix(7, attempt.id, outcome.kind.length, 0);
       if (trace.keepsLines) trace.line(`attempt ${attempt.id}: ${jsonOf(outcome)}`);
       ledger.told(attempt, outcome);
