@@ -148,24 +148,30 @@ describe("a node ends with 0 on SIGTERM", { concurrency: 4 }, () => {
   });
 });
 
-describe("a RangeStream under way", { concurrency: true }, () => {
+// The first test has only three seconds, so the three nodes of the last one start after it.
+describe("a RangeStream under way", { concurrency: 2 }, () => {
   const KEYS = 60;
 
-  /** The node gets its signal after the first chunk, and the client has stopped reading. */
-  async function stopWithin(context: TestContext) {
-    const cluster = await startCluster({ nodes: 1, etcd: true });
+  /** The client reads the first chunk from the leader, and then stops reading. */
+  async function pausedStream(context: TestContext, nodes: number, flags: readonly string[] = []) {
+    const cluster = await startCluster({ nodes, etcd: true, flags });
     context.after(() => cluster.dispose());
-    await cluster.settled(PATIENCE_MS);
+    const { nodeId } = await cluster.settled(PATIENCE_MS);
     const body = "v".repeat(100_000);
     for (let at = 0; at < KEYS; at += 1)
-      await ask(cluster, 1, `/v1/kv/k${at}`, { method: "PUT", body });
-    const client = new GrpcClient(Number(cluster.node(1).etcd.split(":")[1]));
+      await ask(cluster, nodeId, `/v1/kv/k${at}`, { method: "PUT", body });
+    const client = new GrpcClient(Number(cluster.node(nodeId).etcd.split(":")[1]));
     context.after(() => client.session.destroy());
     const stream = client.open("KV/RangeStream");
     stream.send(RANGE_REQUEST, { key: "k", range_end: "l" });
     stream.finish();
     const [first] = await stream.take(RANGE_STREAM_RESPONSE, 1);
     stream.pause();
+    return { cluster, nodeId, client, stream, first };
+  }
+
+  async function stopWithin(context: TestContext) {
+    const { cluster, client, stream, first } = await pausedStream(context, 1);
     const { lines } = cluster.process(1);
     const ended = cluster.end(1, "SIGTERM");
     await once(client.session, "goaway");
@@ -187,5 +193,23 @@ describe("a RangeStream under way", { concurrency: true }, () => {
     const { ended, lines } = await stopWithin(context);
     assert.equal((await ended).code, 0);
     assert.doesNotMatch(lines.join("\n"), CUT_SHORT);
+  });
+
+  test("shortens the grace of writes, so their clients get an answer before the ports close", async (context) => {
+    const flags = ["--election-timeout-ms", "2500", "--request-timeout-ms", "60000"];
+    const { cluster, nodeId } = await pausedStream(context, 3, flags);
+    const lastLogIndex = async (): Promise<number> =>
+      (await cluster.status(nodeId))?.lastLogIndex ?? 0;
+    const before = await lastLogIndex();
+    for (const { id } of cluster.nodes) if (id !== nodeId) cluster.process(id).signal("SIGSTOP");
+    const write = post("/v1/txn", '{"then":[{"op":"put","key":"a","value":1}]}');
+    const answer = firstAnswer(context, cluster.node(nodeId).client, write);
+    await until(
+      { what: "the write is in the leader's log", limitMs: PATIENCE_MS },
+      async () => (await lastLogIndex()) > before || undefined,
+    );
+    const exit = await cluster.end(nodeId, "SIGTERM");
+    assert.match(await answer, /^HTTP\/1.1 50\d/u);
+    assert.deepEqual(exit, { code: 0, signal: null });
   });
 });
