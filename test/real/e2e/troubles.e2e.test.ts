@@ -312,6 +312,10 @@ test("workers that read a stream under ever new names", async (context) => {
     await assert.rejects(start(20_000), /20,000 consumers/u);
     redis.disconnect();
     await complains(cluster.endpoints, "limit-reached");
+    // A node that loads its state has seen no write of the stream.
+    await cluster.end(1, "SIGTERM");
+    cluster.start(1);
+    await complains(cluster.endpoints, "limit-reached");
   });
 });
 
