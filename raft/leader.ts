@@ -59,9 +59,9 @@ export function tickLeader(state: NodeState, leader: LeaderRole): void {
     quorumOf(state, leader, nowMs, (peer) => peer.heardMs),
   );
   const { transfer } = leader;
-  if (transfer !== undefined && nowMs - transfer.startedMs >= transferMsMax(state, leader)) {
-    leader.transfer = undefined;
-  }
+  leader.hasGivenUpTransfer =
+    transfer !== undefined && nowMs - transfer.startedMs >= transferMsMax(state, leader);
+  if (leader.hasGivenUpTransfer) leader.transfer = undefined;
   for (const peer of leader.peers) peer.tick();
   // Ticks are not exact, so heartbeats are sent at the tick that is nearest to the right time.
   if (nowMs - leader.heartbeatSentMs < config.heartbeatMs - config.tickMs / 2) return;

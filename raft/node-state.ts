@@ -89,6 +89,8 @@ export interface LeaderRole {
   readonly flushWatch: FlushWatch;
   uncommittedBytes: number;
   transfer: Transfer | undefined;
+  /** Is true until the next tick. */
+  hasGivenUpTransfer: boolean;
   /** One value per voter, reused whenever a quorum is counted. */
   readonly scratch: number[];
 }

@@ -95,6 +95,12 @@ export class RaftNode {
     return isLeaderChanging(this.#state);
   }
 
+  /** Whether the last tick has ended a transfer of the leadership that took too long. */
+  get hasGivenUpTransfer(): boolean {
+    const { role } = this.#state;
+    return role.kind === "leader" && role.hasGivenUpTransfer;
+  }
+
   get commitIndex(): LogIndex {
     return this.#state.log.commitIndex;
   }

@@ -144,6 +144,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     flushWatch: new FlushWatch(state.config.electionTimeoutMs),
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
+    hasGivenUpTransfer: false,
     scratch: [],
   };
   state.role = leader;

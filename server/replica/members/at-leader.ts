@@ -24,7 +24,7 @@ import type { MemberQuestion, MemberRefusal, MemberVerdict, MemberWish } from ".
 interface Deps {
   readonly node: Pick<
     RaftNode,
-    "role" | "term" | "configuration" | "transferLeadership" | "status" | "isLeaderChanging"
+    "role" | "term" | "configuration" | "transferLeadership" | "status" | "hasGivenUpTransfer"
   >;
   readonly changes: Pick<MembershipChanges, "propose" | "refusalOf">;
   readonly leaderDuties: Pick<LeaderDuties<unknown>, "successor">;
@@ -54,9 +54,6 @@ export class MembersAtLeader {
   /** The term in which this node last led. */
   #term: Term = 0;
   #leadsSinceMs: MonotonicMs = 0;
-  #wasTransferring = false;
-  /** Whether the last tick has given a transfer up. */
-  #hasGivenUp = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -64,9 +61,6 @@ export class MembersAtLeader {
 
   tick(nowMs: MonotonicMs): void {
     const { node } = this.#deps;
-    const isTransferring = node.role === "leader" && node.isLeaderChanging;
-    this.#hasGivenUp = this.#wasTransferring && !isTransferring;
-    this.#wasTransferring = isTransferring;
     if (node.role !== "leader" || node.term === this.#term) return;
     this.#term = node.term;
     this.#leadsSinceMs = nowMs;
@@ -123,9 +117,10 @@ export class MembersAtLeader {
 
   /** The caller then asks the next leader. */
   #handOver(wish: MemberWish, to: NodeId, nowMs: MonotonicMs, hasBegun: boolean): MemberVerdict {
+    const { node, askTurn } = this.#deps;
     // Each try holds all writes, so these get a tick before the next one.
-    if (!this.#hasGivenUp) this.#deps.node.transferLeadership(to, nowMs);
-    this.#deps.askTurn();
+    if (!node.hasGivenUpTransfer) node.transferLeadership(to, nowMs);
+    askTurn();
     return again(wish, "change-pending", hasBegun);
   }
 

@@ -22,6 +22,7 @@ const LEFT_OUT = new Set([
   "$timedAwakeMs",
   "$roundTripMs",
   "window",
+  "hasGivenUpTransfer",
   "flushWatch",
   "expectedVoters",
   "scratch",
