@@ -131,6 +131,15 @@ test("A write that found no room on the link to its leader is refused for that r
   }
 });
 
+test("A link that was down is not called full when it is back", () => {
+  const { origin, queue, log } = setUp();
+  queue("a", 100, 40);
+  origin.flush(1, 4, () => false);
+  origin.linkBack(1);
+  assert.equal(origin.tick(40, 1), 0);
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+});
+
 test("A link that has room again is not blamed for a leader that refuses", () => {
   const { origin, queue, send, answer, log } = setUp();
   queue("a", 100, 40);

@@ -85,7 +85,7 @@ export class ForwardOrigin<Result> {
   #newestDone = 0;
   /** The leader of this term refuses writes at the moment; it is asked again after a tick. */
   #refusingTerm: Term = 0;
-  /** The leader to which the last message could not be sent; 0 if the message has left. */
+  /** The leader to which the last message could not be sent; 0 after a success or a new link. */
   #unsentTo: NodeId = 0;
   #tickedMs: MonotonicMs = 0;
   #fenceAskedMs: MonotonicMs = Number.NEGATIVE_INFINITY;
@@ -335,6 +335,7 @@ export class ForwardOrigin<Result> {
 
   /** The leader lives, so below level 9 nothing is likely to show what it executed. */
   linkBack(to: NodeId): void {
+    if (this.#unsentTo === to) this.#unsentTo = 0;
     this.#giveUpCutOff((write) => !write.isLogged && write.to === to);
   }
 
