@@ -47,12 +47,12 @@ export function dropUncommittedTime(state: NodeState): void {
 
 /**
  * Begins to keep the cluster time, as the leader does. It continues from the last message of the
- * previous leader, however long ago that was. A node that merely missed those messages cannot turn
- * the time back far: it needs every committed entry to be elected, and a leader logs the time while
- * something can expire (server/replica/health/leader-duties.ts).
+ * leader that wrote the last entry, however long ago that was. A node that merely missed those
+ * messages cannot turn the time back far: it needs every committed entry to be elected, and a
+ * leader logs the time while something can expire (server/replica/health/leader-duties.ts).
  *
- * Only a reading from the leader of the last entry counts. That leader may have turned the time
- * back, so the reading of any other leader could shorten the deadlines of the last entries.
+ * The reading of any other leader may be ahead of the time in which the last deadlines were set.
+ * Continuing from it would end them early.
  */
 export function leadTime(state: NodeState): void {
   const { nowMs, term, log } = state;

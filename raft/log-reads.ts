@@ -5,7 +5,7 @@
  * A read takes several passes of the host's event loop, so the next one begins as soon as the
  * follower gets entries of the last one.
  *
- * Invariant: for each follower, one read is under way at most, and the entries of two are kept.
+ * Invariant: for each follower, at most one read is awaited, and the entries of two are kept.
  */
 import { endWithin, entryBytes } from "./log.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";

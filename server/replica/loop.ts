@@ -57,7 +57,7 @@ const SLOW_FLUSH_MS = 2;
 const ROOM_LOOK_MS = 2;
 /**
  * A read takes several passes of the event loop, and must gain on the writes of those passes. It
- * ends with a whole batch, so this is a little more than half a segment, which then takes two.
+ * ends with a whole batch, so with 4 MiB, a segment of the default size would need three reads.
  */
 const READ_BACK_BYTES = 4.5 * 1024 * 1024;
 

@@ -13,7 +13,7 @@ import { parseFailure, SnapshotParser } from "./snapshot-parser.ts";
 
 /** Written pages are flushed in steps, so that the last sync does not delay the log's. */
 const SYNC_STEP_BYTES = 8 * 1024 * 1024;
-/** The size of a chunk. Restoring one of small records takes a whole step. */
+/** The size of a chunk. If its records are small, restoring it takes a whole step. */
 const READ_BYTES = 64 * 1024;
 /** A start reads more at once, so that few frames are cut and have to be copied. */
 const START_READ_BYTES = 1024 * 1024;
@@ -182,7 +182,7 @@ class SnapshotWriter {
 
 /**
  * Passes a whole file to a parser. Any damage is reported as the error. With a clock, a step takes
- * no further chunk after its time, and the next one reads twice as much as that step has used.
+ * no further chunk after its time, and the next one reads twice the bytes that were used.
  */
 export function readSnapshotBytes(
   file: File,

@@ -16,7 +16,7 @@ interface Read {
 export class ReadAhead {
   readonly #source: Source;
   #last: Read | undefined;
-  /** The bytes of the read before. A small piece uses only a part of them. */
+  /** The bytes that were returned last. A small piece uses only a part of them. */
   #held: { readonly at: number; readonly bytes: Uint8Array } | undefined;
 
   constructor(source: Source) {

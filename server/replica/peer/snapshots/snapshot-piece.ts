@@ -28,8 +28,8 @@ export const TAKEN = "taken";
 /** In each answer: the size of the largest piece that the receiver takes. */
 export const PIECE_HEADER = "x-raft-snapshot-piece";
 /** Receivers that name no size take this one. */
-export const PIECE_BYTES_MIN = 1024 * 1024;
-export const PIECE_BYTES_MAX = 4 * PIECE_BYTES_MIN;
+export const SMALL_PIECE_BYTES = 1024 * 1024;
+export const PIECE_BYTES_MAX = 4 * SMALL_PIECE_BYTES;
 const NUMBERS_BYTES = 16;
 
 export interface SnapshotPiece {

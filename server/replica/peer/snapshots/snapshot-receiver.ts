@@ -138,8 +138,8 @@ class Intake {
   readonly #sink: SnapshotSink;
   #offset = 0;
   #isBusy = false;
-  /** Whether the last piece was written. The next one arrives meanwhile. */
-  #isWritten = Promise.resolve(true);
+  /** Resolves with whether it has succeeded. The next piece arrives meanwhile. */
+  #lastWrite = Promise.resolve(true);
 
   constructor({ envelope, fileBytes }: SnapshotPiece, sink: SnapshotSink) {
     this.envelope = envelope;
@@ -188,15 +188,15 @@ class Intake {
   }
 
   /**
-   * Begins to write the bytes, and waits only for the end of the file. Returns false if the disk
-   * has refused any bytes, or if there are more than announced.
+   * Waits for the previous write, and begins this one. Only the file's last write is awaited, too.
+   * Returns false if the disk has refused any bytes, or if there are more than announced.
    */
   async accept(bytes: Buffer): Promise<boolean> {
     if (this.#offset + bytes.length > this.#fileBytes) return false;
-    if (!(await this.#wait(this.#isWritten))) return false;
+    if (!(await this.#wait(this.#lastWrite))) return false;
     this.#offset += bytes.length;
-    this.#isWritten = succeeds((done) => this.#sink.write(bytes, done));
-    return !this.isWhole || (await this.#wait(this.#isWritten));
+    this.#lastWrite = succeeds((done) => this.#sink.write(bytes, done));
+    return !this.isWhole || (await this.#wait(this.#lastWrite));
   }
 
   /** Returns undefined if the file was refused. */

@@ -12,8 +12,8 @@ import { ReadAhead } from "./read-ahead.ts";
 import {
   encodePieceHead,
   PIECE_BYTES_MAX,
-  PIECE_BYTES_MIN,
   PIECE_HEADER,
+  SMALL_PIECE_BYTES,
   SNAPSHOT_HEADER,
   SNAPSHOT_PATH,
   TAKEN,
@@ -27,6 +27,8 @@ const IDLE_TICKS_MAX = 60;
 /** The transfer ends after so many failed connections in a row. */
 const FAILURES_MAX = 10;
 const TICK_MS = 1_000;
+/** A large piece must take no longer, at the rate of the last piece. */
+const LARGE_PIECE_MS_MAX = 500;
 
 export class SnapshotSender {
   readonly #caller: PeerCaller;
@@ -86,8 +88,8 @@ export class SnapshotSender {
     };
     const sentMs = this.#clock.now();
     conversation.call(call, opened, (outcome) => {
-      const bytesPerTick = (pieceBytes * TICK_MS) / Math.max(1, this.#clock.now() - sentMs);
-      this.#answered(conversation, outcome, bytesPerTick);
+      const bytesPerMs = pieceBytes / Math.max(1, this.#clock.now() - sentMs);
+      this.#answered(conversation, outcome, bytesPerMs);
     });
   }
 
@@ -111,7 +113,7 @@ export class SnapshotSender {
     });
   }
 
-  #answered(conversation: Conversation, outcome: CallOutcome, bytesPerTick: number): void {
+  #answered(conversation: Conversation, outcome: CallOutcome, bytesPerMs: number): void {
     if (outcome.kind !== "answered") {
       this.#failed(conversation);
       return;
@@ -123,11 +125,7 @@ export class SnapshotSender {
     const left = this.#source.byteLength - offset;
     if (answer === TAKEN) this.#finish(true);
     else if (Number.isSafeInteger(offset) && offset >= 0 && left > 0) {
-      this.#send(
-        conversation,
-        offset,
-        Math.min(left, pieceBytesFor(outcome.headers, bytesPerTick)),
-      );
+      this.#send(conversation, offset, Math.min(left, pieceBytesFor(outcome.headers, bytesPerMs)));
     } else this.#finish(false);
   }
 
@@ -169,7 +167,8 @@ export class SnapshotSender {
  * faster. But heartbeats may wait behind a piece on a thin link, and so does the answer that keeps
  * the transfer alive.
  */
-function pieceBytesFor(answer: ReceivedHeaders, bytesPerTick: number): number {
-  const isTaken = Number(answer[PIECE_HEADER]) >= PIECE_BYTES_MAX;
-  return isTaken && bytesPerTick >= 4 * PIECE_BYTES_MAX ? PIECE_BYTES_MAX : PIECE_BYTES_MIN;
+function pieceBytesFor(answer: ReceivedHeaders, bytesPerMs: number): number {
+  const isAllowed = Number(answer[PIECE_HEADER]) >= PIECE_BYTES_MAX;
+  const isQuick = bytesPerMs * LARGE_PIECE_MS_MAX >= PIECE_BYTES_MAX;
+  return isAllowed && isQuick ? PIECE_BYTES_MAX : SMALL_PIECE_BYTES;
 }

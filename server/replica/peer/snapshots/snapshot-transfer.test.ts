@@ -58,6 +58,7 @@ test("a snapshot arrives byte for byte, with its envelope", TIMEOUT, async () =>
 
 for (const [link, pieceMs, piecesMiB] of [
   ["fast", 0, [1, 4, 1]],
+  ["long", 100, [1, 4, 1]],
   ["thin", 1_000, [1, 1, 1, 1, 1, 1]],
 ] as const) {
   test(`A ${link} link gets pieces of up to ${piecesMiB[1]} MiB`, TIMEOUT, async ({ mock }) => {

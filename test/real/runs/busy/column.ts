@@ -20,7 +20,7 @@ export type Findings = ReadonlyMap<string, Finding>;
 
 /** How long a cluster without load may take to get ready for the next row. */
 const SETTLE_SECONDS = 30;
-const NO_TIME: Finding = { figure: "no time left", details: [], faults: ["the time is up"] };
+const NO_TIME: Finding = { figure: "not done in time", details: [], faults: ["the time is up"] };
 
 export async function tryColumn(column: Column): Promise<Findings> {
   const findings = new Map(column.rows.map(({ title }) => [title, NO_TIME]));
