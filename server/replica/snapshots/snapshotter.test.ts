@@ -80,6 +80,7 @@ function setUp(
     retainedEntries: 100,
     heldBytesMax: 1e9,
     memoryBytesMax: 0,
+    replayedBytesMax: 100 * MIB,
   };
   const log = { info: () => {}, warn: () => {}, error: () => {} };
   const turns = { asked: 0 };
@@ -163,6 +164,25 @@ test("Large writes postpone a snapshot although they take long to apply", () => 
   assert.equal(isDue(snapshotter, true), false);
   for (let left = 90; left > 0; left -= 1) snapshotter.applied([large], 1, commandsWithin(50));
   assert.equal(snapshotter.reasonNow(true), "many bytes");
+});
+
+test("A member that is behind postpones its snapshot, and for longer under large writes", (t) => {
+  const small = { ...ENTRY, encoded: new Uint8Array(100) };
+  for (const [entry, logMib, isExpected] of [
+    [small, 19, false],
+    [small, 21, true],
+    [ENTRY, 99, false],
+    [ENTRY, 101, true],
+  ] as const) {
+    const { storage, snapshotter } = setUp();
+    const statistics = { ...storage.statistics, bytesWritten: logMib * MIB };
+    t.mock.getter(storage, "statistics", () => statistics);
+    snapshotter.applied([entry]);
+    assert.equal(isDue(snapshotter, true), true, "unless it is behind");
+    t.mock.getter(snapshotter.compactor, "extraBytes", () => 10 * MIB);
+    t.mock.method(snapshotter.compactor.needs, "isBehind", () => true);
+    assert.equal(isDue(snapshotter, true), isExpected, `${logMib} MiB of log`);
+  }
 });
 
 test("long commands wait while they take more than half of the time of a snapshot", () => {

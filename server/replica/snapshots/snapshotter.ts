@@ -182,12 +182,16 @@ export class Snapshotter<Result> {
     return reason === undefined || this.#catchesUpFirst(growth) ? undefined : reason;
   }
 
-  /** A snapshot would take much of the time of a member that is behind. */
-  #catchesUpFirst({ logBytes }: Growth): boolean {
+  /**
+   * A snapshot would take much of the time of a member that is behind. A start replays large writes
+   * quickly, so only its memory limits their log.
+   */
+  #catchesUpFirst(growth: Growth): boolean {
     const { needs, extraBytes } = this.compactor;
     const { storage, policy } = this.#deps;
     if (extraBytes === 0 || !needs.isBehind(storage.identity.nodeId)) return false;
-    return logBytes < Math.min(2 * extraBytes, policy.replayedBytesMax ?? 0);
+    if (growth.logBytes >= (policy.replayedBytesMax ?? 0)) return false;
+    return areLarge(growth) || growth.logBytes < 2 * extraBytes;
   }
 
   get mayTake(): boolean {
