@@ -90,13 +90,7 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     return taken(context);
   });
 
-  app.post(SNAPSHOT_PATH, plainBody, shakeHands, async (context) => {
-    const answer = await door.snapshot(context.env.incoming, context.get("call"));
-    if (answer.kind === "refused") return refuse(context, answer);
-    context.header(SNAPSHOT_HEADER, answer.text);
-    context.header(PIECE_HEADER, String(PIECE_BYTES_MAX));
-    return taken(context);
-  });
+  app.post(SNAPSHOT_PATH, plainBody, shakeHands, (context) => takePiece(context, door));
 
   app.notFound((context) => refuse(context, { status: 404, code: "NOT_FOUND" }));
   app.onError((error, context) => {
@@ -105,6 +99,14 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     return refuse(context, { status: 500, code: "INTERNAL" });
   });
   return app;
+}
+
+async function takePiece(context: PeerContext, door: PeerDoor): Promise<Response> {
+  const answer = await door.snapshot(context.env.incoming, context.get("call"));
+  if (answer.kind === "refused") return refuse(context, answer);
+  context.header(SNAPSHOT_HEADER, answer.text);
+  context.header(PIECE_HEADER, String(PIECE_BYTES_MAX));
+  return taken(context);
 }
 
 function vouched(context: PeerContext, door: PeerDoor): Response {
