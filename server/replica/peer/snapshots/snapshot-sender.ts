@@ -44,6 +44,8 @@ export class SnapshotSender {
   #isReading = false;
   #idleTicks = 0;
   #failures = 0;
+  /** A proxy may refuse large bodies, so the pieces stay small after any failure. */
+  #hasFailed = false;
   #isOver = false;
 
   constructor(
@@ -125,7 +127,8 @@ export class SnapshotSender {
     const left = this.#source.byteLength - offset;
     if (answer === TAKEN) this.#finish(true);
     else if (Number.isSafeInteger(offset) && offset >= 0 && left > 0) {
-      this.#send(conversation, offset, Math.min(left, pieceBytesFor(outcome.headers, bytesPerMs)));
+      const most = this.#hasFailed ? SMALL_PIECE_BYTES : pieceBytesFor(outcome.headers, bytesPerMs);
+      this.#send(conversation, offset, Math.min(left, most));
     } else this.#finish(false);
   }
 
@@ -134,6 +137,7 @@ export class SnapshotSender {
     conversation.close();
     this.#conversation = undefined;
     this.#failures += 1;
+    this.#hasFailed = true;
     if (this.#failures > FAILURES_MAX) this.#finish(false);
   }
 

@@ -165,6 +165,7 @@ test("a transfer goes on where its connection was cut", TIMEOUT, async () => {
   await first.until((event) => event.kind === "snapshot-sent" && event.ok);
   assert.deepEqual(second.snapshots.files, [file]);
   assert.equal(second.snapshots.writtenBytes, file.length, "no byte was written twice");
+  assert.ok(Math.max(...second.snapshots.writes.slice(-8)) <= MIB, "the later pieces are small");
 });
 
 test("The receiver reports its progress until the snapshot is whole", TIMEOUT, async () => {
