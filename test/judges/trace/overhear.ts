@@ -33,6 +33,7 @@ type Method = Exclude<keyof RaftNode, Getter>;
 type Getter =
   | ("term" | "role" | "leaderId" | "isLeaderChanging" | "commitIndex" | "lastIndex")
   | ("uncommittedBytes" | "isRecovering" | "isInStep" | "neededFrom" | "configuration")
+  | "hasGivenUpTransfer"
   | ("configurationIndex" | "isCommitUntold" | "awaitsCommit" | "isReplicating")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
   | ("lastTime" | "snapshotMetadata" | "status" | "maySkipTo");
