@@ -109,6 +109,9 @@ export interface Storage {
   /** Whether the log could not prepare its next segment. Writes may still fit for a while. */
   readonly isShortOfSpace: boolean;
 
+  /** The error that has caused that. */
+  readonly shortage?: Error | undefined;
+
   /** Tells how much the disk has free; infinite if that is unknown. */
   freeBytes(done: (bytes: number) => void): void;
 

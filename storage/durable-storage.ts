@@ -24,7 +24,6 @@ import type { HardStateFile } from "./directory/hard-state-file.ts";
 import type { IdentityExpectation } from "./directory/identity-file.ts";
 import { encodeEntry, isSameEntry, previousOf } from "./encoding/entry-codec.ts";
 import { CorruptionError, isAllocationFailure, StorageFailedError } from "./errors.ts";
-import { copyingFileSystem } from "./file-system/copying-file-system.ts";
 import type { FileSystem } from "./file-system/file-system.ts";
 import { Jobs } from "./jobs.ts";
 import type { EntryChain } from "./log/entry-chain.ts";
@@ -35,7 +34,7 @@ import { SegmentPool } from "./log/segment-pool.ts";
 import { StartReserve } from "./log/start-reserve.ts";
 import { Wal } from "./log/wal.ts";
 import type { PendingBarrier } from "./log/wal-queue.ts";
-import { WriteReserve } from "./log/write-reserve.ts";
+import type { WriteReserve } from "./log/write-reserve.ts";
 import { recoverStorage } from "./recovery.ts";
 import type { StorageReport } from "./report.ts";
 import { SkippedFiles } from "./skipped-files.ts";
@@ -61,8 +60,8 @@ export interface StorageOptions extends IdentityExpectation {
   readonly idleMarkMs?: number;
   /** Reserves space for starts on a full disk (`start-reserve.ts`). */
   readonly keepsStartReserve?: boolean;
-  /** For a file system that copies on write (`write-reserve.ts`). */
-  readonly keepsWriteReserve?: boolean;
+  /** The reserve that `fileSystem` draws on. It is kept filled while the storage is open. */
+  readonly writeReserve?: WriteReserve | undefined;
   /**
    * Returns the state that the previous process saved (state-file.ts), if there is one. `restored`
    * continues from it if the log agrees. Called at most once.
@@ -98,7 +97,6 @@ export class DurableStorage implements Storage {
   /** Removal of evidence and reads of old segments, for which only a close has to wait. */
   readonly #jobs = new Jobs();
   readonly #reserve: StartReserve;
-  readonly #writeReserve: WriteReserve | undefined;
   readonly #skipped: SkippedFiles;
   /** The pool and the write reserve may both lack space, which is reported as one shortage. */
   #shortages = 0;
@@ -111,17 +109,10 @@ export class DurableStorage implements Storage {
   constructor(options: StorageOptions) {
     this.#options = options;
     const sizes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
-    const { directory, clock } = options;
+    const { fileSystem, directory, clock } = options;
     const onReport = (report: StorageReport): void => this.#report(report);
-    const segmentBytes = sizes.at(-1) ?? MIB;
-    const space = options.keepsWriteReserve
-      ? new WriteReserve({ ...options, segmentBytes, onReport })
-      : undefined;
-    this.#writeReserve = space;
-    const fileSystem = space ? copyingFileSystem(options.fileSystem, space) : options.fileSystem;
     const fail = (what: string) => (error: Error) => this.#fail(what, error);
-    const place = { ...options, fileSystem };
-    const state = recoverStorage(place, sizes[0] ?? MIB, onReport, fail("the hard-state file"));
+    const state = recoverStorage(options, sizes[0] ?? MIB, onReport, fail("the hard-state file"));
     const { identity } = state;
     this.identity = identity;
     this.#restored = state.restored;
@@ -159,7 +150,7 @@ export class DurableStorage implements Storage {
     });
     this.#reserve = new StartReserve(fileSystem, directory);
     this.#fillReserve();
-    space?.begin();
+    options.writeReserve?.begin({ segmentBytes: sizes.at(-1) ?? MIB, onReport });
     const parts = { fileSystem, directory, clock, onReport, snapshots: this.#snapshots };
     this.#skipped = new SkippedFiles({ ...parts, jobs: this.#jobs }, state.skipped);
   }
@@ -251,7 +242,8 @@ export class DurableStorage implements Storage {
   }
 
   hasRoom(bytes: number): boolean {
-    return !this.#failed && this.#writeReserve?.isFull !== true && this.#wal.hasRoom(bytes);
+    if (this.#failed || this.#options.writeReserve?.shortage !== undefined) return false;
+    return this.#wal.hasRoom(bytes);
   }
 
   saveSnapshot(
@@ -269,7 +261,11 @@ export class DurableStorage implements Storage {
   }
 
   get isShortOfSpace(): boolean {
-    return this.#pool.isStarved || this.#writeReserve?.isFull === true;
+    return this.shortage !== undefined;
+  }
+
+  get shortage(): Error | undefined {
+    return this.#options.writeReserve?.shortage ?? this.#pool.shortage;
   }
 
   freeBytes(done: (bytes: number) => void): void {
@@ -390,11 +386,14 @@ export class DurableStorage implements Storage {
     if (this.#failed) return;
     this.#isClosing = true;
     this.#skipped.cancel();
-    const closeReserve = (): void => this.#reserve.close(() => this.#jobs.end(done));
-    const closePool = (): void => this.#pool.close(closeReserve);
-    const closeLog = (): void => this.#wal.close(() => this.#hardStateFile.close(closePool));
-    const space = this.#writeReserve;
-    this.#snapshots.close(space === undefined ? closeLog : () => space.close(closeLog));
+    const { writeReserve } = this.#options;
+    const closeJobs = (): void =>
+      this.#jobs.end(() => (writeReserve ? writeReserve.close(done) : done()));
+    const closePool = (): void => this.#pool.close(() => this.#reserve.close(closeJobs));
+    this.#snapshots.close(() => {
+      writeReserve?.stop();
+      this.#wal.close(() => this.#hardStateFile.close(closePool));
+    });
   }
 
   /**
@@ -423,7 +422,7 @@ export class DurableStorage implements Storage {
 
   #fillReserve(): void {
     // The space that a start has just freed is for the log.
-    if (this.#writeReserve?.isFull === true) return;
+    if (this.#options.writeReserve?.shortage !== undefined) return;
     if (this.#options.keepsStartReserve === true) this.#reserve.fill();
   }
 
@@ -442,7 +441,7 @@ export class DurableStorage implements Storage {
     if (this.#failed) return;
     this.#failed = true;
     this.#wal.stop();
-    this.#writeReserve?.stop();
+    this.#options.writeReserve?.close(() => {});
     this.#skipped.cancel();
     this.#options.onFailure(new StorageFailedError(what, error));
   }

@@ -2,6 +2,7 @@
  * The errors between this process and its disk. Each class has a literal `code`; callers use it,
  * never the message. Broken invariants are a separate class, InvariantError.
  */
+import { constants } from "node:os";
 import type { Identity } from "./contract.ts";
 
 /** The operating system refused an operation. `errno` is the name of the reason, such as ENOSPC. */
@@ -188,8 +189,9 @@ function whyUnusable(errno: string): string {
     case "ENOENT":
       return "its file system takes no files, as /proc does";
     case "ENOSPC":
-    case "EDQUOT":
       return "its disk is full";
+    case "EDQUOT":
+      return "its disk quota is used up";
     default:
       return "the operating system refuses";
   }
@@ -199,6 +201,8 @@ function whyUnusable(errno: string): string {
 export function errnoOf(error: unknown): string | undefined {
   if (error instanceof FileSystemError) return error.errno;
   const { code, errno }: { readonly code?: unknown; readonly errno?: unknown } = Object(error);
+  // Node.js has no name for this error, and its code differs between calls and versions.
+  if (errno === -constants.errno.EDQUOT) return "EDQUOT";
   return errno !== undefined && typeof code === "string" ? code : undefined;
 }
 

@@ -57,6 +57,8 @@ const reportFields = {
   ),
   diskFreeBytes: optional(amount),
   diskBytes: optional(amount),
+  /** What has run out, while its disk takes no writes. */
+  diskLacks: optional(wordLike("space", "inodes", "quota")),
   /** The time until the disk is full, at the rate of the last hour. */
   diskLeftMs: optional(amount),
   openFiles: optional(amount),

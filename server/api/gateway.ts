@@ -118,6 +118,8 @@ export interface ReplicaStatus {
   readonly checkpointTrouble?: "failing" | "full" | undefined;
   /** A file that the start has skipped is damaged, and no snapshot has replaced it yet. */
   readonly hasDamagedFiles?: boolean;
+  /** Set while the log refuses writes: the name of the disk's error, such as ENOSPC. */
+  readonly diskErrno?: string | undefined;
   readonly stopping: boolean;
   /** The writes that wait because the cluster is saturated. */
   readonly waitingWrites?: number;

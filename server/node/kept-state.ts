@@ -7,12 +7,13 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { SnapshotMetadata } from "../../raft/index.ts";
-import { FileSystemError, StorageFailedError } from "../../storage/index.ts";
+import { FileSystemError, StorageFailedError, type StorageOptions } from "../../storage/index.ts";
 import { chooseEngine } from "../kv/1-store/engines/choose-engine.ts";
 import {
   DurableEngines,
   type DurableOptions,
 } from "../kv/1-store/engines/durable/durable-engines.ts";
+import { retryingFiles } from "../kv/1-store/engines/retrying-files.ts";
 import { EngineStore, type KvStateMachine, type OpenStore, openMemoryStore } from "../kv/index.ts";
 import { UNSAVED_BYTES_MAX } from "../platform/memory.ts";
 import type { Checkpointer } from "../replica/index.ts";
@@ -24,7 +25,7 @@ const BUILD = identifyBuild();
 
 type StoreContext = Pick<NodeContext, "log" | "fail" | "confirmLock"> & {
   readonly config: Pick<ServerConfig, "engine" | "data">;
-  readonly storage: ImagePlace;
+  readonly storage: ImagePlace & Pick<StorageOptions, "writeReserve">;
 };
 
 export interface ChosenStore {
@@ -69,7 +70,8 @@ export function chooseStore(context: StoreContext): ChosenStore {
       image,
     };
   }
-  const { files } = choice;
+  const { writeReserve } = storage;
+  const files = writeReserve ? retryingFiles(choice.files, writeReserve) : choice.files;
   const engines = new GuardedEngines({
     fileSystem,
     directory,

@@ -1,5 +1,5 @@
 /** What a member says of itself: how its log, its replica and its store are doing. */
-import type { Storage } from "../../storage/index.ts";
+import { errnoOf, type Storage } from "../../storage/index.ts";
 import type { Holdings, ReplicaStatus, ServiceState } from "../api/gateway.ts";
 import type { KvResult, KvStateMachine } from "../kv/index.ts";
 import { type Replica, type Trust, withProgress } from "../replica/index.ts";
@@ -56,6 +56,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     holdings: holdingsOf(member),
     storage: { ...statistics, logLimitHits },
     hasDamagedFiles: storage.integrity === "damaged",
+    diskErrno: storage.hasRoom(0) ? undefined : errnoOf(storage.shortage),
     // While a disk is assigned, its replica has ended, but the node goes on.
     stopping: replica.isStopping && waiting === undefined,
   };

@@ -2,11 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { SeededRandom } from "../../raft/index.ts";
 import {
-  copiesOnWrite,
   lockedFileSystem,
   NodeFileSystem,
   type StorageOptions,
   type StorageReport,
+  WriteReserve,
 } from "../../storage/index.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -51,9 +51,11 @@ export function nodeContext(
   const clock = new SystemClock(insight.timerFired);
   const { id: nodeId, clusterId, members, segmentBytes } = config;
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
+  const fileSystem = lockedFileSystem(new NodeFileSystem(), parts.confirmLock);
+  const writeReserve = new WriteReserve({ fileSystem, directory, clock });
   const storage: StorageOptions = {
     directory,
-    fileSystem: lockedFileSystem(new NodeFileSystem(), parts.confirmLock),
+    fileSystem: writeReserve.fileSystem,
     clock,
     clusterId,
     nodeId,
@@ -61,7 +63,7 @@ export function nodeContext(
     mintFounding: members.length === 1 ? mintFounding : undefined,
     segmentBytes: [firstBytes, firstBytes, segmentBytes],
     keepsStartReserve: true,
-    keepsWriteReserve: copiesOnWrite(directory),
+    writeReserve,
     onFailure: fail,
     onFlush: insight.flushed,
     onReport: (report) => logReport(log, report),

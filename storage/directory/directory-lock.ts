@@ -24,8 +24,8 @@ import lockfile from "proper-lockfile";
 import type { Clock } from "../../raft/index.ts";
 import { DirectoryLockedError, errnoOf, isOutOfSpace, UnusableDirectoryError } from "../errors.ts";
 import { NodeFileSystem } from "../file-system/node-file-system.ts";
+import { ReserveFiles } from "../log/reserve-files.ts";
 import { dropStartReserve } from "../log/start-reserve.ts";
-import { dropWriteReserve } from "../log/write-reserve.ts";
 import {
   forgetOwner,
   judge,
@@ -94,7 +94,10 @@ async function takeLock(
   }
   const { tenure, unlock } = made;
   try {
-    writeOwner(join(directory, OWNER), self);
+    // The start's own reserve is too small to spare a file for the owner.
+    const reserve = new ReserveFiles(new NodeFileSystem(), directory);
+    const ownerPath = join(directory, OWNER);
+    if (!writeOwner(ownerPath, self) && reserve.drop()) writeOwner(ownerPath, self);
     tenure.begin();
     const errno = await sockets.openFile();
     if (errno !== undefined) options.onNoSocket?.(errno);
@@ -174,7 +177,7 @@ async function makeLock(
     return { tenure, unlock };
   } catch (error) {
     if (Object(error).code === "ELOCKED") return undefined;
-    // A directory takes a block, which a start on a full disk needs first.
+    // A directory takes a block and an inode, which a start on a full disk needs first.
     if (isOutOfSpace(error) && dropReserve(directory)) return await makeLock(sockets, options);
     throw error;
   }
@@ -182,7 +185,7 @@ async function makeLock(
 
 function dropReserve(directory: string): boolean {
   const fileSystem = new NodeFileSystem();
-  return dropWriteReserve(fileSystem, directory) || dropStartReserve(fileSystem, directory);
+  return new ReserveFiles(fileSystem, directory).drop() || dropStartReserve(fileSystem, directory);
 }
 
 function removeLock(path: string): void {

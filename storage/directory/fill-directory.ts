@@ -33,7 +33,7 @@ export function fillDirectory(
   const storage = openStorage({
     ...options,
     keepsStartReserve: false,
-    keepsWriteReserve: false,
+    writeReserve: undefined,
     isBeingFilled: true,
   });
   storage.saveSnapshot(description, chunks, (error) => {

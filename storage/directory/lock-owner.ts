@@ -47,19 +47,23 @@ export function namespaceOf(kind: "pid" | "net"): string {
 
 /**
  * Overwrites the previous owner, so that a restart needs no space on a full disk. An incomplete
- * owner, or a missing one for lack of space, cannot be checked; then only the lock counts.
+ * owner, or a missing one for lack of space, cannot be checked; then only the lock counts. Returns
+ * whether there was space.
  */
-export function writeOwner(path: string, owner: Owner): void {
+export function writeOwner(path: string, owner: Owner): boolean {
   const bytes = Buffer.from(JSON.stringify(owner));
-  const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  let file: number | undefined;
   try {
+    file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     writeSync(file, bytes, 0, bytes.length, 0);
     ftruncateSync(file, bytes.length);
+    return true;
   } catch (error) {
-    rmSync(path);
+    if (file !== undefined) rmSync(path);
     if (!isOutOfSpace(error)) throw error;
+    return false;
   } finally {
-    closeSync(file);
+    if (file !== undefined) closeSync(file);
   }
 }
 

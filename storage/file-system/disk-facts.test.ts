@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { copiesOnWrite, spaceOf } from "./disk-facts.ts";
+import { FreeSpace, spaceOf } from "./disk-facts.ts";
 
 test("blocks have the size frsize, where Node.js reports it", () => {
   const counts = { bavail: 2, blocks: 10 };
@@ -10,12 +10,10 @@ test("blocks have the size frsize, where Node.js reports it", () => {
   assert.deepEqual(spaceOf({ ...counts, bsize: 4096, frsize: 0 }), space);
 });
 
-test("only btrfs, ZFS and APFS are taken to copy on write, not their neighbours", () => {
-  const types = { btrfs: 0x9123683e, zfs: 0x2fc12fc1, ext4: 0xef53, xfs: 0x58465342 };
-  const found = Object.values(types).map((type) => copiesOnWrite("/data", "linux", () => type));
-  assert.deepEqual(found, [true, true, false, false]);
-  const typeOnMac = (path: string): number => (path === "/Volumes/stick" ? 28 : 26);
-  assert.equal(copiesOnWrite("/Users/ann", "darwin", typeOnMac), true);
-  assert.equal(copiesOnWrite("/Volumes/stick", "darwin", typeOnMac), false);
-  assert.equal(copiesOnWrite("/no/such/directory"), false);
+test("the free space is negative by as much as is used of the blocks for root", () => {
+  const space = new FreeSpace();
+  const bytesOf = (bavail: number, bfree: number): number =>
+    space.bytesOf({ bavail, bfree, blocks: 100, bsize: 10 });
+  const found = [bytesOf(0, 3), bytesOf(0, 2), bytesOf(0, 4), bytesOf(7, 12), bytesOf(0, 3)];
+  assert.deepEqual(found, [0, -10, 0, 70, -20]);
 });

@@ -1,5 +1,5 @@
 /** Interprets what `statfs` says about a file system. */
-import { type StatsFs, statfsSync } from "node:fs";
+import type { StatsFs } from "node:fs";
 
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -17,22 +17,16 @@ export function spaceOf({ bavail, blocks, bsize, frsize }: BlockCounts): DiskSpa
   return { freeBytes: bavail * blockBytes, bytes: blocks * blockBytes };
 }
 
-const BTRFS = 0x9123683e;
-const ZFS = 0x2fc12fc1;
-const BCACHEFS = 0xca451a4e;
+/**
+ * Follows the free space of one file system below zero. A node that runs as root could otherwise
+ * count its write reserve again and again, and use up the blocks that are kept for root.
+ */
+export class FreeSpace {
+  #keptBlocks: number | undefined;
 
-/** Whether overwriting a file in this directory needs free space; false if that is unknown. */
-export function copiesOnWrite(
-  directory: string,
-  platform: NodeJS.Platform = process.platform,
-  typeOf = (path: string): number => statfsSync(path).type,
-): boolean {
-  try {
-    // macOS numbers its file systems as it loads them, and always starts from APFS.
-    if (platform === "darwin") return typeOf(directory) === typeOf("/");
-    return platform === "linux" && [BTRFS, ZFS, BCACHEFS].includes(typeOf(directory));
-  } catch {
-    // A node also runs where a sandbox or the file system refuses this call.
-    return false;
+  bytesOf(counts: BlockCounts & Pick<StatsFs, "bfree">): number {
+    const { bavail, bfree } = counts;
+    if (bavail > 0 || this.#keptBlocks === undefined) this.#keptBlocks = bfree - bavail;
+    return spaceOf({ ...counts, bavail: Math.min(bavail, bfree - this.#keptBlocks) }).freeBytes;
   }
 }

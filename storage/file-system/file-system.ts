@@ -9,6 +9,8 @@
  * - A write is complete or fails; short writes are continued internally.
  * - On a handle opened `durable`, a completed write survives a power failure. On others only `sync`
  *   guarantees that, for everything written before it was called.
+ * - A write that finds no space may be repeated, unless its error has the operation "sync". Then
+ *   this write or an earlier one was lost on its way from the cache to the disk.
  * - Creating, renaming and removing a file is durable only after `syncDirectory`.
  * - A callback is never called before its call has returned.
  * - Files are created with mode 0600, directories with 0700. A symbolic link is refused, not
@@ -67,7 +69,10 @@ export interface FileSystem {
   rename(from: string, to: string, done: Done): void;
   unlink(path: string, done: Done): void;
   syncDirectory(directory: string, done: Done): void;
-  /** Returns how much files in a directory can still grow; infinite if that is unknown. */
+  /**
+   * Returns how much files in a directory can still grow; infinite if that is unknown, and negative
+   * once the blocks that are kept for root are being used.
+   */
   freeBytes(directory: string, done: (bytes: number) => void): void;
 }
 

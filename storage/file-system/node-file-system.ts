@@ -8,9 +8,10 @@
 import * as nodeFs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { errnoOf, FileSystemError } from "../errors.ts";
-import { spaceOf } from "./disk-facts.ts";
+import { FreeSpace } from "./disk-facts.ts";
 import type { Done, File, FileSystem, OpenOptions } from "./file-system.ts";
 import { FileUse } from "./file-use.ts";
+import { witnessedFile } from "./witnessed-file.ts";
 
 /** The calls that may transfer less than requested. Tests replace them with ones that do. */
 export interface RawCalls {
@@ -47,6 +48,7 @@ export class NodeFileSystem implements FileSystem {
   readonly #raw: RawCalls;
   readonly #dsync: boolean;
   readonly #syncsDirectories: boolean;
+  readonly #freeSpace = new FreeSpace();
 
   constructor(raw: RawCalls = nodeFs, platform: NodeJS.Platform = process.platform) {
     this.#raw = raw;
@@ -55,10 +57,9 @@ export class NodeFileSystem implements FileSystem {
   }
 
   makeDirectorySync(path: string): void {
-    attempt("mkdir", path, () => {
-      // Each new directory is an entry in its parent, which must be durable, too.
-      for (const made of makeMissingDirectories(path)) this.#syncDirectorySync(dirname(made));
-    });
+    const made = attempt("mkdir", path, () => makeMissingDirectories(path));
+    // Each new directory is an entry in its parent, which must be durable, too.
+    for (const directory of made) this.syncDirectorySync(dirname(directory));
   }
 
   listSync(directory: string): readonly string[] {
@@ -109,11 +110,14 @@ export class NodeFileSystem implements FileSystem {
           nodeFs.close(fd, () => done(failure("open", path, statError), undefined));
           return;
         }
-        if (!stat.isFile()) {
-          nodeFs.close(fd, () => done(new FileSystemError("open", path, "EINVAL"), undefined));
+        let file: File;
+        try {
+          file = this.#file(path, fd, options, stat.isFile());
+        } catch (cause) {
+          done(new FileSystemError("open", path, errnoOf(cause) ?? "EUNKNOWN", cause), undefined);
           return;
         }
-        done(undefined, this.#file(path, fd, options, true));
+        done(undefined, file);
       });
     });
   }
@@ -144,7 +148,7 @@ export class NodeFileSystem implements FileSystem {
 
   freeBytes(directory: string, done: (bytes: number) => void): void {
     nodeFs.statfs(directory, (error, found) => {
-      done(error === null ? spaceOf(found).freeBytes : Number.POSITIVE_INFINITY);
+      done(error === null ? this.#freeSpace.bytesOf(found) : Number.POSITIVE_INFINITY);
     });
   }
 
@@ -163,7 +167,16 @@ export class NodeFileSystem implements FileSystem {
       throw new FileSystemError("open", path, "EINVAL");
     }
     const syncEachWrite = options.durable === true && !this.#dsync;
-    return new NodeFile(this.#raw, path, fd, syncEachWrite);
+    const file = new NodeFile(this.#raw, path, fd, syncEachWrite);
+    if (!this.#dsync || options.access === "read") return file;
+    try {
+      // The name was just looked up, so this does not wait for the disk.
+      return witnessedFile(file, this.openSync(path, { access: "read" }));
+    } catch (error) {
+      nodeFs.closeSync(fd);
+      if (options.access === "create") nodeFs.rmSync(path, { force: true });
+      throw error;
+    }
   }
 }
 
@@ -206,8 +219,8 @@ class NodeFile implements File {
         if (written === 0) throw new FileSystemError("write", this.path, "ENOSPC");
         total += written;
       }
-      if (this.#syncEachWrite) nodeFs.fsyncSync(this.#fd);
     });
+    if (this.#syncEachWrite) this.syncSync();
   }
 
   syncSync(): void {

@@ -78,7 +78,7 @@ export class SegmentPool {
   /** Is called once nothing is left to unlink. */
   #unlinked: (() => void) | undefined;
   #busy = false;
-  #starved = false;
+  #shortage: Error | undefined;
   #retry: Timer | undefined;
   #closed: (() => void) | undefined;
 
@@ -89,7 +89,12 @@ export class SegmentPool {
 
   /** Whether the last attempt failed for lack of space. */
   get isStarved(): boolean {
-    return this.#starved;
+    return this.#shortage !== undefined;
+  }
+
+  /** The error of that attempt. */
+  get shortage(): Error | undefined {
+    return this.#shortage;
   }
 
   get preparedBytes(): number {
@@ -319,8 +324,8 @@ export class SegmentPool {
   #ready(prepared: PreparedSegment): void {
     this.#prepared = prepared;
     if (this.#wantedBytes <= prepared.segmentBytes) this.#wantedBytes = 0;
-    if (this.#starved) {
-      this.#starved = false;
+    if (this.isStarved) {
+      this.#shortage = undefined;
       this.#options.onReport({ kind: "allocation-recovered" });
     }
     this.#finished();
@@ -362,8 +367,8 @@ export class SegmentPool {
       this.#fail(error);
       return;
     }
-    if (!this.#starved) this.#options.onReport({ kind: "allocation-failed", error });
-    this.#starved = true;
+    if (!this.isStarved) this.#options.onReport({ kind: "allocation-failed", error });
+    this.#shortage = error;
     const cleanUp = (): void => {
       if (temporary === undefined) this.#retryLater();
       else this.#options.fileSystem.unlink(temporary, () => this.#retryLater());

@@ -12,11 +12,15 @@ import { ZEROS } from "./zeros.ts";
 export const RESERVE_BYTES = 256 * 1024;
 const NAMES = ["reserve-1", "reserve-2", "reserve-3", "reserve-4"] as const;
 
-/** Creates missing files while the node runs, if there is space. */
+/**
+ * Creates missing files while the node runs, if there is space. It also writes the others again,
+ * because a copy of the directory may share their blocks.
+ */
 export class StartReserve {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
   readonly #jobs = new Jobs();
+  readonly #written = new Set<string>();
   #isFilling = false;
   #isClosing = false;
 
@@ -28,12 +32,15 @@ export class StartReserve {
   fill(): void {
     if (this.#isFilling || this.#isClosing) return;
     const present = new Set(this.#fileSystem.listSync(this.#directory));
-    const name = NAMES.find((reserved) => !present.has(reserved));
+    const name =
+      NAMES.find((each) => !present.has(each)) ?? NAMES.find((each) => !this.#written.has(each));
     if (name === undefined) return;
     this.#isFilling = true;
     const made = this.#jobs.begin((error: FileSystemError | undefined) => {
       this.#isFilling = false;
-      if (error === undefined) this.fill();
+      if (error !== undefined) return;
+      this.#written.add(name);
+      this.fill();
     });
     const zeros = ZEROS.subarray(0, RESERVE_BYTES);
     makeReserveFile(this.#fileSystem, `${this.#directory}/${name}`, zeros, made);

@@ -1,22 +1,25 @@
 /**
- * Reserves space on a file system that copies on write, where a preallocated segment reserves
- * nothing. The reserve is a set of files. One is removed whenever a write of the log, of the hard
- * state or of a start finds no space. The disk then counts as full until those files are back, and
- * the next segment would fit.
+ * Reserves space for overwrites. They need new blocks where the file system copies on write, or a
+ * copy shares the old blocks, so that a preallocated segment reserves nothing. Neither the type of
+ * a file system nor its free space tells that, so the reserve reacts to the calls that fail.
  *
- * Only a failed write makes the disk count as full. The free space that btrfs reports lags by up to
- * half a minute, in both directions, and another program may take that space at any moment.
+ * - While overwrites succeed on the full disk, the reserve is of no use, and gives way to any call.
+ * - Once an overwrite has failed, only the calls that a node cannot do without get a file's space.
+ *   The disk then counts as full until those files are back.
  */
-import { type Clock, SeededRandom, type Timer } from "../../raft/index.ts";
+import type { Clock, Timer } from "../../raft/index.ts";
 import type { FileSystemError } from "../errors.ts";
-import type { SpaceSource } from "../file-system/copying-file-system.ts";
 import type { Done, FileSystem } from "../file-system/file-system.ts";
+import {
+  retryingFileSystem,
+  type SpaceNeed,
+  type SpaceSource,
+} from "../file-system/retrying-file-system.ts";
 import { Jobs } from "../jobs.ts";
 import type { StorageReport } from "../report.ts";
-import { makeReserveFile } from "./start-reserve.ts";
+import { FILE_BYTES, ReserveFiles } from "./reserve-files.ts";
+import { dropStartReserve } from "./start-reserve.ts";
 
-const FILE_BYTES = 1024 * 1024;
-const NAMES = Array.from({ length: 22 }, (_, at) => `write-reserve-${at + 1}`);
 /**
  * A follower gets entries although its disk is full, and would leave nothing for a start. A start
  * writes the last batch, up to about 4 MiB, over the zeros of a new segment. Both need space.
@@ -26,81 +29,130 @@ const RETRY_MS = 1000;
 
 interface WriteReserveOptions {
   readonly fileSystem: FileSystem;
+  /** It must exist, and the caller must hold its lock. */
   readonly directory: string;
   readonly clock: Clock;
+}
+
+interface OpenLog {
   readonly segmentBytes: number;
   readonly onReport: (report: StorageReport) => void;
 }
 
 export class WriteReserve implements SpaceSource {
+  /** The file system for all that writes to the directory. */
+  readonly fileSystem: FileSystem;
   readonly #options: WriteReserveOptions;
-  readonly #jobs = new Jobs();
-  #present: string[] = [];
-  /** How many of the files that this process has removed are not back yet. */
-  #owed = 0;
+  readonly #files: ReserveFiles;
+  #jobs = new Jobs();
+  /** Without an open log, no file is written, and no write waits. */
+  #log: OpenLog | undefined;
+  /** What the failed calls have shown about this reserve. */
+  #use: "unknown" | "needed" | "useless" = "unknown";
+  #freeings = 0;
+  #shortage: Error | undefined;
+  /** How many files there were when the shortage began. */
+  #filesBefore = 0;
   /** Each process may remove one file more than its start did, for its first election. */
   #hasFreed = false;
   /** The writes for which nothing could be freed. */
   readonly #waiting: (() => void)[] = [];
-  #isFull = false;
   #isRefilling = false;
-  #isStopped = false;
   #retry: Timer | undefined;
 
   constructor(options: WriteReserveOptions) {
     this.#options = options;
+    this.#files = new ReserveFiles(options.fileSystem, options.directory);
+    this.fileSystem = retryingFileSystem(options.fileSystem, this);
   }
 
-  get isFull(): boolean {
-    return this.#isFull;
+  /** The error because of which the disk counts as full. */
+  get shortage(): Error | undefined {
+    return this.#shortage;
   }
 
-  freeSync(cause: Error): boolean {
-    this.#becomeFull(cause);
-    const isFreed = dropWriteReserve(this.#options.fileSystem, this.#options.directory);
-    if (isFreed) this.#owed += 1;
-    return isFreed;
+  get spareBytes(): number {
+    return this.#use === "needed" ? 0 : this.#files.count * FILE_BYTES;
   }
 
-  /** Ends the start. From now on, missing files are created whenever there is space. */
-  begin(): void {
-    this.#present = namesIn(this.#options.fileSystem, this.#options.directory);
+  get freeings(): number {
+    return this.#freeings;
+  }
+
+  /** Ends the start. From now on, files are written whenever there is space. */
+  begin(log: OpenLog): void {
+    this.#log = log;
+    this.#jobs = new Jobs();
+    const error = this.#shortage;
+    if (error !== undefined) log.onReport({ kind: "allocation-failed", error });
     this.#refill();
   }
 
-  free(cause: FileSystemError, done: Done): void {
+  free(cause: Error, need: SpaceNeed): boolean {
+    if (need === "durable" || this.#isNeeded()) {
+      if (need === "optional") return false;
+      this.#becomeFull(cause);
+    }
+    this.#retryLater();
+    const isFreed = this.#files.drop();
+    if (isFreed) this.#freeings += 1;
+    return isFreed;
+  }
+
+  /** For a file of a start that is not its log, and so cannot be a renamed file of its reserve. */
+  freeForStart(cause: Error): boolean {
     const { fileSystem, directory } = this.#options;
+    return this.free(cause, "required") || dropStartReserve(fileSystem, directory);
+  }
+
+  freeOrWait(cause: FileSystemError, done: Done): void {
     this.#becomeFull(cause);
     this.#retryLater();
-    const mayFree = !this.#hasFreed || this.#present.length > FILES_FOR_STARTS;
-    const name = mayFree ? this.#present.pop() : undefined;
-    if (name !== undefined) {
+    const mayFree = !this.#hasFreed || this.#files.count > FILES_FOR_STARTS;
+    if (mayFree && this.free(cause, "durable")) {
       this.#hasFreed = true;
-      this.#owed += 1;
-      // An operator who looks for space may have removed the file.
-      fileSystem.unlink(`${directory}/${name}`, (error) => {
-        done(error?.errno === "ENOENT" ? undefined : error);
-      });
-    } else if (this.#isStopped) done(cause);
+      done(undefined);
+    } else if (this.#log === undefined) done(cause);
     else this.#waiting.push(() => done(undefined));
   }
 
-  /** A write that still finds no space fails from now on, so that a close cannot hang. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#retry?.cancel();
+  /** Where only a sync finds the disk full, as on NFS, no call can be repeated. */
+  syncFailed(): void {
+    if (this.#isNeeded()) return;
+    this.#use = "useless";
+    while (this.#files.drop()) this.#freeings += 1;
   }
 
-  /** Gives the waiting writes a last try, and calls `done` when no file is being created. */
-  close(done: () => void): void {
-    this.stop();
+  /** Gives the waiting writes a last try. No write waits from now on, so a close cannot hang. */
+  stop(): void {
+    this.#log = undefined;
+    this.#retry?.cancel();
+    this.#retry = undefined;
     this.#repeatWaiting();
-    this.#jobs.end(done);
+  }
+
+  /** Drops the waiting writes. Calls `done` when no file is being written, and none is open. */
+  close(done: () => void): void {
+    this.#waiting.length = 0;
+    this.stop();
+    this.#jobs.end(() => {
+      this.#files.dropUnlinked();
+      done();
+    });
+  }
+
+  /** Must be called right after a call has found no space. */
+  #isNeeded(): boolean {
+    if (this.#use === "unknown" && this.#files.isOverwriteRefused()) this.#use = "needed";
+    return this.#use === "needed";
   }
 
   #becomeFull(error: Error): void {
-    if (!this.#isFull) this.#options.onReport({ kind: "allocation-failed", error });
-    this.#isFull = true;
+    this.#use = "needed";
+    if (this.#shortage !== undefined) return;
+    this.#shortage = error;
+    this.#filesBefore = this.#files.count;
+    this.#log?.onReport({ kind: "allocation-failed", error });
   }
 
   #repeatWaiting(): void {
@@ -108,7 +160,7 @@ export class WriteReserve implements SpaceSource {
   }
 
   #retryLater(): void {
-    if (this.#isStopped) return;
+    if (this.#log === undefined) return;
     this.#retry ??= this.#options.clock.after(RETRY_MS, () => {
       this.#retry = undefined;
       if (this.#waiting.length === 0) this.#refill();
@@ -119,56 +171,28 @@ export class WriteReserve implements SpaceSource {
     });
   }
 
-  /** Ends the shortage, or creates a file, but never in the next segment's space. */
   #refill(): void {
-    const { fileSystem, directory, segmentBytes, onReport } = this.#options;
-    const name = NAMES.find((reserved) => !this.#present.includes(reserved));
-    if (this.#isRefilling || this.#isStopped || (name === undefined && !this.#isFull)) return;
+    const { fileSystem, directory } = this.#options;
+    if (this.#isRefilling || this.#log === undefined || this.#use === "useless") return;
+    if (this.#files.isComplete && this.#shortage === undefined) return;
     this.#isRefilling = true;
     const stepped = this.#jobs.begin((hasAdvanced: boolean) => {
       this.#isRefilling = false;
       if (hasAdvanced) this.#refill();
       else this.#retryLater();
     });
-    fileSystem.freeBytes(directory, (freeBytes) => {
-      if (freeBytes < segmentBytes || this.#waiting.length > 0) stepped(false);
-      else if (this.#isFull && this.#owed === 0) {
-        this.#isFull = false;
-        onReport({ kind: "allocation-recovered" });
-        stepped(true);
-      } else if (name === undefined || freeBytes < segmentBytes + FILE_BYTES) stepped(false);
-      else this.#make(name, stepped);
-    });
+    fileSystem.freeBytes(directory, (freeBytes) => this.#refillStep(freeBytes, stepped));
   }
 
-  #make(name: string, done: (isMade: boolean) => void): void {
-    const { fileSystem, directory } = this.#options;
-    makeReserveFile(fileSystem, `${directory}/${name}`, noise(NAMES.indexOf(name)), (error) => {
-      if (error === undefined) {
-        this.#present.push(name);
-        this.#owed = Math.max(0, this.#owed - 1);
-      }
-      done(error === undefined);
-    });
+  /** Ends the shortage, or writes a file, but never in the next segment's space. */
+  #refillStep(freeBytes: number, done: (hasAdvanced: boolean) => void): void {
+    const log = this.#log;
+    if (log === undefined || freeBytes < log.segmentBytes || this.#waiting.length > 0) done(false);
+    else if (this.#shortage !== undefined && this.#files.count >= this.#filesBefore) {
+      this.#shortage = undefined;
+      log.onReport({ kind: "allocation-recovered" });
+      done(true);
+    } else if (freeBytes < log.segmentBytes + FILE_BYTES) done(false);
+    else this.#files.writeNext(done);
   }
-}
-
-/** Removes one of the files to free its space. Returns false if none is left. */
-export function dropWriteReserve(fileSystem: FileSystem, directory: string): boolean {
-  const name = namesIn(fileSystem, directory).pop();
-  if (name !== undefined) fileSystem.unlinkSync(`${directory}/${name}`);
-  return name !== undefined;
-}
-
-function namesIn(fileSystem: FileSystem, directory: string): string[] {
-  const present = new Set(fileSystem.listSync(directory));
-  return NAMES.filter((name) => present.has(name));
-}
-
-/** These file systems may compress, so zeros would take no space. */
-function noise(seed: number): Uint8Array {
-  const random = new SeededRandom(seed);
-  const words = new Uint32Array(FILE_BYTES / Uint32Array.BYTES_PER_ELEMENT);
-  for (let at = 0; at < words.length; at += 1) words[at] = random.below(2 ** 32);
-  return new Uint8Array(words.buffer);
 }

@@ -35,12 +35,16 @@ export abstract class DiskFileSystem implements FileSystem {
   /** True for an error after which nobody is left to be told. */
   abstract isDeath(error: unknown): boolean;
 
+  /** Called when a handle of the file is opened, with 1, and when it is closed, with -1. */
+  countHandles(_file: DiskFile, _change: 1 | -1): void {}
+
   listSync(directory: string): readonly string[] {
     return [...this.directory(directory).names.keys()];
   }
 
   openSync(path: string, { access, durable }: OpenOptions): File {
     const file = access === "create" ? this.#create(path) : this.#find("open", path);
+    this.countHandles(file, 1);
     return new OpenFile(this, path, file, durable === true);
   }
 
@@ -144,6 +148,7 @@ class OpenFile implements File {
 
   closeSync(): void {
     this.#use.close();
+    this.#system.countHandles(this.#file, -1);
   }
 
   sizeSync(): number {
@@ -176,7 +181,7 @@ class OpenFile implements File {
   }
 
   close(done: Done): void {
-    this.#use.close();
+    this.closeSync();
     later(this.#system, false, () => {}, done);
   }
 

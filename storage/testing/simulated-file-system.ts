@@ -28,8 +28,12 @@ export interface FaultPlan {
 }
 
 export class SimulatedFileSystem extends DiskFileSystem {
-  /** Every written byte takes room, and a removed file gives room back. */
+  /** Every written byte takes room. */
   copiesOnWrite = false;
+  /** A file gives its room back once it has neither a name nor a handle. */
+  returnsRoom = false;
+  readonly #handles = new Map<DiskFile, number>();
+  readonly #shared = new Set<DiskFile>();
   readonly #directories: Map<string, DiskDirectory>;
   readonly #plan: FaultPlan;
   /** By how many bytes files may still grow. */
@@ -88,9 +92,20 @@ export class SimulatedFileSystem extends DiskFileSystem {
     return new SimulatedFileSystem(plan, after);
   }
 
+  /** The number of open files that have no name. Needs `returnsRoom`. */
+  get unlinkedCount(): number {
+    const named = this.#namedFiles();
+    return [...this.#handles].filter(([file, count]) => count > 0 && !named.includes(file)).length;
+  }
+
   /** Limits the total growth of files. Overwrites count only with `copiesOnWrite`. */
   limitRoom(bytes: number): void {
     this.#roomBytes = bytes;
+  }
+
+  /** As after a copy by reflinks, overwrites of today's files take room, and removals give none. */
+  shareBlocks(): void {
+    for (const file of this.#namedFiles()) this.#shared.add(file);
   }
 
   /** Flips one bit, both on the disk and in the cache. */
@@ -165,8 +180,26 @@ export class SimulatedFileSystem extends DiskFileSystem {
 
   override changeNames(call: string, path: string, change: () => void): void {
     this.#call(call, path);
-    if (this.copiesOnWrite && call === "unlink") this.#roomBytes += this.#find(path).current.length;
+    const before = this.returnsRoom ? this.#namedFiles() : [];
     change();
+    this.#returnRoom(before);
+  }
+
+  override countHandles(file: DiskFile, change: 1 | -1): void {
+    if (!this.returnsRoom) return;
+    this.#handles.set(file, (this.#handles.get(file) ?? 0) + change);
+    this.#returnRoom([file]);
+  }
+
+  #returnRoom(files: readonly DiskFile[]): void {
+    for (const file of files) {
+      const isUsed = (this.#handles.get(file) ?? 0) > 0 || this.#namedFiles().includes(file);
+      if (!isUsed && !this.#shared.has(file)) this.#roomBytes += file.current.length;
+    }
+  }
+
+  #namedFiles(): readonly DiskFile[] {
+    return [...this.#directories.values()].flatMap(({ names }) => [...names.values()]);
   }
 
   override writeFile({ path, file, bytes, position }: Write): void {
@@ -176,7 +209,7 @@ export class SimulatedFileSystem extends DiskFileSystem {
       else if (this.#plan.shortWrite === true) file.write(half, position);
     });
     const added = Math.max(0, position + bytes.length - file.current.length);
-    const grows = this.copiesOnWrite ? bytes.length : added;
+    const grows = this.copiesOnWrite || this.#shared.has(file) ? bytes.length : added;
     if (grows > this.#roomBytes) throw new FileSystemError("write", path, "ENOSPC");
     this.#roomBytes -= grows;
     file.write(bytes, position);

@@ -32,6 +32,11 @@ const WITHOUT_DATA: readonly (string | null)[] = [OTHER_DISK, EMPTY_DISK, OTHER_
 const RECOVER =
   "stop a node that has the data, make a backup of its disk with `raft-kv recover DIR FILE`, and restore that on empty disks.";
 
+const DISK_REMEDIES: ReadonlyMap<string, string> = new Map([
+  ["inodes", "Remove files of other programs; `df -i` counts them."],
+  ["quota", "Raise the file system's quota, or remove other files that count towards it."],
+]);
+
 const INHERITED_ERRORS: Finding = {
   level: "warning",
   code: "legacy-errors",
@@ -115,7 +120,15 @@ const RULES: readonly Rule[] = [
     const advice = "Replace the files of --tls-cert and --tls-key; no restart is needed.";
     return { level: days < 0 ? "error" : "warning", code: "certificate", text, advice };
   },
-  ({ id }, { diskFreeBytes = 1, diskBytes = 1 }) =>
+  ({ id }, { diskLacks }) =>
+    diskLacks !== undefined && {
+      level: "warning",
+      code: "disk",
+      text: `The disk of node ${id} has run out of ${diskLacks}, so the node takes no writes.`,
+      advice: `${DISK_REMEDIES.get(diskLacks) ?? "Free some space."} Nothing is lost, and the node goes on by itself.`,
+    },
+  ({ id }, { diskLacks, diskFreeBytes = 1, diskBytes = 1 }) =>
+    diskLacks === undefined &&
     diskFreeBytes < (1 - NEAR) * diskBytes && {
       level: "warning",
       code: "disk",

@@ -309,6 +309,7 @@ export class Insight {
       cache: cacheReport(gateway.reader),
       diskFreeBytes: disk?.freeBytes,
       diskBytes: disk?.bytes,
+      diskLacks: this.#surroundings.lackBehind(status.diskErrno),
       diskLeftMs: this.#runway.leftMs,
       certificateEndsAt: certificateEndsAt(),
       etcdUrl: etcdUrl(),

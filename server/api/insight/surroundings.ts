@@ -4,7 +4,9 @@
  * an earlier reading.
  */
 import { access, readdir, statfs } from "node:fs/promises";
+import type { Report } from "../../../clients/contract.ts";
 import { type DiskSpace, spaceOf } from "../../../storage/index.ts";
+import { MIB } from "../../platform/limits.ts";
 
 export class Surroundings {
   readonly #directory: string;
@@ -16,10 +18,18 @@ export class Surroundings {
   /** An application that embeds a node may have bundled this file. */
   #wasProgramSeen = false;
   #isAsking = false;
+  #lacksInodes = false;
 
   constructor(directory: string) {
     this.#directory = directory;
     void this.refresh();
+  }
+
+  /** Returns what has run out, if the disk has refused a call with this error. */
+  lackBehind(errno: string | undefined): Report["diskLacks"] {
+    if (errno === "EDQUOT") return "quota";
+    if (errno === "ENOSPC") return this.#lacksInodes ? "inodes" : "space";
+    return undefined;
   }
 
   async refresh(): Promise<void> {
@@ -31,7 +41,12 @@ export class Surroundings {
       findProgram(),
     ]);
     this.#isAsking = false;
-    if (disk.status === "fulfilled") this.disk = spaceOf(disk.value);
+    if (disk.status === "fulfilled") {
+      this.disk = spaceOf(disk.value);
+      // btrfs counts no inodes, and a full XFS has none because it makes them from free space.
+      const { files: inodes, ffree } = disk.value;
+      this.#lacksInodes = inodes > 0 && ffree === 0 && this.disk.freeBytes >= MIB;
+    }
     if (files.status === "fulfilled") this.openFiles = files.value.length;
     this.#wasProgramSeen ||= program.status === "fulfilled";
     this.isProgramGone = this.#wasProgramSeen && program.status === "rejected";

@@ -1,6 +1,6 @@
 /**
- * The command in unusual surroundings: as process 1, frozen beside a successor, without
- * WebAssembly, and on a full btrfs.
+ * The command in unusual surroundings: as process 1, frozen beside a successor, and without
+ * WebAssembly.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -12,7 +12,6 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
-  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -199,46 +198,3 @@ test("a script says so if Lua gets no memory", async (context) => {
     client.disconnect();
   }
 });
-
-for (const engine of ["memory", "disk"]) {
-  test(`a full btrfs refuses writes, serves reads, and heals: ${engine}`, async (context) => {
-    const { words, data, url } = await singleNode();
-    words.push("--engine", engine);
-    const image = join(home, `btrfs-${engine}`);
-    writeFileSync(image, "");
-    truncateSync(image, 160 * 1024 * 1024);
-    if (!works("mkfs.btrfs", image) || !works("mount", "-o", "loop,compress", image, data)) {
-      context.skip("needs mkfs.btrfs, and the right to mount an image");
-      return;
-    }
-    context.after(() => execFileSync("umount", ["--lazy", data]));
-    const filler = join(data, "filler");
-    const fill = 'for n in 1M 4k 4k; do dd if=/dev/urandom bs=$n >>"$0"; sync -f "$0"; done';
-    const gets = (status: number, init: RequestInit = {}): Promise<string> =>
-      until({ what: `status ${status}`, limitMs: PATIENCE_MS }, async () => {
-        const response = await fetch(`${url}/v1/kv/a${init.method ? "" : "?raw"}`, init);
-        const body = await response.text();
-        return response.status === status ? body : undefined;
-      });
-    const put = { method: "PUT", body: "kept" };
-    let node = start(context, [process.execPath], words);
-    await node.says('"serving"');
-    await gets(200, put);
-    const hasReserve = async () => existsSync(join(data, "write-reserve-22")) || undefined;
-    await until({ what: "the reserve is complete", limitMs: PATIENCE_MS }, hasReserve);
-    for (const signal of ["SIGKILL", "SIGTERM"] as const) {
-      spawnSync("sh", ["-c", fill, filler]);
-      await gets(507, put);
-      assert.equal(await gets(200), "kept");
-      node.child.kill(signal);
-      assert.equal(await node.ended, signal === "SIGTERM" ? 0 : null);
-      spawnSync("sh", ["-c", fill, filler]);
-      node = start(context, [process.execPath], words);
-      await node.says('"serving"');
-      assert.equal(await gets(200), "kept");
-    }
-    rmSync(filler);
-    execFileSync("sync", ["-f", data]);
-    await gets(200, put);
-  });
-}

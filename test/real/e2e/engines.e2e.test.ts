@@ -156,7 +156,7 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   const choice = chooseEngine("disk", disk.path);
   assert.ok(choice.kind === "durable");
   disk.fill();
-  // The second attempt finds the empty lock file of the first one.
+  // The second attempt finds the folder of the first one.
   for (const _ of [1, 2]) assert.throws(() => choice.files.open(1), /ENOSPC/u);
   disk.free();
   const file = new BlockFile(choice.files.open(1), (error) => assert.ifError(error));

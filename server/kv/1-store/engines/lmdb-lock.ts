@@ -1,35 +1,44 @@
 /**
- * Keeps the lock file of LMDB off a file system that copies on write. Even a read changes that file
- * through a memory mapping, which ends the process with SIGBUS once such a disk is full.
+ * Keeps the lock file of LMDB off the disk. Even a read changes that file through a memory mapping,
+ * which ends the process with SIGBUS if an overwrite needs space and finds none.
  *
- * The lock of the data directory keeps other processes out, so the file needs no lasting name.
+ * LMDB puts its lock beside the path that it is given, so it gets a link in shared memory. The lock
+ * of the data directory keeps other processes out, so neither needs a lasting name.
  */
-import { randomUUID } from "node:crypto";
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
-import { copiesOnWrite } from "../../../../storage/index.ts";
+import { appendFileSync, mkdtempSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { errnoOf } from "../../../../storage/index.ts";
 
-/** Calls `open`, which must map the file `lock` before it returns. */
-export function withLockInMemory<Opened>(
-  lock: string,
-  lockBytes: number,
-  open: () => Opened,
-): Opened {
-  mkdirSync(dirname(lock), { recursive: true });
-  if (process.platform !== "linux" || !copiesOnWrite(dirname(lock))) return open();
-  const inMemory = `/dev/shm/raft-kv-${randomUUID()}`;
-  rmSync(lock, { force: true });
+/** The size that LMDB gives its lock file on Linux. */
+const LOCK_BYTES = 8_272;
+
+/** Calls `open` with a path of the file. It must open the file and the lock before it returns. */
+export function withLockInMemory<Opened>(file: string, open: (path: string) => Opened): Opened {
+  let folder: string | undefined;
+  let path = file;
   try {
-    writeFileSync(inMemory, Buffer.alloc(lockBytes), { flag: "wx", mode: 0o600 });
+    if (process.platform === "linux") {
+      folder = mkdtempSync("/dev/shm/raft-kv-");
+      const link = join(folder, basename(file));
+      symlinkSync(resolve(file), link);
+      allocateLock(link);
+      path = link;
+    }
   } catch (error) {
-    if (Object(error).syscall === "write") rmSync(inMemory);
     // Without shared memory, the engine still works for as long as the disk has space.
-    return open();
+    if (errnoOf(error) === undefined) throw error;
   }
   try {
-    symlinkSync(inMemory, lock);
-    return open();
+    allocateLock(path);
+    return open(path);
   } finally {
-    for (const path of [lock, inMemory]) rmSync(path, { force: true });
+    if (folder !== undefined) rmSync(folder, { recursive: true });
   }
+}
+
+/** LMDB would map a lock file without blocks, which crashes the process on a full disk. */
+function allocateLock(file: string): void {
+  const lock = `${file}-lock`;
+  const bytes = statSync(lock, { throwIfNoEntry: false })?.size ?? 0;
+  if (bytes < LOCK_BYTES) appendFileSync(lock, Buffer.alloc(LOCK_BYTES - bytes));
 }

@@ -7,7 +7,6 @@
  *   not verify data (durable/block-file.ts does).
  */
 import {
-  appendFileSync,
   closeSync,
   existsSync,
   fdatasync,
@@ -18,6 +17,7 @@ import {
   rmSync,
   statfsSync,
   statSync,
+  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
@@ -34,8 +34,8 @@ export interface Lmdb {
 
 const clock = new SystemClock();
 const FILE = "data.mdb";
-/** The size that LMDB gives its lock file on Linux. */
-const LOCK_BYTES = 8_272;
+/** The first transactions of a file need less than this. */
+const FIRST_BYTES = 64 * 1024;
 /**
  * Keys are read in random order, so reading the surrounding pages would only displace others. The
  * types of the package lack this option.
@@ -56,18 +56,17 @@ class LmdbMap implements DiskMap {
     this.#confirmLock = confirmLock;
     mkdirSync(directory, { recursive: true });
     this.#path = join(directory, FILE);
-    // LMDB would map a lock file without blocks, which crashes the process on a full disk.
-    const lock = `${this.#path}-lock`;
-    const lockBytes = statSync(lock, { throwIfNoEntry: false })?.size ?? 0;
-    if (lockBytes < LOCK_BYTES) appendFileSync(lock, Buffer.alloc(LOCK_BYTES - lockBytes));
-    this.#database = open<Buffer, Buffer>({
-      path: this.#path,
-      keyEncoding: "binary",
-      encoder: { encode: (bytes: Buffer) => bytes, decode: copyOfValue },
-      overlappingSync: false,
-      eventTurnBatching: false,
-      ...WITHOUT_READ_AHEAD,
-    });
+    if (!existsSync(this.#path)) requireRoom(this.#path);
+    this.#database = withLockInMemory(this.#path, (path) =>
+      open<Buffer, Buffer>({
+        path,
+        keyEncoding: "binary",
+        encoder: { encode: (bytes: Buffer) => bytes, decode: copyOfValue },
+        overlappingSync: false,
+        eventTurnBatching: false,
+        ...WITHOUT_READ_AHEAD,
+      }),
+    );
     if (statSync(this.#path).size < this.space.fileBytes) {
       this.close();
       throw new Error("the end of the file is missing");
@@ -174,6 +173,15 @@ class LmdbMap implements DiskMap {
   }
 }
 
+/** Throws before LMDB begins a file without space, after which it could not be asked again. */
+function requireRoom(path: string): void {
+  try {
+    writeFileSync(path, Buffer.alloc(FIRST_BYTES));
+  } finally {
+    rmSync(path, { force: true });
+  }
+}
+
 /**
  * Copies into the pool of Node.js; the package would allocate a buffer for each block. It passes a
  * longer buffer whose `length` it has overridden.
@@ -234,13 +242,7 @@ export class LmdbFiles implements EngineFiles {
 
   open(number: number): DiskMap {
     if (!this.#confirmLock()) throw new LockLostError(this.#directory);
-    const directory = join(this.#directory, String(number));
-    const lock = join(directory, `${FILE}-lock`);
-    return withLockInMemory(
-      lock,
-      LOCK_BYTES,
-      () => new LmdbMap(this.#lmdb, directory, this.#confirmLock),
-    );
+    return new LmdbMap(this.#lmdb, join(this.#directory, String(number)), this.#confirmLock);
   }
 
   remove(number: number): void {
