@@ -84,7 +84,7 @@ export class RamDisk {
   }
 }
 
-/** Returns the paths of a node's write reserve, including the files that it holds without a name. */
+/** Returns the paths of a node's write reserve, including its unlinked files. */
 export function reserveFilesOf(directory: string, pid: number | undefined): readonly string[] {
   const pathsIn = (folder: string): readonly string[] =>
     (unlessGone(() => readdirSync(folder)) ?? []).map((name) => join(folder, name));
