@@ -135,6 +135,7 @@ export type {
 } from "./2-commands/command/stream-operation.ts";
 export type { SystemWrite } from "./2-commands/command/system-write.ts";
 export {
+  decodeSystemWrite,
   encodeCompactBefore,
   encodeCoordination,
   encodeLease,

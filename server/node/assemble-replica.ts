@@ -3,6 +3,7 @@
  * the settings and the ports. The rules that follow from them are derived only here, so that no
  * harness tests a replica that lacks one.
  */
+import { changesAccess } from "../api/access/state-gate.ts";
 import { ScriptHost, type ScriptHostParts } from "../api/resp/scripts/script-host.ts";
 import {
   type ByteString,
@@ -23,6 +24,7 @@ import { type CallRunner, type Quota, Replica, type ReplicaOptions } from "../re
 type Rule =
   | "acceptsCommand"
   | "isRenewal"
+  | "changesAccess"
   | "dateRules"
   | "quota"
   | "dryRuns"
@@ -80,6 +82,7 @@ function rulesOf(kv: KvParts, clocks: Clocks, isOnDisk: boolean): Required<Rules
   return {
     acceptsCommand: isSupportedCommand,
     isRenewal,
+    changesAccess,
     dateRules: { mayHaveDates, withTtls },
     quota,
     dryRuns: new DryRunRules(reader, clocks),

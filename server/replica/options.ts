@@ -223,6 +223,8 @@ export interface ReplicaOptions<Result> {
   readonly acceptsCommand: (command: Uint8Array, featureLevel: number) => boolean;
   /** Whether an accepted command only renews a lease, a lock or the claims of jobs. */
   readonly isRenewal?: ((command: Uint8Array) => boolean) | undefined;
+  /** Whether a command may change the rights or limits of clients. */
+  readonly changesAccess?: ((command: Uint8Array) => boolean) | undefined;
   /** A program in the same process has many writes under way, and gets them applied in order. */
   readonly keepsWriteOrder?: boolean | undefined;
   /** Undefined for a state machine whose commands have no dates. */

@@ -1,5 +1,12 @@
 /** Creates the parts of a replica and connects them with each other and with the loop. */
-import { type MonotonicMs, type NodeId, RaftNode, type RestoredState } from "../../raft/index.ts";
+import {
+  forEachCommand,
+  type LogIndex,
+  type MonotonicMs,
+  type NodeId,
+  RaftNode,
+  type RestoredState,
+} from "../../raft/index.ts";
 import { foundingIndexOf } from "../../storage/index.ts";
 import { CommitWatch } from "./health/commit-watch.ts";
 import { LagWatch } from "./health/lag-watch.ts";
@@ -52,6 +59,8 @@ export interface Parts<Result> {
   readonly chain: EntryChain;
   /** The state with which this process starts. Only `node` has its entries, and can free them. */
   readonly restored: Pick<RestoredState, "hardState" | "snapshot">;
+  /** The last entry of the replay that may change the rights or limits of clients; 0 for none. */
+  readonly accessIndex: LogIndex;
   /** The members to which this node has a connection. */
   readonly linked: Set<NodeId>;
 }
@@ -130,8 +139,25 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     checkpoints,
     chain: new EntryChain(state),
     restored,
+    accessIndex: accessIndexOf(state, options),
     linked,
   };
+}
+
+function accessIndexOf<Result>(
+  { entries, hardState, snapshot }: RestoredState,
+  { changesAccess }: ReplicaOptions<Result>,
+): LogIndex {
+  const last = entries.findLast((entry) => {
+    if (entry.index > hardState.commitIndex || entry.index <= (snapshot?.index ?? 0)) return false;
+    if (entry.type !== "command") return entry.type === "feature-level";
+    let isChange = false;
+    forEachCommand(entry.data, (command) => {
+      isChange ||= changesAccess?.(command) === true;
+    });
+    return isChange;
+  });
+  return last?.index ?? 0;
 }
 
 /** Builds the snapshots, and the parts with which a lagging follower gets one. */

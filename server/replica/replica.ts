@@ -219,13 +219,14 @@ export class Replica<Result> implements MembershipView {
 
   /**
    * Whether the state is one that the cluster has had. The state of a disk may be old, but a node
-   * without a majority has nothing better. It needs the whole replay, which may change rights.
+   * without a majority has nothing better. A replay can take long, so clients wait only for the
+   * part that changes their rights or limits.
    */
   get hasState(): boolean {
-    const { featureLevels, restored } = this.#parts;
+    const { featureLevels, accessIndex } = this.#parts;
     if (this.isCaughtUp) return !featureLevels.isRising;
     if (!this.#hadData || !featuresAt(this.#options.machine.featureLevel).hasLevel) return false;
-    return this.#loop.appliedIndex >= restored.hardState.commitIndex;
+    return this.#loop.appliedIndex >= accessIndex;
   }
 
   get isStopping(): boolean {

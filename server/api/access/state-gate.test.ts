@@ -121,6 +121,28 @@ test("INFO says only that the node loads, and its connection works once the stat
   assert.equal(await talker.command("PING"), "+PONG\r\n");
 });
 
+for (const ping of [encode(["PING"]), encode(["ping"]), "PING\r\n", "ping\n"]) {
+  test(`A probe gets its PONG at once from a node without a state: ${JSON.stringify(ping)}`, async (context) => {
+    const gateway = emptyNode();
+    const gate = gateOf(gateway);
+    context.mock.method(gate, "wait", (done: (refusal: GateRefusal) => void) => {
+      queueMicrotask(() => done("starting"));
+    });
+    const { ask } = await openPorts(context, { gate }, gateway);
+    assert.equal(await ask("redis", ping), "+PONG\r\n");
+  });
+}
+
+test("No command passes the gate behind a PING", async (context) => {
+  const gateway = emptyNode();
+  const { ask, held } = await portsOf(context, gateway);
+  const answer = ask("redis", "PING\nDEL a\n");
+  await held();
+  gateway.clock.advance(3_010);
+  assert.match(await answer, RETRYABLE.redis);
+  assert.equal(gateway.submitted, 0);
+});
+
 for (const [what, overrides, hasLeader, refusal, waitsMs] of [
   ["a start with a leader", {}, true, "starting", 3_000],
   ["a start without a leader", {}, false, "starting", 1_000],

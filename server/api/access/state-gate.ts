@@ -7,6 +7,7 @@
  * open: a node that gives up its state builds another gate with the next state.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../raft/index.ts";
+import { decodeSystemWrite } from "../../kv/index.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { markOf } from "./admin-token.ts";
 import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
@@ -15,6 +16,14 @@ import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 const PATIENCE_MS = 3_000;
 const LOOK_MS = 10;
 const WAITING_MAX = 10_000;
+/** Programs write tickets and notes of backups all the time. Neither is a right or a limit. */
+const ROUTINE_RECORD = /^(?:ticket|backup)\//u;
+
+/** Whether a command may change the rights or limits by which a node judges requests. */
+export function changesAccess(command: Uint8Array): boolean {
+  const changes = decodeSystemWrite(command)?.changes;
+  return changes?.some(({ name }) => !ROUTINE_RECORD.test(name)) === true;
+}
 
 /** Every client may send its request again after each of these, best to another node. */
 export type GateRefusal = "starting" | "repairing" | "fenced" | "stopping";

@@ -264,8 +264,10 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
-    // The input stays unparsed meanwhile, since the limits of the parser depend on the state.
-    if (!this.#parts.accounts.parts.gate.isOpen && !this.#input.parser.isEmpty) {
+    const { parser } = this.#input;
+    // The input stays unparsed meanwhile, since the limits of the parser depend on the state. A
+    // probe does not wait, or its supervisor would restart a node that needs long for its state.
+    if (!this.#parts.accounts.parts.gate.isOpen && !parser.isEmpty && !parser.hasOnlyPing) {
       return this.#awaitGate();
     }
     // Announced work must begin in this turn.

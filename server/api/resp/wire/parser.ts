@@ -78,6 +78,8 @@ const TLS = 0x16;
 const NOTHING: Buffer = Buffer.alloc(0);
 /** The beginnings of HTTP requests and headers. No command has such a name. */
 const HTTP_WORD = /^(?:post|put|delete|head|options|patch|connect|trace|host:)$/iu;
+const PING = /^(?:\*1\r\n\$4\r\nping\r|ping\r?)\n$/iu;
+const PING_BYTES_MAX = 14;
 
 export class CommandParser {
   readonly #limits: () => ParserLimits;
@@ -100,6 +102,12 @@ export class CommandParser {
   /** Whether no part of a command is waiting. */
   get isEmpty(): boolean {
     return this.#bytes === 0 && this.#unfinished === undefined;
+  }
+
+  /** Whether the whole input is one PING. */
+  get hasOnlyPing(): boolean {
+    if (this.#unfinished !== undefined || this.#bytes > PING_BYTES_MAX) return false;
+    return PING.test(Buffer.concat(this.#chunks).toString("latin1"));
   }
 
   push(chunk: Buffer): void {

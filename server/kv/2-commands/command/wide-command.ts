@@ -240,6 +240,13 @@ export function decodePart(command: Uint8Array): Part | undefined {
   return decoded?.kind === "part" ? decoded : undefined;
 }
 
+/** Returns undefined for any other command, without decoding it. */
+export function decodeSystemWrite(command: Uint8Array): SystemWrite | undefined {
+  if (codeOf(command) !== BODIES.system.code) return undefined;
+  const decoded = decodeWideCommand(contentOf(command));
+  return decoded?.kind === "system" ? decoded.write : undefined;
+}
+
 /** Whether a command is from a Redis or an etcd client, so that the budget applies from level 6. */
 export function isBudgeted(command: Uint8Array): boolean {
   const code = codeOf(command);
