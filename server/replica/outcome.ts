@@ -153,6 +153,8 @@ export interface ReadRequest {
    * False: refuse the read at once if `minRevision` does not exist yet, instead of waiting for it.
    */
   readonly awaitsWrites?: boolean | undefined;
+  /** True: wait for a leader for the whole timeout, instead of sending the client elsewhere. */
+  readonly awaitsLeader?: boolean | undefined;
   /** False: refuse with "not-leader" instead of asking the leader for a read index. */
   readonly forward: boolean;
   /** True: report the duration. */

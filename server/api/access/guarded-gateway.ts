@@ -136,7 +136,11 @@ export class GuardedGateway implements Gateway {
   /** Also for a caller without a token, since this node may have missed `tokens=on`. */
   #confirmCaller(done: (refusal: ReadRefused | undefined) => void): void {
     const before = this.#gateway.status();
-    this.#gateway.read(LINEARIZABLE, (read) => {
+    if (leadsPair(before) && this.#keyring.isCurrent(this.caller)) {
+      done(undefined);
+      return;
+    }
+    this.#gateway.read({ ...LINEARIZABLE, awaitsLeader: true }, (read) => {
       const isStuckLeader =
         read.kind === "refused" && read.reason === "timeout" && hasLed(before, this.status());
       if (read.kind === "refused" && !isStuckLeader) done(read);
@@ -164,6 +168,18 @@ export class GuardedGateway implements Gateway {
   leader(): Member | undefined {
     return this.#gateway.leader();
   }
+}
+
+/**
+ * Of two voters, neither commits without the other. So their leader knows every revocation once it
+ * has applied all that the other has. No read could precede the removal of a dead second voter.
+ */
+function leadsPair(status: ReplicaStatus): boolean {
+  const { role, nodeId, members, progress, lastApplied, commitIndex } = status;
+  const others = members.filter((member) => member.role === "voter" && member.id !== nodeId);
+  if (role !== "leader" || others.length !== 1) return false;
+  const matchIndex = progress.find(({ id }) => id === others[0]?.id)?.matchIndex ?? 0;
+  return matchIndex > 0 && lastApplied >= Math.max(matchIndex, commitIndex);
 }
 
 /**

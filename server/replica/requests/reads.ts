@@ -109,8 +109,8 @@ export class Reads {
     const { consistency, minRevision, forward, awaitsWrites = consistency !== "past" } = request;
     const { node, requestClock, requestTimeoutMs, hasLease, service, askTurn } = this.#deps;
     const nowMs = requestClock.now();
-    const patientUntilMs = nowMs + service.patienceMs;
     const deadlineMs = nowMs + requestTimeoutMs;
+    const patientUntilMs = request.awaitsLeader === true ? deadlineMs : nowMs + service.patienceMs;
     const writesUntilMs = awaitsWrites ? nowMs + WRITES_WAIT_MS : undefined;
     this.#pending.gather({ done, minRevision, patientUntilMs, deadlineMs, forward, writesUntilMs });
     // With a lease, the read is answered in this turn, if the clock was read after the request.
