@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { StreamChange } from "../../kv/2-commands/command/stream-operation.ts";
+import { Deadlines } from "../../kv/3-execution/expiry/deadlines.ts";
 import {
   BUDGET_RECORDS,
   encodeCoordination,
@@ -119,6 +120,14 @@ for (const [counted, { owner, most, first, add }] of Object.entries(CASES)) {
     assert.equal(log.apply(add(most)).kind, "refused");
   });
 }
+
+test("a look at the limits does not add up the keys of small leases", (context) => {
+  const log = opened();
+  for (const command of [lease(1), leasedKey(0), leasedKey(1)]) log.apply(command);
+  const { mock } = context.mock.method(Deadlines.prototype, "countOf");
+  assert.deepEqual(told(log.machine), [[], []]);
+  assert.equal(mock.callCount(), 0);
+});
 
 test("a full stream is found in a snapshot, and no longer once its group is gone", async () => {
   const source = opened();

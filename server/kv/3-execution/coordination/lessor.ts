@@ -10,6 +10,7 @@ import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import type { Deadlines } from "../expiry/deadlines.ts";
 import { budgetIn } from "../limits/budget.ts";
 import { COORDINATION_LIMITS } from "../limits/coordination-limits.ts";
+import { NEAR_LIMIT } from "../limits/limits.ts";
 import type { Moment } from "../limits/moment.ts";
 import type { SystemReader } from "../system/system-space.ts";
 import { isLeaseId, type LeaseTable } from "./lease-table.ts";
@@ -61,9 +62,9 @@ export class Lessor {
     return this.#endings.countOf(lease) + more > this.keysMax ? "lease-full" : undefined;
   }
 
-  /** The number of keys of the fullest lease. */
+  /** The number of keys of the fullest lease, which is exact near the limit. */
   get mostKeys(): number {
-    return this.#endings.highestCount;
+    return this.#endings.highestCount(NEAR_LIMIT * this.keysMax);
   }
 
   get keysMax(): number {

@@ -146,11 +146,16 @@ export class Deadlines implements EndingRecords, Expiring {
     return keys;
   }
 
-  /** The number of keys of the lease that has the most. */
-  get highestCount(): number {
+  /** The number of keys of the lease that has the most. Below `exactFrom`, it may be too low. */
+  highestCount(exactFrom: number): number {
+    const indexes = [this, ...this.#others];
+    // Adding up each of 100,000 leases would hold the node. A large one is large in some database.
+    const share = exactFrom / indexes.length;
     let most = 0;
-    for (const index of [this, ...this.#others]) {
-      for (const lease of index.#countByLease.keys()) most = Math.max(most, this.countOf(lease));
+    for (const index of indexes) {
+      for (const [lease, count] of index.#countByLease) {
+        if (count >= share) most = Math.max(most, this.countOf(lease));
+      }
     }
     return most;
   }
