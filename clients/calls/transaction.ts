@@ -278,7 +278,10 @@ export class Transaction<
     Check.STEP_ITEM.check(withType(client, method, options, values.type), method, client);
     const key = values.prefix + id;
     const given = expiryMember(client, options);
-    const { keepExpiry = client.defaults.putItemKeepsExpiry && given === "" } = options;
+    const { putItemKeepsExpiry } = client.defaults;
+    const { keepExpiry: isWanted = putItemKeepsExpiry && given === "" } = options;
+    // Releases have applied a ttl or a lease beside this option, so only the edition ends that.
+    const keepExpiry = isWanted && (putItemKeepsExpiry || given === "");
     const start = keyMember(key) + (keepExpiry ? "" : given);
     const members = values
       .encode(value, "put")

@@ -201,7 +201,9 @@ test("The options of putItem decide like those of an update", async (t) => {
       return (await kv.get(`items/${id}`))?.ttlMs;
     };
     assert.equal(await ttlAfter("a", { ttl: "5s" }), 5_000);
-    assert.equal(await ttlAfter("a", { ttl: "5s", keepExpiry: true }), 60_000);
+    const withBothMs = edition === "2027b" ? 60_000 : 5_000;
+    assert.equal(await ttlAfter("a", { ttl: "5s", keepExpiry: true }), withBothMs);
+    assert.equal(await ttlAfter("a", { keepExpiry: true }), 60_000);
     assert.equal(await ttlAfter("new", { ttl: "5s", keepExpiry: true }), 5_000);
     assert.equal(await ttlAfter("a", { keepExpiry: false }), undefined);
     assert.equal(await ttlAfter("lasting", {}), undefined);
