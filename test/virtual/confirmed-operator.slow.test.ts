@@ -6,7 +6,11 @@ import { EVERYBODY, Keyring } from "../../server/api/access/keyring.ts";
 import { memberStatus } from "../../server/node/member-status.ts";
 import { ReplicaGateway } from "../../server/node/replica-gateway.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
-import { GuardedCluster, type GuardedNode, type OwnSettings } from "./divergence/guarded-cluster.ts";
+import {
+  GuardedCluster,
+  type GuardedNode,
+  type OwnSettings,
+} from "./divergence/guarded-cluster.ts";
 
 class DefaultTimeout extends GuardedCluster {
   override get ownSettings(): OwnSettings {
@@ -44,7 +48,9 @@ for (const returns of [true, false]) {
     assert.equal(answers.length, 0);
     if (returns) other.restart();
     cluster.run(2_600);
-    const told = answers.map((each) => (each.kind === "unconfirmed" ? each.read.reason : each.kind));
+    const told = answers.map((each) =>
+      each.kind === "unconfirmed" ? each.read.reason : each.kind,
+    );
     assert.deepEqual(told, [returns ? "done" : "no-leader"]);
   });
 }
