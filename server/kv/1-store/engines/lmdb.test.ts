@@ -16,6 +16,7 @@ import { BlockFile } from "./durable/block-file.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
 import { bytesOf, type Change, DELETED } from "./durable/layer.ts";
 import { copyEntries } from "./durable/shrinking.ts";
+import { retryingFiles } from "./retrying-files.ts";
 
 const CHANGES: readonly Change[] = Array.from({ length: 5_000 }, (_, n) => [
   `key ${String(n).padStart(5, "0")}`,
@@ -51,6 +52,20 @@ test("A node that has lost its directory neither changes nor removes a file", as
   choice.files.remove(1);
   assert.equal(String(map.get(key)), "kept");
   assert.deepEqual(choice.files.numbers, [1]);
+  map.close();
+});
+
+test("An I/O error on a disk with room is reported, and the write is not repeated", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const files = filesIn(directory);
+  const inner = files.open(1);
+  const failure = Object.assign(new Error("Input/output error"), { code: 5 });
+  t.mock.method(files, "open", () => inner);
+  t.mock.method(inner, "write", (_: unknown, done: (error: Error) => void) => done(failure));
+  const free = (): boolean => assert.fail("the reserve is asked");
+  const map = retryingFiles(files, { free, freeForStart: free, spareBytes: 0 }).open(1);
+  assert.equal(await new Promise((done) => map.write([], done)), failure);
   map.close();
 });
 

@@ -21,7 +21,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
-import { LockLostError, spaceOf } from "../../../../storage/index.ts";
+import { isOutOfSpace, LockLostError, spaceOf } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import type { DiskChange, DiskDone, DiskEntry, DiskMap, DiskSpace } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
@@ -56,6 +56,7 @@ class LmdbMap implements DiskMap {
     this.#confirmLock = confirmLock;
     mkdirSync(directory, { recursive: true });
     this.#path = join(directory, FILE);
+    // LMDB does not recover from a lack of space while it begins a file.
     if (!existsSync(this.#path)) requireRoom(this.#path);
     this.#database = withLockInMemory(this.#path, (path) =>
       open<Buffer, Buffer>({
@@ -107,7 +108,7 @@ class LmdbMap implements DiskMap {
         this.#database.resetReadTxn();
         done(undefined);
       },
-      (error) => done(error instanceof Error ? error : new Error(String(error))),
+      (error) => done(this.#causeOf(error)),
     );
   }
 
@@ -119,8 +120,22 @@ class LmdbMap implements DiskMap {
         else this.#database.putSync(key, value);
       }
     };
-    if (isDurable) this.#database.transactionSync(work);
-    else this.#database.transactionSync(work, COMMITTED_NOT_FLUSHED);
+    try {
+      if (isDurable) this.#database.transactionSync(work);
+      else this.#database.transactionSync(work, COMMITTED_NOT_FLUSHED);
+    } catch (error) {
+      throw this.#causeOf(error);
+    }
+  }
+
+  /** LMDB says EIO both for a failing disk and for a write that a full one has cut short. */
+  #causeOf(error: unknown): Error {
+    try {
+      requireRoom(`${this.#path}-probe`);
+    } catch (refusal) {
+      if (refusal instanceof Error && isOutOfSpace(refusal)) return refusal;
+    }
+    return error instanceof Error ? error : new Error(String(error));
   }
 
   flush(done: DiskDone): void {
@@ -173,7 +188,7 @@ class LmdbMap implements DiskMap {
   }
 }
 
-/** Throws before LMDB begins a file without space, after which it could not be asked again. */
+/** Throws unless a small new file fits at this path. */
 function requireRoom(path: string): void {
   try {
     writeFileSync(path, Buffer.alloc(FIRST_BYTES));

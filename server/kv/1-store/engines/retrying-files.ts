@@ -2,19 +2,11 @@
  * Lets the write reserve give way to LMDB, which writes its files itself. A transaction that finds
  * no space changes nothing, so it can be repeated.
  */
-import { constants } from "node:os";
 import { isOutOfSpace, type SpaceNeed, type WriteReserve } from "../../../../storage/index.ts";
 import type { DiskMap } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
 
 type Reserve = Pick<WriteReserve, "free" | "freeForStart" | "spareBytes">;
-
-/** The codes of LMDB are numbers. It reports a write that was cut short as EIO. */
-const NO_SPACE: readonly unknown[] = [
-  constants.errno.ENOSPC,
-  constants.errno.EDQUOT,
-  constants.errno.EIO,
-];
 
 export function retryingFiles(files: EngineFiles, reserve: Reserve): EngineFiles {
   return {
@@ -72,8 +64,6 @@ function retried<Result>(reserve: Reserve, need: SpaceNeed, call: () => Result):
 }
 
 function frees(reserve: Reserve, error: unknown, need: SpaceNeed): boolean {
-  if (!(error instanceof Error)) return false;
-  const lacksSpace = isOutOfSpace(error) || ("code" in error && NO_SPACE.includes(error.code));
-  if (!lacksSpace) return false;
+  if (!(error instanceof Error && isOutOfSpace(error))) return false;
   return need === "required" ? reserve.freeForStart(error) : reserve.free(error, need);
 }
