@@ -27,6 +27,14 @@ stage_slowness() {
   long slowness
 }
 
+stage_power() {
+  [ "$(uname -m)" = x86_64 ] || skip "the guest runs this machine's Node.js on x86-64"
+  unshare --mount true || skip "the guest and the image need root, and the right to make namespaces"
+  from_debian qemu-system-x86_64:qemu-system-x86 qemu-img:qemu-utils mmdebstrap:mmdebstrap \
+    mke2fs:e2fsprogs buildah:buildah
+  long power --seed "$(new_seed)"
+}
+
 # Fails if a bundled package has a known vulnerability, or if the advisories cannot be fetched.
 stage_audit() {
   from_conda osv-scanner osv-scanner

@@ -5,6 +5,7 @@ type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const RUNS = {
   kill: () => import("../real/runs/kill.ts"),
+  power: () => import("../real/runs/power.ts"),
   chaos: () => import("../real/runs/chaos.ts"),
   grow: () => import("../real/runs/grow.ts"),
   losses: () => import("../real/runs/losses.ts"),
@@ -57,6 +58,7 @@ const RUNS = {
 
 const ABOUT: Readonly<Record<keyof typeof RUNS, string>> = {
   kill: "kill -9 on real processes under load, every write accounted for",
+  power: "power cuts in a virtual machine, also under systemd and Docker",
   chaos: "frozen nodes, bad networks and full disks, too; every answer checked",
   grow: "all that operators do, under load: the second half of chaos",
   losses: "the leader is lost, by cut links, too: time to the next write",
