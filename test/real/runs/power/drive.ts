@@ -1,4 +1,4 @@
-/** Serves a disk to qemu by NBD, with the old handshake. It offers FLUSH, but neither FUA nor TRIM. */
+/** Serves a disk to qemu by NBD, with the old handshake. It offers FLUSH, but no FUA or TRIM. */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { Disk } from "./disk.ts";

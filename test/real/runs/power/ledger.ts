@@ -1,7 +1,7 @@
 /**
- * Remembers when each write was sent and acknowledged, and judges what a node has after a cut at any
- * of those times. Each client writes to its own keys, one write after the other. So only its last
- * write can be in doubt, and that one must be there whole or not at all.
+ * Remembers when each write was sent and acknowledged, and judges what a node has after a cut at
+ * any of those times. Each client writes to its own keys, one write after the other. So only its
+ * last write can be in doubt, and that one must be there whole or not at all.
  */
 import { isDeepStrictEqual } from "node:util";
 

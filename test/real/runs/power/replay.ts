@@ -1,6 +1,6 @@
 /**
- * Sets the disk back to moments of a recording. The guest's kernel mounts it, and a node on the host
- * starts with a copy of the files, which is much faster than in an emulated guest.
+ * Sets the disk back to moments of a recording. The guest's kernel mounts it, and a node on the
+ * host starts with a copy of the files, which is much faster than in an emulated guest.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

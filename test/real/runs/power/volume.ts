@@ -1,4 +1,4 @@
-/** A guest with a file system on the recording disk, and a second disk that carries files as tar. */
+/** A guest with a file system on the recording disk, and a second disk that carries files. */
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Disk } from "./disk.ts";
