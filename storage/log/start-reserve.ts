@@ -11,6 +11,9 @@ import { ZEROS } from "./zeros.ts";
 /** Enough for about twenty elections. */
 export const RESERVE_BYTES = 256 * 1024;
 const NAMES = ["reserve-1", "reserve-2", "reserve-3", "reserve-4"] as const;
+/** Empty files. Beside its log, a start needs inodes for its lock, and four to fill an engine. */
+const INODE_NAMES = Array.from({ length: 12 }, (_, at) => `inode-reserve-${at + 1}`);
+const ALL_NAMES = [...NAMES, ...INODE_NAMES];
 
 /**
  * Creates missing files while the node runs, if there is space. It also writes the others again,
@@ -33,7 +36,8 @@ export class StartReserve {
     if (this.#isFilling || this.#isClosing) return;
     const present = new Set(this.#fileSystem.listSync(this.#directory));
     const name =
-      NAMES.find((each) => !present.has(each)) ?? NAMES.find((each) => !this.#written.has(each));
+      ALL_NAMES.find((each) => !present.has(each)) ??
+      NAMES.find((each) => !this.#written.has(each));
     if (name === undefined) return;
     this.#isFilling = true;
     const made = this.#jobs.begin((error: FileSystemError | undefined) => {
@@ -42,7 +46,7 @@ export class StartReserve {
       this.#written.add(name);
       this.fill();
     });
-    const zeros = ZEROS.subarray(0, RESERVE_BYTES);
+    const zeros = ZEROS.subarray(0, INODE_NAMES.includes(name) ? 0 : RESERVE_BYTES);
     makeReserveFile(this.#fileSystem, `${this.#directory}/${name}`, zeros, made);
   }
 
@@ -90,12 +94,12 @@ export function takeStartReserve(fileSystem: FileSystem, directory: string, path
   return true;
 }
 
-/** Removes one of the files to free its space. Returns false if none is left. */
+/** Removes one of the files to free its inode and its space. Returns false if none is left. */
 export function dropStartReserve(fileSystem: FileSystem, directory: string): boolean {
-  const path = `${directory}/dropped`;
-  if (!takeStartReserve(fileSystem, directory, path)) return false;
-  fileSystem.unlinkSync(path);
-  return true;
+  const present = new Set(fileSystem.listSync(directory));
+  const name = ALL_NAMES.findLast((reserved) => present.has(reserved));
+  if (name !== undefined) fileSystem.unlinkSync(`${directory}/${name}`);
+  return name !== undefined;
 }
 
 /** Creates a file of zeros. If there is not enough space, the file is removed again. */
