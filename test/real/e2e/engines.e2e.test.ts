@@ -3,7 +3,15 @@
  * same state.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -176,6 +184,25 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   file.close();
 });
 
+/** Looks at a copy, because a node shares the lock of its file with no other process. */
+function usedBytesOf(file: string): number {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-copy-"));
+  try {
+    mkdirSync(join(directory, "1"));
+    // The file's size is read after its first pages, which describe the rest.
+    const head = readFileSync(file);
+    writeFileSync(join(directory, "1", "data.mdb"), Buffer.concat([head], statSync(file).size));
+    const choice = chooseEngine("disk", directory);
+    assert.ok(choice.kind === "durable");
+    const map = choice.files.open(1);
+    const { usedBytes } = map.space;
+    map.close();
+    return usedBytes;
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
 test("a start gives the space of deleted keys back, although no write has followed", async () => {
   const cluster = await startCluster({ nodes: 1, flags: ["--engine", "disk"] });
   try {
@@ -186,11 +213,11 @@ test("a start gives the space of deleted keys back, although no write has follow
     const { files } = choice;
     const kv = clientOf(cluster);
     await writeByRedis({ address, count: 400, valueBytes: 50_000 });
-    const map = files.open(Math.max(...files.numbers));
+    const file = join(directory, "engine", String(Math.max(...files.numbers)), "data.mdb");
     // The last few changes may wait half a minute for their checkpoint.
     const limitMs = 30_000 + PATIENCE_MS;
     const untilUsed = (what: string, isReached: (bytes: number) => boolean): Promise<true> =>
-      until({ what, limitMs }, () => isReached(map.space.usedBytes) || undefined);
+      until({ what, limitMs, everyMs: 250 }, () => isReached(usedBytesOf(file)) || undefined);
     await untilUsed("the file has the values", (bytes) => bytes > 20e6);
     await writeByRedis({ address, count: 399, valueBytes: undefined });
     const settings = {
@@ -200,7 +227,6 @@ test("a start gives the space of deleted keys back, although no write has follow
     };
     assert.equal((await ask(cluster, 1, "/v1/cluster/settings", settings)).status, 200);
     await untilUsed("their pages are free", (bytes) => bytes < 2e6);
-    map.close();
     await cluster.end(1, "SIGKILL");
     cluster.start(1);
     await untilLogged(cluster, 1, "continuing with the saved state");
