@@ -5,7 +5,14 @@ import { runChaos } from "../runs/chaos/run.ts";
 
 test("ten seconds of chaos break no promise", async () => {
   const seed = 4;
-  const report = await runChaos({ lastsMs: 10_000, seed, nodes: 3, clients: 6, kinds: CATALOG });
+  const report = await runChaos({
+    lastsMs: 10_000,
+    writesMin: 50,
+    seed,
+    nodes: 3,
+    clients: 6,
+    kinds: CATALOG,
+  });
   const where = `seed ${seed}, see ${report.directory}`;
   assert.deepEqual(report.violations, [], where);
   assert.ok(report.acknowledged >= 50, `only ${report.acknowledged} writes, ${where}`);

@@ -28,6 +28,8 @@ import { createWorld, type World } from "./world.ts";
 
 export interface ChaosOptions {
   readonly lastsMs: number;
+  /** A slow machine goes on, for up to three times as long, until so many writes have succeeded. */
+  readonly writesMin?: number;
   readonly seed: number;
   readonly nodes: number;
   readonly clients: number;
@@ -176,9 +178,11 @@ class Chaos {
   }
 
   async #rage(): Promise<void> {
-    const { lastsMs, seed } = this.#options;
-    const endsAtMs = performance.now() + lastsMs;
-    for (let number = 1; performance.now() < endsAtMs; number += 1) {
+    const { lastsMs, seed, writesMin = 0 } = this.#options;
+    const beganMs = performance.now();
+    const endsAtMs = (): number =>
+      beganMs + (this.#workload.pulse.count < writesMin ? 3 : 1) * lastsMs;
+    for (let number = 1; performance.now() < endsAtMs(); number += 1) {
       // Each episode has its own random generator, so that it does not depend on the duration of
       // earlier ones.
       const random = new SeededRandom(seed * 100_003 + number);
