@@ -72,6 +72,17 @@ async function probeAll(nodes: Nodes, id: number, callers: Callers): Promise<Ans
   return new Map((await Promise.all(asked)).flat());
 }
 
+/**
+ * The first script loads Lua, and the first call of etcd's protocol waits for several commits. On a
+ * slow machine, that outlasts the node's patience, and the second probe finds it done.
+ */
+async function probeWarm(nodes: Nodes, callers: Callers): Promise<Answers> {
+  const first = await probeAll(nodes, HELD, callers);
+  const late = /^(?:TRYAGAIN overloaded|etcdserver: not capable|there is no connection)/u;
+  const isLate = [...first.values()].some((answer) => late.test(answer));
+  return isLate ? await probeAll(nodes, HELD, callers) : first;
+}
+
 function isDiagnostic(name: string): boolean {
   return Object.hasOwn(DIAGNOSTICS, name.replace(/^\w+: /u, ""));
 }
@@ -106,7 +117,7 @@ for (const [what, stage] of Object.entries(STAGES)) {
       const nodes = await Nodes.create(context, tokens);
       await (stage.found ?? foundFromList)(nodes);
       const callers = await fill(nodes);
-      const healthy = await probeAll(nodes, HELD, callers);
+      const healthy = await probeWarm(nodes, callers);
       const refused = [...healthy].filter(
         ([name, answer]) => /^(?:admin|anybody)/u.test(name) && answer !== "ok",
       );
