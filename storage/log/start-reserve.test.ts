@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
+import { FileSystemError } from "../errors.ts";
 import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";
 import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
 import { RESERVE_BYTES, StartReserve } from "./start-reserve.ts";
@@ -49,4 +50,14 @@ test("a node starts on a full disk again and again, and keeps what it stored", (
   new ScriptedRun(fileSystem, 99, run.model).recover("once there is room");
   const kept = fileSystem.listSync(DIRECTORY).filter((name) => name.startsWith("reserve-"));
   assert.equal(kept.length, 4);
+});
+
+test("a lack of descriptors while the reserve is filled does not end the process", (context) => {
+  const fileSystem = new SimulatedFileSystem();
+  fileSystem.makeDirectorySync(DIRECTORY);
+  new StartReserve(fileSystem, DIRECTORY).fill();
+  context.mock.method(fileSystem, "listSync", () => {
+    throw new FileSystemError("list", DIRECTORY, "EMFILE");
+  });
+  assert.doesNotThrow(() => fileSystem.run());
 });

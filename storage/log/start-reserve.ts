@@ -35,16 +35,19 @@ export class StartReserve {
   fill(): void {
     if (this.#isFilling || this.#isClosing) return;
     const present = new Set(this.#fileSystem.listSync(this.#directory));
-    const name =
-      ALL_NAMES.find((each) => !present.has(each)) ??
-      NAMES.find((each) => !this.#written.has(each));
-    if (name === undefined) return;
+    const missing = ALL_NAMES.filter((name) => !present.has(name));
+    const old = NAMES.filter((name) => present.has(name) && !this.#written.has(name));
+    this.#write([...missing, ...old]);
+  }
+
+  #write([name, ...others]: readonly string[]): void {
+    if (name === undefined || this.#isClosing) return;
     this.#isFilling = true;
     const made = this.#jobs.begin((error: FileSystemError | undefined) => {
       this.#isFilling = false;
       if (error !== undefined) return;
       this.#written.add(name);
-      this.fill();
+      this.#write(others);
     });
     const zeros = ZEROS.subarray(0, INODE_NAMES.includes(name) ? 0 : RESERVE_BYTES);
     makeReserveFile(this.#fileSystem, `${this.#directory}/${name}`, zeros, made);
