@@ -21,7 +21,12 @@ import {
 } from "./record-codec.ts";
 import { PAGE_BYTES } from "./sector.ts";
 import { encodeSegmentHeader, segmentName } from "./segment-header.ts";
-import { createZeroFile, RESERVE_BYTES, takeStartReserve } from "./start-reserve.ts";
+import {
+  createZeroFile,
+  dropStartReserve,
+  RESERVE_BYTES,
+  takeStartReserve,
+} from "./start-reserve.ts";
 import type { WalPosition } from "./wal.ts";
 
 export interface FirstSegment {
@@ -125,7 +130,11 @@ function makeSegment(
   } catch (error) {
     const isKept = isOutOfSpace(error) && usedBytes <= RESERVE_BYTES;
     if (isKept && takeStartReserve(fileSystem, directory, path)) return RESERVE_BYTES;
-    throw error;
+    // A larger last batch needs a new file, in the inodes and the space of the reserve.
+    const isLarger = isOutOfSpace(error) && usedBytes > RESERVE_BYTES;
+    if (!isLarger || !dropStartReserve(fileSystem, directory)) throw error;
+    const smaller = Math.min(wantedBytes, usedBytes + RESERVE_BYTES / 2);
+    return makeSegment(fileSystem, directory, path, { usedBytes, wantedBytes: smaller });
   }
 }
 

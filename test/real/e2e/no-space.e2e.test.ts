@@ -30,6 +30,7 @@ interface Shortage {
   readonly whileRunning?: string;
   readonly fill?: string;
   readonly lacks?: string;
+  readonly valueBytes?: number;
 }
 
 const SHORTAGES: readonly Shortage[] = [
@@ -57,6 +58,8 @@ const SHORTAGES: readonly Shortage[] = [
     mount: "mount -t tmpfs -o size=1g,nr_inodes=100 none disk",
     fill: "while mktemp disk/otherXXXXXX; do :; done",
     lacks: "inodes",
+    // After a kill, a start writes the last batch again, and no file of its reserve is this large.
+    valueBytes: 400_000,
   },
 ];
 
@@ -95,15 +98,21 @@ async function tryShortage(
   shortage: Shortage,
   engine: string,
 ): Promise<void> {
-  const { whileStopped, whileRunning, fill = FILL, lacks = "space" } = shortage;
+  const {
+    whileStopped,
+    whileRunning,
+    fill = FILL,
+    lacks = "space",
+    valueBytes = 200_000,
+  } = shortage;
   const flags = ["--engine", engine, "--segment-bytes", String(MIB)];
   const cluster = await startCluster({ nodes: 1, flags, directory: disk });
   const put = async (key: string, body: string): Promise<number> =>
     (await ask(cluster, 1, `/v1/kv/${key}`, { method: "PUT", body })).status;
   // Each write has a new key, since overwrites could go on in reused segments for ever.
   const writeUntilRefused = async (): Promise<void> => {
-    for (let left = 200; left > 0; left -= 1) {
-      if ((await put(randomUUID(), randomBytes(300_000).toString("base64"))) === 507) return;
+    for (let left = 400; left > 0; left -= 1) {
+      if ((await put(randomUUID(), randomBytes(valueBytes / 2).toString("hex"))) === 507) return;
     }
     assert.fail("no write gets 507");
   };
