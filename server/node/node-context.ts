@@ -4,6 +4,7 @@ import { SeededRandom } from "../../raft/index.ts";
 import {
   lockedFileSystem,
   NodeFileSystem,
+  overwritesInPlace,
   type StorageOptions,
   type StorageReport,
   WriteReserve,
@@ -52,7 +53,8 @@ export function nodeContext(
   const { id: nodeId, clusterId, members, segmentBytes } = config;
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
   const fileSystem = lockedFileSystem(new NodeFileSystem(), parts.confirmLock);
-  const writeReserve = new WriteReserve({ fileSystem, directory, clock });
+  const isInPlace = overwritesInPlace(directory);
+  const writeReserve = new WriteReserve({ fileSystem, directory, clock, isInPlace });
   const storage: StorageOptions = {
     directory,
     fileSystem: writeReserve.fileSystem,

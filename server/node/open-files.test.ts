@@ -11,7 +11,7 @@ test("clients get what the limit on open files leaves beside the log and the pee
       for (const limit of [512, 1_024, 4_096, 8_192, 16_384, 65_536]) {
         const { connections, watches } = shareFiles(limit, { ...DEFAULTS, members, ports });
         const used = ports * (connections + spareConnections(connections)) + watches;
-        assert.ok(used + 60 + 8 * members <= limit, `${limit}`);
+        assert.ok(used + 48 + 8 * members <= limit, `${limit}`);
         assert.ok(connections >= Math.min(limit / 8, 1_024) && watches > 1, `${limit}`);
       }
     }

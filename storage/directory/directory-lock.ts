@@ -94,10 +94,9 @@ async function takeLock(
   }
   const { tenure, unlock } = made;
   try {
-    // The start's own reserve is too small to spare a file for the owner.
-    const reserve = new ReserveFiles(new NodeFileSystem(), directory);
     const ownerPath = join(directory, OWNER);
-    if (!writeOwner(ownerPath, self) && reserve.drop()) writeOwner(ownerPath, self);
+    // The start's own reserve is too small to spare a file for the owner.
+    if (!writeOwner(ownerPath, self) && dropWriteReserve(directory)) writeOwner(ownerPath, self);
     tenure.begin();
     const errno = await sockets.openFile();
     if (errno !== undefined) options.onNoSocket?.(errno);
@@ -184,8 +183,11 @@ async function makeLock(
 }
 
 function dropReserve(directory: string): boolean {
-  const fileSystem = new NodeFileSystem();
-  return new ReserveFiles(fileSystem, directory).drop() || dropStartReserve(fileSystem, directory);
+  return dropWriteReserve(directory) || dropStartReserve(new NodeFileSystem(), directory);
+}
+
+function dropWriteReserve(directory: string): boolean {
+  return new ReserveFiles(new NodeFileSystem(), directory).drop();
 }
 
 function removeLock(path: string): void {

@@ -1,5 +1,5 @@
 /** Interprets what `statfs` says about a file system. */
-import type { StatsFs } from "node:fs";
+import { type StatsFs, statfsSync } from "node:fs";
 
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -15,6 +15,22 @@ type BlockCounts = Pick<StatsFs, "bavail" | "blocks" | "bsize"> & { readonly frs
 export function spaceOf({ bavail, blocks, bsize, frsize }: BlockCounts): DiskSpace {
   const blockBytes = frsize || bsize;
   return { freeBytes: bavail * blockBytes, bytes: blocks * blockBytes };
+}
+
+const EXT4 = 0xef53;
+const TMPFS = 0x01021994;
+
+/**
+ * Whether the file system can neither copy on write nor share blocks. A type can prove only that,
+ * not the opposite, so every other type counts as unknown.
+ */
+export function overwritesInPlace(directory: string): boolean {
+  try {
+    return process.platform === "linux" && [EXT4, TMPFS].includes(statfsSync(directory).type);
+  } catch {
+    // A node also runs where a sandbox or the file system refuses this call.
+    return false;
+  }
 }
 
 /**

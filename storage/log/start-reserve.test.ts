@@ -52,6 +52,23 @@ test("a node starts on a full disk again and again, and keeps what it stored", (
   assert.equal(kept.length, 4);
 });
 
+test("a start on a full disk has room for a last batch that is larger than a reserved file", () => {
+  const first = new SimulatedFileSystem();
+  const run = new ScriptedRun(first, 1);
+  first.makeDirectorySync(DIRECTORY);
+  fillReserve(first);
+  run.step(() => run.open());
+  run.step(() => run.vote(1, 1));
+  run.step(() => run.append(1, 1, 1, 2 * RESERVE_BYTES));
+  const fileSystem = first.restart("nothing", new SeededRandom(1));
+  fileSystem.returnsRoom = true;
+  fileSystem.limitRoom(0);
+  const next = new ScriptedRun(fileSystem, 2, run.model);
+  next.recover("on a full disk");
+  const kept = fileSystem.listSync(DIRECTORY).filter((name) => name.startsWith("reserve-"));
+  assert.deepEqual([next.model.lastIndex, kept], [1, ["reserve-1"]]);
+});
+
 test("a lack of descriptors while the reserve is filled does not end the process", (context) => {
   const fileSystem = new SimulatedFileSystem();
   fileSystem.makeDirectorySync(DIRECTORY);

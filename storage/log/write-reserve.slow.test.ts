@@ -12,10 +12,10 @@ import { WriteReserve } from "./write-reserve.ts";
 const MIB = 1024 * 1024;
 
 class ReservingRun extends ScriptedRun {
-  readonly #reserve = new WriteReserve({ ...this, directory: DIRECTORY });
+  protected readonly reserve = new WriteReserve({ ...this, directory: DIRECTORY });
 
   override get options(): StorageOptions {
-    const writeReserve = this.#reserve;
+    const writeReserve = this.reserve;
     return {
       ...super.options,
       segmentBytes: [MIB / 2],
@@ -196,6 +196,25 @@ test("where overwrites need no space, the log gets as long as without a reserve"
     assert.ok(plain > 5 * mib);
     assert.equal(reserving, plain, `${mib} MiB`);
   }
+});
+
+test("a file system that should overwrite in place gets a reserve only after a failure", () => {
+  class InPlaceRun extends ReservingRun {
+    override readonly reserve = new WriteReserve({
+      ...this,
+      directory: DIRECTORY,
+      isInPlace: true,
+    });
+  }
+  const run = begin(100 * MIB, InPlaceRun);
+  run.wait();
+  assert.equal(run.reserveFiles, 0);
+  run.appendWhileFull(1);
+  assert.deepEqual([run.failures, run.storage.hasRoom(0)], [[], false]);
+  run.fileSystem.limitRoom(100 * MIB);
+  run.wait();
+  assert.deepEqual([run.storage.hasRoom(0), run.reserveFiles], [true, 22]);
+  assert.equal(run.restart().model.lastIndex, 1);
 });
 
 test("the reserve gives way to a snapshot only where overwrites need no space", () => {

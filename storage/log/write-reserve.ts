@@ -32,6 +32,11 @@ interface WriteReserveOptions {
   /** It must exist, and the caller must hold its lock. */
   readonly directory: string;
   readonly clock: Clock;
+  /**
+   * Overwrites are known to need no space. The files would only take room from other nodes and
+   * programs, so none is written unless an overwrite fails all the same.
+   */
+  readonly isInPlace?: boolean;
 }
 
 interface OpenLog {
@@ -48,7 +53,7 @@ export class WriteReserve implements SpaceSource {
   /** Without an open log, no file is written, and no write waits. */
   #log: OpenLog | undefined;
   /** What the failed calls have shown about this reserve. */
-  #use: "unknown" | "needed" | "useless" = "unknown";
+  #use: "unknown" | "needed" | "useless";
   #freeings = 0;
   #shortage: Error | undefined;
   /** How many files there were when the shortage began. */
@@ -62,6 +67,7 @@ export class WriteReserve implements SpaceSource {
 
   constructor(options: WriteReserveOptions) {
     this.#options = options;
+    this.#use = options.isInPlace ? "useless" : "unknown";
     this.#files = new ReserveFiles(options.fileSystem, options.directory);
     this.fileSystem = retryingFileSystem(options.fileSystem, this);
   }

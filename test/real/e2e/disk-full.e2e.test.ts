@@ -99,7 +99,7 @@ async function assertAllEqual(cluster: Cluster, minRevision: number): Promise<vo
 test("full disks refuse writes with 507, serve reads, survive a restart and heal alone", async (context) => {
   await withSmallDisks(context, async (cluster, disks) => {
     assert.equal((await put(cluster, 1, "before")).status, 200);
-    for (const [id, disk] of disks) disk.fill(cluster.process(id).pid);
+    for (const disk of disks.values()) disk.fill();
     const { answer, acknowledged } = await writeUntilRefused(cluster);
     assert.equal(answer.status, 507, answer.body);
     const { error } = errorBodySchema.parse(JSON.parse(answer.body));
@@ -138,7 +138,7 @@ test("while a minority's disks are full, the leader's among them, writes go on",
     const { nodeId } = await cluster.leader();
     const disk = disks.get(nodeId);
     assert.ok(disk !== undefined);
-    disk.fill(cluster.process(nodeId).pid);
+    disk.fill();
     // The writes need much more space than the node has reserved.
     let revision = 0;
     for (let number = 1; number <= 100; number += 1) {

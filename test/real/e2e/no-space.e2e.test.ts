@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -11,7 +11,6 @@ import { chooseEngine } from "../../../server/kv/1-store/engines/choose-engine.t
 import { retryingFiles } from "../../../server/kv/1-store/engines/retrying-files.ts";
 import { SystemClock } from "../../../server/platform/clock.ts";
 import { FileSystemError, NodeFileSystem, WriteReserve } from "../../../storage/index.ts";
-import { reserveFilesOf } from "../runs/chaos/ram-disk.ts";
 import { ask, PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
 
 const MIB = 1024 * 1024;
@@ -19,6 +18,7 @@ const BTRFS = "truncate -s 160M image; mkfs.btrfs image";
 /** No XFS is smaller, so most of it is taken in advance. */
 const XFS = `truncate -s 300M image; mkfs.xfs image; mount -o loop image disk
   fallocate -l 140M disk/ballast`;
+const EXT4 = "truncate -s 80M image; mkfs.ext4 image; mount -o loop image disk";
 const FILL = "for n in 1M 4k 4k; do ! dd if=/dev/urandom bs=$n >>disk/other; sync -f disk; done";
 const COPY = "cp -a --reflink=always disk/node1 disk/copy";
 
@@ -31,9 +31,11 @@ interface Shortage {
   readonly fill?: string;
   readonly lacks?: string;
   readonly valueBytes?: number;
+  readonly reserveFiles?: number;
 }
 
 const SHORTAGES: readonly Shortage[] = [
+  { name: "a full ext4", mount: EXT4, reserveFiles: 0 },
   { name: "a full btrfs", mount: `${BTRFS}; mount -o loop,compress image disk` },
   {
     name: "a full btrfs below an overlay",
@@ -58,6 +60,7 @@ const SHORTAGES: readonly Shortage[] = [
     mount: "mount -t tmpfs -o size=1g,nr_inodes=100 none disk",
     fill: "while mktemp disk/otherXXXXXX; do :; done",
     lacks: "inodes",
+    reserveFiles: 0,
     // After a kill, a start writes the last batch again, and no file of its reserve is this large.
     valueBytes: 400_000,
   },
@@ -89,8 +92,14 @@ function waitFor(what: string, holds: () => boolean | Promise<boolean>): Promise
   return until({ what, limitMs: PATIENCE_MS }, async () => (await holds()) || undefined);
 }
 
-function completeReserve(directory: string, pid: number | undefined): Promise<true> {
-  return waitFor("the reserve is complete", () => reserveFilesOf(directory, pid).length === 22);
+/** Counts the unlinked files, too. */
+function completeReserve(directory: string, pid: number | undefined, files = 22): Promise<true> {
+  return waitFor(`the reserve has ${files} files`, () => {
+    const named = readdirSync(directory).filter((name) => /^write-reserve-\d+$/u.test(name));
+    const { stdout } = spawnSync("ls", ["-l", `/proc/${pid}/fd`], { encoding: "utf8" });
+    const unlinked = stdout.match(/write-reserve-\d+ \(deleted\)/gu) ?? [];
+    return named.length + unlinked.length === files;
+  });
 }
 
 async function tryShortage(
@@ -134,10 +143,13 @@ async function tryShortage(
     cluster.start(1);
     await reads();
   };
-  const reserve = (): Promise<true> => completeReserve(join(disk, "node1"), cluster.process(1).pid);
+  const data = join(disk, "node1");
+  const reserve = (): Promise<true> =>
+    completeReserve(data, cluster.process(1).pid, shortage.reserveFiles);
   try {
     await cluster.settled(PATIENCE_MS);
     assert.equal(await put("a", "kept"), 200);
+    await waitFor("starts have their reserve", () => existsSync(join(data, "inode-reserve-12")));
     await reserve();
     if (whileStopped !== undefined) await restart("SIGTERM", whileStopped).then(reserve);
     run(whileRunning ?? "");

@@ -25,7 +25,7 @@ export const fillDisk: DrawFault = ({ world, random }) => {
     lastsMs,
     begin: async () => {
       before = world.linesWith(NO_ROOM);
-      disk.fill(cluster.process(id).pid);
+      disk.fill();
       if (!restarts) return;
       await sleep(lastsMs / 2);
       await cluster.end(id, "SIGKILL");

@@ -3,17 +3,8 @@
  * unmounted on request or when this process exits, even if other processes still use it.
  */
 import { execFileSync } from "node:child_process";
-import {
-  closeSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readlinkSync,
-  rmSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { errnoOf } from "../../../../storage/index.ts";
 
 const BALLAST = "ballast";
 const CHUNKS_BYTES = [1024 * 1024, 4096];
@@ -21,7 +12,6 @@ const CHUNKS_BYTES = [1024 * 1024, 4096];
 export class RamDisk {
   readonly path: string;
   isMounted = true;
-  readonly #held: number[] = [];
   readonly #onExit = (): void => this.unmount();
 
   private constructor(path: string) {
@@ -42,15 +32,8 @@ export class RamDisk {
     return new RamDisk(path);
   }
 
-  /**
-   * Fills the remaining space. Returns the number of bytes that this took. The reserve of the node
-   * with this `pid` is held open, or else that node would write on into the reserve's space.
-   */
-  fill(pid?: number): number {
-    for (const path of reserveFilesOf(this.path, pid)) {
-      const file = unlessGone(() => openSync(path, "r"));
-      if (file !== undefined) this.#held.push(file);
-    }
+  /** Fills the remaining space. Returns the number of bytes that this took. */
+  fill(): number {
     const file = openSync(join(this.path, BALLAST), "w");
     let filled = 0;
     try {
@@ -69,7 +52,6 @@ export class RamDisk {
   }
 
   free(): void {
-    for (const file of this.#held.splice(0)) closeSync(file);
     rmSync(join(this.path, BALLAST), { force: true });
   }
 
@@ -81,25 +63,6 @@ export class RamDisk {
     } catch {
       // The disk is already unmounted.
     }
-  }
-}
-
-/** Returns the paths of a node's write reserve, including its unlinked files. */
-export function reserveFilesOf(directory: string, pid: number | undefined): readonly string[] {
-  const pathsIn = (folder: string): readonly string[] =>
-    (unlessGone(() => readdirSync(folder)) ?? []).map((name) => join(folder, name));
-  const isUnlinked = (link: string): boolean =>
-    /write-reserve-\d+ \(deleted\)$/u.test(unlessGone(() => readlinkSync(link)) ?? "");
-  const named = pathsIn(directory).filter((path) => /write-reserve-\d+$/u.test(path));
-  return pid === undefined ? named : [...named, ...pathsIn(`/proc/${pid}/fd`).filter(isUnlinked)];
-}
-
-function unlessGone<Found>(look: () => Found): Found | undefined {
-  try {
-    return look();
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return undefined;
-    throw error;
   }
 }
 
