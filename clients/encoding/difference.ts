@@ -57,15 +57,16 @@ export function isPlainJson(value: unknown, mayOmit: boolean, depth = 0): boolea
   return true;
 }
 
-/** Whether JSON writes `{}` for a part that has contents, such as a Set. The value has no cycle. */
-export function isEmptiedByJson(value: unknown): boolean {
-  let isEmptied = false;
-  JSON.stringify(value, (_, part: unknown) => {
-    if (isObject(part) && KEEPS_CONTENTS_INSIDE.test(kindOf(part)))
-      isEmptied ||= Reflect.get(part, "size") !== 0;
-    return part;
-  });
-  return isEmptied;
+/**
+ * Whether JSON writes `{}` for a part that has contents, such as a Set. The value has no cycle.
+ * A `toJSON` is not called again, since it may have effects.
+ */
+export function isEmptiedByJson(value: unknown, depth = 0): boolean {
+  if (!isObject(value) || depth > PLAIN_DEPTH_MAX || "toJSON" in value) return false;
+  if (KEEPS_CONTENTS_INSIDE.test(kindOf(value))) return Reflect.get(value, "size") !== 0;
+  // JSON leaves out the other fields of a list, so those may have cycles.
+  const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  return parts.some((part) => isEmptiedByJson(part, depth + 1));
 }
 
 const KEEPS_CONTENTS_INSIDE = / (?:Map|Set|Promise|ArrayBuffer|DataView|RegExp)\]/u;

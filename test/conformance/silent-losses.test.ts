@@ -262,6 +262,15 @@ test("An earlier edition warns of a job only if contents are lost", async (t) =>
   }
 });
 
+test("An earlier edition calls the toJSON of a job once", async (t) => {
+  const { kv, warnings } = open(t, 2027);
+  for (const add of ADDS) {
+    const toJSON = t.mock.fn(() => [1]);
+    await add(kv, { to: Object.assign(new Set([1]), { toJSON }) });
+    assert.deepEqual([toJSON.mock.callCount(), warnings], [1, []]);
+  }
+});
+
 test("The error that ends a watch of a collection names the key and the revision", async (t) => {
   const { kv } = open(t, undefined);
   const { revision } = await kv.putJson("c/a", "text");
