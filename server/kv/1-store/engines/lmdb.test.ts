@@ -69,6 +69,20 @@ test("An I/O error on a disk with room is reported, and the write is not repeate
   map.close();
 });
 
+test("An optional file does not get the reserve for starts", (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const inner = filesIn(directory);
+  const failure = Object.assign(new Error("no space left"), { code: "ENOSPC", errno: -28 });
+  t.mock.method(inner, "open", () => assert.fail(failure));
+  const freeForStart = t.mock.fn(() => false);
+  const files = retryingFiles(inner, { free: () => false, freeForStart, spareBytes: 0 });
+  assert.throws(() => files.open(1, "optional"), failure);
+  assert.equal(freeForStart.mock.callCount(), 0);
+  assert.throws(() => files.open(1), failure);
+  assert.equal(freeForStart.mock.callCount(), 1);
+});
+
 test("A truncated or foreign file is refused without crashing the process", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));

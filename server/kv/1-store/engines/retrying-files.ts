@@ -13,9 +13,9 @@ export function retryingFiles(files: EngineFiles, reserve: Reserve): EngineFiles
     get numbers() {
       return files.numbers;
     },
-    open: (number) =>
+    open: (number, need = "required") =>
       retryingMap(
-        retried(reserve, "required", () => files.open(number)),
+        retried(reserve, need, () => files.open(number)),
         reserve,
       ),
     remove: (number) => files.remove(number),

@@ -34,8 +34,8 @@ import { SpilledLayer } from "./spilled-layer.ts";
 export interface EngineFiles {
   /** The numbers of the existing files. */
   readonly numbers: readonly number[];
-  /** Creates or opens a file. Throws if that is impossible. */
-  open(number: number): DiskMap;
+  /** Creates or opens a file, or throws. An optional file leaves the space for starts alone. */
+  open(number: number, need?: "required" | "optional"): DiskMap;
   remove(number: number): void;
 }
 
@@ -305,7 +305,7 @@ export class DurableEngines {
     let file: BlockFile;
     try {
       requireRoomForCopy(space);
-      map = files.open(number);
+      map = files.open(number, "optional");
       file = this.#fileOf(number, map);
       copyEntries(old, file);
     } catch (error) {
@@ -333,7 +333,7 @@ export class DurableEngines {
     this.#temporaries.add(number);
     let map: DiskMap | undefined;
     try {
-      map = files.open(number);
+      map = files.open(number, "optional");
       return new SpilledLayer(this.#fileOf(engineNumber, map), remove);
     } catch (error) {
       map?.close();
