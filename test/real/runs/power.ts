@@ -9,9 +9,9 @@ import { SeededRandom } from "../../../raft/random.ts";
 import { serverScript } from "../support/cluster-process.ts";
 import { tryImage } from "./power/container.ts";
 import { type Trial, tryCuts, tryWithoutFsync } from "./power/cuts.ts";
-import { build, type Rig } from "./power/rig.ts";
+import { allEnded, build, type Rig } from "./power/rig.ts";
 import { tryUnit } from "./power/unit.ts";
-import { BTRFS, EXT4, withBench, XFS } from "./power/volume.ts";
+import { type Bench, BTRFS, EXT4, withBench, XFS } from "./power/volume.ts";
 import { machineLine } from "./this-machine.ts";
 
 /** They share a guest, since qemu needs long to translate a program for the first time. */
@@ -27,16 +27,24 @@ const DISK_PARTS: Readonly<Record<string, (trial: Trial) => Promise<string>>> = 
 const SERVICE_PARTS = { systemd: tryUnit, image: tryImage } as const;
 const NAMES = [...Object.keys(DISK_PARTS), ...Object.keys(SERVICE_PARTS)];
 
-async function newRig(port: number | undefined): Promise<Rig> {
-  const ports = port === undefined ? await freePorts(4) : [port, port + 1, port + 2, port + 3];
-  const [shellPort = 0, guestPort = 0, hostPort = 0, peerPort = 0] = ports;
+/** Two guests run at the same time, each with its own ports. */
+async function newRigs(port: number | undefined): Promise<readonly [Rig, Rig]> {
+  const ports = port === undefined ? await freePorts(8) : [];
+  const portAt = (at: number): number => ports[at] ?? (port ?? 0) + at;
   const home = mkdtempSync(join(tmpdir(), "raft-kv-power-"));
-  return { home, shellPort, guestPort, hostPort, peerPort };
+  const rigFrom = (at: number): Rig => ({
+    home,
+    shellPort: portAt(at),
+    guestPort: portAt(at + 1),
+    hostPort: portAt(at + 2),
+    peerPort: portAt(at + 3),
+  });
+  return [rigFrom(0), rigFrom(4)];
 }
 
-/** Prints the counts of each part. The first failure ends the run, also that of the control. */
+/** Prints the counts of each part. A guest ends at its first failure, also at the control's. */
 async function runParts(
-  rig: Rig,
+  [rig, serviceRig]: readonly [Rig, Rig],
   parts: readonly string[],
   seed: number,
   cuts: number,
@@ -50,16 +58,18 @@ async function runParts(
     const seconds = (process.uptime() - startedAt).toFixed(0);
     console.log(`${name.padEnd(13)}${seconds.padStart(4)} s  ${counts}`);
   };
-  if (parts.some((name) => name in DISK_PARTS)) {
-    await withBench(rig, async (bench) => {
-      for (const [name, part] of Object.entries(DISK_PARTS)) {
-        await run(name, (random) => part({ rig, bench, random, cuts }));
-      }
-    });
-  }
-  for (const [name, part] of Object.entries(SERVICE_PARTS)) {
-    await run(name, (random) => part(rig, random));
-  }
+  const runDisks = async (bench: Bench): Promise<void> => {
+    for (const [name, part] of Object.entries(DISK_PARTS)) {
+      await run(name, (random) => part({ rig, bench, random, cuts }));
+    }
+  };
+  const runServices = async (): Promise<void> => {
+    for (const [name, part] of Object.entries(SERVICE_PARTS)) {
+      await run(name, (random) => part(serviceRig, random));
+    }
+  };
+  const hasDisks = parts.some((name) => name in DISK_PARTS);
+  await allEnded([runServices(), ...(hasDisks ? [withBench(rig, runDisks)] : [])]);
 }
 
 export const RUN = program({
@@ -72,18 +82,19 @@ export const RUN = program({
     cuts: count("about how many cuts are replayed for each file system and engine", 15),
     seed: seed(),
     mirror: text("URL", "the mirror of Debian for the first build of the guest (that of apt)"),
-    port: count("the first of four ports (free ones)"),
+    port: count("the first of eight ports (free ones)"),
   },
   run: async ({ parts = NAMES, cuts, seed, mirror, port }) => {
     console.log(`power: seed ${seed}, Node.js ${process.version}`);
     serverScript();
-    const rig = await newRig(port);
+    const rigs = await newRigs(port);
+    const [rig] = rigs;
     const remove = (): void => rmSync(rig.home, { recursive: true, force: true, maxRetries: 5 });
     process.once("exit", remove);
     await build(rig, parts.includes("image"), mirror);
     console.log(`built after ${process.uptime().toFixed(0)} s`);
     try {
-      await runParts(rig, parts, seed, cuts);
+      await runParts(rigs, parts, seed, cuts);
     } catch (error) {
       process.off("exit", remove);
       console.error(`${inspect(error, { depth: 5 })}\nthe files stay in ${rig.home}`);

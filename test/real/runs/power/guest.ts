@@ -33,7 +33,7 @@ export async function withGuest<Result>(
   machine: Machine,
   use: (guest: Guest) => Promise<Result>,
 ): Promise<Result> {
-  const overlay = `${rig.home}/root.qcow2`;
+  const overlay = `${rig.home}/${machine.init}.qcow2`;
   await onHost("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", "root.img", overlay);
   const guest = new Guest(rig, machine);
   try {
@@ -108,7 +108,7 @@ function qemuArguments({ shellPort, guestPort }: Rig, { init, disks }: Machine):
     "-accel kvm -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none -no-reboot",
     "-serial stdio -kernel root/vmlinuz -device virtio-rng-pci",
     `-nic user,model=virtio-net-pci,restrict=on,${forwards}`,
-    "-drive if=none,id=root,cache=unsafe,file=root.qcow2 -device nvme,drive=root,serial=root",
+    `-drive if=none,id=root,cache=unsafe,file=${init}.qcow2 -device nvme,drive=root,serial=root`,
   ];
   const drives = disks.flatMap((file) => ["-drive", `if=virtio,format=raw,file=${file}`]);
   return [...options.join(" ").split(" "), ...drives, "-append", `${KERNEL} ${INIT[init]}`];

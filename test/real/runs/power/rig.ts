@@ -31,9 +31,13 @@ export async function build({ home }: Rig, needsImage: boolean, mirror = ""): Pr
     rm -rf "$home"`;
   const builds = [onHost("test/real/runs/power/build-guest.sh", home, mirror)];
   if (needsImage) builds.push(onHost("bash", "-euo", "pipefail", "-c", image, "bash", home));
-  // The failure of one must not leave the other running.
-  await Promise.allSettled(builds);
-  await Promise.all(builds);
+  await allEnded(builds);
+}
+
+/** Like `Promise.all`, but the failure of one job does not leave the others running. */
+export async function allEnded(jobs: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(jobs);
+  await Promise.all(jobs);
 }
 
 /** The guest's own installation, so that the host reads its files with the same lmdb. */
