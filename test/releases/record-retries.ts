@@ -42,6 +42,6 @@ mkdirSync(folder, { recursive: true });
 const lines = exchanges.map((exchange) => `${JSON.stringify(exchange)}\n`);
 writeFileSync(join(folder, "writes.jsonl"), lines.join(""));
 const home = dirname(cluster.node(1).directory);
-const plain = ["--owner=0", "--group=0", "--exclude", "lock*"];
+const plain = ["--owner=0", "--group=0", "--exclude", "lock*", "--exclude", "write-reserve-*"];
 execFileSync("tar", ["-czf", join(folder, "node1.tar.gz"), ...plain, "-C", home, "node1"]);
 cluster.dispose();
