@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { SeededRandom } from "../../raft/index.ts";
 import {
+  copyingOf,
   lockedFileSystem,
   NodeFileSystem,
-  overwritesInPlace,
   type StorageOptions,
   type StorageReport,
   WriteReserve,
@@ -53,8 +53,8 @@ export function nodeContext(
   const { id: nodeId, clusterId, members, segmentBytes } = config;
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
   const fileSystem = lockedFileSystem(new NodeFileSystem(), parts.confirmLock);
-  const isInPlace = overwritesInPlace(directory);
-  const writeReserve = new WriteReserve({ fileSystem, directory, clock, isInPlace });
+  const copying = copyingOf(directory);
+  const writeReserve = new WriteReserve({ fileSystem, directory, clock, copying });
   const storage: StorageOptions = {
     directory,
     fileSystem: writeReserve.fileSystem,

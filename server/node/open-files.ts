@@ -8,7 +8,7 @@ import { CONNECTIONS_MAX, WATCHES_MAX } from "../platform/limits.ts";
 import { spareConnections } from "../platform/places.ts";
 import { STRANGERS_MAX } from "../replica/peer/index.ts";
 
-/** The files that a node itself needs: 30 to 35, a few for each snapshot, and unproven peers. */
+/** The files that a node itself needs: 30 to 45, a few for each snapshot, and unproven peers. */
 const OWN_FILES = 48 + STRANGERS_MAX;
 /** Connections in both directions, and their replacements. */
 const FILES_PER_MEMBER = 8;

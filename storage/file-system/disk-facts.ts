@@ -19,17 +19,19 @@ export function spaceOf({ bavail, blocks, bsize, frsize }: BlockCounts): DiskSpa
 
 const EXT4 = 0xef53;
 const TMPFS = 0x01021994;
+const XFS = 0x58465342;
 
-/**
- * Whether the file system can neither copy on write nor share blocks. A type can prove only that,
- * not the opposite, so every other type counts as unknown.
- */
-export function overwritesInPlace(directory: string): boolean {
+/** When an overwrite can need space. A type can only rule that out, so most are "unknown". */
+export type Copying = "never" | "after-reflink" | "unknown";
+
+export function copyingOf(directory: string): Copying {
   try {
-    return process.platform === "linux" && [EXT4, TMPFS].includes(statfsSync(directory).type);
+    const type = process.platform === "linux" ? statfsSync(directory).type : undefined;
+    if (type === EXT4 || type === TMPFS) return "never";
+    return type === XFS ? "after-reflink" : "unknown";
   } catch {
     // A node also runs where a sandbox or the file system refuses this call.
-    return false;
+    return "unknown";
   }
 }
 

@@ -4,6 +4,7 @@ import { deflateSync } from "node:zlib";
 import { SeededRandom } from "../../raft/index.ts";
 import type { StorageOptions } from "../durable-storage.ts";
 import { FileSystemError, isOutOfSpace } from "../errors.ts";
+import type { Copying } from "../file-system/disk-facts.ts";
 import type { Write } from "../testing/disk-file-system.ts";
 import { DIRECTORY, describe, ScriptedRun } from "../testing/scripted-run.ts";
 import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
@@ -62,6 +63,12 @@ class LargeRun extends ReservingRun {
   override get options(): StorageOptions {
     return { ...super.options, segmentBytes: [MIB, 8 * MIB] };
   }
+}
+
+function runWith(copying: Copying): typeof ReservingRun {
+  return class extends ReservingRun {
+    override readonly reserve = new WriteReserve({ ...this, directory: DIRECTORY, copying });
+  };
 }
 
 function diskOf(roomBytes: number, copiesOnWrite: boolean): SimulatedFileSystem {
@@ -199,14 +206,7 @@ test("where overwrites need no space, the log gets as long as without a reserve"
 });
 
 test("a file system that should overwrite in place gets a reserve only after a failure", () => {
-  class InPlaceRun extends ReservingRun {
-    override readonly reserve = new WriteReserve({
-      ...this,
-      directory: DIRECTORY,
-      isInPlace: true,
-    });
-  }
-  const run = begin(100 * MIB, InPlaceRun);
+  const run = begin(100 * MIB, runWith("never"));
   run.wait();
   assert.equal(run.reserveFiles, 0);
   run.appendWhileFull(1);
@@ -215,6 +215,13 @@ test("a file system that should overwrite in place gets a reserve only after a f
   run.wait();
   assert.deepEqual([run.storage.hasRoom(0), run.reserveFiles], [true, 22]);
   assert.equal(run.restart().model.lastIndex, 1);
+});
+
+test("where only a reflink needs the reserve, a small disk keeps room for other nodes", () => {
+  const filesOf = (copying: Copying, mib: number): number =>
+    begin(mib * MIB, runWith(copying), false).reserveFiles;
+  const found = [filesOf("unknown", 5), filesOf("after-reflink", 5), filesOf("after-reflink", 28)];
+  assert.deepEqual(found, [3, 0, 22]);
 });
 
 test("the reserve gives way to a snapshot only where overwrites need no space", () => {

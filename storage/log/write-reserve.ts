@@ -9,6 +9,7 @@
  */
 import type { Clock, Timer } from "../../raft/index.ts";
 import type { FileSystemError } from "../errors.ts";
+import type { Copying } from "../file-system/disk-facts.ts";
 import type { Done, FileSystem } from "../file-system/file-system.ts";
 import {
   retryingFileSystem,
@@ -25,6 +26,8 @@ import { dropStartReserve } from "./start-reserve.ts";
  * writes the last batch, up to about 4 MiB, over the zeros of a new segment. Both need space.
  */
 const FILES_FOR_STARTS = 10;
+/** The logs of a cluster whose nodes share one disk. */
+const SEGMENTS_FOR_OTHERS = 8;
 const RETRY_MS = 1000;
 
 interface WriteReserveOptions {
@@ -33,10 +36,10 @@ interface WriteReserveOptions {
   readonly directory: string;
   readonly clock: Clock;
   /**
-   * Overwrites are known to need no space. The files would only take room from other nodes and
-   * programs, so none is written unless an overwrite fails all the same.
+   * The files take room from other nodes on the disk. So until an overwrite fails, none is written
+   * where that "never" happens, and they leave more room where it happens only "after-reflink".
    */
-  readonly isInPlace?: boolean;
+  readonly copying?: Copying;
 }
 
 interface OpenLog {
@@ -67,7 +70,7 @@ export class WriteReserve implements SpaceSource {
 
   constructor(options: WriteReserveOptions) {
     this.#options = options;
-    this.#use = options.isInPlace ? "useless" : "unknown";
+    this.#use = options.copying === "never" ? "useless" : "unknown";
     this.#files = new ReserveFiles(options.fileSystem, options.directory);
     this.fileSystem = retryingFileSystem(options.fileSystem, this);
   }
@@ -193,12 +196,14 @@ export class WriteReserve implements SpaceSource {
   /** Ends the shortage, or writes a file, but never in the next segment's space. */
   #refillStep(freeBytes: number, done: (hasAdvanced: boolean) => void): void {
     const log = this.#log;
+    const leavesRoom = this.#use === "unknown" && this.#options.copying === "after-reflink";
+    const segments = leavesRoom ? SEGMENTS_FOR_OTHERS : 1;
     if (log === undefined || freeBytes < log.segmentBytes || this.#waiting.length > 0) done(false);
     else if (this.#shortage !== undefined && this.#files.count >= this.#filesBefore) {
       this.#shortage = undefined;
       log.onReport({ kind: "allocation-recovered" });
       done(true);
-    } else if (freeBytes < log.segmentBytes + FILE_BYTES) done(false);
+    } else if (freeBytes < segments * log.segmentBytes + FILE_BYTES) done(false);
     else this.#files.writeNext(done);
   }
 }
