@@ -14,9 +14,8 @@ import { tryUnit } from "./power/unit.ts";
 import { type Bench, BTRFS, EXT4, withBench, XFS } from "./power/volume.ts";
 import { machineLine } from "./this-machine.ts";
 
-/** They share a guest, since qemu needs long to translate a program for the first time. */
+/** They share the control's guest, since qemu needs long to translate a program at first. */
 const DISK_PARTS: Readonly<Record<string, (trial: Trial) => Promise<string>>> = {
-  control: tryWithoutFsync,
   "ext4-memory": (trial) => tryCuts(trial, EXT4, "memory"),
   "ext4-disk": (trial) => tryCuts(trial, EXT4, "disk"),
   "xfs-memory": (trial) => tryCuts(trial, XFS, "memory"),
@@ -25,7 +24,7 @@ const DISK_PARTS: Readonly<Record<string, (trial: Trial) => Promise<string>>> = 
   "btrfs-disk": (trial) => tryCuts(trial, BTRFS, "disk"),
 };
 const SERVICE_PARTS = { systemd: tryUnit, image: tryImage } as const;
-const NAMES = [...Object.keys(DISK_PARTS), ...Object.keys(SERVICE_PARTS)];
+const NAMES = ["control", ...Object.keys(DISK_PARTS), ...Object.keys(SERVICE_PARTS)];
 
 /** Two guests run at the same time, each with its own ports. */
 async function newRigs(port: number | undefined): Promise<readonly [Rig, Rig]> {
@@ -42,7 +41,7 @@ async function newRigs(port: number | undefined): Promise<readonly [Rig, Rig]> {
   return [rigFrom(0), rigFrom(4)];
 }
 
-/** Prints the counts of each part. A guest ends at its first failure, also at the control's. */
+/** Prints the counts of each part. The control runs first. A guest ends at its first failure. */
 async function runParts(
   [rig, serviceRig]: readonly [Rig, Rig],
   parts: readonly string[],
@@ -68,8 +67,11 @@ async function runParts(
       await run(name, (random) => part(serviceRig, random));
     }
   };
-  const hasDisks = parts.some((name) => name in DISK_PARTS);
-  await allEnded([runServices(), ...(hasDisks ? [withBench(rig, runDisks)] : [])]);
+  if (parts.every((name) => name in SERVICE_PARTS)) return runServices();
+  await withBench(rig, async (bench) => {
+    await run("control", (random) => tryWithoutFsync({ rig, bench, random, cuts }));
+    await allEnded([runServices(), runDisks(bench)]);
+  });
 }
 
 export const RUN = program({
