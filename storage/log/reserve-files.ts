@@ -40,9 +40,18 @@ export class ReserveFiles {
     return this.#written.size === NAMES.length;
   }
 
-  /** Writes the next file that is missing, or that an earlier process has left. */
+  /** Whether a file of an earlier process is left, whose blocks a copy may share. */
+  get mayBeShared(): boolean {
+    return this.#written.size < this.#present.size;
+  }
+
+  /**
+   * Writes a file that an earlier process has left, or else a missing one. The room may not suffice
+   * for all, so the old files are written in the order in which they are dropped.
+   */
   writeNext(done: (isWritten: boolean) => void): void {
-    const name = NAMES.find((each) => !this.#written.has(each));
+    const unwritten = NAMES.filter((each) => !this.#written.has(each));
+    const name = unwritten.findLast((each) => this.#present.has(each)) ?? unwritten[0];
     assert(name !== undefined, "a complete reserve is not written");
     const written = (file: File | undefined): void => {
       this.#present.set(name, file);
@@ -99,7 +108,7 @@ export class ReserveFiles {
 
   /** Tries whether an overwrite fails for lack of space. Only a full disk gives an answer. */
   isOverwriteRefused(): boolean {
-    const name = NAMES.find((each) => this.#present.has(each));
+    const name = NAMES.findLast((each) => this.#present.has(each) && !this.#present.get(each));
     if (name === undefined) return false;
     try {
       const file = this.#fileSystem.openSync(this.#pathOf(name), { access: "write" });

@@ -46,13 +46,16 @@ class ReservingRun extends ScriptedRun {
   }
 
   /** Cuts the power, starts on a full disk, and checks that nothing acknowledged is lost. */
-  restart(prepare = (disk: SimulatedFileSystem): void => disk.limitRoom(0)): ReservingRun {
+  restart(
+    prepare = (disk: SimulatedFileSystem): void => disk.limitRoom(0),
+    Run = ReservingRun,
+  ): ReservingRun {
     this.fileSystem.syncDirectorySync(DIRECTORY);
     const disk = this.fileSystem.restart("nothing", new SeededRandom(1));
     disk.copiesOnWrite = this.fileSystem.copiesOnWrite;
     disk.returnsRoom = true;
     prepare(disk);
-    const next = new ReservingRun(disk, 1, this.model);
+    const next = new Run(disk, 1, this.model);
     next.step(() => next.recover("on a full disk"));
     return next;
   }
@@ -255,6 +258,27 @@ test("a start writes the reserve again, so that an earlier copy shares none of i
   const run = begin(100 * MIB, ReservingRun, false).restart((disk) => disk.shareBlocks());
   run.fileSystem.limitRoom(0);
   assert.equal(saves(run, 21), true);
+});
+
+test("a start also writes a shared reserve again where the reserve may not grow", () => {
+  const Run = runWith("after-reflink");
+  const run = begin(100 * MIB, Run, false).restart((disk) => {
+    disk.shareBlocks();
+    disk.limitRoom(5 * MIB);
+  }, Run);
+  assert.equal(run.reserveFiles, 16);
+  run.fileSystem.limitRoom(0);
+  assert.equal(saves(run, 1), true);
+});
+
+test("the log first gets the files that own their blocks, if a start could not write all again", () => {
+  const run = begin().restart((disk) => {
+    disk.shareBlocks();
+    disk.limitRoom(5 * MIB);
+  });
+  run.appendWhileFull(1);
+  assert.deepEqual([run.failures, run.reserveFiles], [[], 15]);
+  assert.equal(run.restart().model.lastIndex, 1);
 });
 
 test("a copy of a running node leaves room for the largest entry", () => {

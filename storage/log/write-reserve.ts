@@ -1,7 +1,7 @@
 /**
  * Reserves space for overwrites. They need new blocks where the file system copies on write, or a
- * copy shares the old blocks, so that a preallocated segment reserves nothing. Neither the type of
- * a file system nor its free space tells that, so the reserve reacts to the calls that fail.
+ * copy shares the old blocks, so that a preallocated segment reserves nothing. The type of a file
+ * system only decides how much is reserved in advance. All else follows from the calls that fail.
  *
  * - While overwrites succeed on the full disk, the reserve is of no use, and gives way to any call.
  * - Once an overwrite has failed, only the calls that a node cannot do without get a file's space.
@@ -197,7 +197,8 @@ export class WriteReserve implements SpaceSource {
   #refillStep(freeBytes: number, done: (hasAdvanced: boolean) => void): void {
     const log = this.#log;
     const leavesRoom = this.#use === "unknown" && this.#options.copying === "after-reflink";
-    const segments = leavesRoom ? SEGMENTS_FOR_OTHERS : 1;
+    // Writing a file again takes no room from others, unless a copy has made the reserve necessary.
+    const segments = leavesRoom && !this.#files.mayBeShared ? SEGMENTS_FOR_OTHERS : 1;
     if (log === undefined || freeBytes < log.segmentBytes || this.#waiting.length > 0) done(false);
     else if (this.#shortage !== undefined && this.#files.count >= this.#filesBefore) {
       this.#shortage = undefined;
