@@ -381,6 +381,16 @@ test("A start replaces a file that is mostly free, if that gains much and a copy
   }
 });
 
+test("A start needs its own file, but a smaller copy and a spill are optional", (context) => {
+  const starts = new Starts();
+  starts.keep(1);
+  starts.setSpace(MOSTLY_FREE);
+  const open = context.mock.method(TwinFiles.prototype, "open");
+  starts.next().resume().engine.put(keyOf(1), Buffer.alloc(SPILLING.layerBytesMax));
+  const calls = open.mock.calls.map((call) => call.arguments);
+  assert.deepEqual(calls, [[1], [2, "optional"], [3, "optional"]]);
+});
+
 test("A copy that fills the disk is removed, and the start uses the old file", (context) => {
   const starts = new Starts();
   starts.keep(1);

@@ -20,6 +20,7 @@ import {
   type Identity,
   removeStateFileSync,
   type SnapshotDescription,
+  type SpaceNeed,
   type StateFile,
 } from "../../../../../storage/index.ts";
 import { BlockFile, RottenFileError } from "./block-file.ts";
@@ -35,7 +36,7 @@ export interface EngineFiles {
   /** The numbers of the existing files. */
   readonly numbers: readonly number[];
   /** Creates or opens a file, or throws. An optional file leaves the space for starts alone. */
-  open(number: number, need?: "required" | "optional"): DiskMap;
+  open(number: number, need?: Exclude<SpaceNeed, "durable">): DiskMap;
   remove(number: number): void;
 }
 
