@@ -15,6 +15,7 @@ interface Sent {
 interface Bucket {
   /** Sends one request, and resolves with its address and its key. */
   readonly ask: () => Promise<string>;
+  readonly reconnect: () => void;
   readonly write: (file: "credentials" | "config", text: string) => void;
 }
 
@@ -39,9 +40,13 @@ function bucketFor(context: TestContext, variables: NodeJS.ProcessEnv = {}): Buc
     last = `${hostname}${path} ${/Credential=([^/]+)/u.exec(headers["authorization"] ?? "")?.[1]}`;
     return { response: { statusCode: 204, headers: {}, body: Readable.from([]) } };
   };
-  const service = new ObjectService("bucket", { requestHandler: { handle } });
+  const connect = (): ObjectService => new ObjectService("bucket", { requestHandler: { handle } });
+  let service = connect();
   return {
     ask: () => service.remove("key").then(() => last),
+    reconnect: () => {
+      service = connect();
+    },
     write: (file, text) => writeFileSync(join(folder, file), text),
   };
 }
@@ -58,6 +63,18 @@ test("a key that is renewed in the credentials file signs the next request", asy
   assert.equal(await ask(), "s3.invalid/bucket/key old");
   write("credentials", profileWith("renewed"));
   assert.equal(await ask(), "s3.invalid/bucket/key renewed");
+});
+
+test("a new client, as for --verify, uses its profile's last key if the file has none", async (context) => {
+  const { ask, reconnect, write } = bucketFor(context);
+  write("credentials", profileWith("mine"));
+  await ask();
+  write("credentials", "");
+  reconnect();
+  assert.equal(await ask(), "s3.invalid/bucket/key mine");
+  process.env["AWS_PROFILE"] = "other";
+  reconnect();
+  await assert.rejects(ask(), /no credentials/u);
 });
 
 test("a credential_process runs once while the files stay the same", async (context) => {

@@ -14,6 +14,9 @@ const FILES = { AWS_SHARED_CREDENTIALS_FILE: "credentials", AWS_CONFIG_FILE: "co
 /** The first line repeats the command, which may contain a secret. */
 const PROCESS_FAILURE = /Command failed: [^\n]*(.*)|(credential_process returned invalid .*)/su;
 
+/** By profile and files. A schedule verifies each backup with a new client. */
+const lastKeys = new Map<string, Credentials>();
+
 /** A profile's `credential_process` has failed. */
 export class CredentialProcessError extends Error {
   override readonly name = "CredentialProcessError";
@@ -22,26 +25,35 @@ export class CredentialProcessError extends Error {
 /** Returns a provider that searches again whenever one of the files has changed. */
 export function followCredentials(settings: S3ClientConfig): Provider {
   let current: { readonly stamp: string; readonly provider: Provider } | undefined;
-  let last: Credentials | undefined;
+  const source = JSON.stringify([process.env["AWS_PROFILE"], ...pathsOfFiles()]);
   const provider: Provider = async (properties) => {
     const stamp = await stampOfFiles();
     if (current?.stamp !== stamp) current = { stamp, provider: defaultProvider(settings) };
     try {
-      last = await current.provider(properties);
+      const key = await current.provider(properties);
+      lastKeys.set(source, key);
+      return key;
     } catch (error) {
       // A file may be half written. The service knows whether the last key is still valid.
+      const last = lastKeys.get(source);
       if (last === undefined || last.expiration !== undefined) throw error;
       if (error instanceof CredentialProcessError) throw error;
+      return last;
     }
-    return last;
   };
   // Without this mark, the client would keep the first key that has no expiry.
   return Object.assign(provider, { memoized: true });
 }
 
+function pathsOfFiles(): readonly string[] {
+  return Object.entries(FILES).map(
+    ([variable, name]) => process.env[variable] || join(homedir(), ".aws", name),
+  );
+}
+
 async function stampOfFiles(): Promise<string> {
-  const stamps = Object.entries(FILES).map(([variable, name]) =>
-    stat(process.env[variable] || join(homedir(), ".aws", name)).then(
+  const stamps = pathsOfFiles().map((path) =>
+    stat(path).then(
       ({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`,
       () => "missing",
     ),
