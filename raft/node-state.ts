@@ -91,6 +91,8 @@ export interface LeaderRole {
   transfer: Transfer | undefined;
   /** Is true until the next tick. */
   hasGivenUpTransfer: boolean;
+  /** When forwarded writes last arrived, in the time awake. */
+  forwardedAwakeMs: number;
   /** One value per voter, reused whenever a quorum is counted. */
   readonly scratch: number[];
 }

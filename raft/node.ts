@@ -230,6 +230,12 @@ export class RaftNode {
     excuse(this.#observe(now), id, leadsIn);
   }
 
+  /** Forwarded writes have arrived, behind which a leader's quorum may be waiting (CheckQuorum). */
+  forwarded(): void {
+    const { role, time } = this.#state;
+    if (role.kind === "leader") role.forwardedAwakeMs = time.heard();
+  }
+
   proposeFeatureLevel(level: number, now: MonotonicMs): Proposed {
     return propose(this.#observe(now), { type: "feature-level", level });
   }

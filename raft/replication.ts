@@ -79,6 +79,9 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   const silentMs =
     time.awakeMs - quorumOf(state, leader, time.awakeMs, (peer) => peer.aliveAwakeMs);
   if (silentMs < timing.followerSilenceMs) return true;
+  // The answers share this node's link with forwarded writes, which any successor would get, too.
+  const isLinkBusy = time.awakeMs - leader.forwardedAwakeMs < timing.followerSilenceMs;
+  if (isLinkBusy && silentMs < timing.roundTripMsMax) return true;
   return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
 }
 

@@ -134,6 +134,23 @@ test("Long work of the followers is no slow link", () => {
   assert.equal(bench.node.role, "leader");
 });
 
+/** Returns how long a leader stays without any answer, if writes are forwarded to it for a time. */
+function msInOfficeWithForwards(durationMs: number): number {
+  const bench = leaderAfterElectionOf(0);
+  leadFor(bench, TIMEOUT_MS);
+  const untilMs = bench.nowMs + durationMs;
+  return msWhile(bench, () => {
+    if (bench.nowMs <= untilMs) bench.node.forwarded();
+    return bench.node.role === "leader";
+  });
+}
+
+test("A leader waits for its quorum while forwarded writes arrive, for four timeouts at most", () => {
+  assert.equal(msInOfficeWithForwards(0), TIMEOUT_MS);
+  assert.equal(msInOfficeWithForwards(TIMEOUT_MS), 2 * TIMEOUT_MS);
+  assert.equal(msInOfficeWithForwards(60_000), 4 * TIMEOUT_MS);
+});
+
 test("An idle leader stops the cluster time without a quorum, however long it stays", () => {
   const bench = leaderAfterElectionOf(2_000);
   for (const silenceMs of [900, 1_800]) {

@@ -167,7 +167,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   }
 
   #take(message: PeerMessage<Result>): void {
-    const { requests, lender, stateGuard, acceptedCallers, members } = this.#parts;
+    const { node, requests, lender, stateGuard, acceptedCallers, members } = this.#parts;
     const isGuest = message.kind !== "raft" && acceptedCallers.isGuest(message.from);
     switch (message.kind) {
       case "raft":
@@ -181,6 +181,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         return;
       case "forward":
       case "logged-forward":
+        if (!isGuest) node.forwarded();
         requests.writes.takeForward(message, isGuest);
         return;
       case "forward-results":

@@ -71,6 +71,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   limitTime: other("limits the time"),
   worked: other("has worked"),
   excuse: other("excuses a busy member"),
+  forwarded: other("gets forwarded writes"),
   applied: other("has applied"),
   skippedTo: other("has skipped entries"),
   tellCommit: other("tells what is committed"),

@@ -99,3 +99,18 @@ test("A leader uses its whole window again when its links have become fast", () 
   assert.ok(cluster.untilAnswered() < 4 * 150);
   assert.deepEqual(cluster.outcomes, { applied: 356 });
 });
+
+// Three crossings of the link lie between two answers: a value, its entry, and the next value.
+test("An idle leader stays while its follower's answers wait behind forwarded writes", () => {
+  const crossingMs = 100;
+  for (let idleMs = 0; idleMs < 120; idleMs += 10) {
+    const cluster = thinCluster(VALUE_BYTES / 125 / crossingMs);
+    const { leader, follower } = cluster;
+    const { term } = leader.replica;
+    cluster.run(1_000 + idleMs);
+    cluster.offer(1_000 / crossingMs, 1, () => cluster.put(follower));
+    cluster.untilAnswered();
+    assert.deepEqual([leader.replica.raft.role, leader.replica.term], ["leader", term]);
+    assert.deepEqual(Object.keys(cluster.outcomes), ["applied"]);
+  }
+});
