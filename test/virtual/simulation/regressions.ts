@@ -154,4 +154,17 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["partition", "death-in-call", "stop", "moved-member"],
     durationMs: 4_000,
   },
+  {
+    found: "a leader stepped down while its followers' answers waited behind forwarded writes",
+    seed: 592_291_427,
+    faults: ["load"],
+    durationMs: 250,
+  },
+  {
+    found: "the simulator paused a healthy node, which then waited longer for a sick leader",
+    seed: 592_291_304,
+    faults: ["sick-minority"],
+    durationMs: 2_000,
+    plainClients: true,
+  },
 ];

@@ -25,7 +25,7 @@ const STEP_MS_MIN = 100;
 /** A flush or a message may be delayed by this time even when the sickness has ended. */
 export const STEP_MS_MAX = 7_000;
 const BETWEEN_STEPS_MS = 250;
-/** The time in which a transfer or a stall leads to an election. */
+/** The time in which a transfer or a silent leader leads to an election. */
 const ELECTION_MS = 500;
 const LAG_ENTRIES_MAX = 2;
 
@@ -69,7 +69,7 @@ export class SickNode {
 
   /** The sickness ends by itself after `SICKNESS_MS`. */
   fallIll(sickness: Sickness): void {
-    const { network, scheduler, trace } = this.#cluster;
+    const { scheduler, trace } = this.#cluster;
     const node = this.#node;
     const links = this.#drawLinks();
     trace.note(`node ${node.id} suffers from ${sickness}; links: ${links.join(" ")}`);
@@ -78,10 +78,7 @@ export class SickNode {
         this.#inSteps((ms) => node.stall(ms));
         return;
       case "stalling links":
-        this.#inSteps((ms) => {
-          const untilMs = scheduler.nowMs + ms;
-          for (const link of links) network.lag(...link, () => untilMs - scheduler.nowMs);
-        });
+        this.#inSteps((ms) => this.#stall(links, ms));
         return;
       case "slow links":
         this.#slowDownLinks(links);
@@ -135,6 +132,23 @@ export class SickNode {
     for (const link of links) network.lag(...link, lagMs);
   }
 
+  #stall(links: readonly Link[], durationMs: number): void {
+    const { network, scheduler } = this.#cluster;
+    const untilMs = scheduler.nowMs + durationMs;
+    for (const link of links) network.lag(...link, () => untilMs - scheduler.nowMs);
+  }
+
+  /**
+   * The leader may belong to the healthy majority, so its process must not pause: for up to 20 s, a
+   * node waits four times its own pauses for a silent leader.
+   */
+  #silenceLeader(): void {
+    const { leader, nodes } = this.#cluster;
+    if (leader === undefined) return;
+    const links = nodes.map(({ id }): Link => [leader.id, id]);
+    this.#stall(links, ELECTION_MS);
+  }
+
   #cut(links: readonly Link[], durationMs: number): void {
     const { network, scheduler } = this.#cluster;
     for (const link of links) network.cut(...link);
@@ -162,7 +176,7 @@ export class SickNode {
     scheduler.after(ELECTION_MS, () => {
       if (hasFailed) return;
       // A transfer needs no pre-votes.
-      if (step.endsWith("pre-vote")) this.#cluster.leader?.stall(ELECTION_MS);
+      if (step.endsWith("pre-vote")) this.#silenceLeader();
       else handOver(this.#cluster, id);
     });
   }
