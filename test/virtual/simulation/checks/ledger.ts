@@ -41,6 +41,7 @@ import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
 import { BANK, requireBalance } from "../workload/store-wishes.ts";
 import { AppliedBytes } from "./applied-bytes.ts";
 import type { EarlyExpiry } from "./early-expiry.ts";
+import { type Executing, GuardedRetries } from "./guarded-retries.ts";
 import { promised, require, Violation } from "./violation.ts";
 
 interface Line {
@@ -72,6 +73,7 @@ export class Ledger {
   readonly staging = new PlainStaging();
   readonly #limits: SessionLimits;
   readonly #earlyExpiry: EarlyExpiry | undefined;
+  readonly #retries: GuardedRetries;
   readonly #attempts = new Map<number, Attempt>();
   readonly #lines: Line[] = [];
   readonly #leaders = new Map<number, number>();
@@ -88,6 +90,7 @@ export class Ledger {
     this.#earlyExpiry = earlyExpiry;
     this.#limits = limits;
     this.specification = new Specification(limits);
+    this.#retries = new GuardedRetries(this.specification);
   }
 
   /** The highest index that any node has applied. */
@@ -190,14 +193,15 @@ export class Ledger {
   }
 
   /** Checks the result of a command against the specification and against all other nodes. */
-  executed(nodeId: number, entry: CommandEntry, ordinal: number, result: KvResult): void {
+  executed(node: Executing, entry: CommandEntry, ordinal: number, result: KvResult): void {
+    const nodeId = node.id;
     this.#tellThrough(entry.index);
     const line = this.#lineAt(entry.index);
     const expected = line.results[ordinal];
     if (expected !== undefined) {
       promised(
         "state-mismatch",
-        isSameResult(expected, result),
+        isSameResult(expected, result) || this.#retries.allowsOther(expected, result, node),
         () =>
           `node ${nodeId} answers ${entry.index} with ${show(result)}, others ${show(expected)}`,
       );
@@ -211,13 +215,13 @@ export class Ledger {
     if (whole !== undefined && whole.length > 0) {
       require(part === undefined || result.kind !== "deferred", () =>
         `the long entry ${entry.index} is deferred again`);
-      this.#execute(nodeId, entry, whole, result);
+      this.#execute(node, entry, whole, result);
     }
     line.results.push(result);
     this.#mark(line);
   }
 
-  #execute(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
+  #execute(node: Executing, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     const victims = victimsIn(command);
@@ -228,7 +232,7 @@ export class Ledger {
     if (compaction?.kind === "compact") this.specification.compact(compaction.revision);
     else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
-    else if (own === undefined) this.#judge(nodeId, entry, command, result);
+    else if (own === undefined) this.#judge(node, entry, command, result);
     else {
       const expected = this.specification.execute(own, this.#momentOf(entry), result);
       promised(
@@ -254,7 +258,7 @@ export class Ledger {
    * Checks a command when the first node executes it. It must have been sent, and be in the log
    * only once, apart from earlier copies that were deferred and did nothing.
    */
-  #judge(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
+  #judge(node: Executing, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
     const attempt = this.#attempts.get(attemptIdOf(command));
     require(attempt !== undefined, () => `the command at ${entry.index} was never sent`);
     promised(
@@ -285,9 +289,10 @@ export class Ledger {
       "not-linearizable",
       isSameResult(expected, result),
       () =>
-        `node ${nodeId} answers ${show(attempt.intent)} at ${entry.index} with ${show(result)}, ` +
+        `node ${node.id} answers ${show(attempt.intent)} at ${entry.index} with ${show(result)}, ` +
         `right is ${show(expected)}`,
     );
+    this.#retries.executed(intent, entry.index, result, node);
   }
 
   /** Follows the entries that a node has applied, including those without a command. */
@@ -359,7 +364,7 @@ export class Ledger {
     const expected = this.#lineAt(attempt.index).results[attempt.ordinal];
     promised(
       "not-linearizable",
-      expected !== undefined && isSameResult(expected, result),
+      expected !== undefined && this.#retries.wasGiven(expected, result),
       () => `attempt ${attempt.id} was answered ${show(result)}, applied as ${show(expected)}`,
     );
     this.#seen = Math.max(this.#seen, attempt.index);

@@ -140,7 +140,8 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     const sessions = this.#machine.sessionCount;
     const count = apply((entry, ordinal, result) => {
       admitFirst(offered.indexOf(entry) + 1);
-      this.#ledger.executed(this.#nodeId, entry, ordinal, result);
+      const node = { id: this.#nodeId, restoredIndex: this.#restoringIndex };
+      this.#ledger.executed(node, entry, ordinal, result);
       if (result.kind === "run" && result.results.length === 0)
         this.#longSteps.staged(this.#nodeId);
       answer(entry, ordinal, result);

@@ -187,6 +187,10 @@ export class Specification {
     return this.#system.evict(victims);
   }
 
+  get needsTokens(): boolean {
+    return this.#system.needsTokens;
+  }
+
   /** Begins an entry with this stamp. Returns the number of records that expire with it. */
   begin({ time, level, leasesEndBy = time }: Moment): number {
     this.#expire(time);
@@ -454,7 +458,7 @@ function rememberedOf(intent: Write, result: KvResult): KvResult | undefined {
 }
 
 /** Returns the result without its previous records, which are not remembered. */
-function withoutPrevious<Result extends KvResult>(result: Result): Result {
+export function withoutPrevious<Result extends KvResult>(result: Result): Result {
   if (result.kind === "transaction" && result.results !== "omitted") {
     return { ...result, results: result.results.map(withoutPrevious) };
   }
@@ -472,7 +476,7 @@ function asRemembered(fate: KvResult, answered: KvResult): KvResult {
   return isLarge ? { ...fate, answer: inNumbers(fate.answer) } : fate;
 }
 
-function inNumbers(result: Answer): Answer {
+export function inNumbers(result: Answer): Answer {
   if (result.kind === "condition-failed") return { ...result, current: "omitted" };
   if (result.kind === "transaction") return { ...result, results: "omitted" };
   const isAbsent = result.kind === "record" && result.record === undefined;

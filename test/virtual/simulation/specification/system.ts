@@ -47,8 +47,12 @@ export class PlainSystem {
     );
   }
 
+  get needsTokens(): boolean {
+    return this.#notes.has("setting/tokens");
+  }
+
   mayWrite(author: number): boolean {
-    if (!this.#notes.has("setting/tokens")) return true;
+    if (!this.needsTokens) return true;
     return [...this.#notes.keys()].some((name) => name.startsWith(`token/${author}/`));
   }
 
