@@ -106,7 +106,10 @@ export class ReserveFiles {
     return this.#present.delete(name);
   }
 
-  /** Tries whether an overwrite fails for lack of space. Only a full disk gives an answer. */
+  /**
+   * Tries whether an overwrite fails for lack of space. Only a full disk gives an answer. A start
+   * writes the last named file again first, so that file is the least likely to share its blocks.
+   */
   isOverwriteRefused(): boolean {
     const name = NAMES.findLast((each) => this.#present.has(each) && !this.#present.get(each));
     if (name === undefined) return false;
