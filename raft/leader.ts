@@ -35,6 +35,9 @@ import {
 import { becomeFollower } from "./transitions.ts";
 import type { LogIndex, NodeId } from "./types.ts";
 
+/** 1 Mbit/s, as for the smallest send window. */
+const THIN_LINK_BYTES_PER_MS = 125;
+
 export type TransferStarted =
   | "started"
   | "not-leader"
@@ -114,6 +117,14 @@ export function handleHeartbeatResponse(
   assert(readRound <= leader.reads.newestRound, "only rounds that were sent are acknowledged");
   peer.ackedRound = readRound;
   confirmReads(state, leader);
+}
+
+/** The bandwidth is unknown, so the writes count with the time that a thin link needs for them. */
+export function noteForwarded({ role, time, timing }: NodeState, bytes: number): void {
+  if (role.kind !== "leader") return;
+  const awakeMs = time.heard();
+  const untilMs = Math.max(role.linkFullUntilMs, awakeMs) + bytes / THIN_LINK_BYTES_PER_MS;
+  role.linkFullUntilMs = Math.min(untilMs, awakeMs + timing.followerSilenceMs);
 }
 
 /** Figure 2, "Rules for Servers, Leaders"; section 5.4.2. */

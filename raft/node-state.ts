@@ -91,8 +91,8 @@ export interface LeaderRole {
   transfer: Transfer | undefined;
   /** Is true until the next tick. */
   hasGivenUpTransfer: boolean;
-  /** When forwarded writes last arrived, in the time awake. */
-  forwardedAwakeMs: number;
+  /** Until when a thin link would be full of forwarded writes, in the time awake. */
+  linkFullUntilMs: number;
   /** One value per voter, reused whenever a quorum is counted. */
   readonly scratch: number[];
 }

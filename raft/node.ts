@@ -15,6 +15,7 @@ import { tickFollower } from "./follower.ts";
 import {
   advanceCommit,
   canReadNow,
+  noteForwarded,
   startTransfer,
   type TransferStarted,
   tickLeader,
@@ -231,9 +232,8 @@ export class RaftNode {
   }
 
   /** Forwarded writes have arrived, behind which a leader's quorum may be waiting (CheckQuorum). */
-  forwarded(): void {
-    const { role, time } = this.#state;
-    if (role.kind === "leader") role.forwardedAwakeMs = time.heard();
+  forwarded(bytes: number): void {
+    noteForwarded(this.#state, bytes);
   }
 
   proposeFeatureLevel(level: number, now: MonotonicMs): Proposed {

@@ -14,6 +14,8 @@ import type { Entry, LogIndex, NodeId } from "./types.ts";
 
 /** New entries can fill an append in each Ready, and a peer with a backlog must gain on them. */
 const BACKLOG_APPENDS = 4;
+/** How long a quorum may wait behind forwarded writes: the slowest round trip that is allowed for. */
+const FULL_LINK_TIMEOUTS = 8;
 
 export function peerOf(leader: LeaderRole, id: NodeId): Progress | undefined {
   return leader.peers.find((peer) => peer.id === id);
@@ -75,13 +77,13 @@ export function quorumOf(
  * full disks.
  */
 export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
-  const { time, timing } = state;
+  const { config, time, timing } = state;
   const silentMs =
     time.awakeMs - quorumOf(state, leader, time.awakeMs, (peer) => peer.aliveAwakeMs);
   if (silentMs < timing.followerSilenceMs) return true;
   // The answers share this node's link with forwarded writes, which any successor would get, too.
-  const isLinkBusy = time.awakeMs - leader.forwardedAwakeMs < timing.followerSilenceMs;
-  if (isLinkBusy && silentMs < timing.roundTripMsMax) return true;
+  const isLinkFull = time.awakeMs < leader.linkFullUntilMs;
+  if (isLinkFull && silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs) return true;
   return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
 }
 

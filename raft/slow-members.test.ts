@@ -135,20 +135,23 @@ test("Long work of the followers is no slow link", () => {
 });
 
 /** Returns how long a leader stays without any answer, if writes are forwarded to it for a time. */
-function msInOfficeWithForwards(durationMs: number): number {
+function msInOfficeWithForwards(durationMs: number, bytesPerMs: number): number {
   const bench = leaderAfterElectionOf(0);
   leadFor(bench, TIMEOUT_MS);
   const untilMs = bench.nowMs + durationMs;
   return msWhile(bench, () => {
-    if (bench.nowMs <= untilMs) bench.node.forwarded();
+    if (bench.nowMs <= untilMs) bench.node.forwarded(bytesPerMs * TICK_MS);
     return bench.node.role === "leader";
   });
 }
 
-test("A leader waits for its quorum while forwarded writes arrive, for four timeouts at most", () => {
-  assert.equal(msInOfficeWithForwards(0), TIMEOUT_MS);
-  assert.equal(msInOfficeWithForwards(TIMEOUT_MS), 2 * TIMEOUT_MS);
-  assert.equal(msInOfficeWithForwards(60_000), 4 * TIMEOUT_MS);
+test("A leader waits for its quorum while forwarded writes could fill its link, up to a limit", () => {
+  assert.equal(msInOfficeWithForwards(TIMEOUT_MS, 1_000), 2 * TIMEOUT_MS);
+  assert.equal(msInOfficeWithForwards(60_000, 1_000), 8 * TIMEOUT_MS);
+});
+
+test("Forwarded writes that fill no link keep no leader without a quorum in office", () => {
+  assert.equal(msInOfficeWithForwards(60_000, 100), TIMEOUT_MS);
 });
 
 test("An idle leader stops the cluster time without a quorum, however long it stays", () => {

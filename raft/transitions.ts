@@ -145,7 +145,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,
     hasGivenUpTransfer: false,
-    forwardedAwakeMs: NEVER_HEARD,
+    linkFullUntilMs: 0,
     scratch: [],
   };
   state.role = leader;

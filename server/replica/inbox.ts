@@ -15,6 +15,7 @@ import type { ReplicaOptions, ReplicaTiming } from "./options.ts";
 import type { Parts } from "./parts.ts";
 import type {
   Claim,
+  Forward,
   LeaderQuestion,
   PeerInfo,
   PeerMessage,
@@ -181,7 +182,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         return;
       case "forward":
       case "logged-forward":
-        if (!isGuest) node.forwarded();
+        if (!isGuest) node.forwarded(commandBytesOf(message));
         requests.writes.takeForward(message, isGuest);
         return;
       case "forward-results":
@@ -332,4 +333,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 function hasCommands({ message }: Envelope): boolean {
   if (message.kind !== "append-entries") return false;
   return message.entries.some((entry) => entry.type === "command" && commandCount(entry.data) > 0);
+}
+
+function commandBytesOf({ requests }: Forward): number {
+  return requests.reduce((bytes, { command }) => bytes + command.length, 0);
 }

@@ -13,7 +13,7 @@ for (const name of LOAD_NAMES) {
 }
 
 test("A burst that one of five voters forwards over a thin link causes no election", async (t) => {
-  for (const seed of [21, 39]) {
+  for (const seed of [21, 440]) {
     t.diagnostic(`seed ${seed}`);
     await writeBeside(seed, "a thin link");
   }
