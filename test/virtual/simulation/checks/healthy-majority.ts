@@ -94,20 +94,25 @@ class Writer {
       });
       await this.#cluster.scheduler.playFor(WRITE_EVERY_MS);
       const indexes = this.#nodes.map(({ process }) => process?.machine.appliedIndex ?? 0);
-      if (Math.max(...indexes) > this.#appliedIndex) this.#applied = this.#now;
+      const what = `beside ${sickness}, writes pause for`;
+      if (Math.max(...indexes) > this.#appliedIndex) {
+        // The pause has lasted at least until the previous look.
+        this.#require(this.#applied, PAUSE_MS_MAX, what, sent.atMs);
+        this.#applied = this.#now;
+      }
       this.#appliedIndex = Math.max(...indexes);
       this.longestPauseMs = Math.max(this.longestPauseMs, this.#now.atMs - this.#applied.atMs);
-      this.#require(this.#applied, PAUSE_MS_MAX, `beside ${sickness}, writes pause for`);
+      // The election that ends this pause may still be to come.
+      this.#require(this.#applied, PAUSE_MS_MAX + ELECTION_MS, what);
       // A shorter timeout would end the writes before their acknowledgement.
       if (this.#cluster.shape.timing.requestTimeoutMs < LATENCY_MS_MAX) continue;
       this.#require(this.#sent, LATENCY_MS_MAX, `beside ${sickness}, writes take`);
     }
   }
 
-  #require(since: Moment, limitMs: number, what: string): void {
-    const { atMs, term } = this.#now;
-    const tookMs = atMs - since.atMs;
-    const isInTime = tookMs <= limitMs + ELECTION_MS * (term - since.term);
+  #require(since: Moment, limitMs: number, what: string, untilMs = this.#now.atMs): void {
+    const tookMs = untilMs - since.atMs;
+    const isInTime = tookMs <= limitMs + ELECTION_MS * (this.#now.term - since.term);
     promised("not-live", isInTime, () => `${what} ${Math.round(tookMs)} ms`);
   }
 
