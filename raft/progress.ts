@@ -130,6 +130,12 @@ export class Progress {
     return this.#roundTripMs;
   }
 
+  /** Whether the last timed round has taken longer than this, or the current one does. */
+  isSlowerThan(limitMs: number, awakeMs: number): boolean {
+    const openMs = this.#timedRound === 0 ? 0 : awakeMs - this.#timedAwakeMs;
+    return Math.max(this.#roundTripMs, openMs) > limitMs;
+  }
+
   roundSent(round: number, awakeMs: number): void {
     if (this.#timedRound !== 0) return;
     this.#timedRound = round;

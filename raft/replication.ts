@@ -81,10 +81,19 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   const silentMs =
     time.awakeMs - quorumOf(state, leader, time.awakeMs, (peer) => peer.aliveAwakeMs);
   if (silentMs < timing.followerSilenceMs) return true;
-  // The answers share this node's link with forwarded writes, which any successor would get, too.
-  const isLinkFull = time.awakeMs < leader.linkFullUntilMs;
-  if (isLinkFull && silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs) return true;
+  if (silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs && isLinkFull(state, leader)) {
+    return true;
+  }
   return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
+}
+
+/**
+ * Whether the answers may be waiting behind forwarded writes, which any successor would get, too.
+ * One quick answer shows that the silence of the others has another cause.
+ */
+function isLinkFull({ config, time }: NodeState, leader: LeaderRole): boolean {
+  if (time.awakeMs >= leader.linkFullUntilMs) return false;
+  return leader.peers.every((peer) => peer.isSlowerThan(config.heartbeatMs, time.awakeMs));
 }
 
 /**

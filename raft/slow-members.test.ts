@@ -137,7 +137,7 @@ test("Long work of the followers is no slow link", () => {
 /** Returns how long a leader stays without any answer, if writes are forwarded to it for a time. */
 function msInOfficeWithForwards(durationMs: number, bytesPerMs: number): number {
   const bench = leaderAfterElectionOf(0);
-  leadFor(bench, TIMEOUT_MS);
+  leadAtDistance(bench, 0, TIMEOUT_MS);
   const untilMs = bench.nowMs + durationMs;
   return msWhile(bench, () => {
     if (bench.nowMs <= untilMs) bench.node.forwarded(bytesPerMs * TICK_MS);
@@ -152,6 +152,22 @@ test("A leader waits for its quorum while forwarded writes could fill its link, 
 
 test("Forwarded writes that fill no link keep no leader without a quorum in office", () => {
   assert.equal(msInOfficeWithForwards(60_000, 100), TIMEOUT_MS);
+});
+
+// The others may still hear such a leader, and would wait for it.
+test("A leader without a quorum steps down at once if the forwarding member answers quickly", () => {
+  const bench = new Bench({ voters: [1, 2, 3, 4, 5] });
+  bench.loseLeader();
+  for (const id of [2, 3]) bench.receive(id, 1, grant("pre-vote"));
+  for (const id of [2, 3]) bench.receive(id, 1, grant("vote"));
+  for (const id of [2, 3]) bench.accept(id, bench.node.lastIndex);
+  const tookMs = msWhile(bench, () => {
+    if (bench.node.role !== "leader") return false;
+    bench.node.forwarded(1_000 * TICK_MS);
+    bench.receive(2, 1, heard(bench.node.startRound(bench.nowMs)));
+    return true;
+  });
+  assert.equal(tookMs, TIMEOUT_MS);
 });
 
 test("An idle leader stops the cluster time without a quorum, however long it stays", () => {
