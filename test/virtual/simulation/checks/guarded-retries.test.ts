@@ -1,21 +1,38 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvResult } from "../../../../server/kv/index.ts";
+import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import type { Intent } from "../workload/operation.ts";
 import { GuardedRetries } from "./guarded-retries.ts";
 
 const FIRST_INDEX = 10;
 const INTENT: Intent = {
   kind: "transaction",
-  transaction: { compares: [], whenMet: [], otherwise: [] },
+  transaction: { compares: [], whenMet: [{ kind: "get", key: "k" }], otherwise: [] },
   stamp: { id: "session", sequence: 1, lowestUnanswered: 1 },
 };
 const RUNNING = { id: 1, restoredIndex: FIRST_INDEX - 1 };
 const RESTORED = { id: 2, restoredIndex: FIRST_INDEX };
 const DONE = { kind: "transaction", succeeded: true, revision: 5 } as const;
-const WHOLE: KvResult = { ...DONE, results: [] };
+const RECORD: KvRecord = {
+  value: "v",
+  type: "text",
+  revision: 3,
+  createRevision: 3,
+  version: 1,
+  lease: 0,
+  expiresAt: 0,
+  time: 0,
+  principal: 0,
+};
+const WHOLE: KvResult = { ...DONE, results: [{ kind: "record", record: RECORD }] };
 const OMITTED: KvResult = { ...DONE, results: "omitted" };
-const HISTORY = { needsTokens: true, revision: 5, compactedRevision: 5, droppedRevision: 0 };
+/** The record was deleted at revision 6. */
+const HISTORY = {
+  needsTokens: true,
+  compactedRevision: 6,
+  droppedRevision: 0,
+  recordAt: (_key: string, revision: number) => (revision < 6 ? RECORD : undefined),
+};
 
 function retried(answer: KvResult, node = RUNNING, history = HISTORY): GuardedRetries {
   const retries = new GuardedRetries(history);
@@ -31,8 +48,12 @@ test("Only a node that has loaded a snapshot since the first attempt may omit re
   assert.ok(!retried(OMITTED).allowsOther(OMITTED, WHOLE, RESTORED));
 });
 
-test("Without tokens, or within the history, all nodes must give the same answer", () => {
-  for (const other of [{ needsTokens: false }, { compactedRevision: 4 }]) {
+test("Without tokens, or while the store has the record, all nodes must give the same answer", () => {
+  for (const other of [
+    { needsTokens: false },
+    { compactedRevision: 5 },
+    { recordAt: () => RECORD },
+  ]) {
     const retries = retried(WHOLE, RUNNING, { ...HISTORY, ...other });
     assert.ok(!retries.allowsOther(WHOLE, OMITTED, RESTORED));
   }

@@ -1,11 +1,13 @@
 /**
  * The one answer in which nodes may differ (docs/design/kv.md, "A forged retry gets no values").
  * While tokens are needed, a session's retry can lose its records on a node that has loaded a
- * snapshot since the first attempt, once the history has moved past that attempt.
+ * snapshot since the first attempt, if one of them has been replaced and has left the history.
  */
-import type { KvResult } from "../../../../server/kv/index.ts";
+import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
+import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import { isSameResult } from "../specification/same.ts";
 import { inNumbers, type Specification, withoutPrevious } from "../specification/specification.ts";
+import type { ShownItem } from "../specification/versions.ts";
 import type { Intent } from "../workload/operation.ts";
 
 /** A node that executes a command. */
@@ -17,12 +19,11 @@ export interface Executing {
 
 type History = Pick<
   Specification,
-  "needsTokens" | "revision" | "compactedRevision" | "droppedRevision"
+  "needsTokens" | "compactedRevision" | "droppedRevision" | "recordAt"
 >;
 
 interface FirstAttempt {
   readonly index: number;
-  readonly revision: number;
   readonly whole: KvResult;
   readonly omitted: KvResult;
 }
@@ -51,15 +52,22 @@ export class GuardedRetries {
     if (!("stamp" in intent) || intent.stamp === undefined) return;
     if (answer.kind !== "transaction" && answer.kind !== "record" && answer.kind !== "range")
       return;
-    const { needsTokens, revision, compactedRevision, droppedRevision } = this.#history;
     const name = `${intent.stamp.id} ${intent.stamp.sequence}`;
     const first = this.#firstAttempts.get(name);
     if (first === undefined) {
       const forms = { whole: withoutPrevious(answer), omitted: inNumbers(answer) };
-      this.#firstAttempts.set(name, { index, revision, ...forms });
-    } else if (needsTokens && Math.max(compactedRevision, droppedRevision) >= first.revision) {
+      this.#firstAttempts.set(name, { index, ...forms });
+    } else if (this.#history.needsTokens && this.#hasLostAny(recordsIn(first.whole, intent))) {
       this.#retries.set(answer, { first, node });
     }
+  }
+
+  #hasLostAny(items: readonly ShownItem<KvRecord>[]): boolean {
+    const history = this.#history;
+    const oldest = Math.max(history.compactedRevision, history.droppedRevision);
+    return items.some(({ key, record: { revision } }) => {
+      return history.recordAt(key, Math.max(revision, oldest))?.revision !== revision;
+    });
   }
 
   /** Whether a later node may give `other` where the first node has given `answer`. */
@@ -81,4 +89,22 @@ export class GuardedRetries {
     const other = this.#retries.get(answer)?.other;
     return isSameResult(answer, told) || (other !== undefined && isSameResult(other, told));
   }
+}
+
+function recordsIn(answer: KvResult, intent: Intent): readonly ShownItem<KvRecord>[] {
+  if (intent.kind === "operation") return recordsOf(answer, intent.operation);
+  if (intent.kind !== "transaction" || answer.kind !== "transaction") return [];
+  if (answer.results === "omitted") return [];
+  const operations = answer.succeeded ? intent.transaction.whenMet : intent.transaction.otherwise;
+  return answer.results.flatMap((result, at) => recordsOf(result, operations[at]));
+}
+
+function recordsOf(
+  result: KvResult,
+  operation: Operation<string> | undefined,
+): readonly ShownItem<KvRecord>[] {
+  if (result.kind === "range") return result.items;
+  if (result.kind !== "record" || typeof result.record !== "object") return [];
+  const hasKey = operation !== undefined && "key" in operation;
+  return hasKey ? [{ key: operation.key, record: result.record }] : [];
 }
