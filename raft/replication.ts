@@ -14,7 +14,7 @@ import type { Entry, LogIndex, NodeId } from "./types.ts";
 
 /** New entries can fill an append in each Ready, and a peer with a backlog must gain on them. */
 const BACKLOG_APPENDS = 4;
-/** How long a quorum may wait behind forwarded writes: the slowest round trip that is allowed for. */
+/** The wait for a quorum behind forwarded writes: the slowest round trip that is allowed for. */
 const FULL_LINK_TIMEOUTS = 8;
 
 export function peerOf(leader: LeaderRole, id: NodeId): Progress | undefined {
