@@ -10,7 +10,7 @@ interface Commit {
 
 export class GroupPast {
   readonly leaders = new Map<number, NodeId>();
-  /** By term, the log of its leader, as long as that runs. */
+  /** By term, the log of its leader, up to the end of that leadership. */
   readonly leaderLogs = new Map<number, TracedLog>();
   /**
    * The votes by voter and term, according to the messages that a node sent. They outlive its

@@ -68,6 +68,10 @@ export class TraceJudge {
     const { id, log } = this;
     const about = { knowledge: this.#knowledge, past: this.#past };
     const scene: Scene = { id, input, before, after, change, log, ...about };
+    // The next leader may replace entries that followers of this one have yet to acknowledge.
+    if (before.role === "leader" && after.role !== "leader") {
+      this.#past.leaderLogs.set(before.term, log.copy());
+    }
     if (change !== undefined) {
       this.#hold(scene, LOG_RULES);
       this.#knowledge.changed(change, before.commitIndex);

@@ -238,6 +238,20 @@ for (const [rule, story] of Object.entries(STORIES)) {
   });
 }
 
+test("a late acknowledgement is held against the log that the leader had in its term", () => {
+  const past = new GroupPast();
+  const leader = new Life(past, 2);
+  leader.lead(2);
+  leader.step(
+    says(3, 3, appends(1, ...noops(3, 3)), 2),
+    { term: 3, role: "follower", vote: 0 },
+    cut(2, noops(3, 3)),
+  );
+  new Life(past, 1, { term: 2 }, [1, 1, 2]).promise(2, 2, accepts(3));
+  const wrong = new Life(past, 1, { term: 2 }, [1, 1, 1]);
+  assert.throws(() => wrong.promise(2, 2, accepts(3)), /has term 1 there, the leader 2/);
+});
+
 test("there is a trace for every rule", () => {
   const stories = Object.keys(STORIES);
   const without = RULE_NAMES.filter((name) => !stories.some((start) => name.startsWith(start)));

@@ -46,6 +46,14 @@ export class TracedLog {
     return this.#terms[index - this.#baseIndex];
   }
 
+  copy(): TracedLog {
+    const base = { index: this.#baseIndex, term: 0 };
+    const copy = new TracedLog({ base, entries: [], configuration: this.configuration });
+    copy.#terms = [...this.#terms];
+    copy.#configurations = [...this.#configurations];
+    return copy;
+  }
+
   take(change: LogChange): void {
     if (change.kind === "snapshot") {
       const { index, term, configuration, configurationIndex } = change.metadata;
