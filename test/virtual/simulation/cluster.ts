@@ -269,7 +269,10 @@ export class Cluster {
       };
       const owed = this.#owed.get(process) ?? new Set();
       this.#owed.set(process, owed.add(lose));
-      process.clock.deliver(() => run(process, settle));
+      process.clock.deliver(() => {
+        // A node that gives up its state keeps its event loop, but has lost the waiting requests.
+        if (node.process === process) run(process, settle);
+      });
     });
   }
 

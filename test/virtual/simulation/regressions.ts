@@ -167,4 +167,10 @@ export const REGRESSIONS: readonly Regression[] = [
     durationMs: 2_000,
     plainClients: true,
   },
+  {
+    found: "a request that was lost with a node's state still reached the former replica",
+    seed: 133_569_361,
+    faults: ["duplicate", "slow-disk", "not-scheduled", "wiped-disk"],
+    durationMs: 4_000,
+  },
 ];
