@@ -22,12 +22,6 @@ const OPT_OUT = "raft-kv KvClient.collection(options).serializer: new member fal
  */
 const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
   "0.8.0": ['raft-kv KvClient(options).edition: new member "2027b"', OPT_OUT],
-  // A callback may return `SKIP`, too.
-  "0.7.0": [
-    "raft-kv Queue.schedule(job)(): new member unique symbol",
-    OPT_OUT,
-    "raft-kv Queue.schedule(job)(): Value became union",
-  ],
 };
 
 test("The published declarations have not changed since the last two releases", async (context) => {
