@@ -157,10 +157,7 @@ test("Forwarded writes that fill no link keep no leader without a quorum in offi
 // The others may still hear such a leader, and would wait for it.
 test("A leader without a quorum steps down at once if the forwarding member answers quickly", () => {
   const bench = new Bench({ voters: [1, 2, 3, 4, 5] });
-  bench.loseLeader();
-  for (const id of [2, 3]) bench.receive(id, 1, grant("pre-vote"));
-  for (const id of [2, 3]) bench.receive(id, 1, grant("vote"));
-  for (const id of [2, 3]) bench.accept(id, bench.node.lastIndex);
+  bench.leadAndCommit([2, 3]);
   const tookMs = msWhile(bench, () => {
     if (bench.node.role !== "leader") return false;
     bench.node.forwarded(1_000 * TICK_MS);
