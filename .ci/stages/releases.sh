@@ -1,9 +1,9 @@
 # This build beside earlier releases.
 
-# The commits of the releases 0.8.0 and 0.7.0, and of 0.6.0 down to 0.3.0.
-LAST_RELEASE=c37f10f6
-SECOND_LAST_RELEASE=0eff49d8
-EARLIER_RELEASES=(d76f16b7 e063208e 78ae7040 51669621)
+# The commits of the releases 0.9.0 and 0.8.0, and of 0.7.0 down to 0.3.0.
+LAST_RELEASE=6e22dba0
+SECOND_LAST_RELEASE=c37f10f6
+EARLIER_RELEASES=(0eff49d8 d76f16b7 e063208e 78ae7040 51669621)
 
 # upgrade_from COMMIT [options]
 upgrade_from() {
@@ -17,10 +17,11 @@ stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {
   local release
-  for release in $SECOND_LAST_RELEASE "${EARLIER_RELEASES[@]}"; do upgrade_from "$release"; done
+  upgrade_from $SECOND_LAST_RELEASE --same-level
+  for release in "${EARLIER_RELEASES[@]}"; do upgrade_from "$release"; done
   need_release $LAST_RELEASE
   long upgrade --seed 1 --roll-back \
-    --from "$(script_of $SECOND_LAST_RELEASE),$(script_of $LAST_RELEASE)"
+    --from "$(script_of "${EARLIER_RELEASES[0]}"),$(script_of $LAST_RELEASE)"
 }
 
 stage_http_answers() {

@@ -3,5 +3,5 @@ name: raft-kv
 description: A replicated key-value store for clients of HTTP, Redis and etcd
 type: application
 version: 0.1.0
-appVersion: "0.9.0"
+appVersion: "1.0.0-dev"
 kubeVersion: ">=1.25.0-0"
