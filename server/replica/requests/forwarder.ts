@@ -234,6 +234,8 @@ export class ForwardOrigin<Result> {
       const write = this.#outstanding.get(id);
       if (write === undefined) continue;
       const isRefused = outcome.kind === "not-applied" && outcome.reason === "no-leader";
+      // A restarted leader refuses the copy of a write that its last process may have appended.
+      if (isRefused && write.isCutOff) continue;
       if (isRefused) this.#repeat(write, nowMs, outcome);
       // The log will show what the leader does not know.
       else if (outcome.kind !== "unknown" || !write.isLogged) this.#settle(id, outcome);

@@ -71,6 +71,20 @@ test("After a lost connection, writes are sent again only behind the fence, and 
   assert.deepEqual(pair.outcomes, ["1: done", "2: done", "3: done"]);
 });
 
+test("A restarted leader's refusal of a copy does not make the origin send the write again", () => {
+  const pair = new ForwardingPair();
+  pair.submit(1);
+  const [message = assert.fail("no message")] = pair.takeForwards();
+  pair.leader.writes.takeForward(message, false);
+  pair.deliverForwards();
+  pair.origin.writes.linkLost(1);
+  const outcome = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
+  const results = message.requests.map(({ id }) => ({ id, outcome }));
+  pair.origin.writes.results({ ...message, kind: "forward-results", from: 1, to: 2, results });
+  pair.elect();
+  assert.deepEqual([pair.outcomes, pair.forwarded.flat()], [["1: done"], [1]]);
+});
+
 test("A request for a fence is repeated until the fence is applied", () => {
   const pair = new ForwardingPair();
   pair.submit(1);
