@@ -179,6 +179,43 @@ test("a waiter that does not take the element left to it is skipped", async () =
   assert.equal(waiting.sent, popped("jobs", "1") + popped("jobs", "2"));
 });
 
+/** Returns a client that waits behind three clients of other nodes, for which a job has come. */
+async function behindOtherNodes() {
+  const [waiting, pushing] = clients(2);
+  assert(waiting && pushing);
+  const { waits } = waiting.channels.others;
+  const wait = { of: "list", since: 0, keys: ["jobs"] } as const;
+  for (const id of [1, 2]) waits.begin(2, [{ ...wait, id }]);
+  waits.begin(3, [{ ...wait, id: 1 }]);
+  await waiting.command("BLPOP", "jobs", "0");
+  await pushing.command("RPUSH", "jobs", "1");
+  return { waiting, pushing, waits };
+}
+
+for (const [taker, node, pauseMs] of [
+  ["a waiter of node 2", 2, 400],
+  ["a waiter of node 3", 3, 99],
+  ["a client that did not wait", 0, 400],
+] as const) {
+  test(`waiters of other nodes keep their places ${pauseMs} ms after ${taker} took a job`, async () => {
+    const { waiting, pushing, waits } = await behindOtherNodes();
+    await pushing.command("LPOP", "jobs");
+    waits.end(node, [1]);
+    waiting.clock.advance(pauseMs);
+    await pushing.command("RPUSH", "jobs", "2");
+    waiting.clock.advance(50);
+    await waiting.say("");
+    assert.equal(waiting.sent, "");
+  });
+}
+
+test("all waiters of silent nodes are skipped at once", async () => {
+  const { waiting } = await behindOtherNodes();
+  waiting.clock.advance(100);
+  await waiting.say("");
+  assert.equal(waiting.sent, popped("jobs", "1"));
+});
+
 /** Returns a client that is about to get an item, with a gateway that holds back its command. */
 async function almostServed(...command: readonly string[]) {
   const [waiting, pushing] = clients(2);

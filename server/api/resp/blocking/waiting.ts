@@ -283,12 +283,16 @@ export class Waiting {
   }
 
   /** The waiter waits only for clients of other nodes, which have to take what there is soon. */
-  #leaveToOthers(key: ByteString, { of }: Waiter, since: number): void {
+  #leaveToOthers(key: ByteString, waiter: Waiter, since: number): void {
+    const { of } = waiter;
     if (this.#left.has(key) || !isWaited(of)) return;
+    const { waits } = this.#others;
+    const { length } = waits.before(key, { of, since }, this.#ownNode);
     const patience = this.#clock.after(PATIENCE_MS, () => {
-      const { waits } = this.#others;
       this.#left.delete(key);
-      waits.forget(waits.before(key, { of, since }, this.#ownNode));
+      const earlier = waits.before(key, { of, since }, this.#ownNode);
+      // The earlier waiters are skipped only if none of them was served, and an element is left.
+      if (earlier.length >= length && this.#lengthOf(key, waiter) > 0) waits.forget(earlier);
       this.#serveAll([key]);
     });
     this.#left.set(key, patience);
