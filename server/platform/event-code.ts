@@ -113,6 +113,7 @@ export type EventCode =
   | "authority-ends"
   | "client-authority"
   | "tokens-needed"
+  | "admin-token-revoked"
   | "request-failed"
   | "http-problem"
   | "redis-problem"

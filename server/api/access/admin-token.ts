@@ -17,6 +17,7 @@ import { hashOf, isToken } from "./token.ts";
 import { issue, needsTokens, type TokenRefusal } from "./tokens.ts";
 
 const AGAIN_MS = 100;
+const REVOKED_CHECK_MS = 5_000;
 
 /** The file is missing or contains no token. `message` is complete. */
 class AdminTokenError extends Error {
@@ -45,7 +46,7 @@ export class AdminToken {
   readonly #token: string;
   readonly #gateway: NodeGateway;
   readonly #clock: Pick<Clock, "after">;
-  readonly #log: Pick<Logger, "info">;
+  readonly #log: Pick<Logger, "info" | "warn">;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -53,7 +54,7 @@ export class AdminToken {
     token: string,
     gateway: NodeGateway,
     clock: Pick<Clock, "after">,
-    log: Pick<Logger, "info">,
+    log: Pick<Logger, "info" | "warn">,
   ) {
     this.#token = token;
     this.#gateway = gateway;
@@ -67,13 +68,16 @@ export class AdminToken {
     this.#timer?.cancel();
   }
 
-  #wait(): void {
+  #wait(delayMs = AGAIN_MS): void {
     if (this.#isStopped) return;
-    this.#timer = this.#clock.after(AGAIN_MS, () => this.#look());
+    this.#timer = this.#clock.after(delayMs, () => this.#look());
   }
 
   #look(): void {
-    if (this.#gateway.reader.system.find(markOf(this.#token)) !== undefined) return;
+    if (this.#gateway.reader.system.find(markOf(this.#token)) !== undefined) {
+      this.#warnIfRevoked();
+      return;
+    }
     if (!this.#gateway.isReady()) {
       this.#wait();
       return;
@@ -92,6 +96,19 @@ export class AdminToken {
         this.#wait();
       },
     );
+  }
+
+  /** A node that has lost its data cannot know of the revocation (state-gate.ts). */
+  #warnIfRevoked(): void {
+    const { system } = this.#gateway.reader;
+    if (!this.#gateway.isReady() || system.tokenOf(hashOf(this.#token)) !== undefined) {
+      this.#wait(REVOKED_CHECK_MS);
+      return;
+    }
+    const message =
+      "the token in --admin-token-file is revoked, but could read this node's diagnostics after a " +
+      "loss of its data: restart the node with the file of a valid admin token";
+    this.#log.warn({ event: "admin-token-revoked" }, message);
   }
 
   #first(system: SystemReader): SystemWrite | { readonly refusal: TokenRefusal | "done" } {
