@@ -30,6 +30,9 @@ type Condition = "ready" | "unready" | "silent" | "slow" | "restarting";
 class StandIn {
   condition: Condition = "ready";
   connections = 0;
+  /** If set, every request of a client gets this status. */
+  status: number | undefined;
+  answered = 0;
   /** The requests of clients, which the test answers. */
   readonly waiting: ServerResponse[] = [];
   readonly #sockets: Socket[] = [];
@@ -59,7 +62,11 @@ class StandIn {
   #answer({ url }: IncomingMessage, response: ServerResponse): void {
     response.setHeader("Connection", "close");
     if (url === "/readyz") response.writeHead(this.condition === "ready" ? 200 : 503).end();
-    else this.waiting.push(response);
+    else if (this.status === undefined) this.waiting.push(response);
+    else {
+      this.answered += 1;
+      response.writeHead(this.status).end("from a node");
+    }
   }
 }
 
@@ -115,6 +122,62 @@ async function complete({ response, outcome }: Arrival): Promise<void> {
   assert.equal(await outcome, 204);
 }
 
+/** Returns the status and the body that a client gets, and how many nodes got the request. */
+async function ask(address: string, nodes: readonly StandIn[], method = "POST"): Promise<string> {
+  for (const node of nodes) node.answered = 0;
+  const response = await fetch(`${scheme}://${address}/`, { method, body: "value" });
+  const asked = nodes.reduce((sum, { answered }) => sum + answered, 0);
+  return `${response.status} ${await response.text()}, ${asked} asked`;
+}
+
+describe("Nodes that refuse", { skip, concurrency: true }, () => {
+  for (const name of ["nginx", "haproxy"] as const) {
+    test(`${name} passes a refused request on to another node`, async (context) => {
+      const { nodes, front } = await behind(context, name);
+      const first = await put(front.client, nodes);
+      await complete(first);
+      for (const node of nodes) node.status = node === first.node ? 503 : 200;
+      assert.equal(await ask(front.client, nodes), "200 from a node, 2 asked");
+    });
+
+    test(`${name} repeats no request whose outcome is unknown`, async (context) => {
+      const { nodes, front } = await behind(context, name);
+      const first = await put(front.client, nodes);
+      await complete(first);
+      first.node.status = 503;
+      const second = await put(front.client, nodes);
+      for (const node of nodes) node.status = 200;
+      second.response.destroy();
+      assert.equal(await second.outcome, 502);
+      for (const status of [500, 504]) {
+        for (const node of nodes) node.status = status;
+        assert.equal(await ask(front.client, nodes, "PUT"), `${status} from a node, 1 asked`);
+      }
+    });
+
+    test(`${name} returns a node's refusal while all nodes refuse`, async (context) => {
+      const { nodes, front } = await behind(context, name);
+      for (const node of nodes) node.status = 503;
+      for (let sent = 0; sent < 10; sent += 1) {
+        assert.match(await ask(front.client, nodes), /^503 from a node, [12] asked$/u);
+      }
+    });
+  }
+
+  test("nginx returns a node's refusal while one node is down and the others refuse", async (context) => {
+    const { nodes, front } = await behind(context, "nginx");
+    const first = await put(front.client, nodes);
+    await complete(first);
+    first.node.condition = "restarting";
+    for (const node of nodes) node.status = 503;
+    for (let sent = 0; sent < 10; sent += 1) {
+      assert.match(await ask(front.client, nodes), /^503 from a node, [12] asked$/u);
+    }
+    for (const node of nodes) node.condition = "restarting";
+    assert.match(await ask(front.client, nodes), /^502 /u);
+  });
+});
+
 // These tests mostly wait for checks, so they run at the same time.
 describe("Nodes in trouble", { skip, concurrency: true }, () => {
   for (const name of ["nginx", "haproxy"] as const) {
@@ -153,7 +216,7 @@ describe("Nodes in trouble", { skip, concurrency: true }, () => {
   }
 });
 
-test("nginx passes a request to another node only if the request was never sent", {
+test("nginx passes a request to another node if it was never sent, but not if its answer was lost", {
   skip,
 }, async (context) => {
   const { nodes, front } = await behind(context, "nginx");
@@ -169,7 +232,7 @@ test("nginx passes a request to another node only if the request was never sent"
 const nginx = readFileSync(join(ROOT, "docs", "deploy", "nginx.conf"), "utf8");
 
 test("nginx leaves out a node for no longer than a restart takes, at every port", () => {
-  assert.deepEqual(nginx.match(/(?<=server 10\S+ ).*/gu), new Array(9).fill("fail_timeout=1s;"));
+  assert.deepEqual(nginx.match(/(?<=server 10\S+ ).*/gu), new Array(12).fill("fail_timeout=1s;"));
 });
 
 test("nginx may open a socket and a temporary file for each connection", () => {
