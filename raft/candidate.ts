@@ -7,6 +7,7 @@
  * up to a ceiling. Its voters wait only as long as their own votes suggest (election-timing.ts).
  */
 import { unreachable } from "./assert.ts";
+import { isYielding, noteBacklog } from "./backlog.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
 import type { Envelope, RequestVoteResponse } from "./message.ts";
 import {
@@ -71,6 +72,8 @@ export function handleVoteResponse(
   response: RequestVoteResponse,
 ): void {
   const { role } = state;
+  // The last leader refuses if it has entries that it failed to send. This node may lead by now.
+  if (!response.granted && envelope.from === state.leaderHeardId) noteBacklog(state);
   if (role.kind !== "candidate" && role.kind !== "pre-candidate") return;
   const phase = role.kind === "candidate" ? "vote" : "pre-vote";
   if (role.kind === "candidate" && envelope.term === state.term) {
@@ -154,7 +157,7 @@ function settleSearch(state: NodeState, { votes }: PreCandidateRole, search: Sea
 export function isCampaignDue(state: NodeState): boolean {
   const { id, configurations, log } = state;
   if (configurations.isSoleVoterSince(id, log.commitIndex)) return true;
-  return hasElectionTimedOut(state);
+  return hasElectionTimedOut(state) && !isYielding(state);
 }
 
 export function hasElectionTimedOut(state: NodeState): boolean {

@@ -17,6 +17,8 @@ export interface RaftConfig {
   readonly heartbeatMs: number;
   /** Timeouts are random numbers from [electionTimeoutMs, 2 * electionTimeoutMs) (section 5.2). */
   readonly electionTimeoutMs: number;
+  /** How long the host's writes wait. Without it, no backlog ends a leadership (backlog.ts). */
+  readonly requestTimeoutMs?: number;
   /**
    * Enables the leader lease (thesis 6.4.1): no two clocks of the group drift apart by more than
    * this fraction. If undefined, every linearizable read costs a ReadIndex round.

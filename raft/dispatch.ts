@@ -3,6 +3,7 @@
  * message of another term, except request-vote, whose rule decides about terms itself.
  */
 import { unreachable } from "./assert.ts";
+import { isYielding, letOthersWin } from "./backlog.ts";
 import { handleVoteResponse } from "./candidate.ts";
 import {
   followLeader,
@@ -110,6 +111,8 @@ function dispatch(state: NodeState, envelope: Envelope): void {
 function dispatchToLeader(state: NodeState, { from, message, isRecovering }: Envelope): void {
   const { role } = state;
   if (role.kind !== "leader") {
+    // The others campaign only after the last heartbeat has crossed the link.
+    if (isYielding(state)) letOthersWin(state);
     if (message.kind !== "read-index") return;
     send(state, from, { kind: "read-index-response", context: message.context, index: 0 });
     return;

@@ -19,7 +19,6 @@ export class FlushWatch {
   /** The entry that was timed last, and since when; undefined once a follower has it. */
   #sampleIndex: LogIndex = 0;
   #sampleSinceMs: MonotonicMs | undefined;
-  /** How long the fastest follower took for the last sample, or has taken for the current one. */
   #followerMs = 0;
   #isFollowerAhead = false;
   #hasSample = false;
@@ -27,6 +26,11 @@ export class FlushWatch {
   constructor(electionTimeoutMs: number) {
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#patience = new Patience(electionTimeoutMs);
+  }
+
+  /** How long the fastest follower took for the last sample, or has taken for the current one. */
+  get followerMs(): number {
+    return this.#followerMs;
   }
 
   /** How long a follower may need to acknowledge an entry, by recent samples. */

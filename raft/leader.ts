@@ -7,6 +7,7 @@
  * a quorum, or if its disk or its links have become far slower than the others may be.
  */
 import { assert } from "./assert.ts";
+import { letOthersWin, tickBacklog } from "./backlog.ts";
 import { tickTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type {
@@ -48,12 +49,15 @@ export type TransferStarted =
 export function tickLeader(state: NodeState, leader: LeaderRole): void {
   const { config, nowMs, timing } = state;
   leader.flushWatch.tick(nowMs, state.log, followerIndex(leader), timing.voteTimeoutMs / 2);
+  const hasBacklog = tickBacklog(state, leader);
   if (
+    hasBacklog ||
     !isQuorumActive(state, leader) ||
     areLinksSlow(state, leader) ||
     isDiskStalled(state, leader)
   ) {
     becomeFollower(state, state.term, 0);
+    if (hasBacklog) letOthersWin(state);
     return;
   }
   tickTime(
@@ -261,7 +265,7 @@ function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
 /**
  * Whether the leader should step down because its links have become slow. If all links have, the
  * next election shows that, and the next leader stays. A delay that the leader's own entries may
- * have caused does not count, because any successor would inherit that load (send-window.ts).
+ * have caused does not count here, because a successor would inherit that load (backlog.ts).
  */
 function areLinksSlow(state: NodeState, leader: LeaderRole): boolean {
   const { roundTripMsMax } = state.timing;

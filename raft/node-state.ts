@@ -72,6 +72,8 @@ export interface Transfer {
 export interface LeaderRole {
   readonly kind: "leader";
   readonly election: Election;
+  /** In the time awake. */
+  readonly electedMs: number;
   /** Every member of the configuration except this node, by ascending id. */
   peers: readonly Progress[];
   readonly reads: LeaderReads;
@@ -93,6 +95,8 @@ export interface LeaderRole {
   hasGivenUpTransfer: boolean;
   /** Until when a thin link would be full of forwarded writes, in the time awake. */
   linkFullUntilMs: number;
+  /** When entries last reached a follower within the timeout of a request, in the time awake. */
+  writesInTimeMs: number;
   /** One value per voter, reused whenever a quorum is counted. */
   readonly scratch: number[];
 }
@@ -144,6 +148,10 @@ export interface NodeState {
   leaderHeardTerm: Term;
   /** The connection suggests that the leader's process has ended. */
   isLeaderCutOff: boolean;
+  /** Until then, in `time.awakeMs`, this node gives up no leadership for a backlog (backlog.ts). */
+  staysUntilMs: number;
+  /** Until then, a node that has given up its leadership for a backlog does not campaign. */
+  yieldsUntilMs: number;
   /**
    * A clock reading: when the oldest flush in progress became the oldest; undefined if there is
    * none.
@@ -198,6 +206,8 @@ export function createNodeState(
     leaderHeardId: 0,
     leaderHeardTerm: 0,
     isLeaderCutOff: false,
+    staysUntilMs: 0,
+    yieldsUntilMs: 0,
     flushSinceMs: undefined,
     durableTerm: hardState.term,
     durableVote: hardState.vote,

@@ -8,8 +8,10 @@ import { clusterTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type { LogReads } from "./log-reads.ts";
 import { hasCommittedInOwnTerm, type LeaderRole, type NodeState, send } from "./node-state.ts";
+import { CEILING_TIMEOUTS } from "./patience.ts";
 import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
+import { WINDOW_BYTES_MIN } from "./send-window.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
 
 /** New entries can fill an append in each Ready, and a peer with a backlog must gain on them. */
@@ -84,6 +86,7 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   if (silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs && isLinkFull(state, leader)) {
     return true;
   }
+  if (isSendingBacklog(state, leader)) return true;
   return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
 }
 
@@ -94,6 +97,12 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
 function isLinkFull({ config, time }: NodeState, leader: LeaderRole): boolean {
   if (time.awakeMs >= leader.linkFullUntilMs) return false;
   return leader.peers.every((peer) => peer.isSlowerThan(config.heartbeatMs, time.awakeMs));
+}
+
+/** The writes that the last leader has left behind reach a new one in one burst (backlog.ts). */
+function isSendingBacklog({ config, time, staysUntilMs }: NodeState, leader: LeaderRole): boolean {
+  const isNew = time.awakeMs - leader.electedMs < CEILING_TIMEOUTS * config.electionTimeoutMs;
+  return isNew && time.awakeMs < staysUntilMs && leader.uncommittedBytes >= WINDOW_BYTES_MIN;
 }
 
 /**

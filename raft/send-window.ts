@@ -8,7 +8,7 @@
  */
 
 /** A link of 1 Mbit/s needs an election timeout for this much. */
-const BYTES_MIN = 32 * 1024;
+export const WINDOW_BYTES_MIN = 32 * 1024;
 /** A follower hears nothing while an append arrives, so appends shrink with the window. */
 const APPENDS_PER_WINDOW = 32;
 /**
@@ -45,7 +45,7 @@ export class SendWindow {
 
   /** An append was sent behind so many bytes. */
   sentBehind(inflightBytes: number): void {
-    if (inflightBytes >= BYTES_MIN) this.#loadedAnswers = DELAYED_ROUNDS + 1;
+    if (inflightBytes >= WINDOW_BYTES_MIN) this.#loadedAnswers = DELAYED_ROUNDS + 1;
   }
 
   /** A timed round was answered. The leader then calls `shrink` if its quorum is late. */
@@ -55,6 +55,6 @@ export class SendWindow {
   }
 
   shrink(): void {
-    this.#bytes = Math.min(BYTES_MIN, this.#bytesMax);
+    this.#bytes = Math.min(WINDOW_BYTES_MIN, this.#bytesMax);
   }
 }

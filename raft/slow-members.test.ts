@@ -154,6 +154,21 @@ test("Forwarded writes that fill no link keep no leader without a quorum in offi
   assert.equal(msInOfficeWithForwards(60_000, 100), TIMEOUT_MS);
 });
 
+test("Only a new leader with the backlog of its predecessor waits long for its quorum", () => {
+  for (const [refuser, bytes, timeouts] of [
+    [3, 64 * 1024, 32],
+    [3, 100, 1],
+    [2, 64 * 1024, 1],
+  ] as const) {
+    const bench = new Bench();
+    bench.receive(3, 1, heartbeat());
+    bench.receive(refuser, bench.leadAndCommit([2]), grant("vote", false));
+    bench.node.propose(new Uint8Array(bytes), bench.nowMs);
+    const tookMs = msWhile(bench, () => bench.node.role === "leader");
+    assert.equal(tookMs, timeouts * TIMEOUT_MS);
+  }
+});
+
 // The others may still hear such a leader, and would wait for it.
 test("A leader without a quorum steps down at once if the forwarding member answers quickly", () => {
   const bench = new Bench({ voters: [1, 2, 3, 4, 5] });

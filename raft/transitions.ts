@@ -132,6 +132,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
   const leader: LeaderRole = {
     kind: "leader",
     election,
+    electedMs: awakeMs,
     peers: [],
     reads: new LeaderReads(),
     logReads: new LogReads(),
@@ -146,6 +147,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     transfer: undefined,
     hasGivenUpTransfer: false,
     linkFullUntilMs: 0,
+    writesInTimeMs: awakeMs,
     scratch: [],
   };
   state.role = leader;

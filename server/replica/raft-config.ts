@@ -17,6 +17,7 @@ export function raftConfig<Result>(options: ReplicaOptions<Result>, canVote: boo
     tickMs: timing.tickMs,
     heartbeatMs: timing.heartbeatMs,
     electionTimeoutMs: timing.electionTimeoutMs,
+    requestTimeoutMs: timing.requestTimeoutMs,
     leaseDriftBound: timing.leaseDriftBound,
     tailBytesMax: snapshots.memoryBytesMax,
     // A new node first asks the other members (replica/members/bootstrap.ts).

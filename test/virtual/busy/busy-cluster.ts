@@ -20,11 +20,12 @@ const HISTORY = { ...SHORT, ageMsMax: 1_000, endless: SHORT };
 export class BusyCluster extends GuardedCluster {
   /** How often each outcome, or reason of a refusal, has occurred. */
   readonly outcomes: Record<string, number> = {};
+  valueBytes = VALUE_BYTES;
   #sent = 0;
   #answered = 0;
 
-  constructor() {
-    super(1, 3, undefined, undefined, { history: HISTORY });
+  constructor(nodes = 3) {
+    super(1, nodes, undefined, undefined, { history: HISTORY });
     for (const { drive } of this.nodes) drive.isAmple = true;
     this.until("all nodes are ready", () => this.nodes.every(({ replica }) => replica.isReady));
   }
@@ -69,7 +70,8 @@ export class BusyCluster extends GuardedCluster {
   }
 
   put(node: GuardedNode, caller?: WriteCaller, done?: () => void): void {
-    const command = encodePut({ key: `k${this.#sent++ % KEYS}`, value: VALUE, type: "text" });
+    const value = VALUE.subarray(0, this.valueBytes);
+    const command = encodePut({ key: `k${this.#sent++ % KEYS}`, value, type: "text" });
     const count = (outcome: WriteOutcome): void => {
       const name = outcome.kind === "applied" ? outcome.kind : outcome.reason;
       this.outcomes[name] = (this.outcomes[name] ?? 0) + 1;

@@ -16,6 +16,7 @@ import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts"
 import { converge, healAndAgree } from "./checks/liveness.ts";
 import { loseMajority } from "./checks/outage-cost.ts";
 import { commitWhileSlow } from "./checks/slow-liveness.ts";
+import { replaceThinLeader } from "./checks/thin-leader.ts";
 import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
 import { Cluster } from "./cluster.ts";
 import { chance, fork } from "./environment/chance.ts";
@@ -108,6 +109,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   // The judge of traces would take the nodes of a second cluster for those of the first.
   if (faults.includes("load"))
     violation ??= await writeBesideLoad(cluster).then(() => undefined, failed);
+  if (faults.includes("load") && chance(fork(seed, "uneven links"), 0.25))
+    violation ??= await replaceThinLeader(seed).then(() => undefined, failed);
   // A caller of the core may have caught the error as one of its own.
   if (traces.broken !== undefined) violation ??= new Violation(traces.broken);
   const { tally, trace, scheduler, ledger } = cluster;

@@ -36,7 +36,7 @@ export async function writeBesideLoad({ seed, tally }: Cluster): Promise<void> {
 export async function writeBeside(seed: number, name: LoadName): Promise<void> {
   const random = fork(seed, "bystanders");
   const load = LOADS[name](random);
-  const cluster = new Cluster(seed, shapeOf(random), false);
+  const cluster = new Cluster(seed, loadShapeOf(random), false);
   const scene = new Scene(cluster, random, name);
   await scene.until(() => cluster.isAtRest && cluster.ledger.featureLevel === FEATURE_LEVEL_MAX);
   await cluster.scheduler.playFor(1_000);
@@ -57,7 +57,7 @@ export async function writeBeside(seed: number, name: LoadName): Promise<void> {
   }
 }
 
-function shapeOf(random: SeededRandom): Shape {
+export function loadShapeOf(random: SeededRandom): Shape {
   const shape = productionShape({ nodes: pick(random, [3, 3, 5]) });
   return {
     ...shape,

@@ -243,7 +243,7 @@ export class SimulatedNetwork {
       this.#meet(fate, from, to, (port) => hear(port, message));
       return true;
     }
-    this.bandwidth.enqueue(to, message, from.clock.virtualMs);
+    this.bandwidth.enqueue(from.id, to, message, from.clock.virtualMs);
     for (const copy of this.#wire?.copy(message) ?? [message]) {
       this.carry(from, to, true, (port) => hear(port, copy));
     }
@@ -327,7 +327,7 @@ export class SimulatedNetwork {
       delayMs += between(this.#random, 0, delayMsMax);
     }
     const link = linkOf(from.id, to);
-    const sentMs = Math.max(from.clock.virtualMs, this.bandwidth.emptyAtMs(to));
+    const sentMs = Math.max(from.clock.virtualMs, this.bandwidth.emptyAtMs(from.id, to));
     const atMs = sentMs + delayMs + Math.max(0, this.#lags.get(link)?.() ?? 0);
     const lastMs = this.#lastArrivalMs.get(link) ?? 0;
     if (atMs < lastMs && reorder) {

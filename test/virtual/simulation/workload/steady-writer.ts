@@ -27,10 +27,11 @@ export function writeOnce(
   node: SimulatedNode | undefined,
   random: SeededRandom,
   applied: () => void,
+  valueBytes = 0,
 ): void {
   if (node === undefined) return;
   const { scheduler, ledger } = cluster;
-  const value = `at ${scheduler.nowMs}`;
+  const value = `at ${scheduler.nowMs}`.padEnd(valueBytes);
   const rest = { condition: NO_CONDITION, wantPrevious: false, stamp: undefined };
   const intent = { kind: "put", key: "steady", value, ...rest } as const;
   const attempt = ledger.begin(intent, ledger.seen);
