@@ -31,6 +31,7 @@ export interface Owner {
   readonly buffer: Bytes;
   onIdle(connection: Connection): void;
   onClosed(connection: Connection): void;
+  onUnanswered(connection: Connection): void;
 }
 
 interface Exchange {
@@ -110,6 +111,7 @@ export class Connection implements ResponseSink, BodySource {
     this.#exchange = undefined;
     if (exchange === undefined) return;
     exchange.request.cancellation.onCancel = undefined;
+    if (exchange.response === undefined) this.#owner.onUnanswered(this);
     exchange.reject(error);
     exchange.response?.end({ error });
   }

@@ -114,6 +114,38 @@ for (const [how, lose] of Object.entries(LOSSES)) {
   });
 }
 
+for (const how of ["drops", "resets"] as const) {
+  test(`A gateway that ${how} its old connections costs one attempt`, { skip }, async (t) => {
+    const giveUp = new AbortController();
+    let forgotten: readonly Socket[] = [];
+    let lostAttempts = 0;
+    const { kv, sockets } = await serve(t, (socket) => {
+      if (!forgotten.includes(socket)) return answer(socket);
+      lostAttempts += 1;
+      return how === "drops" ? giveUp.abort() : socket.resetAndDestroy();
+    });
+    await Promise.all([kv.put("k", "v"), kv.put("k", "v"), kv.put("k", "v")]);
+    forgotten = [...sockets];
+    await assert.rejects(kv.put("k", "v", { signal: giveUp.signal }), { outcome: "unknown" });
+    await kv.put("k", "v");
+    assert.equal(lostAttempts, 1);
+  });
+}
+
+test("A connection that has answered meanwhile outlives a lost request", { skip }, async (t) => {
+  let script = answer;
+  const { kv, sockets } = await serve(t, (socket) => script(socket));
+  await Promise.all([kv.put("k", "v"), kv.put("k", "v")]);
+  const lost = assert.rejects(kv.put("k", "v"), { outcome: "unknown" });
+  const silent = await new Promise<Socket>((resolve) => (script = resolve));
+  script = answer;
+  await kv.put("k", "v");
+  silent.destroy();
+  await lost;
+  await kv.put("k", "v");
+  assert.equal(sockets.length, 2);
+});
+
 test("A write that gets no connection was not applied", { skip }, async (t) => {
   const retry = { delayMsMin: 1e6, delayMsMax: 1e6 };
   const { kv, server } = await serve(t, answer, { retry, random: () => 0.5 });

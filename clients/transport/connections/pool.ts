@@ -78,6 +78,12 @@ class Pool implements Owner {
     if (at >= 0) this.#idle.splice(at, 1);
   }
 
+  /** A gateway that has forgotten this connection has forgotten those that were idle for longer. */
+  onUnanswered({ idleSinceMs }: Connection): void {
+    for (const older of this.#idle.filter((each) => each.idleSinceMs <= idleSinceMs))
+      older.fail(undefined);
+  }
+
   /**
    * A process that was busy or frozen has not seen yet that the other side has closed a connection.
    * The event loop polls all sockets between two of its turns.
