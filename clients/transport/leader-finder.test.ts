@@ -94,3 +94,22 @@ test("a single endpoint is asked again and again", () => {
   finder.unavailable(A);
   assert.equal(current(finder), A);
 });
+
+for (const endpoints of [[A], [A, B]]) {
+  test(`Nodes forward again to a leader that hangs for the client, with ${endpoints}`, () => {
+    const finder = new LeaderFinder(endpoints);
+    finder.redirected(A, "c:8001");
+    finder.unreachable(C, true);
+    for (const failure of ["unreachable", "unavailable", "unreachable"] as const) {
+      finder[failure](current(finder));
+      const endpoint = current(finder);
+      for (let call = 0; call < 2; call += 1) {
+        finder.redirected(endpoint, "c:8001");
+        assert.deepEqual(finder.next(), { endpoint, forward: true });
+      }
+    }
+    finder.unavailable(current(finder));
+    finder.redirected(current(finder), "d:8001");
+    assert.deepEqual(finder.next(), { endpoint: "http://d:8001", forward: false });
+  });
+}

@@ -44,6 +44,11 @@ export class LeaderFinder implements EndpointChooser {
   redirected(endpoint: string, leader: string | undefined): boolean {
     if (endpoint !== this.#current()) return true;
     const hint = hintedEndpoint(leader, endpoint);
+    if (hint !== undefined && hint === this.#hanging && !this.#endpoints.includes(hint)) {
+      // No turn leads to that leader, so only a node that forwards can reach it.
+      this.#forward = true;
+      return false;
+    }
     if (hint === undefined || hint === endpoint || hint === this.#hanging) {
       this.#moveOn(endpoint);
       return false;
