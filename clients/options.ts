@@ -25,6 +25,7 @@ export interface KvClientSettings extends Omit<KvClientOptions, "edition"> {
   readonly edition?: AnyEdition | undefined;
 }
 
+/** These options lack the edition "2027b". `KvClientSettings` has all that `new KvClient` accepts. */
 export interface KvClientOptions {
   /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
   readonly endpoints: string | readonly string[];

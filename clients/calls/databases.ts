@@ -1,8 +1,9 @@
 /** The clients of one program for the databases 0 to 15. They are closed together. */
 import { LIMITS } from "../contract.ts";
-import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import type { KvClientSettings } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
+import { refuseCall } from "../transport/shutdown.ts";
 
 const DATABASE = Symbol("database");
 
@@ -33,7 +34,7 @@ export class Databases<Client> {
     if (!Number.isInteger(db) || db < 0 || db >= LIMITS.databases) {
       throw new InvalidArgumentError(`a database is a number from 0 to ${LIMITS.databases - 1}`);
     }
-    if (this.#closed !== undefined) throw new ClientClosedError();
+    if (this.#closed !== undefined) throw refuseCall();
     const client = this.#clients.get(db) ?? open({ ...this.#options, [DATABASE]: db });
     this.#clients.set(db, client);
     return client;

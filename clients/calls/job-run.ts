@@ -2,6 +2,7 @@
 import { ClientClosedError, TimeoutError } from "../errors.ts";
 import { onAbort } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
+import { refusedCalls } from "../transport/shutdown.ts";
 
 export class JobRun {
   /** Its signal is the handler's. */
@@ -26,7 +27,8 @@ export class JobRun {
 
   /**
    * Rejects if the handler fails. A handler that returns after the close may have given up because
-   * of its signal, so the run counts as "interrupted", and the job must not be acknowledged.
+   * of its signal, so the run counts as "interrupted", and the job must not be acknowledged. A
+   * handler that began after the close may have given up because a call was refused.
    */
   async start(handler: (signal: AbortSignal) => unknown): Promise<"finished" | "interrupted"> {
     const cleanUps: (() => void)[] = [];
@@ -36,6 +38,8 @@ export class JobRun {
         const interrupt = () => void Promise.resolve("interrupted" as const).then(resolve);
         const { closing } = this.#caller;
         const isLate = closing.aborted;
+        const refusedBefore = refusedCalls();
+        const mayHaveGivenUp = () => isLate && refusedCalls() > refusedBefore;
         const atClose = (): void => {
           interrupt();
           this.#abort();
@@ -43,7 +47,7 @@ export class JobRun {
         cleanUps.push(onAbort(closing, atClose), this.#atDeadline(reject));
         this.#running = Promise.resolve(handler(this.lost.signal));
         if (isLate) cleanUps.push(this.#limitLateRun(interrupt));
-        this.#running.then(() => resolve("finished"), reject);
+        this.#running.then(() => resolve(mayHaveGivenUp() ? "interrupted" : "finished"), reject);
       });
     } finally {
       for (const cleanUp of cleanUps) cleanUp();
@@ -64,7 +68,7 @@ export class JobRun {
   }
 
   /**
-   * The claim has met the close, and its delivery counts. A signal that fired at once would keep
+   * The claim has met the close, in the last delivery. A signal that fired at once would keep
    * the handler from its work, so the signal fires only when the time for callbacks is over.
    */
   #limitLateRun(interrupt: () => void): () => void {

@@ -188,9 +188,9 @@ class Worker<Value> {
 
   async #process(claim: Claim<Value>, unreadable: unknown): Promise<void> {
     const { job } = claim;
-    const { caller, maxDeliveries } = this.#queue;
-    // A handler cannot use a closed client, so it runs only where a delivery must not be wasted.
-    if (caller.closing.aborted && maxDeliveries === undefined) return;
+    const { caller, maxDeliveries = Number.POSITIVE_INFINITY } = this.#queue;
+    // A handler cannot use a closed client, so it runs only if the job will not come again.
+    if (caller.closing.aborted && job.deliveries < maxDeliveries) return;
     const { timeLimitMs, timeLimit } = this.#options;
     const run = new JobRun(caller, job.id, inMs(timeLimitMs, timeLimit));
     this.#unfinished += 1;

@@ -13,12 +13,7 @@ import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.t
 import { type Defaults, defaultsOf } from "../edition.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import {
-  ClientClosedError,
-  InvalidArgumentError,
-  type KvClientError,
-  TimeoutError,
-} from "../errors.ts";
+import { InvalidArgumentError, type KvClientError, TimeoutError } from "../errors.ts";
 import type {
   CallOptions,
   GuardedOptions,
@@ -45,7 +40,7 @@ import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { sendChain } from "./send-chain.ts";
-import { Shutdown } from "./shutdown.ts";
+import { refuseCall, Shutdown } from "./shutdown.ts";
 
 const TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -236,13 +231,13 @@ export class ClusterCaller {
    * error.
    */
   write(write: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
-    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
+    if (this.closing.aborted) return Promise.reject(refuseCall());
     return this.shutdown.keepOpen(() => this.#write(write, options));
   }
 
   /** `close` waits for `work`, which may still write meanwhile. */
   keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
-    if (this.closing.aborted) return Promise.reject(new ClientClosedError());
+    if (this.closing.aborted) return Promise.reject(refuseCall());
     return this.shutdown.keepOpen(() => work(this.#write));
   }
 

@@ -9,6 +9,19 @@ import type { Heartbeats } from "./heartbeats.ts";
 /** With the releases, this fits the ten seconds that Docker allows between SIGTERM and SIGKILL. */
 const CALLBACK_MS = 5_000;
 
+let refusals = 0;
+
+/** The error for a call of a closed client. */
+export function refuseCall(): ClientClosedError {
+  refusals += 1;
+  return new ClientClosedError();
+}
+
+/** Counts for all clients of the process, since a job's handler may use any of them. */
+export function refusedCalls(): number {
+  return refusals;
+}
+
 export class Shutdown {
   /**
    * Ends the waits for locks and jobs, and the locks and leases themselves. It never fires without
@@ -37,7 +50,7 @@ export class Shutdown {
   }
 
   checkOpen(): void {
-    if (this.signal.aborted) throw new ClientClosedError();
+    if (this.signal.aborted) throw refuseCall();
   }
 
   /** After `begin`: the time that callbacks have left, and how much of it `close` waits. */

@@ -1,7 +1,7 @@
 /** What `close` ends, what it lets finish, and that no callback can end the program. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JobHandler } from "../../clients/index.ts";
+import type { JobHandler, KvClient } from "../../clients/index.ts";
 import { ObservedClient } from "./observed-client.ts";
 
 const CLOSED = { code: "CLIENT_CLOSED" };
@@ -228,15 +228,74 @@ test("With the edition, receive hands out a job that meets the close in its last
   assert.equal((await kv.queue("q", { maxDeliveries: 1 }).receive()).length, 1);
 });
 
-test("Without maxDeliveries, the jobs of a claim that meets the close are released", async () => {
+for (const maxDeliveries of [undefined, 2]) {
+  test(`A job that meets the close before its last delivery of ${maxDeliveries} is released`, async () => {
+    const client = new ObservedClient({ edition: 2027 });
+    const { kv, store, clock } = client;
+    await store.queue("q").add(1);
+    client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+    let runs = 0;
+    const working = kv.queue("q", { maxDeliveries }).work(() => (runs += 1));
+    await clock.settle(working.then((worker) => Promise.all([worker.stop(), kv.close()])));
+    assert.deepEqual([runs, (await store.queue("q").counts()).waiting], [0, 1]);
+  });
+}
+
+type Clients = Readonly<Record<"kv" | "database" | "second", KvClient>>;
+
+const REFUSED_CALLS: Readonly<Record<string, (clients: Clients) => Promise<unknown>>> = {
+  write: ({ kv }) => kv.put("k", "v"),
+  read: ({ kv }) => kv.get("k"),
+  update: ({ kv }) => kv.update("k", () => "v"),
+  "new job": ({ kv }) => kv.queue("next").add(1),
+  claim: ({ kv }) => kv.queue("next").receive(),
+  lock: ({ kv }) => kv.lock("l", () => {}),
+  lease: ({ kv }) => kv.lease(),
+  watch: ({ kv }) => kv.watch("k").next(),
+  "choice of a database": async ({ kv }) => kv.database(2),
+  "write in another database": ({ database }) => database.put("k", "v"),
+  "write of another closed client": ({ second }) => second.put("k", "v"),
+};
+
+for (const [name, call] of Object.entries(REFUSED_CALLS)) {
+  test(`A job whose handler swallows a refused ${name} becomes a dead letter`, async () => {
+    const client = new ObservedClient({ edition: 2027 });
+    const { kv, store, clock } = client;
+    const clients = { kv, database: kv.database(1), second: new ObservedClient().kv };
+    await clients.second.close();
+    const queue = store.queue("q", { maxDeliveries: 1 });
+    await queue.add(1);
+    client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
+    const codes: unknown[] = [];
+    const worker = await kv.queue("q", { maxDeliveries: 1 }).work(async (_job, _signal, txn) => {
+      txn.put("half", "done");
+      await call(clients).catch((error: unknown) => codes.push(codeOf(error)));
+    });
+    await worker.stop();
+    await clock.settle(kv.close());
+    assert.deepEqual([codes, await queue.receive()], [["CLIENT_CLOSED"], []]);
+    assert.deepEqual([(await queue.counts()).dead, await store.get("half")], [1, undefined]);
+  });
+}
+
+test("A handler that uses only txn is acknowledged, whatever else the close has ended", async () => {
   const client = new ObservedClient({ edition: 2027 });
   const { kv, store, clock } = client;
-  await store.queue("q").add(1);
-  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-  let runs = 0;
-  const working = kv.queue("q").work(() => (runs += 1));
-  await clock.settle(working.then((worker) => Promise.all([worker.stop(), kv.close()])));
-  assert.deepEqual([runs, (await store.queue("q").counts()).waiting], [0, 1]);
+  await holdAll(client);
+  await kv.queue("idle").work(() => {});
+  const ended = [kv.watch("k").next(), kv.elect("l")].map((wait) => assert.rejects(wait, CLOSED));
+  await store.queue("late").add(1);
+  client.beforeAnswer = async (url) => {
+    if (!url.includes("late/claim")) return;
+    void kv.close();
+    await assert.rejects(kv.get("refused before the handler"), CLOSED);
+  };
+  await kv.queue("late", { maxDeliveries: 1 }).work(async (_job, _signal, txn) => {
+    await client.sleep(4_000);
+    txn.put("done", "yes");
+  });
+  await clock.settle(Promise.all([kv.close(), ...ended]));
+  assert.equal((await store.get("done"))?.value, "yes");
 });
 
 test("With the edition, close frees a lock whose answer is under way", async () => {

@@ -1,7 +1,7 @@
 /** Random calls are under way, and a close or a failure comes at a random moment. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { KvClientError, type KvClientSettings } from "../../clients/index.ts";
+import { ClientClosedError, KvClientError, type KvClientSettings } from "../../clients/index.ts";
 import { connectionError } from "../../clients/testing/fake-cluster.ts";
 import { overSockets } from "../../clients/testing/fake-sockets.ts";
 import { SeededRandom } from "../../raft/index.ts";
@@ -141,4 +141,54 @@ async function closeAtRandom(seed: number): Promise<void> {
 // The test runner fails a test that leaves an unhandled rejection.
 for (let seed = 1; seed <= sized(60, 1_500); seed += 1) {
   test(`No timer, socket or call outlives a close, with seed ${seed}`, () => closeAtRandom(seed));
+}
+
+const JOBS = Array.from({ length: 12 }, (_, job) => job);
+
+/** Each job sends a mail, which is an outside effect, and writes its key. */
+async function closeBusyWorker(seed: number): Promise<void> {
+  const random = new SeededRandom(seed);
+  const client = new ObservedClient({ edition: ([undefined, 2027, "2027b"] as const)[seed % 3] });
+  const { kv, store, clock } = client;
+  const options = { maxDeliveries: [undefined, 1, 1, 2, 5][random.below(5)], visibilityMs: 9_000 };
+  const queue = store.queue<number>("q", options);
+  await queue.addMany(JOBS);
+  // Some jobs have had a delivery before.
+  await queue.receive({ limit: 1 + random.below(4) });
+  await store.advance(10_000);
+  let isClosed = false;
+  const needlessMails: number[] = [];
+  const usesClient = JOBS.map(() => random.below(3) > 0);
+  const worker = await kv.queue<number>("q", options).work(
+    async ({ value, deliveries }, _signal, txn) => {
+      if (isClosed && deliveries !== options.maxDeliveries) needlessMails.push(value);
+      if (random.below(2) === 0) await client.sleep(random.below(50));
+      try {
+        if (usesClient[value]) await kv.put(`done/${value}`, "yes");
+        else txn.put(`done/${value}`, "yes");
+      } catch (error) {
+        if (!(error instanceof ClientClosedError)) throw error;
+      }
+    },
+    { concurrency: 1 + random.below(4) },
+  );
+  client.beforeAnswer = () => client.sleep(random.below(100));
+  await client.pass(random.below(400));
+  isClosed = true;
+  await clock.settle(Promise.all([kv.close(), worker.stop()]));
+  await store.advance(10_000);
+  const all = { limit: JOBS.length };
+  const kept = [...(await queue.receive(all)), ...(await store.queue("q:dead").receive(all))];
+  for (const job of JOBS) {
+    const isKept = kept.some(({ value }) => value === job);
+    const isDone = (await store.get(`done/${job}`)) !== undefined;
+    assert.ok(isKept || isDone, `job ${job} is lost`);
+    assert.ok(usesClient[job] || isKept !== isDone, `job ${job} would commit twice`);
+  }
+  assert.deepEqual(needlessMails, []);
+}
+
+for (let seed = 1; seed <= sized(60, 1_500); seed += 1) {
+  test(`A close loses no job, and starts none that comes again, with seed ${seed}`, () =>
+    closeBusyWorker(seed));
 }

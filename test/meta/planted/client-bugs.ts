@@ -56,8 +56,32 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/queue-worker.ts",
-        find: "caller.closing.aborted && maxDeliveries === undefined",
+        find: "caller.closing.aborted && job.deliveries < maxDeliveries",
         replace: "caller.closing.aborted",
+      },
+    ],
+    finders: [testFile("test/conformance/closing.test.ts")],
+  },
+  {
+    number: 221,
+    title: "a worker starts a job after the close, although the job comes again",
+    edits: [
+      {
+        file: "clients/calls/queue-worker.ts",
+        find: "job.deliveries < maxDeliveries",
+        replace: "maxDeliveries === Number.POSITIVE_INFINITY",
+      },
+    ],
+    finders: [testFile("test/conformance/closing.test.ts")],
+  },
+  {
+    number: 221,
+    title: "a worker acknowledges a job whose handler has found the client closed",
+    edits: [
+      {
+        file: "clients/calls/job-run.ts",
+        find: "refusedCalls() > refusedBefore",
+        replace: "false",
       },
     ],
     finders: [testFile("test/conformance/closing.test.ts")],
