@@ -74,6 +74,7 @@ export class Protocols {
     this.redis = new RespService({
       ...shared,
       ...parts.limitsOf("redis"),
+      redisVersion: config.reportedVersions?.redis,
       channels,
       activity: insight.activity,
       advertised,
@@ -137,6 +138,7 @@ export class Protocols {
     return new EtcdService({
       ...limitsOf("etcd"),
       version,
+      etcdVersion: config.reportedVersions?.etcd,
       gateway: this.#gateway,
       keyring: this.keyring,
       gate: this.#gate,

@@ -17,6 +17,7 @@ import type { RequestLimitOptions } from "./request-limits.ts";
 import type { RestParts } from "./rest/json-request.ts";
 import { StatusPages } from "./rest/pages.ts";
 import type { EtcdMember } from "./services/cluster.ts";
+import { ETCD_VERSION } from "./version.ts";
 import { type CertificateTokens, Visitors } from "./visitors.ts";
 import { EtcdWatchHub } from "./watch/watch-hub.ts";
 
@@ -31,6 +32,7 @@ export interface EtcdServiceOptions extends SiteOptions, PortLimits, RequestLimi
   readonly logger: Logger;
   /** The version of this software. */
   readonly version: string;
+  readonly etcdVersion?: string | undefined;
   /** Which tokens the name in a certificate can stand for; all by default. */
   readonly certificateTokens?: CertificateTokens | undefined;
   /** Where calls are counted. */
@@ -52,7 +54,7 @@ export class EtcdService {
   constructor(options: EtcdServiceOptions) {
     const { gateway, clock, members, metrics, logger, version, progressMs } = options;
     const { memory = new MemoryAccount(clock), activity = new Activity(clock) } = options;
-    const { keyring = new Keyring(gateway) } = options;
+    const { keyring = new Keyring(gateway), etcdVersion = ETCD_VERSION } = options;
     const { gate = new StateGate({ gateway, keyring, clock }) } = options;
     const work = new SlicedWork(clock);
     const hub = new EtcdWatchHub({ gateway, clock, work, memory, progressMs });
@@ -66,13 +68,13 @@ export class EtcdService {
     const parts = { gateway, identity, work, memory, members, hub, watches, visitors };
     const sites = new SiteCheck(options);
     this.callParts = {
-      methods: new Methods({ ...parts, clock, logger, version }, activity),
+      methods: new Methods({ ...parts, clock, logger, version, etcdVersion }, activity),
       visitors,
       sites,
       clock,
       activity,
       leadership: new LeaderWatch(gateway, clock),
-      pages: new StatusPages({ gateway, metrics, logger, visitors, sites }),
+      pages: new StatusPages({ gateway, metrics, logger, visitors, sites, etcdVersion }),
       released: () => {},
     };
   }

@@ -50,6 +50,7 @@ export interface RespServiceOptions extends PortLimits {
   readonly clock: Clock;
   /** The version of this software. */
   readonly version: string;
+  readonly redisVersion?: string | undefined;
   readonly valueBytesMax: () => number;
   /** By default, the service has an account of its own. */
   readonly memory?: MemoryAccount | undefined;
@@ -153,7 +154,7 @@ export class RespService {
         return gateway.clocks;
       },
       clockOffset: new ClockOffset(() => gateway.reader.system.setting(WALL_OFFSET)),
-      version: REDIS_VERSION,
+      version: options.redisVersion ?? REDIS_VERSION,
       hasLegacyXinfo: () => hasLegacyXinfo(gateway.reader),
       get clients() {
         return clients();
@@ -221,6 +222,7 @@ export class RespService {
   get #facts(): ServerFacts {
     return {
       version: this.#options.version,
+      redisVersion: this.#node.version,
       clients: this.#connections.size,
       clientsMax: this.#options.connectionsMax,
       blocked: this.#waiting.size,

@@ -478,3 +478,11 @@ test("the interval of progress for etcd's watches is a minute, or as given", () 
   assert.equal(intervalOf("--watch-progress-notify-interval=5s"), 5_000);
   assert.throws(() => intervalOf("--watch-progress-notify-interval=5"), /from 100ms/u);
 });
+
+test("A reported version names its protocol, and has three numbers", () => {
+  const versionsOf = (given: string) =>
+    load({ args: ["--id", "1", "--reported-versions", given] }).reportedVersions;
+  assert.deepEqual(versionsOf("etcd=3.6.0"), { etcd: "3.6.0" });
+  for (const wrong of ["7.4.0", "redis=7.4", "valkey=9.1.0", "redis=7.4.0=1", "etcd=3.06.0"])
+    assert.throws(() => versionsOf(wrong), /such as redis=7\.4\.0/u, wrong);
+});

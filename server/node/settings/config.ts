@@ -65,6 +65,7 @@ import {
   ownAddresses,
   text,
   truth,
+  versions,
 } from "./setting-types.ts";
 import { SNAPSHOT_EVERY_BYTES, snapshotPolicyOf } from "./snapshot-policy.ts";
 import { timingProblems } from "./timing.ts";
@@ -153,6 +154,11 @@ export const serverSchema = z.strictObject({
     title: "HOST:PORT",
     description:
       "Where clients of etcd find this node. Default: the host of the address for clients, with the port of --etcd-listen.",
+  }),
+  reportedVersions: versions().optional().meta({
+    title: "VERSIONS",
+    description:
+      "The versions of Redis and etcd that the node reports, for libraries that demand newer ones: redis=7.4.0,etcd=3.6.0. Adds no feature. Default: Redis 7.2 and etcd 3.5.",
   }),
   maxRequestBytes: byteCount(KIB, BUDGET_CEILING.bytesMax)
     .default(ETCD_LIMITS.requestBytesMax)

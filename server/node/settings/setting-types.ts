@@ -113,6 +113,15 @@ export function networks() {
   });
 }
 
+/** `redis=7.4.0,etcd=3.6.0`, or one of the two. Libraries fail to parse other forms. */
+export function versions() {
+  const message = "must be versions with three numbers, such as redis=7.4.0,etcd=3.6.0";
+  const pair = z.string().regex(/^(?:redis|etcd)=[1-9]\d*(?:\.(?:0|[1-9]\d*)){2}$/u, message);
+  const byName = (pairs: string[]): { readonly redis?: string; readonly etcd?: string } =>
+    Object.fromEntries(pairs.map((each) => each.split("=")));
+  return list().pipe(z.array(pair).min(1, message)).transform(byName);
+}
+
 /** Parses a list of member ids: `2,3` or `[2,3]`. */
 export function identifiers() {
   const message = "must be ids of members separated by commas";

@@ -9,17 +9,16 @@ import type { SiteCheck } from "../../http/index.ts";
 import { checkHost } from "../browsers.ts";
 import type { RequestHead } from "../call.ts";
 import { INVALID_TOKEN, Status, USER_EMPTY } from "../status.ts";
-import { ETCD_VERSION } from "../version.ts";
 import type { Client, Visitors } from "../visitors.ts";
 import { type HttpAnswer, send, sendObject, sendStatus } from "./answers.ts";
 
 const TEXT_FORMAT = "text/plain; version=0.0.4; charset=utf-8";
-const CLUSTER_VERSION = ETCD_VERSION.replace(/\d+$/u, "0");
 
 interface PageParts {
   readonly gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">;
   readonly visitors: Pick<Visitors, "admitObserver">;
   readonly logger: Pick<Logger, "error">;
+  readonly etcdVersion: string;
   readonly sites: SiteCheck;
   readonly metrics: () => Promise<string | undefined>;
 }
@@ -35,8 +34,8 @@ export class StatusPages {
   answer(head: RequestHead, client: Client, response: HttpAnswer): boolean {
     switch (head.path) {
       case "/version": {
-        const version = { etcdserver: ETCD_VERSION, etcdcluster: CLUSTER_VERSION };
-        sendObject(response, 200, version);
+        const etcdserver = this.#parts.etcdVersion;
+        sendObject(response, 200, { etcdserver, etcdcluster: etcdserver.replace(/\d+$/u, "0") });
         return true;
       }
       case "/health":

@@ -14,7 +14,6 @@ import {
   TIMED_OUT,
   unimplemented,
 } from "../status.ts";
-import { ETCD_VERSION } from "../version.ts";
 import type { Visitor } from "../visitors.ts";
 import {
   ALARM_REQUEST,
@@ -34,16 +33,17 @@ import { type SnapshotParts, snapshotMethod } from "./snapshot.ts";
 
 export interface MaintenanceParts extends ClusterParts, SnapshotParts {
   readonly gateway: Pick<Gateway, "status">;
+  readonly etcdVersion: string;
 }
 
 /** The number of the alarm in etcd. */
 const NOSPACE = 1;
 
 export function maintenanceMethods(parts: MaintenanceParts): Record<string, Method> {
-  const { identity, gateway, members } = parts;
+  const { identity, members } = parts;
   return {
     Status: unary(NOTHING, STATUS_RESPONSE, (_visitor, _asked, answer) => {
-      answer({ header: identity.header(), ...statusOf(gateway) });
+      answer({ header: identity.header(), ...statusOf(parts) });
     }),
     // An alarm ends by itself as soon as there is room.
     Alarm: unary(ALARM_REQUEST, ALARM_RESPONSE, (_visitor, asked, answer) => {
@@ -72,12 +72,13 @@ export function maintenanceMethods(parts: MaintenanceParts): Record<string, Meth
   };
 }
 
-function statusOf(gateway: Pick<Gateway, "status">) {
+function statusOf({ gateway, etcdVersion }: MaintenanceParts) {
   const { nodeId, term, leaderId, commitIndex, lastApplied, members, holdings } = gateway.status();
   return {
-    version: ETCD_VERSION,
-    dbSize: holdings?.memoryBytes ?? 0,
-    dbSizeInUse: holdings?.stateBytes ?? 0,
+    version: etcdVersion,
+    // etcdctl divides one size by the other, and neither is ever 0 in etcd.
+    dbSize: Math.max(1, holdings?.memoryBytes ?? 0),
+    dbSizeInUse: Math.max(1, holdings?.stateBytes ?? 0),
     leader: leaderId,
     raftIndex: commitIndex,
     raftTerm: term,

@@ -34,7 +34,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
     memory: gateway.memory,
     watches: watchPlaces({}),
   };
-  const about = { clock, logger: { info: () => {} }, version: "0.0.0" };
+  const about = { clock, logger: { info: () => {} }, version: "0.0.0", etcdVersion: "3.5.0" };
   const activity = new Activity(clock);
   const methods = new Methods({ ...parts, ...about, members: (done) => done([]) }, activity);
   const sites = new SiteCheck({ bindAddress: "127.0.0.1" });

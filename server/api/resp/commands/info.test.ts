@@ -12,6 +12,7 @@ import { infoText } from "./info.ts";
 
 const FACTS = {
   version: "1.2.3",
+  redisVersion: "7.2.11",
   clients: 2,
   clientsMax: 100,
   blocked: 0,

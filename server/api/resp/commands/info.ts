@@ -16,6 +16,7 @@ import {
 export interface ServerFacts extends Figures {
   /** The version of this software. */
   readonly version: string;
+  readonly redisVersion: string;
   readonly clients: number;
   readonly clientsMax: number;
   /** The number of clients that wait for elements or entries. */
@@ -124,6 +125,7 @@ function sectionsOf(
   return {
     server: {
       ...SOFTWARE,
+      redis_version: facts.redisVersion,
       raft_kv_version: facts.version,
       arch_bits: /64|s390x/u.test(process.arch) ? 64 : 32,
       process_id: process.pid,

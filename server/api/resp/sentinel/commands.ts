@@ -50,7 +50,7 @@ export function sentinelPortCommands(
       arity: -1,
       summary: "Returns information about the Sentinel.",
       compile: (sections, { client, node }) => {
-        const own = { run_id: node.runId, tcp_port: port };
+        const own = { redis_version: node.version, run_id: node.runId, tcp_port: port };
         const wanted = sections.map((name) => name.toLowerCase());
         const text = sentinelInfoText(own, sectionOf(viewOf(client)), wanted);
         return now((reply) => reply.verbatim(text));
