@@ -5,13 +5,15 @@
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PATIENCE_MS, serverScript } from "../support/cluster-process.ts";
+import { promisify } from "node:util";
+import { ask, PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
 
 const CREDENTIALS = "/latest/meta-data/iam/security-credentials/";
 
@@ -103,4 +105,42 @@ test("a key in the environment, in a profile and of a machine's role opens a buc
     machine.server.close();
     rmSync(home, { recursive: true });
   }
+});
+
+const skip = !process.allowedNodeEnvironmentFlags.has("--use-env-proxy") && "needs Node.js 24";
+
+test("A large backup uses the proxy exactly if Node.js is told to", { skip }, async (context) => {
+  const reached: string[] = [];
+  const serve = async (name: string): Promise<string> => {
+    const { url, server } = await listen((request, response) => {
+      if (request.method === "PUT") reached.push(name);
+      request.resume().on("end", () => response.writeHead(200, { etag: '"1"' }).end());
+    });
+    context.after(() => server.close());
+    return url;
+  };
+  const variables = {
+    HOME: "/nowhere",
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_ACCESS_KEY_ID: "key",
+    AWS_SECRET_ACCESS_KEY: "not-a-secret",
+    AWS_ENDPOINT_URL: await serve("bucket"),
+    HTTP_PROXY: await serve("proxy"),
+  };
+  await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
+    // From 2 MiB on, the S3 client would take a new agent for the request.
+    const body = randomBytes(3_000_000).toString("base64");
+    assert.ok((await ask(cluster, 1, "/v1/kv/large", { method: "PUT", body })).status < 300);
+    const { client } = cluster.node(1);
+    const words = [serverScript(), "backup", "--to", "s3://bucket/kv", "--endpoint", client];
+    for (const proxying of [
+      { NO_PROXY: client },
+      { NO_PROXY: client, NODE_USE_ENV_PROXY: "1" },
+      { NO_PROXY: "127.0.0.1", NODE_USE_ENV_PROXY: "1" },
+    ]) {
+      const settings = { env: { ...variables, ...proxying }, timeout: PATIENCE_MS };
+      await promisify(execFile)(process.execPath, words, settings);
+    }
+  });
+  assert.deepEqual(reached, ["bucket", "proxy", "bucket"]);
 });

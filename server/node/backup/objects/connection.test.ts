@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { homedir, tmpdir } from "node:os";
+import { join, relative } from "node:path";
 import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { ObjectService } from "./object-service.ts";
@@ -38,6 +41,10 @@ function bucketFor(context: TestContext, variables: NodeJS.ProcessEnv = {}): Buc
   let last = "";
   const handle = async ({ hostname, path, headers }: Sent): Promise<unknown> => {
     last = `${hostname}${path} ${/Credential=([^/]+)/u.exec(headers["authorization"] ?? "")?.[1]}`;
+    if (last.endsWith(" expired")) {
+      const body = Readable.from([Buffer.from("<Error><Code>ExpiredToken</Code></Error>")]);
+      return { response: { statusCode: 400, headers: {}, body } };
+    }
     return { response: { statusCode: 204, headers: {}, body: Readable.from([]) } };
   };
   const connect = (): ObjectService => new ObjectService("bucket", { requestHandler: { handle } });
@@ -104,4 +111,35 @@ test("AWS_S3_FORCE_PATH_STYLE=false puts the bucket into the host name", async (
   const { ask, write } = bucketFor(context, { AWS_S3_FORCE_PATH_STYLE: "false" });
   write("credentials", profileWith("mine"));
   assert.equal(await ask(), "bucket.s3.invalid/key mine");
+});
+
+test("A key that is renewed in a file named with ~ signs the next request", async (context) => {
+  const { ask, reconnect, write } = bucketFor(context, { HOME: homedir() });
+  const variable = "AWS_SHARED_CREDENTIALS_FILE";
+  process.env[variable] = `~/${relative(homedir(), process.env[variable] ?? "")}`;
+  reconnect();
+  for (const key of ["old", "renewed"]) {
+    write("credentials", profileWith(key));
+    assert.equal(await ask(), `s3.invalid/bucket/key ${key}`);
+  }
+});
+
+test("A role's key is replaced when S3 calls it expired, and not otherwise", async (context) => {
+  const keys = ["expired", "new", "needless"];
+  const rest = { SecretAccessKey: "not-a-secret", Token: "t", Expiration: "2999-01-01T00:00:00Z" };
+  const agent = createServer((_request, response) =>
+    response.end(JSON.stringify({ AccessKeyId: keys.shift(), ...rest })),
+  );
+  await once(agent.listen(0, "127.0.0.1"), "listening");
+  context.after(() => agent.close());
+  const address = `http://127.0.0.1:${(agent.address() as AddressInfo).port}`;
+  const { ask } = bucketFor(context, { AWS_CONTAINER_CREDENTIALS_FULL_URI: address });
+  assert.equal(await ask(), "s3.invalid/bucket/key new");
+  assert.equal(await ask(), "s3.invalid/bucket/key new");
+});
+
+test("An expired key that nobody renews fails its request", async (context) => {
+  const { ask, write } = bucketFor(context);
+  write("credentials", profileWith("expired"));
+  await assert.rejects(ask(), /expired/iu);
 });

@@ -2,6 +2,8 @@
  * Configures the S3 client for backups. Keys, region and endpoint come from the usual places:
  * environment variables, `~/.aws`, or the role of a machine, container or pod.
  */
+import http from "node:http";
+import https from "node:https";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { followCredentials } from "./credentials.ts";
 import { followRedirects } from "./redirects.ts";
@@ -22,7 +24,7 @@ export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
       region ??= configuredRegion();
       return region;
     },
-    requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
+    requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS, ...proxyAgents() },
   };
   const client = quietly(
     () =>
@@ -51,6 +53,17 @@ export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
     name: "followRedirects",
   });
   return client;
+}
+
+/**
+ * Node.js gives its global agent `proxyEnv` if it can and shall use a proxy. The client needs whole
+ * agents, since it ignores the options for its own ones in a large upload.
+ */
+function proxyAgents(): Readonly<Record<string, http.Agent>> {
+  const proxyEnv: unknown = Object(https.globalAgent.options).proxyEnv;
+  if (proxyEnv === undefined) return {};
+  const options = { keepAlive: true, proxyEnv };
+  return { httpAgent: new http.Agent(options), httpsAgent: new https.Agent(options) };
 }
 
 /** The client requires a region, although other services ignore it. */

@@ -4,7 +4,6 @@
  */
 import { stat } from "node:fs/promises";
 import { homedir } from "node:os";
-import { join } from "node:path";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 
 type Provider = S3Client["config"]["credentials"];
@@ -42,12 +41,17 @@ export function followCredentials(settings: S3ClientConfig): Provider {
     }
   };
   // Without this mark, the client would keep the first key that has no expiry.
-  return Object.assign(provider, { memoized: true });
+  return withInvalidate(Object.assign(provider, { memoized: true }), () => current?.provider);
+}
+
+/** Through `invalidate`, the client drops a key that S3 calls expired, and tries again. */
+function withInvalidate(outer: Provider, inner: () => Provider | undefined): Provider {
+  return Object.defineProperty(outer, "invalidate", { get: () => Object(inner()).invalidate });
 }
 
 function pathsOfFiles(): readonly string[] {
-  return Object.entries(FILES).map(
-    ([variable, name]) => process.env[variable] || join(homedir(), ".aws", name),
+  return Object.entries(FILES).map(([variable, name]) =>
+    (process.env[variable] || `~/.aws/${name}`).replace(/^~(?=\/)/u, () => homedir()),
   );
 }
 
@@ -72,7 +76,7 @@ function defaultProvider(settings: S3ClientConfig): Provider {
   const { warn, error } = console;
   const uncached = { ignoreCache: true, logger: { debug, info: ignore, warn, error } };
   const { credentials } = new S3Client({ ...settings, ...uncached }).config;
-  return async (properties) => {
+  const provider: Provider = async (properties) => {
     failure = undefined;
     try {
       return await credentials(properties);
@@ -80,4 +84,5 @@ function defaultProvider(settings: S3ClientConfig): Provider {
       throw failure === undefined ? cause : new CredentialProcessError(failure, { cause });
     }
   };
+  return withInvalidate(provider, () => credentials);
 }
