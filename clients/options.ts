@@ -25,7 +25,7 @@ export interface KvClientSettings extends Omit<KvClientOptions, "edition"> {
   readonly edition?: AnyEdition | undefined;
 }
 
-/** These options lack the edition "2027b". `KvClientSettings` has all that `new KvClient` accepts. */
+/** These options lack the edition "2027b". `new KvClient` takes `KvClientSettings`. */
 export interface KvClientOptions {
   /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
   readonly endpoints: string | readonly string[];
@@ -242,6 +242,8 @@ export interface RangeToDelete extends Range {
 export interface RangeDeleted {
   readonly deleted: number;
   readonly revision: number;
+  /** All revisions that deleted keys. Absent if `revision` is the only one. */
+  readonly revisions?: readonly number[];
 }
 
 interface Listing extends ReadOptions, Range {

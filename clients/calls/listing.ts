@@ -145,10 +145,14 @@ export async function deleteRange(
   const { all, ...keys }: RangeToDelete = rangeOf(caller, "deleteRange", range);
   DELETE_RANGE.check({ all, ...keys }, "deleteRange", caller);
   const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
+  const revisions: number[] = [];
   for (let deleted = 0; ; ) {
     const { body } = await caller.write({ method: "DELETE", path, headers: {} }, options);
     const answer = decode(deleteResponseSchema, body, "unknown");
     deleted += answer.deleted;
-    if (!answer.more) return { deleted, revision: answer.revision };
+    const { revision } = answer;
+    if (answer.deleted > 0) revisions.push(revision);
+    if (answer.more) continue;
+    return deleted === answer.deleted ? { deleted, revision } : { deleted, revision, revisions };
   }
 }

@@ -96,7 +96,7 @@ function counted(keys: number): string {
 }
 
 /** Quotes a word for a shell. */
-function quoted(word: string): string {
+export function quoted(word: string): string {
   return `'${word.replaceAll("'", "'\\''")}'`;
 }
 

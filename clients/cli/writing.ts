@@ -13,6 +13,7 @@ import {
   UsageError,
   type Values,
 } from "./arguments.ts";
+import { quoted } from "./bulk.ts";
 import { A_COLLECTION, hasCollection, tellOfCollections } from "./collections.ts";
 import {
   type ClientIo,
@@ -70,11 +71,15 @@ export async function del(context: Context, [typed]: readonly string[], values: 
       throw new UsageError("an empty prefix would delete all keys; if you mean that: del --all");
     }
     const range = typed === undefined ? { all: true } : typedPrefix(typed);
-    const { deleted, revision } = await client.deleteRange(range, { lock, signal });
+    const { deleted, revision, revisions } = await client.deleteRange(range, { lock, signal });
     const text = isJson
-      ? jsonLine({ deleted, revision })
+      ? jsonLine({ deleted, revision, revisions })
       : `${deleted} deleted, revision ${revision}`;
     await write(io.stdout, `${text}\n`);
+    if (revisions !== undefined && !isJson) {
+      const command = undoCommand(typed ?? "", Number(values.db ?? 0), revisions);
+      await say(io, `the deletion took several revisions; to undo all of it: ${command}`);
+    }
     await tellOfCollections(context, typed === undefined ? undefined : typedPrefix(typed));
     return deleted > 0 ? EXIT.ok : EXIT.absent;
   }
@@ -86,6 +91,14 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   if (!deleted) return isJson ? EXIT.absent : await absent(key, context);
   if (!isJson) await write(io.stdout, `deleted, revision ${revision}\n`);
   return EXIT.ok;
+}
+
+/** `undo` needs a watch, which only database 0 has. */
+function undoCommand(prefix: string, db: number, revisions: readonly number[]): string {
+  if (db === 0) return `for R in ${revisions.join(" ")}; do raft-kv undo $R; done`;
+  const [first = 1] = revisions;
+  const before = `raft-kv export ${quoted(prefix)} --db ${db} --revision ${first - 1}`;
+  return `${before} | raft-kv import --db ${db} --existing skip`;
 }
 
 const BY_LINES = "; to type a transaction line by line, use shell, and then type `begin`";

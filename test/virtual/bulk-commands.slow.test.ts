@@ -199,6 +199,34 @@ test("a revision that deleted more keys than a transaction takes is taken back, 
   assert.deepEqual([refused, await run(["list", "k", "--count"])], [1, [0, "1\n", ""]]);
 });
 
+/** Deletes more keys than one revision takes, and returns the advice. */
+async function deleteMany(range: readonly string[], db: string): Promise<string> {
+  const lines = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`);
+  await run(["import", "--fast", "--db", db], lines.join("\n"));
+  const [, text, advice] = await run(["del", ...range, "--db", db]);
+  assert.match(text, /^2001 deleted, revision \d+\n$/u);
+  return advice;
+}
+
+test("A deletion in several revisions says how to undo all of them", async () => {
+  const advice = await deleteMany(["k", "--prefix"], "0");
+  const [, ...revisions] =
+    /for R in (\d+) (\d+); do raft-kv undo \$R; done\n$/u.exec(advice) ?? assert.fail(advice);
+  for (const revision of revisions) assert.equal((await run(["undo", revision]))[0], 0);
+  const [, json, said] = await run(["del", "--all", "-o", "json"]);
+  const { revision, ...rest } = JSON.parse(json);
+  assert.deepEqual([rest, said], [{ deleted: 2_001, revisions: [revision - 1, revision] }, ""]);
+});
+
+for (const range of [["k", "--prefix"], ["--all"]]) {
+  test(`In another database, the advice of del ${range.join(" ")} brings all keys back`, async () => {
+    const advice = (await deleteMany(range, "1")).replaceAll("'", "");
+    const [, from = "", to = ""] = /raft-kv (.*) \| raft-kv (.*)/u.exec(advice) ?? [];
+    await run(to.split(" "), (await run(from.split(" ")))[1]);
+    assert.deepEqual(await run(["list", "--count", "--db", "1"]), [0, "2001\n", ""]);
+  });
+}
+
 test("what changed since a revision is shown, and one revision can be taken back", async () => {
   await run(["put", "gone", "1"]);
   await run(["put", "kept", "1"]);
