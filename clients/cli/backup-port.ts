@@ -43,7 +43,7 @@ export interface JournalWriter {
   publish(): Promise<void>;
 }
 
-/** The moment of a restore. */
+/** The moment of a restore. An infinite time means the end of the journal. */
 export type Moment = { readonly revision: number } | { readonly timeMs: number };
 
 /** A place for backups. */

@@ -215,7 +215,7 @@ export const COMMANDS = {
       "Writes a backup of an earlier moment to FILE, for `raft-kv server --restore FILE`. BACKUPS is the directory or the s3:// address that `backup --to PLACE --journal TIME` writes to, or one backup in it to begin with. Exit code 1 if the journal does not cover the moment; the message says what it covers.",
     options: {
       revision: "the state at revision N",
-      time: "the state at a time such as 2026-01-31T12:00:00Z, by the leader's clock",
+      time: "the state at a time such as 2026-01-31T12:00:00Z, by the leader's clock, or latest",
     },
     examples: ["rewind backups before.backup --revision 18203"],
   },
@@ -239,7 +239,7 @@ export const COMMANDS = {
     usage: "REVISION",
     summary: "revert one revision",
     about:
-      "Restores the values that the keys of this revision had before it, atomically for up to 1,000 keys. Exit code 1 if one of the keys was written again since; then nothing changes.",
+      "Restores the values that the keys of this revision had before it, atomically for up to 1,000 keys. Exit code 1 if one of the keys was written again since; then nothing changes. A large `del --prefix` has several revisions, which it prints.",
     options: {},
     examples: ["undo 8"],
   },

@@ -150,7 +150,8 @@ test("rewind takes one moment, and says what is missing", async () => {
   assert.deepEqual([code, text.slice(0, 14)], [EXIT.ok, "before.backup:"]);
   assert.match(told, /^before\.backup existed; .* in before\.backup\.previous\n$/u);
   await run("rewind backups before.backup --time 2026-01-31T12:00:00Z");
-  assert.deepEqual(moments, [{ revision: 7 }, { timeMs: 1_769_860_800_000 }]);
+  await run("rewind backups newest.backup --time latest");
+  assert.deepEqual(moments, [{ revision: 7 }, { timeMs: 1_769_860_800_000 }, { timeMs: Infinity }]);
   const [missing, , complaint] = await run("rewind empty x --revision 7");
   assert.deepEqual([missing, complaint], [EXIT.absent, "there is no backup\n"]);
   for (const line of [

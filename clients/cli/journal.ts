@@ -97,10 +97,11 @@ async function beginAnew(
 /** Returns the moment for `rewind`. */
 export function momentOf({ revision, time }: Values): Moment {
   if ((revision === undefined) === (time === undefined)) {
-    throw new UsageError("give the moment with --revision or --time");
+    throw new UsageError("give the moment with --revision or --time, such as --time latest");
   }
   const number = wholeNumber("revision", revision);
   if (number !== undefined) return { revision: number };
+  if (time === "latest") return { timeMs: Number.POSITIVE_INFINITY };
   const timeMs = Date.parse(time ?? "");
   if (Number.isFinite(timeMs)) return { timeMs };
   throw new UsageError(`a time must be like 2026-01-31T12:00:00Z, not ${time}`);

@@ -84,6 +84,8 @@ export type EventCode =
   | "state-not-kept"
   | "restored"
   | "tokens-restored"
+  | "journal-left-out"
+  | "journal-unchecked"
   | "clock-restored"
   | "etcd-users-left-out"
   | "restored-before"

@@ -8,7 +8,8 @@ import { backupName } from "./names.ts";
 import { isObjectAddress, ObjectStore } from "./object-store.ts";
 import { BackupWriter, type Place } from "./place.ts";
 import { loadState } from "./restore.ts";
-import { type Moment, rewind } from "./rewind.ts";
+import { rewind } from "./rewind.ts";
+import { placeAt } from "./source.ts";
 
 /** The interface is in `clients/cli/backup-port.ts`. */
 export const backupFiles = {
@@ -20,17 +21,13 @@ export const backupFiles = {
     return placeFor(place, () => basename(path));
   },
   directory: (address: string) => placeFor(placeAt(address), backupName),
-  rewind: (from: string, moment: Moment, path: string) => rewind(placeAt, from, moment, path),
+  rewind,
   verify: async (path: string): Promise<Archive> => {
     const { machine, archive } = await loadState(path);
     machine.close();
     return archive;
   },
 };
-
-function placeAt(address: string): Place {
-  return isObjectAddress(address) ? new ObjectStore(address) : new LocalPlace(address);
-}
 
 function placeFor(place: Place, nameOf: (archive: Archive) => string) {
   return {

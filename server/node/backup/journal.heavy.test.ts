@@ -17,10 +17,11 @@ import {
   type StateHash,
 } from "../../kv/index.ts";
 import { backupFiles } from "./backup-files.ts";
+import { journalName } from "./journal.ts";
 import type { Founding } from "./keep.ts";
 import { LocalPlace } from "./local-place.ts";
 import { backupName } from "./names.ts";
-import { loadArchive } from "./restore.ts";
+import { loadArchive, readDescription, warnOfJournal } from "./restore.ts";
 import { archiveBytes } from "./testing/archives.ts";
 
 const CLUSTER = "0123456789abcdef";
@@ -156,6 +157,36 @@ test("a time leads to the last entry before it", async () => {
   const late = rewound({ timeMs: START_MS + 60_000 });
   await assert.rejects(late, /ends before that moment: it reaches revision 9, 2026-01-31T12:00/u);
   await assert.rejects(rewound({ timeMs: START_MS }), /all backups were made later/u);
+});
+
+test("The latest moment is the end of the journal, and a restore of less warns", async () => {
+  const warningsOf = async (name: string): Promise<readonly string[]> => {
+    const events: string[] = [];
+    const file = join(directory, name);
+    await warnOfJournal(file, await readDescription(file), {
+      warn: ({ event }) => void events.push(event),
+    });
+    return events;
+  };
+  const latest = async () => (await rewound({ timeMs: Number.POSITIVE_INFINITY })).machine.hash;
+  const history = new History();
+  const backup = history.backUp();
+  assert.deepEqual([await latest(), await warningsOf(backup.name)], [history.machine.hash, []]);
+  const journal = await backupFiles.directory(directory).journal(backup);
+  for (const value of ["a", "b", "c"]) {
+    history.write(put(0, value));
+    journal.add(history.bytes(journal.after));
+    await journal.publish();
+  }
+  assert.deepEqual(await warningsOf(backup.name), ["journal-left-out"]);
+  assert.deepEqual([await latest(), await warningsOf("then")], [history.machine.hash, []]);
+  rmSync(join(directory, journalName(CLUSTER, 2)));
+  await assert.rejects(latest(), /lacks entries 3 to 3: it reaches revision 1/u);
+  history.write(put(0, "only in a backup"));
+  const newer = history.backUp();
+  assert.deepEqual([await latest(), await warningsOf(newer.name)], [history.machine.hash, []]);
+  writeFileSync(join(directory, journalName(CLUSTER, 5)), "damaged");
+  assert.deepEqual(await warningsOf(newer.name), ["journal-unchecked"]);
 });
 
 test("a gap is named, and so is what was damaged", async () => {

@@ -12,6 +12,7 @@
  * - Once that is done, later starts with the same setting change nothing.
  */
 import { stat } from "node:fs/promises";
+import { dirname } from "node:path";
 import { assert, type Member } from "../../../raft/index.ts";
 import {
   DirectoryInUseError,
@@ -31,8 +32,9 @@ import { KvStateMachine, type OpenStore, openMemoryStore } from "../../kv/index.
 import type { Logger } from "../../platform/logger.ts";
 import { isBolt } from "./etcd/bolt-file.ts";
 import { type EtcdSnapshot, loadEtcdSnapshot, markOfEtcdSnapshot } from "./etcd/etcd-snapshot.ts";
+import { JournalArchiver } from "./journal-archiver.ts";
 import { isObjectAddress } from "./object-store.ts";
-import { isMissing, readBackup } from "./source.ts";
+import { isMissing, placeAt, readBackup } from "./source.ts";
 
 /** More writes than any cluster makes between a backup and its end. */
 const REVISIONS_AHEAD = 100_000_000_000;
@@ -90,6 +92,7 @@ export async function restoreBackup(restore: Restore): Promise<void> {
     { event: "restored", file, keys, taken: time, revision: revision + REVISIONS_AHEAD },
     "restored a backup",
   );
+  if (!("hadUsers" in archive)) await warnOfJournal(file, archive, log);
   if (countsOutage) {
     log.info(
       { event: "clock-restored", taken: time },
@@ -106,6 +109,27 @@ export async function restoreBackup(restore: Restore): Promise<void> {
     log.warn(
       { event: "etcd-users-left-out", file },
       "the users and roles of etcd are not restored: create tokens in their place",
+    );
+  }
+}
+
+/** Never rejects: a restore needs no right to list the backup's place, and no intact journal. */
+export async function warnOfJournal(
+  file: string,
+  { cluster, index }: Archive,
+  log: Pick<Logger, "warn">,
+): Promise<void> {
+  const place = dirname(file);
+  try {
+    if ((await JournalArchiver.open(placeAt(place), cluster, index)).after <= index) return;
+    log.warn(
+      { event: "journal-left-out", file },
+      `the journal beside the backup has later changes, which are not restored: to keep them, run raft-kv rewind ${place} newest.backup --time latest, and restore that file on empty directories`,
+    );
+  } catch (error) {
+    log.warn(
+      { event: "journal-unchecked", file, error: String(error) },
+      "cannot tell whether a journal beside the backup has later changes",
     );
   }
 }

@@ -22,18 +22,13 @@ import { type BackupName, backupsIn, isNamedFor } from "./names.ts";
 import type { Place, Written } from "./place.ts";
 import { loadArchive, mayShareRevisions, readDescription } from "./restore.ts";
 import { saveState } from "./save-state.ts";
-import { readBackup } from "./source.ts";
+import { placeAt, readBackup } from "./source.ts";
 
-/** A revision of the store, or a time on the leader's wall clock. */
+/** A revision, or a time on the leader's wall clock; infinite for the journal's end. */
 export type Moment = { readonly revision: number } | { readonly timeMs: number };
 
 /** `from` is a place of backups, or one backup in it, with the journal next to it. */
-export async function rewind(
-  placeAt: (address: string) => Place,
-  from: string,
-  moment: Moment,
-  file: string,
-): Promise<Written> {
+export async function rewind(from: string, moment: Moment, file: string): Promise<Written> {
   const isOne = from.endsWith(".backup");
   const place = placeAt(isOne ? dirname(from) : from);
   const names = await place.list();
@@ -50,7 +45,7 @@ export async function rewind(
       if (replay.isDone) break;
       await readPiece(place.addressOf(name), replay);
     }
-    replay.finish();
+    if ("revision" in moment || Number.isFinite(moment.timeMs)) replay.finish();
     const { cluster, node, consistency } = archive;
     const { index, time } = replay;
     return await saveState(machine, { cluster, node, consistency, index, time }, file);

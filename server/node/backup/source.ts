@@ -1,6 +1,8 @@
 /** Reads the bytes of a backup from a file or from `s3://BUCKET/NAME`. */
 import { createReadStream } from "node:fs";
+import { LocalPlace } from "./local-place.ts";
 import { isObjectAddress, ObjectStore } from "./object-store.ts";
+import type { Place } from "./place.ts";
 
 /** The amount that is restored in one step. */
 const PIECE_BYTES = 64 * 1024;
@@ -10,6 +12,10 @@ export async function* readBackup(address: string): AsyncGenerator<Uint8Array, v
     ? readObject(address)
     : createReadStream(address, { highWaterMark: PIECE_BYTES });
   yield* bytes;
+}
+
+export function placeAt(address: string): Place {
+  return isObjectAddress(address) ? new ObjectStore(address) : new LocalPlace(address);
 }
 
 /** Whether a read failed because the backup does not exist. */

@@ -214,8 +214,8 @@ test("the lines about backups in docs/backup.md do what they are for", async () 
     .flatMap(({ text }) => text.trimEnd().split("\n"))
     .filter((line) => line.includes("backup") && !line.includes("s3://"))
     // These commands have tests of their own.
-    .filter((line) => !/recover|rewind/u.test(line));
-  assert.equal(lines.length, 5);
+    .filter((line) => !/recover|before\.backup/u.test(line));
+  assert.equal(lines.length, 6);
   await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
     const { cwd } = surroundings(cluster);
     for (const line of lines) {

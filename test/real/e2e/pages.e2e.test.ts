@@ -243,7 +243,7 @@ test("backup.md: a mistake is undone, and a disk becomes a backup", { skip }, as
   // `raft-kv diff` exits with 1 if there are differences.
   const undone = await type(`set +e\n${early("undo")}raft-kv get users/ana`);
   assert.match(undone, /\tright\n- users\/ana\tright\n.*revision 4\nright\n$/su);
-  assert.match(await type(early("rewind")), /before\.backup: 1 key at revision 1/u);
+  assert.match(await type(early("--revision")), /before\.backup: 1 key at revision 1/u);
   assert.ok(node.kill("SIGTERM"));
   await once(node, "exit");
   assert.match(await type(block("rescued.backup")), /1 keys? at revision 4/u);

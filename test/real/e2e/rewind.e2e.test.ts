@@ -138,5 +138,11 @@ test("any moment comes back from a backup and the journal behind it", async () =
     const beyond = await type(cluster, "rewind", "backups", "x", "--revision", `${last + 1}`);
     assert.equal(beyond.code, 1);
     assert.match(beyond.complaint, new RegExp(`reaches revision ${last}`, "u"));
+    const backup = readdirSync(place).find((name) => name.endsWith(".backup")) ?? "";
+    rmSync(cluster.node(1).directory, { recursive: true });
+    const node = cluster.start(1, ["--restore", join(place, backup)]);
+    await until({ what: "a warning of the journal", limitMs: PATIENCE_MS }, () =>
+      node.lastWords(100).includes("--time latest") ? true : undefined,
+    );
   });
 });

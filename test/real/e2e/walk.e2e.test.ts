@@ -129,6 +129,23 @@ test("a node that lost its disk becomes a member again", OPTIONS, async () => {
   await typeUntil(block("member list"), /5 voters, all up/u);
 });
 
+test("A side node brings back deleted keys, and later writes stay", OPTIONS, async () => {
+  const page = pageOf("docs/backup.md");
+  const job = machines.start(1, `${VARIABLES}exec ${page.block("--journal").replace("10s", "1s")}`);
+  await typeUntil("ls backups", /\.journal/u);
+  const written = await type(`${VARIABLES}raft-kv put users/ana old; raft-kv put users/bob old`);
+  const [, revision = ""] = /(\d+)\n$/u.exec(written) ?? [];
+  await type(`${VARIABLES}raft-kv del users/ --prefix; raft-kv put users/bob new`);
+  await typeUntil(page.block("--revision").replace("18203", revision), /^before\.backup: /u);
+  const command = page.block("init side").replace("env -i", "exec env -i");
+  const side = machines.start(1, `${VARIABLES}export RAFT_KV_CONFIG=node.json\n${command}`);
+  await typeUntil("curl -fs http://127.0.0.1:8099/readyz && echo up", /up\n$/u);
+  await type(VARIABLES + page.block("raft-kv import"));
+  assert.equal(await type(`${VARIABLES}raft-kv list users/`), "users/ana\told\nusers/bob\tnew\n");
+  assert.ok(side.kill("SIGKILL") && job.kill("SIGTERM"));
+  await once(job, "exit");
+});
+
 test("a backup restores keys and tokens after all disks are lost", OPTIONS, async () => {
   await Promise.all([...nodes.keys()].map(loseDisk));
   assert.match(await type(block("raft-kv verify")), /\d keys/u);
@@ -136,7 +153,8 @@ test("a backup restores keys and tokens after all disks are lost", OPTIONS, asyn
     copyTo(id, "newest.backup");
     startNode(id, block("--restore"));
   }
-  await typeUntil("raft-kv get greeting", /^hello\n$/u);
+  // Only the journal has this key.
+  await typeUntil("raft-kv get users/bob", /^new\n$/u);
   await assertServes(2);
 });
 
@@ -162,7 +180,7 @@ test("nodes that move to the systemd unit keep their data, and need no home", OP
     await once(node, "exit");
     const script = `ID=${id}\n${systemctl()}${typed}`;
     machines.start(id, script.replaceAll(/\/(?:etc|var)\//gu, `${machines.folder(id)}$&`));
-    await typeUntil(`raft-kv get greeting --endpoint https://10.0.0.${id}:8001`, /^hello\n$/u);
+    await typeUntil(`raft-kv get greeting --endpoint https://10.0.0.${id}:8001`, /^still here\n$/u);
   }
   await typeUntil(block("member list"), /3 voters, all up/u);
   assert.deepEqual(untyped(), [], "every block of the page was typed");
