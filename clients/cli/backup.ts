@@ -24,6 +24,7 @@ const RETRY_MS = 60_000;
 const MIB = 1024 * 1024;
 /** The time limit to record the result in the cluster. */
 const NOTE_MS = 10_000;
+const NOTE_LOOK_MS = 1_000;
 const NOTE_CHARACTERS_MAX = 1_000;
 
 export async function backup(
@@ -50,12 +51,14 @@ export async function backup(
   const made = (summary: BackupSummary): void => {
     newest = summary;
   };
+  const results: Results = {};
   const order = {
     files,
     place,
     keep,
     everyMs,
     made,
+    results,
     isOnce: path !== undefined,
     isStale: values.stale === true,
     isReadBack: values.verify === true,
@@ -67,10 +70,14 @@ export async function backup(
   // Saves the rest of the journal before the process ends.
   const interruptible = { ...context, signal: context.signal ?? context.io.interrupted?.() };
   const run = (): Promise<number> => backUp(interruptible, order);
-  const journal = { place, everyMs: journalMs, newest: () => newest, backUp: run };
+  const failing = (message: string | undefined): void => {
+    results.journal = message === undefined ? undefined : (results.journal ?? failureOf(message));
+  };
+  const journal = { place, everyMs: journalMs, newest: () => newest, backUp: run, failing };
   const [code] = await Promise.all([
     repeat(interruptible, everyMs, run),
     keepJournal(interruptible, journal),
+    noteJournal(interruptible, order),
   ]);
   return code;
 }
@@ -109,7 +116,17 @@ export async function verify(
   }
 }
 
+/** The backups and the journal of a place share one note in the cluster. */
+interface Results {
+  backup?: BackupTold;
+  /** Set while the journal keeps failing. */
+  journal?: BackupTold | undefined;
+  /** The one of these that the cluster has; undefined if that is unknown. */
+  noted?: BackupTold | undefined;
+}
+
 interface Order {
+  readonly results: Results;
   readonly files: BackupFiles;
   readonly place: BackupPlace;
   readonly keep: number | undefined;
@@ -123,7 +140,7 @@ interface Order {
 
 /** Makes one backup and returns the exit code. */
 async function backUp(context: Context, order: Order): Promise<number> {
-  const { files, place, keep, isReadBack, made } = order;
+  const { files, place, keep, isReadBack, made, results } = order;
   for (let tries = 1; ; tries += 1) {
     const writer = place.begin();
     try {
@@ -139,16 +156,15 @@ async function backUp(context: Context, order: Order): Promise<number> {
       );
       const { revision, keys } = summary;
       const time = Date.parse(summary.time);
-      await note(context, order, {
-        kept: { file: name, time, revision, keys, verified: isReadBack },
-      });
+      const kept = { file: name, time, revision, keys, verified: isReadBack };
+      results.backup = await note(context, order, { kept });
       return EXIT.ok;
     } catch (error) {
       await writer.abandon();
       if (error instanceof ConnectionError && tries < TRIES_MAX) continue;
       const outcome = "not_applied";
       await complain(context, { code: "BACKUP_FAILED", message: words(error), outcome });
-      await note(context, order, { failure: words(error).slice(0, NOTE_CHARACTERS_MAX) });
+      results.backup = await note(context, order, failureOf(error));
       return error instanceof KvClientError ? EXIT.notApplied : EXIT.output;
     }
   }
@@ -163,17 +179,34 @@ async function tellOfPrevious(
   await say(io, `${shown(name)} existed; its former content is now in ${shown(previous)}`);
 }
 
-/** Records the result in the cluster. A survivor cannot do that. */
-async function note(context: Context, order: Order, told: BackupTold): Promise<void> {
+function failureOf(error: unknown): BackupTold {
+  return { failure: words(error).slice(0, NOTE_CHARACTERS_MAX) };
+}
+
+/** Runs beside the journal, which would get a gap if it waited for a note. */
+async function noteJournal(context: Context, order: Order): Promise<void> {
+  const { results } = order;
+  while (!(await isStoppedWithin(context, results.noted ? NOTE_LOOK_MS : NOTE_MS))) {
+    const { backup, journal, noted } = results;
+    const wanted = backup?.kept === undefined ? backup : (journal ?? backup);
+    if (wanted !== undefined && wanted !== noted) await note(context, order, wanted);
+  }
+}
+
+/** Records the result in the cluster, and returns the result. A survivor records nothing. */
+async function note(context: Context, order: Order, told: BackupTold): Promise<BackupTold> {
   const { client, signal, io } = context;
-  const { place, everyMs, isOnce, isStale } = order;
-  if (isOnce || isStale || signal?.aborted === true) return;
+  const { place, everyMs, isOnce, isStale, results } = order;
+  if (isOnce || isStale || signal?.aborted === true) return told;
   try {
     const options = { signal, timeoutMs: NOTE_MS };
     await client.admin.noteBackup(place.address, { ...told, everyMs }, options);
+    results.noted = told;
   } catch (error) {
+    results.noted = undefined;
     await say(io, `the result could not be recorded in the cluster: ${words(error)}`);
   }
+  return told;
 }
 
 async function download(context: Context, writer: BackupWriter, order: Order): Promise<void> {

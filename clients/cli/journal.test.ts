@@ -16,7 +16,13 @@ let summary: BackupSummary;
 let moments: Moment[];
 /** Whether writing the next file fails. */
 let isFull = false;
+/** The results that the cluster has recorded: "kept", or the text of a failure. */
+let notes: string[];
+let refusesNotes: boolean;
 beforeEach(() => {
+  isFull = false;
+  notes = [];
+  refusesNotes = false;
   files = [];
   backups = 0;
   moments = [];
@@ -87,16 +93,23 @@ const backupFiles = async (): Promise<BackupFiles> => ({
 });
 
 /** Answers every request for the journal with `answer`, until the command is stopped. */
-async function keep(answer: (after: number, stop: () => void) => ReturnType<typeof failure>) {
+async function keep(
+  answer: (after: number, stop: () => void) => ReturnType<typeof failure>,
+  line = LINE,
+) {
   const controller = new AbortController();
   const { run, cluster } = commandLine({ backupFiles, interrupted: () => controller.signal });
-  cluster.fault = ({ path }) => {
+  cluster.fault = ({ path, body }) => {
     const [, after] = /^\/v1\/journal\?after=(\d+)/u.exec(path) ?? [];
-    if (path.startsWith("/v1/backups")) return { status: 200, body: { revision: 1 } };
+    if (path.startsWith("/v1/backups")) {
+      if (refusesNotes) return failure("FORBIDDEN");
+      notes.push(JSON.parse(String(body)).failure ?? "kept");
+      return { status: 200, body: { revision: 1 } };
+    }
     if (after === undefined) return { status: 200, body: "backup" };
     return answer(Number(after), () => controller.abort());
   };
-  return await run(LINE);
+  return await run(line);
 }
 
 test("what happens becomes a file each time, and at the end", async () => {
@@ -124,6 +137,7 @@ test("what could not be written is written later, and nothing of it is lost", as
   assert.match(complaints, /^the journal: ENOSPC/u);
   assert.ok(files.join("").length >= 15, files.join());
   assert.ok((files[0]?.length ?? 0) > 6, "with what came meanwhile");
+  assert.deepEqual(notes, ["kept"], "one failure is no failed backup");
 });
 
 test("a log that has gone on is told, and another backup leads over the gap", async () => {
@@ -173,4 +187,48 @@ test("A backup that has begun is completed when the command is stopped", async (
   cluster.fault = () => ({ status: 200, body: "backup" });
   const [code, , complaints] = await run(LINE);
   assert.deepEqual([code, complaints, backups], [EXIT.ok, "", 1]);
+});
+
+/** Runs for 80 seconds. `isRefused` is called each second, and says whether the fetch fails. */
+async function keepWhile(isRefused: (second: number) => boolean, line = LINE): Promise<string> {
+  let second = 0;
+  await keep((_after, stop) => {
+    second += 1;
+    if (second === 80) stop();
+    return isRefused(second) ? failure("FORBIDDEN") : { status: 200, body: "x" };
+  }, line);
+  return notes.map((note) => note.split(":")[0]).join();
+}
+
+test("A journal that cannot be written counts as a failed backup until it works again", async () => {
+  const noted = await keepWhile((second) => {
+    isFull = second < 30;
+    return false;
+  });
+  assert.equal(noted, "kept,the journal,kept");
+});
+
+test("A successful backup does not hide a journal that cannot be fetched", async () => {
+  const noted = await keepWhile(() => true, LINE.replace("1h", "1m"));
+  assert.equal(noted, "kept,the journal,kept,the journal");
+});
+
+test("The end of a journal's failure is recorded later if the cluster refuses the note", async () => {
+  const noted = await keepWhile((second) => {
+    refusesNotes = second > 25 && second < 50;
+    return second < 30;
+  });
+  assert.equal(noted, "kept,the journal,kept");
+});
+
+test("A journal that works again does not hide a failed backup", async (t) => {
+  const writer = { ...place.begin(), finish: () => Promise.reject(new Error("no key")) };
+  const noted = await keepWhile(
+    (second) => {
+      if (second === 1) t.mock.method(place, "begin", () => writer);
+      return second < 70;
+    },
+    LINE.replace("1h", "1m"),
+  );
+  assert.equal(noted, "kept,the journal,no key");
 });

@@ -15,6 +15,8 @@ const ASK_MS = 1_000;
 const LAST = { timeoutMs: 2_000 } as const;
 /** After an answer of this size, there are more entries. */
 const MORE_BYTES = 256 * 1024;
+/** A journal that fails for so long counts as a failed backup. An election is over sooner. */
+const FAILING_MS = 10_000;
 const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface JournalOrder {
@@ -25,6 +27,8 @@ export interface JournalOrder {
   readonly newest: () => BackupSummary | undefined;
   /** Makes another backup before its scheduled time. */
   readonly backUp: () => Promise<unknown>;
+  /** Is called after each round: with the error while the journal keeps failing, else without. */
+  readonly failing: (message: string | undefined) => void;
 }
 
 /** Repeats until it is interrupted. Errors are reported, and the next attempt follows. */
@@ -32,29 +36,38 @@ export async function keepJournal(context: Context, order: JournalOrder): Promis
   const { clock } = context.ports;
   let journal: JournalWriter | undefined;
   let publishedMs = clock.now();
+  let publishFailure: string | undefined;
+  let failingSinceMs: number | undefined;
   for (let isStopped = false; !isStopped; ) {
     isStopped = await isStoppedWithin(context, ASK_MS);
     const newest = order.newest();
     if (newest === undefined) continue;
     const options = isStopped ? LAST : { signal: context.signal };
-    await orComplain(context, async () => {
+    const askFailure = await orComplain(context, async () => {
       journal ??= await order.place.journal(newest);
       await ask(context, order, journal, options);
     });
     const isDue = isStopped || clock.now() - publishedMs >= order.everyMs;
-    if (!isDue && (journal?.bytes ?? 0) < FILE_BYTES_MAX) continue;
-    publishedMs = clock.now();
-    // Writes the file even if no node answers any more, because it may be the only copy.
-    await orComplain(context, async () => journal?.publish());
+    if (isDue || (journal?.bytes ?? 0) >= FILE_BYTES_MAX) {
+      publishedMs = clock.now();
+      // Writes the file even if no node answers any more, because it may be the only copy.
+      publishFailure = await orComplain(context, async () => journal?.publish());
+    }
+    const failure = publishFailure ?? askFailure;
+    failingSinceMs = failure === undefined ? undefined : (failingSinceMs ?? clock.now());
+    order.failing(clock.now() - (failingSinceMs ?? Infinity) >= FAILING_MS ? failure : undefined);
   }
 }
 
-async function orComplain(context: Context, run: () => Promise<void>): Promise<void> {
+/** Returns the message of a failure. */
+async function orComplain(context: Context, run: () => Promise<void>): Promise<string | undefined> {
   try {
     await run();
+    return undefined;
   } catch (error) {
     const message = `the journal: ${error instanceof Error ? error.message : String(error)}`;
     await complain(context, { code: "JOURNAL_FAILED", message, outcome: "not_applied" });
+    return message;
   }
 }
 
