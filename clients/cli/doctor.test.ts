@@ -139,3 +139,39 @@ test("Advice is printed once, also that of a node which no member hears, and fai
   const [, json] = await run("doctor -o json");
   assert.deepEqual(JSON.parse(json).advice, [1, 2, 3].map(about));
 });
+
+test("Nodes without data never outvote the node that has data", async () => {
+  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n2:8002,n3:8003,n1:8001" } });
+  const silent = [2, 3].map((nodeId) => ({ ...FINDING, code: "not-heard", nodeId }));
+  const known = [{ ...FINDING, code: "no-quorum", nodeId: null }, ...silent];
+  const waits = [{ ...FINDING, code: "not-begun" }];
+  const kinds = {
+    wiped: { lastLogIndex: 0, findings: waits },
+    "just started": { lastLogIndex: 0, findings: [] },
+    "started with --restore again": { lastLogIndex: 7, findings: waits },
+    "wiped after a restore": { lastLogIndex: 0, findings: waits, clusterId: "unrestored" },
+  };
+  for (const [kind, empty] of Object.entries(kinds)) {
+    cluster.fault = ({ endpoint }) => {
+      const id = Number(endpoint.at(-1));
+      return id === 1 ? said(1, known) : { status: 200, body: { ...said(id, []).body, ...empty } };
+    };
+    const [, json] = await run("doctor -o json");
+    assert.deepEqual(JSON.parse(json).findings, known, kind);
+  }
+});
+
+test("An empty node that the cluster does not miss is still a wrong address", async () => {
+  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n2:8002,n1:8001" } });
+  const body = { ...said(2, []).body, lastLogIndex: 0, clusterId: "other" };
+  cluster.fault = ({ endpoint }) => (endpoint.endsWith("1") ? said(1, []) : { status: 200, body });
+  assert.match((await run("doctor"))[1], /^http:\/\/n2:8002 belongs to cluster other/u);
+});
+
+test("Without a majority, the first advice is not a command that needs one", async () => {
+  const { run, cluster } = commandLine();
+  const lost = { ...FINDING, code: "not-heard", advice: "raft-kv member replace 3 3=…" };
+  const known = [{ ...FINDING, level: "error", code: "no-quorum" }, lost];
+  cluster.fault = () => said(1, known);
+  assert.deepEqual(JSON.parse((await run("doctor -o json"))[1]).findings, known);
+});

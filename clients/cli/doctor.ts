@@ -5,11 +5,12 @@
  */
 
 import type { Finding } from "../contract/findings.ts";
+import type { StatusResponse } from "../contract/status-contract.ts";
 import { KvClientError } from "../errors.ts";
 import { type Context, EXIT } from "./context.ts";
 import { diagnose, withoutAttempt } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";
-import { findOtherClusters, mainCluster, type Place } from "./other-clusters.ts";
+import { findOtherClusters, mainCluster, type Place, withMostData } from "./other-clusters.ts";
 import { write } from "./output.ts";
 import { whyUnready } from "./reading.ts";
 import { shownInLines } from "./text.ts";
@@ -36,14 +37,21 @@ export async function doctor(context: Context): Promise<number> {
   const nodes = answers.flatMap(({ node }) => node ?? []);
   const main = mainCluster(nodes);
   const heard = answers.filter(({ node }) => node !== undefined && node.clusterId === main);
-  const [best] = heard.toSorted(byKnowledge);
+  const believed = withMostData(nodes);
+  const [best] = heard.filter(({ node }) => node && believed.includes(node)).toSorted(byKnowledge);
+  const isMissed = (id: number): boolean =>
+    best?.findings.some(({ code, nodeId }) => code === "not-heard" && nodeId === id) === true;
+  // A wiped member of a restored cluster names another cluster, but has a finding of its own.
+  const placed = nodes.filter(
+    (node) => believed.includes(node) || node.data !== "none" || !isMissed(node.id),
+  );
   const advice = adviceOf(heard, best);
   const unreachable = answers.filter(({ node }) => node === undefined);
   const found = [
-    ...findOtherClusters(nodes),
+    ...findOtherClusters(placed),
     ...unreachable.flatMap(({ findings }) => findings),
     ...(best?.findings ?? []),
-  ].toSorted((one, other) => Number(isLostDisk(other)) - Number(isLostDisk(one)));
+  ].toSorted((one, other) => urgencyOf(other) - urgencyOf(one));
   const builds = buildsOf(heard);
   const text = isJson
     ? `${jsonLine({ findings: found, advice, builds })}\n`
@@ -85,8 +93,13 @@ async function ask(
   try {
     const options = { endpoint, timeoutMs, signal };
     const checkup = await client.admin.checkup(options);
-    const { nodeId: id, version, clusterId, members } = await client.status(options);
-    return { node: { id, version, endpoint, clusterId, members: members.length }, ...checkup };
+    const status = await client.status(options);
+    const { nodeId: id, version, clusterId, members } = status;
+    const data = dataOf(status, checkup.findings);
+    return {
+      node: { id, version, endpoint, clusterId, members: members.length, data },
+      ...checkup,
+    };
   } catch (error) {
     if (!(error instanceof KvClientError)) throw error;
     const finding = await explain(endpoint, error, ports);
@@ -100,11 +113,17 @@ async function ask(
   }
 }
 
+/** A node that repairs its log has data, although it cannot name its last entry. */
+function dataOf(status: StatusResponse, findings: readonly Finding[]): Place["data"] {
+  if (status.lastLogIndex === 0 && status.state === "running") return "none";
+  return findings.some(({ code }) => code === "not-begun") ? "not-begun" : "own";
+}
+
 type Told = Pick<Finding, "code" | "text" | "advice">;
 
-/** A lost disk explains the other findings about its node, so its advice comes first. */
-function isLostDisk({ advice }: Finding): boolean {
-  return advice.includes("raft-kv member replace");
+/** A lost disk explains the other findings about its node, but its remedy needs a majority. */
+function urgencyOf({ code, advice }: Finding): number {
+  return code === "no-quorum" ? 2 : Number(advice.includes("raft-kv member replace"));
 }
 
 async function explain(

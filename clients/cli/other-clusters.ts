@@ -12,13 +12,24 @@ export interface Place {
   readonly clusterId: string;
   /** How many members the cluster has. */
   readonly members: number;
+  /** A node that has not begun may have a log, as from `--restore`, but lacks all later writes. */
+  readonly data: keyof typeof RANKS;
 }
 
-/** The one that the caller means: that of most addresses, or else the larger one. */
+const RANKS = { none: 0, "not-begun": 1, own: 2 } as const;
+
+/** Returns the nodes to believe: a node without data never outvotes one with data. */
+export function withMostData(places: readonly Place[]): readonly Place[] {
+  const most = Math.max(...places.map(({ data }) => RANKS[data]));
+  return places.filter(({ data }) => RANKS[data] === most);
+}
+
+/** The one that the caller means: that of most addresses with data, or else the larger one. */
 export function mainCluster(places: readonly Place[]): string | undefined {
+  const believed = withMostData(places);
   const votes = (clusterId: string): number =>
-    places.filter((place) => place.clusterId === clusterId).length;
-  const [first] = places.toSorted(
+    believed.filter((place) => place.clusterId === clusterId).length;
+  const [first] = believed.toSorted(
     (one, other) => votes(other.clusterId) - votes(one.clusterId) || other.members - one.members,
   );
   return first?.clusterId;
