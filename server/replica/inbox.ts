@@ -316,6 +316,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   }
 
   claimed(claim: Claim): void {
+    this.#parts.bootstrap.claimed(claim);
     this.#parts.recalls.claimed(claim);
   }
 

@@ -24,12 +24,12 @@ const WORDS: Readonly<Record<Waiting, StartDoubt>> = {
   "no-cluster": {
     text: "waiting to join: this disk is empty, and no node at the addresses of --discover belongs to a cluster",
     advice:
-      "If there is a cluster, start its members, or correct --discover. Only for a new one, or if all disks are lost: raft-kv found --nodes N [--restore BACKUP]",
+      "If there is a cluster, start its members, or correct --discover. A new cluster lacks all data of members that are down. Only for a new one, or if all disks are lost: raft-kv found --nodes N [--restore BACKUP]",
   },
   "no-leader": {
     text: "waiting to join: this disk is empty, and the cluster has no leader",
     advice:
-      "Start the members that are down, or repeat raft-kv found if it was interrupted. If most disks are lost for good, make a backup with raft-kv recover, and restore it on empty disks.",
+      "Start the members that are down, or repeat raft-kv found if it was interrupted. If most disks are lost for good, make a backup with raft-kv recover, and restore it on empty disks. Writes that only the lost disks had are lost then.",
   },
   "several-clusters": {
     text: "waiting to join: the addresses of --discover lead to several clusters",

@@ -314,3 +314,32 @@ for (const [who, asked, before, after] of [
     assert.equal(votes(node), false);
   });
 }
+
+const CALLER = { id: 3, incarnation: 73, peerAddress: "node3:1", configurationIndex: 9 };
+const OF_RESTORED = { clusterId: "c-restored", caller: CALLER, incarnation: 70, isProven: true };
+
+test("A wiped member of a restored cluster is not advised to found a cluster", () => {
+  const { node, bootstrap, makeDurable } = setUp();
+  bootstrap.peerUp({ id: 2, ...NEW });
+  bootstrap.claimed(OF_RESTORED);
+  bootstrap.tick(LONG_MS);
+  assert.match(bootstrap.startDoubt?.advice ?? "", /raft-kv join.*member replace 1 1=/u);
+  assert.doesNotMatch(bootstrap.startDoubt?.advice ?? "", /absent-founders/u);
+  bootstrap.peerUp({ id: 3, ...NEW });
+  bootstrap.tick(LONG_MS + 10);
+  makeDurable();
+  assert.equal(votes(node), true, "the claim changes only the advice");
+});
+
+test("A founder is advised to name absent founders, and is told what that may lose", () => {
+  for (const [asked, claim] of [
+    [{}, { ...OF_RESTORED, isProven: false }],
+    [{}, { ...OF_RESTORED, incarnation: 0 }],
+    [{ foundingIndex: 5 }, OF_RESTORED],
+  ] as const) {
+    const { bootstrap } = setUp(asked);
+    bootstrap.claimed(claim);
+    bootstrap.tick(LONG_MS);
+    assert.match(bootstrap.startDoubt?.advice ?? "", /--absent-founders.*lacks all data/u);
+  }
+});

@@ -67,6 +67,8 @@ export class Bootstrap {
   readonly #peers = new Map<number, PeerInfo>();
   /** Members that know this node with the incarnation of another disk. */
   readonly #refusing = new Set<number>();
+  /** The same, in whichever cluster. These members change only the advice. */
+  readonly #expecting = new Set<number>();
   #mayVote: boolean;
   #hasFounded = false;
   /** Callers that claim to know this node from another cluster, but cannot prove it. */
@@ -116,9 +118,14 @@ export class Bootstrap {
     return this.#mayVote ? undefined : this.#doubted;
   }
 
+  claimed({ caller, incarnation, isProven }: Claim): void {
+    if (isProven && incarnation !== 0) this.#expecting.add(caller.id);
+  }
+
   peerUp(info: PeerInfo): void {
     this.#peers.set(info.id, info);
     this.#refusing.delete(info.id);
+    this.#expecting.delete(info.id);
   }
 
   refusedIncarnation(id: number): void {
@@ -160,6 +167,9 @@ export class Bootstrap {
     const isFounder = this.isFounder && isNamed;
     if (old.length > 0 || !isFounder) return { kind: "past", members: old };
     const missing = others.filter((id) => !this.#peers.has(id) && !absentFounders.includes(id));
+    // A founder with a backup replaces the cluster of such members on purpose.
+    const isWiped = node.lastIndex === 0 && this.#expecting.size > 0;
+    if (missing.length > 0 && isWiped) return { kind: "other-id", members: [...this.#expecting] };
     if (missing.length > 0) return { kind: "missing", members: missing };
     return this.#isListening(nowMs) ? { kind: "listening", members: [] } : undefined;
   }

@@ -14,11 +14,22 @@ export interface StartDoubt {
   readonly advice: string;
 }
 
+/** A node without data cannot know whether the others still have the majority that changes need. */
+const UNLESS_LOST =
+  "If most disks are lost for good, use raft-kv recover on a remaining one, which may lack the last writes. Otherwise";
+
 const WORDS = {
   missing: {
     event: "founders-missing",
     text: "first start: waiting to reach these members",
-    advice: "If one of them will never start, name it with --absent-founders on the others.",
+    advice:
+      "If one of them will never start, name it with --absent-founders on the others. That founds a new cluster, which lacks all data of the absent members: if one may have data, start it instead.",
+  },
+  /** The id of a restored cluster does not follow from the settings. */
+  "other-id": {
+    event: "disk-empty",
+    text: "this disk was wiped, and these members know this node in a cluster with another id, as after a restore",
+    advice: `${UNLESS_LOST} stop this node, and start it with the raft-kv join line that this command prints: raft-kv member replace`,
   },
   past: {
     event: "disk-empty",
@@ -43,7 +54,7 @@ const WORDS = {
     text:
       "this disk is empty, but these members know this node with another disk: the disk was wiped, and the node " +
       "cannot take part under its old id",
-    advice: "To make it a new member, run at one of them: raft-kv member replace",
+    advice: `${UNLESS_LOST} make this node a new member: raft-kv member replace`,
   },
   /** Members that know this node would call it now. */
   listening: {
