@@ -95,3 +95,14 @@ test("what is no member, or no action, is refused before anything is sent", asyn
   }
   assert.deepEqual(changes, []);
 });
+
+test("The list names the members without room, and says that writes fail", async () => {
+  const { run, cluster } = commandLine();
+  const members = [member(1), member(2, { lacks: "room" }), member(3, { lacks: "room" })];
+  const quorum = { voters: 3, majority: 2, reachable: 3, mayFail: 0 };
+  const body = { clusterId: "test", leaderId: 1, quorum, members, obstacle: "no-room" };
+  cluster.fault = () => ({ status: 200, body });
+  const [, output] = await run("member list");
+  assert.match(output, /^2 .*up, lacks room$/mu);
+  assert.match(output, /none may fail\nwrites fail \(no-room\)/u);
+});

@@ -66,13 +66,15 @@ async function list({ client, io, isJson, signal }: Context): Promise<number> {
   return EXIT.ok;
 }
 
-function memberTable({ leaderId, members, quorum }: MembersResponse): string {
+function memberTable({ leaderId, members, quorum, obstacle }: MembersResponse): string {
   const head = ["ID", "ROLE", "PEER", "CLIENT", "STATE"];
   const rows = members.map((each) => {
-    const { id, role, peerAddress, clientAddress } = each;
-    return [id, role, peerAddress, clientAddress, id === leaderId ? "leads" : stateOf(each)];
+    const { id, role, peerAddress, clientAddress, lacks } = each;
+    const state = id === leaderId ? "leads" : stateOf(each);
+    return [id, role, peerAddress, clientAddress, lacks ? `${state}, lacks ${lacks}` : state];
   });
-  return `${tableOf([head, ...rows])}${quorumText(quorum)}\n`;
+  const stop = obstacle === undefined ? "" : `writes fail (${obstacle}); see raft-kv doctor\n`;
+  return `${tableOf([head, ...rows])}${quorumText(quorum)}\n${stop}`;
 }
 
 function stateOf({ reachable, behind }: ClusterMember): string {

@@ -3,7 +3,7 @@
  * contract (contract.ts). The dashboard shows both.
  */
 import { findingSchema } from "./findings.ts";
-import { waitingUpgradeSchema } from "./member-contract.ts";
+import { lackSchema, obstacleSchema, waitingUpgradeSchema } from "./member-contract.ts";
 import {
   amount,
   flag,
@@ -104,6 +104,7 @@ const memberFields = {
   /** The number of log entries that it lacks. */
   behind: nullable(whole),
   report: nullable(reportSchema),
+  lacks: optional(lackSchema),
 } as const;
 export interface MemberView extends Infer<typeof memberFields> {}
 export const memberViewSchema: Schema<MemberView> = object(memberFields);
@@ -127,6 +128,15 @@ const sampleFields = {
 export interface Sample extends Infer<typeof sampleFields> {}
 export const sampleSchema: Schema<Sample> = object(sampleFields);
 
+const verdictFields = {
+  /** null while the cluster takes writes. */
+  obstacle: nullable(obstacleSchema),
+  /** The number of voters that are up, have their data, and have room. */
+  usableVoters: whole,
+  mayFail: whole,
+} as const;
+export interface Verdict extends Infer<typeof verdictFields> {}
+
 const clusterFields = {
   nodeId: whole,
   clusterId: text,
@@ -136,6 +146,8 @@ const clusterFields = {
   needed: whole,
   voters: whole,
   votersHeard: whole,
+  /** Nodes up to 0.9.0 send none. */
+  verdict: optional(object(verdictFields)),
   members: listOf(memberViewSchema),
   /** null unless an upgrade must be finished. */
   upgrade: nullable(waitingUpgradeSchema),

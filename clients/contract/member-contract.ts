@@ -11,13 +11,25 @@ import {
   wordLike,
 } from "./schema.ts";
 
+/** Why a member does not count towards the majority that a write needs. */
+export const lackSchema = wordLike("contact", "data", "room");
+/** Why a cluster takes no write. */
+export const obstacleSchema = wordLike(
+  "no-leader",
+  "no-quorum",
+  "majority-lost",
+  "no-room",
+  "disputed",
+  "not-begun",
+);
+
 const quorumFields = {
   voters: whole,
   /** The number of voters that a write needs. */
   majority: whole,
   /** The number of voters that answer the leader. */
   reachable: whole,
-  /** How many of the reachable voters may fail now. */
+  /** How many more voters may fail. Only those count that are up, and have their data and room. */
   mayFail: whole,
 } as const;
 /** The number of voters, and how many are needed. */
@@ -31,6 +43,8 @@ const memberFields = {
   peerAddress: text,
   clientAddress: text,
   reachable: flag,
+  /** Set if the member answers the leader, but lacks its data or room. */
+  lacks: optional(lackSchema),
   /** The number of log entries that it lacks. */
   behind: whole,
 } as const;
@@ -41,6 +55,8 @@ const membersFields = {
   clusterId: text,
   leaderId: whole,
   quorum: quorumSchema,
+  /** Set if writes fail although there is a leader. */
+  obstacle: optional(obstacleSchema),
   members: listOf(clusterMemberSchema),
 } as const;
 export interface MembersResponse extends Infer<typeof membersFields> {}

@@ -11,6 +11,14 @@ groups:
         annotations:
           summary: "No node leads: writes wait."
           runbook: docs/troubleshooting.md#raftkvnoleader
+      - alert: RaftKvNoWrites
+        # Only a leader has this metric; RaftKvNoLeader covers the rest.
+        expr: max by (namespace, job) (raft_kv_cluster_writable) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes fail: the leader or too many voters lack room or their data."
+          runbook: docs/troubleshooting.md#raftkvnowrites
       - alert: RaftKvAllDown
         # The last hour counts, because service discovery drops the targets that are gone.
         expr: >-
@@ -93,6 +101,14 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} is {{ $value }} entries behind."
           runbook: docs/troubleshooting.md#raftkvfollowerbehind
+      - alert: RaftKvClock
+        # If all peers differ, the leader's clock is the wrong one.
+        expr: max by (namespace, job, peer) (abs(raft_kv_peer_clock_ahead_seconds)) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clocks of node {{ $labels.peer }} and the leader differ by {{ $value }} s."
+          runbook: docs/troubleshooting.md#raftkvclock
       - alert: RaftKvDiskFull
         expr: raft_kv_disk_free_bytes / raft_kv_disk_bytes < 0.1
         for: 5m
@@ -107,6 +123,14 @@ groups:
         annotations:
           summary: "The state of {{ $labels.instance }} is near its limit."
           runbook: docs/troubleshooting.md#raftkvstatefull
+      - alert: RaftKvLimitReached
+        # Leases and locks end all the time, so a limit that refuses is often just below 1.
+        expr: max by (namespace, job, limit) (raft_kv_limit_fullness) >= 0.99
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The limit on {{ $labels.limit }} is reached, or less than 1 % is left."
+          runbook: docs/troubleshooting.md#raftkvlimitreached
       - alert: RaftKvHistory
         expr: max by (namespace, job) (raft_kv_history_fullness) > 0.8
         for: 5m
@@ -148,7 +172,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The last backup failed, or none has come for twice the time."
+          summary: "The last backup or its journal failed, or none has come for twice the time."
           runbook: docs/troubleshooting.md#raftkvbackup
       - alert: RaftKvOpenFiles
         expr: process_open_fds{job=~".*raft-kv.*"} / process_max_fds > 0.9

@@ -116,6 +116,7 @@ const AT = 'job="raft-kv",instance="a:1"';
 /** For each alert, a series without the problem, and one with it. */
 const CASES: Readonly<Record<string, readonly (readonly [string, string, string])[]>> = {
   RaftKvNoLeader: [[`raft_kv_role{${AT},role="leader"}`, "1x60", "0x60"]],
+  RaftKvNoWrites: [[`raft_kv_cluster_writable{${AT}}`, "1x29 0 1x30", "0x60"]],
   RaftKvAllDown: [
     [`up{${AT}}`, "0x60", "0x60"],
     ['up{job="raft-kv",instance="b:1"}', "1x60", "0x60"],
@@ -135,6 +136,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   RaftKvSaturated: [[`raft_kv_saturated_seconds_total{${AT}}`, "0+1x60", "0+55x60"]],
   RaftKvStalls: [[`raft_kv_stalls_total{${AT}}`, "3x60", "0+2x60"]],
   RaftKvFollowerBehind: [[`raft_kv_peer_lag_entries{${AT},peer="2"}`, "90x60", "20000x60"]],
+  RaftKvClock: [[`raft_kv_peer_clock_ahead_seconds{${AT},peer="2"}`, "0.1x60", "-10800x60"]],
   RaftKvDiskFull: [
     [`raft_kv_disk_free_bytes{${AT}}`, "50x60", "5x60"],
     [`raft_kv_disk_bytes{${AT}}`, "100x60", "100x60"],
@@ -143,6 +145,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     [`raft_kv_state_bytes{${AT}}`, "50x60", "95x60"],
     [`raft_kv_state_limit_bytes{${AT}}`, "100x60", "100x60"],
   ],
+  RaftKvLimitReached: [[`raft_kv_limit_fullness{${AT},limit="groups"}`, "0.9x60", "1x60"]],
   RaftKvHistory: [[`raft_kv_history_fullness{${AT}}`, "0.5x60", "0.9x60"]],
   RaftKvQuota: [[`raft_kv_quotas_warned{${AT}}`, "0x60", "1x60"]],
   RaftKvQueueStuck: [

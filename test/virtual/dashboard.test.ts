@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterResponse, MemberView, Sample } from "../../clients/contract.ts";
+import { verdictOf as clusterVerdict } from "../../server/api/insight/verdict.ts";
 import { escaped, keyOf, shown, typed, unescaped } from "../../ui/dashboard/bytes.ts";
 import { messageOf } from "../../ui/dashboard/event-stream.ts";
 import { diffOf } from "../../ui/dashboard/keys/diff.ts";
@@ -162,7 +163,14 @@ function member(id: number, isHeard = true): MemberView {
     report: null,
   };
   const addresses = { peerAddress: `p:${id}`, clientAddress: `h:${id}` };
-  return { id, role: "voter", ...addresses, isHeard, ...times };
+  return {
+    id,
+    role: "voter",
+    ...addresses,
+    isHeard,
+    ...times,
+    lacks: isHeard ? undefined : "contact",
+  };
 }
 
 function clusterOf(voters: number, votersHeard: number, leaderId: number | null): ClusterResponse {
@@ -176,6 +184,7 @@ function clusterOf(voters: number, votersHeard: number, leaderId: number | null)
     needed,
     voters,
     votersHeard,
+    verdict: clusterVerdict({ members, leaderId, needed }, true),
     members,
     upgrade: null,
     findings: [],
@@ -213,4 +222,21 @@ test("the verdict says who may fail, and never guesses", () => {
   assert.match(fails(2, clusterOf(3, 2, 1)), /Writes wait/u);
   assert.equal(fails(3, clusterOf(3, 2, 1)), "Not heard already");
   assert.match(fails(1, clusterOf(1, 1, 1)), /Everything stops/u);
+});
+
+test("The page promises nothing while most disks are full or lost", () => {
+  const world = { trend: [], events: [], heardMs: 0, isLost: false, refusal: undefined };
+  for (const [obstacle, leaderId, expected] of [
+    ["no-room", 1, /^No room/u],
+    ["majority-lost", null, /may be missing/u],
+    ["not-begun", null, /another node/u],
+  ] as const) {
+    const verdict = { obstacle, usableVoters: 1, mayFail: 0 };
+    const cluster = { ...clusterOf(3, leaderId === null ? 1 : 3, leaderId), verdict };
+    const { tone, headline, detail } = verdictOf({ ...world, cluster }, 0);
+    assert.equal(tone, "bad");
+    assert.match(`${headline} ${detail}`, expected);
+    assert.doesNotMatch(detail, /may fail|acknowledged is lost/u);
+    assert.notEqual(ifItFails(member(1), cluster), "Nothing stops");
+  }
 });

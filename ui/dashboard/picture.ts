@@ -107,8 +107,9 @@ function node(member: MemberView, cluster: ClusterResponse, { x, y }: Place): Co
   );
 }
 
-/** One segment for each voter, filled if it answers, with a mark at the majority. */
-function dial({ voters, votersHeard, needed }: ClusterResponse): ComponentChild {
+/** One segment for each voter, filled if it is usable, with a mark at the majority. */
+function dial({ voters, votersHeard, verdict, needed }: ClusterResponse): ComponentChild {
+  const usable = verdict?.usableVoters ?? votersHeard;
   const share = (2 * Math.PI) / voters;
   const at = (angle: number, radius: number): string =>
     `${(radius * Math.sin(angle)).toFixed(1)} ${(-radius * Math.cos(angle)).toFixed(1)}`;
@@ -117,14 +118,14 @@ function dial({ voters, votersHeard, needed }: ClusterResponse): ComponentChild 
     const end = (index + 1) * share - 0.07;
     const isLong = end - begin > Math.PI ? 1 : 0;
     const d = `M${at(begin, DIAL)}A${DIAL} ${DIAL} 0 ${isLong} 1 ${at(end, DIAL)}`;
-    return h("path", { class: index < votersHeard ? "part heard" : "part", d });
+    return h("path", { class: index < usable ? "part heard" : "part", d });
   };
   const mark = h("path", {
     class: "mark",
     d: `M${at(needed * share, DIAL - 7)}L${at(needed * share, DIAL + 7)}`,
   });
   const lines: ComponentChild[] = [
-    h("text", { class: "heard", y: 1, "text-anchor": "middle" }, `${votersHeard} of ${voters}`),
+    h("text", { class: "heard", y: 1, "text-anchor": "middle" }, `${usable} of ${voters}`),
     h("text", { class: "needed", y: 16, "text-anchor": "middle" }, `need ${needed}`),
   ];
   const transform = `translate(${CENTRE.x} ${CENTRE.y})`;

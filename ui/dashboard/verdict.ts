@@ -40,12 +40,38 @@ export function isLed({ leaderId, members }: ClusterResponse): boolean {
   return leaderId !== null && members.some(({ id, isHeard }) => id === leaderId && isHeard);
 }
 
+/** The word, the headline and the detail for each obstacle that does not pass by itself. */
+const STOPS = {
+  "no-quorum": [
+    "No quorum",
+    "No quorum. Writes are refused.",
+    "If the members that are down return with their disks, writes continue and nothing is lost.",
+  ],
+  "majority-lost": [
+    "No quorum",
+    "Most voters have lost their data. Writes are refused.",
+    "Keep the remaining disks. The last acknowledged writes may be missing from them.",
+  ],
+  "no-room": ["No room", "No room on disk. Writes fail.", "Free some space: nothing is lost."],
+  disputed: ["Disputed", "The members' states differ. Writes are refused.", "See their logs."],
+} as const;
+
 function judge(cluster: ClusterResponse): Verdict {
-  const { leaderId, needed, voters, votersHeard, findings } = cluster;
-  const heard = `Writes need ${needed} of ${voters} voters; ${votersHeard} ${votersHeard === 1 ? "is" : "are"} heard.`;
-  if (votersHeard < needed && !isLed(cluster)) {
-    const detail = `${heard} Nothing that was acknowledged is lost. Start a member that is down, and writes continue.`;
-    return { tone: "bad", word: "No quorum", headline: "No quorum. Writes are refused.", detail };
+  const { nodeId, leaderId, needed, voters, verdict, findings } = cluster;
+  // Behind a proxy, another node may answer than the one that has served this page.
+  if (verdict === undefined) {
+    const headline = `Node ${nodeId} runs an older version than this page.`;
+    return { tone: "warn", word: "Older node", headline, detail: "Open that node's own page." };
+  }
+  const { obstacle, usableVoters, mayFail: spare } = verdict;
+  if (obstacle === "not-begun") {
+    const detail = "It cannot judge the cluster: open another node, or run raft-kv doctor.";
+    return { tone: "bad", word: "Waiting", headline: `Node ${nodeId} does not serve yet.`, detail };
+  }
+  const heard = `Writes need ${needed} of ${voters} voters; ${usableVoters} ${usableVoters === 1 ? "is" : "are"} up with data and room.`;
+  if (obstacle !== null && obstacle !== "no-leader") {
+    const [word, headline, detail] = STOPS[obstacle];
+    return { tone: "bad", word, headline, detail: `${heard} ${detail}` };
   }
   if (!isLed(cluster)) {
     const detail = `${heard} This usually takes less than a second.`;
@@ -53,7 +79,6 @@ function judge(cluster: ClusterResponse): Verdict {
     const headline = `${why}Electing a leader. Writes wait.`;
     return { tone: "warn", word: "Electing", headline, detail };
   }
-  const spare = Math.max(0, votersHeard - needed);
   const next =
     spare === 0
       ? "If another node fails, writes stop."
@@ -70,10 +95,13 @@ function judge(cluster: ClusterResponse): Verdict {
 
 /** Describes the effects if this node fails now. */
 export function ifItFails(member: MemberView, cluster: ClusterResponse): string {
-  const { needed, votersHeard, leaderId, voters } = cluster;
+  const { verdict, leaderId, voters } = cluster;
+  if (member.lacks === "data" || member.lacks === "room") return `Lacks ${member.lacks} already`;
   if (!member.isHeard) return "Not heard already";
+  if (verdict === undefined || verdict.obstacle === "not-begun") return "–";
   if (member.role !== "voter") return "Nothing stops";
   if (voters === 1) return "Everything stops until it is back";
-  if (votersHeard - 1 < needed) return "Writes wait until a node is back";
+  if (verdict.obstacle !== null) return "Writes have stopped already";
+  if (verdict.mayFail === 0) return "Writes wait until a node is back";
   return member.id === leaderId ? "New election, under a second without writes" : "Nothing stops";
 }

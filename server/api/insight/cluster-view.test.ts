@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { clusterResponseSchema, type Report } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { OTHER_DISK, type Reported } from "../../replica/peer/index.ts";
+import { EMPTY_DISK, OTHER_DISK, type Reported } from "../../replica/peer/index.ts";
+import type { BackupNote } from "../access/backup-notes.ts";
 import { cluster } from "../http/openapi/insight-answers.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
@@ -38,6 +39,8 @@ class Watched {
   /** The members whose links answer. */
   linked: readonly number[] = [];
   own: Report = REPORT;
+  backups: readonly BackupNote[] = [];
+  wallMs = 1_000;
   questions = 0;
   #done: (id: number, reported: Reported) => void = () => {};
   readonly #watch: ClusterWatch;
@@ -47,10 +50,10 @@ class Watched {
     gateway.statusOverrides = { members: [member(1), member(2), third], leaderId: 1 };
     this.#watch = new ClusterWatch({
       clock: this.clock,
-      wallTimeMs: () => 1_000,
+      wallTimeMs: () => this.wallMs,
       status: () => gateway.status(),
       report: () => this.own,
-      backups: () => [],
+      backups: () => this.backups,
       quotasWarned: () => 0,
       sessionCrowdedness: () => 0,
       historyFullness: () => 0,
@@ -230,4 +233,112 @@ test("a node that is no member yet shows its advice, which may say why", () => {
   watched.own = { ...REPORT, advice };
   watched.gateway.statusOverrides = { members: [] };
   assert.deepEqual(watched.look().views[0]?.advice, advice);
+});
+
+const FULL = { diskLacks: "space" } as const;
+const DOWN = "ECONNREFUSED";
+/** A report, the reason of a silence, or undefined for a report that is late. */
+type Answer = Partial<Report> | string | undefined;
+
+function viewAfter(watched: Watched, ...answers: readonly Answer[]): ClusterView {
+  const { views } = watched.look();
+  for (const [at, answer] of answers.entries()) {
+    if (typeof answer === "string") watched.answerOf(at + 2, { kind: "silent", reason: answer });
+    else if (answer !== undefined) watched.hear(at + 2, answer);
+  }
+  for (const ms of [300, 700, 1_000]) watched.clock.advance(ms);
+  return views[0] ?? assert.fail("no view");
+}
+
+function summaryOf({ verdict }: ClusterView): string {
+  return `${verdict.obstacle}, ${verdict.usableVoters} usable, ${verdict.mayFail} may fail`;
+}
+
+test("A voter counts only if it is up, has its data, and has room", () => {
+  const unsaved = { checkpointsFail: true, ready: false };
+  const cases: readonly (readonly [Partial<Report>, Answer, Answer, string])[] = [
+    [{}, {}, {}, "null, 3 usable, 1 may fail"],
+    [{}, {}, DOWN, "null, 2 usable, 0 may fail"],
+    [{}, {}, FULL, "null, 2 usable, 0 may fail"],
+    [{}, {}, OTHER_DISK, "null, 2 usable, 0 may fail"],
+    [{}, {}, { state: "recovering" }, "null, 2 usable, 0 may fail"],
+    [{}, {}, { lastLogIndex: 0 }, "null, 2 usable, 0 may fail"],
+    [{}, FULL, { diskLacks: "inodes" }, "no-room, 1 usable, 0 may fail"],
+    [{}, FULL, DOWN, "no-room, 1 usable, 0 may fail"],
+    [FULL, {}, {}, "no-room, 2 usable, 0 may fail"],
+    [{ ...unsaved, role: "leader" }, {}, {}, "no-room, 2 usable, 0 may fail"],
+    [{ state: "disputed" }, {}, {}, "disputed, 2 usable, 0 may fail"],
+    // These followers still append to their logs.
+    [{}, unsaved, { isFull: true, version: "0.6.0" }, "null, 3 usable, 1 may fail"],
+    // The report is from just before the promotion.
+    [{}, {}, { lastLogIndex: 0, role: "learner" }, "null, 3 usable, 1 may fail"],
+  ];
+  for (const [own, second, third, expected] of cases) {
+    const watched = new Watched();
+    watched.own = { ...REPORT, ...own };
+    leading(watched, third === DOWN ? [2] : [2, 3]);
+    const view = viewAfter(watched, second, third);
+    assert.equal(summaryOf(view), expected, JSON.stringify([own, second, third]));
+    const isFound = view.findings.some((one) => one.code === "no-room" && one.level === "error");
+    assert.equal(isFound, expected.startsWith("no-room"));
+  }
+});
+
+test("A member that the leader reaches counts while its report is late or missing", () => {
+  const watched = new Watched();
+  leading(watched, [2, 3]);
+  for (const third of [undefined, "404 NOT_FOUND", "EMFILE"]) {
+    assert.equal(viewAfter(watched, FULL, FULL).verdict.obstacle, "no-room");
+    assert.equal(summaryOf(viewAfter(watched, FULL, third)), "null, 2 usable, 0 may fail");
+  }
+  following(watched, 2, [2]);
+  watched.own = { ...REPORT, ...FULL };
+  assert.equal(viewAfter(watched, { reaches: [1, 3] }, DOWN).verdict.obstacle, null);
+  assert.equal(viewAfter(watched, { reaches: [1] }, DOWN).verdict.obstacle, "no-room");
+});
+
+test("The full disk of an observer does not change the verdict", () => {
+  const view = viewAfter(new Watched(member(3, "observer")), {}, FULL);
+  assert.equal(summaryOf(view), "null, 2 usable, 0 may fail");
+});
+
+test("A majority is lost only if the silent and the repairing members could not restore it", () => {
+  const watched = new Watched();
+  following(watched, 0, []);
+  const obstacleOf = (...answers: Answer[]) => viewAfter(watched, ...answers).verdict.obstacle;
+  assert.equal(obstacleOf(OTHER_DISK, EMPTY_DISK), "majority-lost");
+  assert.equal(obstacleOf(OTHER_DISK, DOWN), "no-quorum");
+  assert.equal(obstacleOf(OTHER_DISK, { state: "repairing" }), "no-quorum");
+  assert.equal(obstacleOf(OTHER_DISK, {}), "no-leader");
+  for (const third of [OTHER_DISK, DOWN]) {
+    const [first] = viewAfter(watched, OTHER_DISK, third).findings;
+    assert.match(first?.advice ?? "", /raft-kv recover.*only the lost disks had are lost/u);
+  }
+  Object.assign(watched.gateway.statusOverrides, { startDoubt: { text: "", advice: "" } });
+  assert.equal(obstacleOf(OTHER_DISK, OTHER_DISK), "not-begun");
+});
+
+test("An empty node that has computed another cluster id is led to raft-kv join", () => {
+  const watched = new Watched();
+  const { findings, clusterId } = viewAfter(watched, {}, EMPTY_DISK);
+  assert.deepEqual(findings[0]?.advice.match(/(?<=`)raft-kv [^`]+/gu), [
+    `raft-kv join 3=h:3/h:3@${clusterId}`,
+    "raft-kv member replace 3 3=h:3/h:3",
+  ]);
+});
+
+test("A wrong clock is not reported as a late backup, and hides no failed one", () => {
+  const hour = 3_600_000;
+  const isFound = (clockMs: number, failure?: string): boolean => {
+    const watched = new Watched();
+    const kept = { file: "f", time: 6 * hour, revision: 1, keys: 1, verified: true };
+    watched.backups = [{ place: "p", everyMs: hour, triedAt: 0, kept, failure }];
+    watched.wallMs = 9 * hour;
+    const { findings } = viewAfter(watched, { time: clockMs }, { time: 9 * hour });
+    return findings.some(({ code }) => code === "backup");
+  };
+  assert.deepEqual(
+    [isFound(6 * hour), isFound(9 * hour), isFound(6 * hour, "no key")],
+    [false, true, true],
+  );
 });

@@ -6,7 +6,7 @@
  * their own, which need several round trips. So a member whose report is late still counts as heard
  * while Raft's messages reach it.
  */
-import type { ClusterResponse, MemberView, Report } from "../../../clients/contract.ts";
+import type { ClusterResponse, MemberView, Report, Verdict } from "../../../clients/contract.ts";
 import type { Clock, Member } from "../../../raft/index.ts";
 import type { LimitUse } from "../../kv/index.ts";
 import type { PeerTransport, Reported } from "../../replica/peer/index.ts";
@@ -16,6 +16,7 @@ import { adviceOf } from "./advice.ts";
 import { findingsOf, LATE_REPORT } from "./findings.ts";
 import { adviceOnLimits, findingsOnLimits } from "./limits.ts";
 import { readReport } from "./report.ts";
+import { lackOf, verdictOf } from "./verdict.ts";
 
 /** Viewers within this time get the same reports. */
 const FRESH_MS = 400;
@@ -29,7 +30,9 @@ const MORE_PATIENCE_MS = 700;
 const HEARD_MS = 1_500;
 
 /** The view without the fields that the node adds about itself. */
-export type ClusterView = Omit<ClusterResponse, "lastEventId" | "trend">;
+export type ClusterView = Omit<ClusterResponse, "lastEventId" | "trend"> & {
+  readonly verdict: Verdict;
+};
 
 interface Heard {
   report: Report | undefined;
@@ -155,11 +158,13 @@ export class ClusterWatch {
     }
     const ends = [...reports.values()].map(({ commitIndex }) => commitIndex);
     const end = Math.max(0, ...ends);
-    const shown = members.map((member) =>
+    const seen = members.map((member) =>
       member.id === nodeId ? selfView(member, own, end) : this.#memberView(member, end, now),
     );
+    const reached = reachedByLeader(seen, now);
+    const shown = seen.map((each) => ({ ...each, lacks: lackOf(each, reached.includes(each.id)) }));
     const voters = shown.filter(({ role }) => role === "voter");
-    const view = {
+    const counted = {
       nodeId,
       clusterId,
       term,
@@ -171,6 +176,7 @@ export class ClusterWatch {
       upgrade,
     };
     const { startDoubt, unmet = [] } = now;
+    const view = { ...counted, verdict: verdictOf(counted, startDoubt === undefined) };
     const known = {
       backups: backups(),
       quotasWarned: this.#sources.quotasWarned(),
@@ -207,6 +213,13 @@ export class ClusterWatch {
       report: report ?? null,
     };
   }
+}
+
+/** Writes depend on the links of the leader, not on those of the node that is asked. */
+function reachedByLeader(members: readonly MemberView[], status: ReplicaStatus): readonly number[] {
+  const { role, progress, leaderId } = status;
+  if (role === "leader") return progress.filter(({ active }) => active).map(({ id }) => id);
+  return members.find(({ id, isHeard }) => id === leaderId && isHeard)?.report?.reaches ?? [];
 }
 
 function selfView(member: Member, report: Report, end: number): MemberView {

@@ -8,12 +8,11 @@
 import { isWarned } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import { OVERLOADS } from "../../replica/outcome.ts";
-import { backupsIn, isMissed } from "../access/backup-notes.ts";
 import { CACHE_FIGURES } from "./cache.ts";
 import type { Meter } from "./meters.ts";
 import { PROCESS_FIGURES } from "./process-figures.ts";
 import { QUEUE_FIGURES } from "./queue-figures.ts";
-import type { Figure, Labels } from "./sources.ts";
+import type { Figure, Labels, Sources } from "./sources.ts";
 
 const ROLES = ["follower", "pre-candidate", "candidate", "leader", "learner"] as const;
 const STATES = ["running", "recovering", "repairing", "disputed", "fenced", "survivor"] as const;
@@ -216,6 +215,24 @@ const CONSENSUS: readonly Figure[] = [
     read: (_sources, { progress }) =>
       progress.map(({ id, active }) => [{ peer: String(id) }, Number(active)]),
   },
+  {
+    name: "raft_kv_peer_clock_ahead_seconds",
+    type: "gauge",
+    help: "How far the clock of each member is ahead of the leader's; only on the leader.",
+    read: (sources) =>
+      leadersView(sources)?.members.flatMap(({ id, clockAheadMs }): [Labels, number][] =>
+        clockAheadMs === null ? [] : [[{ peer: String(id) }, clockAheadMs / 1000]],
+      ),
+  },
+  {
+    name: "raft_kv_cluster_writable",
+    type: "gauge",
+    help: "1 while the leader and a majority of the voters have their data and room; only on the leader.",
+    read: (sources) => {
+      const view = leadersView(sources);
+      return view && Number(view.verdict.obstacle === null);
+    },
+  },
 ];
 
 const STORAGE: readonly Figure[] = [
@@ -319,13 +336,17 @@ const STATE: readonly Figure[] = [
     read: ({ gateway }) => gateway.reader.historyFullness,
   },
   {
+    name: "raft_kv_limit_fullness",
+    type: "gauge",
+    help: "Used part of each limit that fills up slowly, such as leases and groups; exact from 0.8 on.",
+    read: ({ gateway }) =>
+      gateway.reader.limitUses().map(({ limit, used, most }) => [{ limit }, used / most]),
+  },
+  {
     name: "raft_kv_backups_missed",
     type: "gauge",
-    help: "Backup schedules whose last backup failed or is late.",
-    read: ({ gateway }) => {
-      const wallMs = wallTimeMs();
-      return backupsIn(gateway.reader.system).filter((note) => isMissed(note, wallMs)).length;
-    },
+    help: "Backup schedules whose last backup failed or is late, or whose journal keeps failing.",
+    read: ({ cluster }) => cluster?.findings.filter(({ code }) => code === "backup").length ?? 0,
   },
   {
     name: "raft_kv_store_memory_bytes",
@@ -362,6 +383,11 @@ export const FIGURES: readonly Figure[] = [
   ...QUEUE_FIGURES,
   ...PROCESS_FIGURES,
 ];
+
+/** A follower that is cut off must raise no alert about a cluster that works. */
+function leadersView({ cluster }: Sources): Sources["cluster"] {
+  return cluster?.leaderId === cluster?.nodeId ? cluster : undefined;
+}
 
 function used(meters: readonly Meter[]): readonly Meter[] {
   return meters.filter(({ count }) => count > 0);

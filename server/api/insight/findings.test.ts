@@ -6,7 +6,16 @@ import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK } from "../../replica/peer/index.
 import type { BackupNote } from "../access/backup-notes.ts";
 import { adviceOf } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
-import { findingsOf } from "./findings.ts";
+import { findingsOf as findingsOfJudged, type Known } from "./findings.ts";
+import { lackOf, verdictOf } from "./verdict.ts";
+
+type Unjudged = Omit<ClusterView, "findings" | "verdict">;
+
+function findingsOf(cluster: Unjudged, known: Known): ClusterView["findings"] {
+  const members = cluster.members.map((each) => ({ ...each, lacks: lackOf(each, false) }));
+  const verdict = verdictOf({ ...cluster, members }, known.startDoubt === undefined);
+  return findingsOfJudged({ ...cluster, members, verdict }, known);
+}
 
 const REPORT: Report = {
   version: "1.0.0",
@@ -57,7 +66,7 @@ function findings(
   historyFullness = 0.79,
 ): ClusterView["findings"] {
   const members = [member(1), member(2), member(3, changed, said)];
-  const cluster: Omit<ClusterView, "findings"> = {
+  const cluster: Unjudged = {
     nodeId: 1,
     clusterId: "c",
     term: 1,
@@ -119,10 +128,7 @@ test("a healthy cluster has nothing to look at, and each trouble has its finding
   assert.deepEqual(codes({}, {}, { upgrade: { ...upgrade, waitsFor: [2] } }), []);
   assert.deepEqual(codes({}, { reaches: [1] }), ["link 3"]);
   assert.deepEqual(codes({}, {}, { leaderId: null }), ["no-leader"]);
-  assert.deepEqual(codes(unheard, {}, { votersHeard: 1, leaderId: null }), [
-    "no-quorum",
-    "not-heard 3",
-  ]);
+  assert.deepEqual(codes(unheard, {}, { needed: 3, leaderId: null }), ["no-quorum", "not-heard 3"]);
 });
 
 /** The advice of node 1, if the other two do not answer for these reasons. */
@@ -150,7 +156,7 @@ test("after the loss of most disks, the advice is to recover, and not to start o
 
 test("A cluster with a leader has a majority, whoever fails to report", () => {
   const unheard = { isHeard: false, reason: "EMFILE" };
-  assert.deepEqual(codes(unheard, {}, { votersHeard: 1 }), ["not-heard 3"]);
+  assert.deepEqual(codes(unheard, {}, { needed: 3 }), ["not-heard 3"]);
 });
 
 test("Only a founder that does not run may have to be removed", () => {

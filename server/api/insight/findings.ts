@@ -2,11 +2,12 @@
  * Possible problems of a cluster and their solutions, for the dashboard, the command line and
  * /v1/cluster.
  */
-import type { Finding, MemberView, Report } from "../../../clients/contract.ts";
-import { progressText, type StartDoubt } from "../../replica/index.ts";
+import type { Finding, MemberView, Report, Verdict } from "../../../clients/contract.ts";
+import { formatInvitation, progressText, type StartDoubt } from "../../replica/index.ts";
 import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK, OTHER_SECRET } from "../../replica/peer/index.ts";
 import { type BackupNote, isMissed } from "../access/backup-notes.ts";
 import type { ClusterView } from "./cluster-view.ts";
+import { hasLostDisk } from "./verdict.ts";
 
 type Judged = Omit<ClusterView, "findings">;
 type Rule = (member: MemberView, report: Report) => Omit<Finding, "nodeId"> | false;
@@ -27,10 +28,8 @@ const CROWDED = 0.8;
 /** The reason of a member that Raft reaches, but whose report has not arrived yet. */
 export const LATE_REPORT = "its report is late";
 
-/** Why a member that runs does not have its data. */
-const WITHOUT_DATA: readonly (string | null)[] = [OTHER_DISK, EMPTY_DISK, OTHER_CLUSTER];
 const RECOVER =
-  "stop a node that has the data, make a backup of its disk with `raft-kv recover DIR FILE`, and restore that on empty disks.";
+  "stop the nodes, make a backup of each remaining disk with `raft-kv recover DIR FILE`, and restore the one with the highest term and index on empty disks. Writes that only the lost disks had are lost then.";
 
 const DISK_REMEDIES: ReadonlyMap<string, string> = new Map([
   ["inodes", "Remove files of other programs; `df -i` counts them."],
@@ -223,14 +222,13 @@ export interface Known {
 
 export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   const { members } = cluster;
-  const isLost = known.startDoubt === undefined && hasLostMajority(cluster);
   const ofNodes = members.flatMap((member): Finding[] => {
     const { id, isHeard, reason, report } = member;
     if (!isHeard) {
       // The others refuse a node that has lost its disk, which is no fault of theirs.
       if (known.startDoubt?.advice.includes("member replace") === true) return [];
       const text = `Node ${id} does not answer: ${reason}.`;
-      const advice = adviceForSilent(member, isLost);
+      const advice = adviceForSilent(member, cluster);
       return [{ level: "warning", code: "not-heard", nodeId: id, text, advice }];
     }
     if (reason === LATE_REPORT) return [ofLateReport(member)];
@@ -240,7 +238,9 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
       return found === false ? [] : [{ ...found, nodeId: id }];
     });
   });
-  const backups = known.backups.flatMap((note) => ofBackups(note, known.wallMs));
+  // Any member may have dated the backup, so the backup must be late by the clock of each.
+  const earliestMs = known.wallMs + Math.min(0, ...members.map((each) => each.clockAheadMs ?? 0));
+  const backups = known.backups.flatMap((note) => ofBackups(note, earliestMs));
   const begun =
     known.startDoubt === undefined ? ofCluster(cluster) : ofStart(cluster, known.startDoubt);
   const common = [
@@ -283,20 +283,18 @@ function ofLateReport({ id, clientAddress }: MemberView): Finding {
   return { level: "warning", code: "late-report", nodeId: id, text, advice };
 }
 
-/** Whether too few voters would have their data even if all that are down came back. */
-function hasLostMajority({ leaderId, members, voters, needed }: Judged): boolean {
-  if (leaderId !== null) return false;
-  const lost = members.filter((one) => one.role === "voter" && WITHOUT_DATA.includes(one.reason));
-  return voters - lost.length < needed;
-}
-
-function adviceForSilent(member: MemberView, isMajorityLost: boolean): string {
-  const { id, reason, peerAddress, clientAddress } = member;
-  if (isMajorityLost && WITHOUT_DATA.includes(reason)) {
+function adviceForSilent(member: MemberView, { verdict, clusterId }: Judged): string {
+  const { id, reason, peerAddress: peer, clientAddress: client } = member;
+  if (lacksQuorum(verdict) && hasLostDisk(member)) {
     return "Reattach the node's old disk, if that disk still exists. Without a majority, no member can be replaced.";
   }
-  const replace = `raft-kv member replace ${id} ${id}=${peerAddress}/${clientAddress}`;
+  const replace = `raft-kv member replace ${id} ${id}=${peer}/${client}`;
   if (reason === OTHER_DISK) return replace;
+  // The id of a restored cluster does not follow from --cluster, so the node must be given the id.
+  if (reason === EMPTY_DISK && verdict.obstacle !== "not-begun") {
+    const join = `raft-kv join ${formatInvitation({ id, peer, client }, clusterId)}`;
+    return `Check its --data. With --discover, an empty disk joins by itself. Otherwise stop the node, start it with \`${join}\` and its options except --id and --cluster, and run \`${replace}\`.`;
+  }
   if (reason === EMPTY_DISK || reason === OTHER_CLUSTER) {
     return "Check its --data. Its /readyz and its log say what it waits for; with --discover, an empty disk joins by itself.";
   }
@@ -306,15 +304,26 @@ function adviceForSilent(member: MemberView, isMajorityLost: boolean): string {
   return "Start it again, or check the network to it.";
 }
 
+function lacksQuorum({ obstacle }: Verdict): boolean {
+  return obstacle === "no-quorum" || obstacle === "majority-lost";
+}
+
 function ofCluster(cluster: Judged): readonly Finding[] {
-  const { nodeId, leaderId, voters, votersHeard, needed, members, upgrade } = cluster;
+  const { nodeId, leaderId, voters, verdict, needed, members, upgrade } = cluster;
   const found: Omit<Finding, "nodeId">[] = [];
-  // A leader without a majority steps down, so a leader proves one, whatever the reports say.
-  if (leaderId === null && votersHeard < needed) {
-    const text = `There is no majority, so writes wait: node ${nodeId} hears ${votersHeard} of ${voters} voters, and ${needed} are needed.`;
-    const advice = hasLostMajority(cluster)
-      ? `Too many voters run without their data. If their disks are lost for good, ${RECOVER}`
-      : `Start the members that are down; then no acknowledged write is lost. If they run, ask them, too: only node ${nodeId} may be cut off. If they are lost for good, ${RECOVER}`;
+  if (verdict.obstacle === "no-room") {
+    const full = members.filter(({ lacks }) => lacks === "room").map(({ id }) => `node ${id}`);
+    const text = `Writes fail, because there is no room at ${full.join(" and ")}. The leader and a majority of the voters need room.`;
+    const advice =
+      "Enlarge those disks, or remove other programs' files; never delete a node's own files. Start any member that is down.";
+    found.push({ level: "error", code: "no-room", text, advice });
+  }
+  if (lacksQuorum(verdict)) {
+    const text = `There is no majority, so writes wait: node ${nodeId} hears ${verdict.usableVoters} of ${voters} voters with their data and room, and ${needed} are needed.`;
+    const advice =
+      verdict.obstacle === "majority-lost"
+        ? `Too many voters run without their data. If their disks are lost for good, ${RECOVER}`
+        : `Start the members that are down; then no acknowledged write is lost. If they run, ask them, too: only node ${nodeId} may be cut off. If they are lost for good, ${RECOVER}`;
     found.push({ level: "error", code: "no-quorum", text, advice });
   } else if (leaderId === null) {
     const advice =
@@ -388,8 +397,9 @@ function ofBackups(note: BackupNote, wallMs: number): readonly Finding[] {
   const age =
     kept === undefined
       ? "There is no backup"
-      : `The newest one is ${hours(wallMs - kept.time)} old`;
-  const text = failure === undefined ? `Backups are late. ${age}.` : `A backup failed. ${age}.`;
+      : `The newest backup is ${hours(wallMs - kept.time)} old`;
+  const text =
+    failure === undefined ? `Backups are late. ${age}.` : `A backup or its journal failed. ${age}.`;
   const advice = "Check the `raft-kv backup` command; GET /v1/backups has its last message.";
   return [{ level: "warning", code: "backup", nodeId: null, text, advice }];
 }

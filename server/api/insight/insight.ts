@@ -9,7 +9,7 @@ import type { ByteString } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { PeerTransport } from "../../replica/peer/index.ts";
-import { backupsIn } from "../access/backup-notes.ts";
+import { backupsIn, isMissed } from "../access/backup-notes.ts";
 import { hasInheritedErrors } from "../access/settings.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Activity } from "./activity.ts";
@@ -58,6 +58,8 @@ export interface Served extends Pick<Sources, "certificateStatus" | "connections
   readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;
   readonly memoryOverestimate?: Report["memoryOverestimate"];
+  /** Is called as often as the disk is checked. */
+  readonly checkAddresses?: () => void;
   /** Where clients of etcd find this node. */
   readonly etcdUrl: () => string | undefined;
 }
@@ -113,6 +115,7 @@ export class Insight {
       saturation.look(status?.saturatedMs ?? 0);
       if (nowMs - this.#lookedMs < LOOK_MS) return;
       this.#lookedMs = nowMs;
+      this.#served?.checkAddresses?.();
       if (this.#served !== undefined) this.#quotas.look(this.#served.gateway().reader.quotas);
       void this.#surroundings.refresh();
     };
@@ -216,9 +219,14 @@ export class Insight {
     const served = this.#served;
     if (served === undefined) return undefined;
     void this.#surroundings.refresh();
+    const gateway = served.gateway();
+    const needsMembers =
+      gateway.status().role === "leader" ||
+      backupsIn(gateway.reader.system).some((note) => isMissed(note, wallTimeMs()));
+    const cluster = needsMembers ? await this.cluster() : undefined;
     const queues = await this.#censusOf(served).series(mayRead);
     const { exposition } = await import("./exposition.ts");
-    return await exposition(this.#sources(served, queues));
+    return await exposition(this.#sources(served, { queues, cluster }));
   }
 
   #censusOf(served: Served): QueueCensus {
@@ -328,12 +336,12 @@ export class Insight {
 
   #sources(
     { gateway, memory, etcdWatches, connections, certificateEndsAt, certificateStatus }: Served,
-    queues: Sources["queues"],
+    awaited: Pick<Sources, "queues" | "cluster">,
   ): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
       gateway: gateway(),
-      queues,
+      ...awaited,
       version,
       openFilesMax,
       electionTimeoutMs,

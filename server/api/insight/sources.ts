@@ -1,9 +1,10 @@
-/** The sources of a node's metrics. A scrape only reads existing data. */
+/** The sources of a node's metrics. */
 import type { Protocol } from "../../../clients/contract.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { CertificateStatus } from "../../platform/tls/certificate.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
 import type { ListedQueue } from "../queue-list.ts";
+import type { ClusterView } from "./cluster-view.ts";
 import type { Histogram } from "./histogram.ts";
 import type { Meters } from "./meters.ts";
 import type { Pulse } from "./pulse.ts";
@@ -11,6 +12,8 @@ import type { Surroundings } from "./surroundings.ts";
 
 export interface Sources {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
+  /** Only at a leader, or if a backup seems missed: other scrapes ask no members. */
+  readonly cluster: ClusterView | undefined;
   readonly version: string;
   readonly memory: MemoryAccount;
   readonly meters: Meters;

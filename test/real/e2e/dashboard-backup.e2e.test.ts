@@ -69,7 +69,7 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
     const text = await page.locator("body").textContent();
     assert.doesNotMatch(text ?? "", /its-name|its-secret|password/u);
     await page.getByRole("link", { name: "Overview" }).click();
-    await page.getByText("A backup failed.").first().waitFor();
+    await page.getByText("A backup or its journal failed.").first().waitFor();
     const metrics = await fetch(`http://${client}/metrics`);
     assert.match(await metrics.text(), /^raft_kv_backups_missed 2$/mu);
 

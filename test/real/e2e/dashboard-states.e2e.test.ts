@@ -133,7 +133,7 @@ test("while nobody leads keys are read as the node has them, and a write says it
     await page.getByRole("option", { name: "a/" }).click();
     await page.getByRole("option", { name: "color" }).click();
     await page.getByText("As this node has it").waitFor();
-    await page.getByText("Nothing that was acknowledged is lost.").waitFor();
+    await page.getByText("with their disks, writes continue and nothing is lost.").waitFor();
     await page.getByRole("button", { name: "Edit" }).click();
     await page.getByLabel("Value", { exact: true }).fill("red");
     await page.getByRole("button", { name: /^Write if still at/u }).click();

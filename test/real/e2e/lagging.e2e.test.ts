@@ -89,6 +89,7 @@ test("a clock that differs, and a link that is cut", async (context) => {
     cluster.install(to, buildWithClock(directory, 2_000));
     cluster.start(to);
     await complains(endpoints, "clock");
+    await alerts(cluster, calm, "RaftKvClock");
     await cluster.settled(PATIENCE_MS);
   });
 });

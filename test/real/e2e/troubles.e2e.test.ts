@@ -168,6 +168,53 @@ test("a disk that fills up", async (context) => {
   }
 });
 
+test("The disks of both followers are full, and then have room again", async (context) => {
+  const directory = directoryFor(context);
+  const homes = [2, 3].map((id) => join(directory, `node${id}`));
+  const disks = homes.map((home) => RamDisk.mount(home, 16));
+  try {
+    if (disks.includes(undefined))
+      return context.skip("this machine does not permit mounting a tmpfs");
+    const flags = ["--segment-bytes", `${MIB}`, "--election-timeout-ms", "2000"];
+    await withCluster({ nodes: 3, directory, flags }, async (cluster) => {
+      const kv = clientOf(cluster);
+      context.after(() => kv.close());
+      await kv.members.transfer(1);
+      const calm = await scrapeAll(cluster);
+      const ballast = Buffer.alloc(16 * MIB);
+      for (const home of homes) {
+        assert.throws(() => writeFileSync(join(home, "ballast"), ballast), /ENOSPC/u);
+      }
+      await until({ what: "a write fails", limitMs: 3 * PATIENCE_MS }, async () => {
+        const write = { method: "PUT", body: "v".repeat(MIB / 4) };
+        return (await ask(cluster, 1, "/v1/kv/key", write)).status !== 200 || undefined;
+      });
+      await complains(cluster.endpoints, "no-room");
+      await alerts(cluster, calm, "RaftKvNoWrites");
+      const { quorum, obstacle } = await kv.members.list();
+      assert.deepEqual([quorum.reachable, quorum.mayFail, obstacle], [3, 0, "no-room"]);
+
+      rmSync(join(directory, "node2", "ballast"));
+      const listed = await until({ what: "node 2 has room", limitMs: PATIENCE_MS }, async () => {
+        const now = await kv.members.list();
+        return now.obstacle === undefined && now.members[2]?.lacks === "room" ? now : undefined;
+      });
+      assert.equal(listed.quorum.mayFail, 0);
+      const fourth = { id: 4, peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2" };
+      const { before, after } = await kv.members.add(fourth, { dryRun: true });
+      assert.deepEqual([before?.mayFail, after?.mayFail], [0, 0]);
+
+      rmSync(join(directory, "node3", "ballast"));
+      await until({ what: "a voter may fail", limitMs: PATIENCE_MS }, async () => {
+        return (await kv.members.list()).quorum.mayFail === 1 || undefined;
+      });
+      assert.match((await scrapeAll(cluster)).join(), /^raft_kv_cluster_writable 1$/mu);
+    });
+  } finally {
+    for (const disk of disks) disk?.unmount();
+  }
+});
+
 test("damage behind a memory image, on a disk without room for a snapshot", async (context) => {
   const directory = directoryFor(context);
   const home = join(directory, "node1");
@@ -316,6 +363,7 @@ test("workers that read a stream under ever new names", async (context) => {
     await cluster.end(1, "SIGTERM");
     cluster.start(1);
     await complains(cluster.endpoints, "limit-reached");
+    await alerts(cluster, [], "RaftKvLimitReached");
   });
 });
 

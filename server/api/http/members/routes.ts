@@ -2,8 +2,9 @@
  * The members of the cluster. Every node forwards these calls to the leader, and all of them can be
  * repeated: if a change is already in effect, that is an answer, not an error.
  */
-import type { ErrorCode } from "../../../../clients/contract.ts";
+import type { ErrorCode, Quorum } from "../../../../clients/contract.ts";
 import { formatInvitation, type MemberAnswer, type MemberWish } from "../../../replica/index.ts";
+import type { ClusterView } from "../../insight/index.ts";
 import { nothing } from "../coordination/bodies.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, UNSERVED } from "../openapi/call.ts";
@@ -149,33 +150,56 @@ type MemberCall = RouteCall<{
   readonly query: { readonly forward: boolean; readonly dryRun?: boolean };
 }>;
 
-async function carryOut({ gateway, query }: MemberCall, wish: MemberWish): Promise<Response> {
+async function carryOut({ gateway, query, deps }: MemberCall, wish: MemberWish): Promise<Response> {
   const leader = gateway.leader();
   if (!query.forward && gateway.status().role !== "leader") {
     return toResponse(memberRefusal("not-leader", wish, leader));
   }
   const question = { wish, isDryRun: query.dryRun === true };
+  // The change does not wait for the reports of the members; only its answer does.
+  const view = deps.insight?.cluster();
   const answer = await new Promise<MemberAnswer>((resolve) =>
     gateway.askMembers(question, resolve),
   );
   if (answer.kind === "refused") return toResponse(memberRefusal(answer.reason, wish, leader));
   if (answer.kind === "unconfirmed") return toResponse(readRefusedResponse(answer.read));
   if (answer.kind === "unknown") return respondError("OUTCOME_UNKNOWN", UNKNOWN);
-  return respondJson(bodyOf(answer, wish, gateway.status().clusterId));
+  if (answer.kind === "removed") return respondJson({ changed: true });
+  return respondJson(bodyOf(withVerdict(answer, await view), wish, gateway.status().clusterId));
 }
 
 const UNKNOWN =
   "The leader did not confirm the change in time. Repeat the request; a change is made only once.";
 
-type Told = Exclude<MemberAnswer, { readonly kind: "refused" | "unconfirmed" | "unknown" }>;
+type Done = Extract<MemberAnswer, { readonly kind: "done" }>;
 
-function bodyOf(answer: Told, wish: MemberWish, clusterId: string): object {
-  if (answer.kind === "removed") return { changed: true };
-  const { leaderId, before, after } = answer;
+/** The leader knows only who answers it. The verdict also knows who lacks data or room. */
+function withVerdict(answer: Done, view: ClusterView | undefined) {
+  const isDown = (id: number) => answer.members.some((each) => each.id === id && !each.isReachable);
+  const unusable = (view?.members ?? []).filter(
+    ({ id, isHeard, lacks }) => isHeard && lacks !== undefined && !isDown(id),
+  );
   const members = answer.members.map(({ isReachable, ...member }) => {
-    return { ...member, reachable: isReachable };
+    const lacks = unusable.find(({ id }) => id === member.id)?.lacks;
+    return { ...member, reachable: isReachable, lacks };
   });
-  if (wish.kind === "look") return { clusterId, leaderId, quorum: after, members };
+  // The leader's answer refutes all other obstacles.
+  const obstacle = ["no-room", "disputed"].find((each) => each === view?.verdict.obstacle);
+  const corrected = (quorum: Quorum, among: typeof members | typeof unusable): Quorum => {
+    const { length } = among.filter(({ role, lacks }) => role === "voter" && lacks !== undefined);
+    return { ...quorum, mayFail: obstacle ? 0 : Math.max(0, quorum.mayFail - length) };
+  };
+  const before = corrected(answer.before, unusable);
+  return { ...answer, members, obstacle, before, after: corrected(answer.after, members) };
+}
+
+function bodyOf(
+  answer: ReturnType<typeof withVerdict>,
+  wish: MemberWish,
+  clusterId: string,
+): object {
+  const { leaderId, before, after, members, obstacle } = answer;
+  if (wish.kind === "look") return { clusterId, leaderId, quorum: after, obstacle, members };
   const changed = answer.hasChanged;
   const done = { changed, leaderId, before, after, members };
   if (wish.kind !== "add" && wish.kind !== "move") return done;

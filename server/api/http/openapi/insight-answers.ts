@@ -55,6 +55,7 @@ export const cluster = described(clusterResponseSchema, "The cluster as one node
   nodeId: "The id of the node that answers.",
   leaderId: "null if there is no leader.",
   needed: "How many voters are a majority.",
+  verdict: "What keeps the cluster from taking writes, if anything, and how many voters may fail.",
   upgrade: "Set while an upgrade is not finished, so that nodes can return to the older version.",
   findings: "The findings of `raft-kv doctor`.",
   advice: "What `raft-kv doctor` also prints, without changing its exit code.",
