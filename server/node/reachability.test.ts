@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HostPort } from "../platform/address.ts";
-import { Reachability } from "./reachability.ts";
+import { isAddressMissing, Reachability } from "./reachability.ts";
 
 /** The lists of addresses of each name: from DNS, and then from the hosts file. */
 const NAMES: Readonly<Record<string, readonly (readonly string[])[]>> = {
@@ -12,7 +12,13 @@ const NAMES: Readonly<Record<string, readonly (readonly string[])[]>> = {
 function listening(host: string, bound: string, discover: HostPort[] = []) {
   const warned: string[] = [];
   const log = { info() {}, warn: (fields: object) => void warned.push(JSON.stringify(fields)) };
-  const node = new Reachability({ peerListen: { host, port: 1 }, discover }, log);
+  const missing = new Set(["192.0.2.9"]);
+  const ports = {
+    listen: { host: "192.0.2.8", port: 2 },
+    redisListen: { host: "192.0.2.9", port: 3 },
+  };
+  const settings = { ...ports, peerListen: { host, port: 1 }, discover };
+  const node = new Reachability(settings, log, (ip, done) => done(missing.has(ip)));
   const dialErrors: { readonly id: number; readonly reason: string }[] = [];
   node.listening({
     transport: { dialErrors },
@@ -26,7 +32,7 @@ function listening(host: string, bound: string, discover: HostPort[] = []) {
       .advice(1, hasLeader)
       .map(({ code, text }) => `${code}: ${text}`)
       .join("\n");
-  return { node, warned, dialErrors, advice };
+  return { node, warned, dialErrors, advice, missing };
 }
 
 test("a name that means loopback is reported once, as soon as a member is elsewhere", () => {
@@ -59,4 +65,24 @@ test("the advice names the bound address of a node without a leader or with fail
   assert.match(advice(false), /^peer-address: .*\[2001:db8::1\]:1/u);
   dialErrors.push({ id: 2, reason: "ECONNREFUSED" });
   assert.match(advice(false), /^dial-failed: .*\[2001:db8::1\]:1.*node 2 \(ECONNREFUSED\)\.$/u);
+});
+
+test("A node warns once of each address that its machine has lost, until the address is back", () => {
+  const { node, warned, advice, missing } = listening("kv1", "192.0.2.1");
+  node.checkAddresses();
+  assert.deepEqual([warned.length, advice()], [0, ""], "the machine never had 192.0.2.9");
+  for (const address of ["192.0.2.1", "192.0.2.8", "192.0.2.1"]) {
+    missing.add(address);
+    node.checkAddresses();
+    node.checkAddresses();
+    assert.ok(advice().startsWith(`address-gone: Node 1 listens at ${address},`));
+    assert.equal(warned.splice(0).filter((line) => line.includes(address)).length, 1);
+    missing.delete(address);
+    node.checkAddresses();
+    assert.equal(advice(), "");
+  }
+});
+
+test("The system has its loopback address", async () => {
+  assert.equal(await new Promise((resolve) => isAddressMissing("127.0.0.1", resolve)), false);
 });

@@ -2,6 +2,7 @@
  * Tells the operator why members do not meet: where this node listens for them, and why its dials
  * fail. Nothing but the log and the advice of `doctor` depends on this file.
  */
+import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
 import type { Advice } from "../api/insight/index.ts";
 import { formatHostPort, isLoopback, parseHostPort } from "../platform/address.ts";
@@ -9,10 +10,14 @@ import type { Logger } from "../platform/logger.ts";
 import type { HttpNetwork, PeerTransport } from "../replica/peer/index.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
+const WILDCARDS = ["0.0.0.0", "::"];
 const LOOPBACK_HELP =
   "Give --peer-listen and --listen an IP address that other machines can reach, or correct the name in /etc/hosts.";
+const GONE_HELP =
+  "Give the address back to the machine, or restart the node at its new address. A node that listens at 0.0.0.0 needs no restart.";
 
-type Settings = Pick<ServerConfig, "peerListen" | "discover">;
+type Settings = Pick<ServerConfig, "peerListen" | "discover"> &
+  Partial<Pick<ServerConfig, "listen" | "redisListen" | "sentinelListen" | "etcdListen">>;
 
 /** The peer port of the node's present mode. */
 interface OpenPort {
@@ -26,11 +31,23 @@ export class Reachability {
   readonly #name: string | undefined;
   /** The addresses of members that may be on other machines. */
   readonly #unchecked: Set<string>;
+  readonly #clientHosts: readonly string[];
+  readonly #isMissing: typeof isAddressMissing;
+  /** For each address that the machine has had, whether the address is gone. */
+  readonly #gone = new Map<string, boolean>();
   #port: OpenPort | undefined;
   #isHiddenByLoopback = false;
 
-  constructor({ peerListen, discover = [] }: Settings, log: Pick<Logger, "info" | "warn">) {
+  constructor(
+    settings: Settings,
+    log: Pick<Logger, "info" | "warn">,
+    isMissing = isAddressMissing,
+  ) {
+    const { peerListen, discover = [], listen, redisListen, sentinelListen, etcdListen } = settings;
     const { host } = peerListen;
+    const ports = [listen, redisListen, sentinelListen, etcdListen];
+    this.#clientHosts = ports.flatMap((port) => port?.host ?? []);
+    this.#isMissing = isMissing;
     this.#log = log;
     this.#name = isIP(host) === 0 && !isLoopback(host) ? host : undefined;
     this.#unchecked = new Set(discover.map(formatHostPort));
@@ -39,6 +56,8 @@ export class Reachability {
   listening(port: OpenPort): void {
     this.#port = port;
     this.#isHiddenByLoopback = false;
+    this.#gone.clear();
+    this.checkAddresses();
     if (this.#name === undefined) return;
     this.#log.info(
       { event: "peer-address", host: this.#name, address: this.#bound },
@@ -52,10 +71,31 @@ export class Reachability {
     this.#checkLoopback();
   }
 
+  /** A socket stays bound to an address that its machine has lost, and reports no error. */
+  checkAddresses(): void {
+    for (const address of new Set([
+      this.#port?.network.address?.host ?? "",
+      ...this.#clientHosts,
+    ])) {
+      if (isIP(address) === 0 || isLoopback(address) || WILDCARDS.includes(address)) continue;
+      this.#isMissing(address, (isMissing) => {
+        if (isMissing && this.#gone.get(address) !== false) return;
+        this.#gone.set(address, isMissing);
+        if (!isMissing) return;
+        const fields = { event: "address-gone", address, help: GONE_HELP } as const;
+        this.#log.warn(fields, "this node listens at an address that its machine no longer has");
+      });
+    }
+  }
+
   advice(nodeId: number, hasLeader: boolean): readonly Advice[] {
     if (this.#port === undefined || this.#bound === undefined) return [];
     const listens = `Node ${nodeId} listens for members at ${this.#bound}`;
     const all: Advice[] = [];
+    for (const [address, isGone] of this.#gone) {
+      const text = `Node ${nodeId} listens at ${address}, which its machine no longer has.`;
+      if (isGone) all.push({ code: "address-gone", text, advice: GONE_HELP });
+    }
     const errors = this.#port.transport.dialErrors.map(
       ({ id, reason }) => `node ${id} (${reason})`,
     );
@@ -110,6 +150,19 @@ export class Reachability {
       "the name of this node means loopback here, so members on other machines cannot reach it",
     );
   }
+}
+
+/**
+ * Binds a socket for a moment, and sends nothing. The list of interfaces would need AF_NETLINK,
+ * which the systemd unit forbids. Other errors, such as EMFILE, say nothing about the address.
+ */
+export function isAddressMissing(address: string, done: (isMissing: boolean) => void): void {
+  const socket = createSocket(isIP(address) === 6 ? "udp6" : "udp4");
+  const end = (error?: NodeJS.ErrnoException): void => {
+    socket.close();
+    done(error?.code === "EADDRNOTAVAIL");
+  };
+  socket.once("error", end).bind({ address, port: 0, exclusive: true }, end);
 }
 
 function isLocal(address = ""): boolean {

@@ -92,6 +92,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
     connections: () => clients.connections,
     admitsAdminsByName: () => clients.admitsAdminsByName,
     etcdUrl: () => clients.etcdUrl,
+    checkAddresses: () => context.reachability.checkAddresses(),
   });
   insight.addAdviser((id) => context.reachability.advice(id, gateway().leader() !== undefined));
   logStart(config, { log, hasClientPort, gateway });

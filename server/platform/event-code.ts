@@ -14,6 +14,7 @@ export type EventCode =
   | "link-lost"
   | "peer-address"
   | "loopback-name"
+  | "address-gone"
   | "dial-failed"
   | "call-refused"
   | "protocol-error"
