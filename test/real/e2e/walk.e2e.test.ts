@@ -49,10 +49,14 @@ function startNode(id: number, command: string): void {
   nodes.set(id, machines.start(id, `${settings}exec ${command}`));
 }
 
-async function loseDisk(id: number): Promise<void> {
+async function stopNode(id: number, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
   const node = nodes.get(id) ?? assert.fail(`node ${id} was never started`);
-  assert.ok(node.kill("SIGKILL"), `node ${id} runs`);
+  assert.ok(node.kill(signal), `node ${id} runs`);
   await once(node, "exit");
+}
+
+async function loseDisk(id: number): Promise<void> {
+  await stopNode(id, "SIGKILL");
   rmSync(join(machines.folder(id), "data"), { recursive: true });
 }
 
@@ -158,6 +162,45 @@ test("a backup restores keys and tokens after all disks are lost", OPTIONS, asyn
   await assertServes(2);
 });
 
+test("In a restored cluster, the commands of doctor replace a lost disk", OPTIONS, async () => {
+  await typeUntil(block("member list"), /1 may fail/u);
+  await loseDisk(3);
+  startNode(3, SERVER);
+  await typeUntil("raft-kv doctor", /raft-kv join/u);
+  const printed = await type(`${VARIABLES}raft-kv doctor || true`);
+  assert.doesNotMatch(printed, /absent-founders|belongs to cluster/u);
+  const [start = "", replace = ""] = printed.match(/(?<=`)raft-kv [^`]+/gu) ?? [];
+  await stopNode(3);
+  startNode(3, start);
+  assert.match(await type(VARIABLES + replace), /member 3 votes/u);
+  await assertServes(3);
+});
+
+test("The commands of docs/troubleshooting.md work with TLS and tokens", OPTIONS, async () => {
+  const variables = pageOf("docs/troubleshooting.md").block("CURL_CA_BUNDLE");
+  const page = readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8");
+  const commands = new Set(page.match(/(?<=First: `)raft-kv [^`]+|(?<=`)(?:curl|etcdctl) [^`]+/gu));
+  assert.ok(commands.size >= 14);
+  // A restored cluster has no history yet that etcdctl could compact.
+  await type(`${variables}raft-kv put later x; raft-kv put later y`);
+  const made = await type(`${variables}raft-kv backup --to again -o json`);
+  const words: Readonly<Record<string, string>> = {
+    NODE: "https://10.0.0.1:8001",
+    HOST: "10.0.0.1",
+    NAME: "mails",
+    REVISION: String(JSON.parse(made).revision),
+    PLACE: `$(curl -sH "Authorization: Bearer $RAFT_KV_TOKEN" https://10.0.0.1:8001/v1/backups | sed 's/.*"place":"//; s/".*//')`,
+  };
+  for (const command of commands) {
+    if (command.startsWith("etcdctl") && !has("etcdctl")) continue;
+    const filled = command.replaceAll(/\b[A-Z]+\b/gu, (word) => words[word] ?? word);
+    // A busy machine has findings, which doctor reports with the exit code 3.
+    const end = command.includes("doctor") ? " || [ $? = 3 ]" : "";
+    const printed = await type(variables + filled.replace(/^curl/u, "curl -fsS") + end);
+    assert.doesNotMatch(printed, /refuses the request/u, command);
+  }
+});
+
 /** Stands in for systemd: runs the unit's command with the unit's environment. */
 function systemctl(): string {
   const unit = readFileSync(join(ROOT, "docs/deploy/raft-kv.service"), "utf8");
@@ -175,9 +218,7 @@ test("nodes that move to the systemd unit keep their data, and need no home", OP
     .replace("$(npm root --global)/raft-kv", ROOT)
     .replace("systemctl", "rm -r secrets node.json; systemctl");
   for (const id of [2, 3]) {
-    const node = nodes.get(id) ?? assert.fail(`node ${id} was never started`);
-    assert.ok(node.kill("SIGTERM"), `node ${id} runs`);
-    await once(node, "exit");
+    await stopNode(id);
     const script = `ID=${id}\n${systemctl()}${typed}`;
     machines.start(id, script.replaceAll(/\/(?:etc|var)\//gu, `${machines.folder(id)}$&`));
     await typeUntil(`raft-kv get greeting --endpoint https://10.0.0.${id}:8001`, /^still here\n$/u);
