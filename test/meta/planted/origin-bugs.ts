@@ -57,4 +57,14 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     },
     testFile("server/api/resp/scripts/call-answers.test.ts"),
   ),
+  bug(
+    224,
+    "the origin takes a restarted leader's refusal of a copy for proof",
+    {
+      file: `${REQUESTS}forwarder.ts`,
+      find: "if (isRefused && write.isCutOff) continue;",
+      replace: "",
+    },
+    PAIR,
+  ),
 ];
