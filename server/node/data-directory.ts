@@ -56,7 +56,7 @@ export async function takeDataDirectory(
     onNoSocket: (errno) =>
       log.warn(
         { event: "lock-without-socket", directory, errno },
-        "the data directory takes no socket, so a node in another container can take it while this one is frozen",
+        "the data directory takes neither flock nor a socket, so a node in another container can take it while this one is frozen",
       ),
     onWait: (wait) =>
       log.warn(

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import nodeFs, * as fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { connect, Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { Worker } from "node:worker_threads";
 import { UnusableDirectoryError } from "../errors.ts";
 import { ManualClock } from "../testing/manual-clock.ts";
 import { lockDirectory } from "./directory-lock.ts";
@@ -79,6 +81,18 @@ function startOwner(directory: string, launcher: readonly string[] = []) {
 }
 
 const LINUX = { skip: process.platform !== "linux" && "needs the guard and /proc of Linux" };
+const FLOCK = { skip: LINUX.skip || (spawnSync("flock").error !== undefined && "needs flock") };
+/** Such an owner keeps a socket file, as release 0.9.0 does. */
+const WITHOUT_FLOCK = ["env", "PATH=/nowhere"];
+
+/** This process finds no `flock` from now on, or else this script. */
+function replaceFlock(context: TestContext, script?: string): void {
+  const { PATH } = process.env;
+  const folder = temporaryDirectory();
+  if (script) fs.writeFileSync(join(folder, "flock"), `#!/bin/sh\n${script}`, { mode: 0o755 });
+  Object.assign(process.env, { PATH: folder });
+  context.after(() => Object.assign(process.env, { PATH }));
+}
 
 test("a lock can be had once, and again after it was released", LINUX, async () => {
   const directory = temporaryDirectory();
@@ -129,8 +143,9 @@ test("neither a refused nor a released lock keeps a file open", LINUX, async () 
       return stats?.dev === dev && stats.ino === ino;
     }).length;
   const lock = await lockDirectory(options(directory));
+  const ofOwner = countOpen();
   await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
-  assert.equal(countOpen(), 1);
+  assert.equal(countOpen(), ofOwner);
   await lock.release();
   assert.equal(countOpen(), 0);
 });
@@ -250,8 +265,8 @@ function socketsIn(directory: string): readonly string[] {
 }
 
 /** Starts an owner in namespaces of its own, and freezes it. */
-async function frozenContainer(context: TestContext, directory: string) {
-  const owner = startOwner(directory, ["unshare", ...NAMESPACES]);
+async function frozenContainer(context: TestContext, directory: string, image: string[] = []) {
+  const owner = startOwner(directory, ["unshare", ...NAMESPACES, ...image]);
   context.after(() => owner.child.kill("SIGKILL"));
   await owner.locked;
   const { pid } = owner.child;
@@ -268,14 +283,16 @@ async function frozenContainer(context: TestContext, directory: string) {
   return { kill };
 }
 
-for (const [path, below] of [
-  ["a short path", "data"],
-  ["a path that no socket address can hold", join("ü".repeat(100), "long".repeat(50))],
+for (const [path, below, image] of [
+  ["by flock", "data", []],
+  ["by a socket", "data", WITHOUT_FLOCK],
+  ["by a socket with a long path", join("ü".repeat(100), "long".repeat(50)), WITHOUT_FLOCK],
 ] as const) {
   test(`a frozen container keeps its directory until it ends: ${path}`, CONTAINERS, async (t) => {
     const home = temporaryDirectory();
     const directory = join(home, below);
-    const owner = await frozenContainer(t, directory);
+    const owner = await frozenContainer(t, directory, [...image]);
+    assert.equal(socketsIn(directory).length, image === WITHOUT_FLOCK ? 1 : 0);
     const before = fs.readFileSync(join(directory, "lock-owner"), "utf8");
     await assert.rejects(lockDirectory(options(directory)), /in use by process 1 on here/u);
     assert.equal(fs.readFileSync(join(directory, "lock-owner"), "utf8"), before);
@@ -283,7 +300,7 @@ for (const [path, below] of [
     const given = options(directory);
     const lock = await lockDirectory(given);
     assert.equal(given.manual.now(), STALE_MS);
-    assert.equal(socketsIn(directory).length, 1, "the socket of the killed owner is removed");
+    assert.deepEqual(socketsIn(directory), [], "the socket of the killed owner is removed");
     await lock.release();
     assert.deepEqual(fs.readdirSync(directory), []);
     assert.deepEqual(socketsIn(home), [], "no address was cut short");
@@ -292,7 +309,7 @@ for (const [path, below] of [
 
 test("a frozen container keeps its directory when its backlog is full", CONTAINERS, async (t) => {
   const directory = temporaryDirectory();
-  await frozenContainer(t, directory);
+  await frozenContainer(t, directory, WITHOUT_FLOCK);
   const [name = ""] = socketsIn(directory);
   let refusal: unknown;
   while (refusal === undefined) {
@@ -335,7 +352,7 @@ test("a process gives way to one that began to listen while it took the lock", L
 test("copies of a killed owner's directory are free at once", LINUX, async (context) => {
   const home = temporaryDirectory();
   const directory = join(home, "data");
-  const owner = startOwner(directory);
+  const owner = startOwner(directory, WITHOUT_FLOCK);
   context.after(() => owner.child.kill("SIGKILL"));
   await owner.locked;
   owner.child.kill("SIGKILL");
@@ -364,7 +381,7 @@ test("copies of a killed owner's directory are free at once", LINUX, async (cont
 
 test("a process that exits without a release leaves no socket", LINUX, async (context) => {
   const directory = temporaryDirectory();
-  const owner = startOwner(directory);
+  const owner = startOwner(directory, WITHOUT_FLOCK);
   context.after(() => owner.child.kill("SIGKILL"));
   await owner.locked;
   assert.equal(socketsIn(directory).length, 1);
@@ -374,6 +391,7 @@ test("a process that exits without a release leaves no socket", LINUX, async (co
 });
 
 test("a file system without sockets is locked without one", LINUX, async (context) => {
+  replaceFlock(context);
   const { listen } = Server.prototype;
   context.mock.method(Server.prototype, "listen", function (this: Server, ...given: Listening) {
     if (given[0].path.startsWith("\0")) return listen.apply(this, given);
@@ -398,11 +416,140 @@ test("a disk with room for the lock but not for the socket is locked", LINUX, as
     context.skip("needs the right to mount");
     return;
   }
+  replaceFlock(context);
   context.after(() => execFileSync("umount", ["--lazy", directory]));
   const given = options(directory);
   const lock = await lockDirectory(given);
   await lock.release();
   assert.deepEqual(given.noSockets, ["ENOSPC"]);
+});
+
+test("an owner that Ctrl-C ends leaves a directory that can be copied", FLOCK, async (t) => {
+  const directory = temporaryDirectory();
+  const owner = startOwner(directory);
+  t.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  assert.deepEqual(socketsIn(directory), []);
+  owner.child.kill("SIGINT");
+  await owner.gone;
+  await fs.promises.cp(directory, temporaryDirectory(), { recursive: true });
+});
+
+for (const script of ["exit 0", "exit 1", "echo unsupported >&2; exit 1", "exit 65"]) {
+  test(`an owner keeps a socket file if flock only does "${script}"`, LINUX, async (t) => {
+    const directory = temporaryDirectory();
+    replaceFlock(t, script);
+    const lock = await lockDirectory(options(directory));
+    assert.equal(socketsIn(directory).length, 1);
+    await lock.release();
+  });
+}
+
+test("a node starts below a supervisor that holds the directory's flock", FLOCK, async (t) => {
+  const directory = temporaryDirectory();
+  for (const start of ["first", "after a crash"]) {
+    const owner = startOwner(directory, ["flock", "--no-fork", directory]);
+    t.after(() => owner.child.kill("SIGKILL"));
+    await owner.locked;
+    assert.equal(socketsIn(directory).length, 1, start);
+    owner.child.kill("SIGKILL");
+    await owner.gone;
+  }
+});
+
+test("a start without flock leaves a frozen container its directory", CONTAINERS, async (t) => {
+  const directory = temporaryDirectory();
+  const owner = await frozenContainer(t, directory);
+  replaceFlock(t);
+  await assert.rejects(lockDirectory(options(directory)), /flock.*has ended, remove .*lock$/u);
+  const copy = temporaryDirectory();
+  fs.cpSync(directory, copy, { recursive: true });
+  await (await lockDirectory(options(copy))).release();
+  await owner.kill();
+  fs.rmdirSync(join(directory, "lock"));
+  await (await lockDirectory(options(directory))).release();
+});
+
+test("on macOS, a socket outside the directory protects a stalled owner", LINUX, async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  Object.defineProperty(process, "platform", { value: "darwin" });
+  t.after(() => Object.defineProperty(process, "platform", { value: "linux" }));
+  const directory = join(temporaryDirectory(), "long".repeat(30));
+  const given = options(directory);
+  const lock = await lockDirectory(given);
+  assert.deepEqual([socketsIn(directory), given.noSockets], [[], []]);
+  // macOS has no /proc that could vouch for the owner.
+  fs.writeFileSync(join(directory, "lock-owner"), JSON.stringify(ELSEWHERE));
+  await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+  await (await lockDirectory(options(temporaryDirectory()))).release();
+  await lock.release();
+  await (await lockDirectory(options(directory))).release();
+});
+
+function ownerIn(directory: string): { readonly guard: string } {
+  return JSON.parse(fs.readFileSync(join(directory, "lock-owner"), "utf8"));
+}
+
+test("a living process outranks a free guard, another host name and no lock", LINUX, async (t) => {
+  const directory = temporaryDirectory();
+  const lock = await lockDirectory(options(directory));
+  const { guard } = ownerIn(directory);
+  await lock.release();
+  const other = temporaryDirectory();
+  const living = startOwner(other);
+  t.after(() => living.child.kill("SIGKILL"));
+  await living.locked;
+  const path = leaveLock(directory, { ...ownerIn(other), guard }, PAST);
+  await assert.rejects(lockDirectory(options(directory)), /in use by process/u);
+  await assert.rejects(lockDirectory({ ...options(directory), host: "new" }), /in use by process/u);
+  fs.rmdirSync(path);
+  await assert.rejects(lockDirectory(options(directory)), /in use by process/u);
+  // The owner file of a copy names the owner of the original.
+  fs.copyFileSync(join(other, "lock-owner"), join(directory, "lock-owner"));
+  await (await lockDirectory(options(directory))).release();
+});
+
+test("the guard of an older release counts, whichever Node.js runs it", LINUX, async (t) => {
+  const directory = temporaryDirectory();
+  const { dev, ino } = fs.statSync(directory);
+  const name = `raft-kv:${dev}:${ino}`;
+  let seesBoth = Number.parseInt(process.versions.node, 10) >= 22;
+  for (const path of [`\0${name}`, `\0${name}`.padEnd(108, "\0")]) {
+    const older = new Server().listen(path);
+    t.after(() => older.close());
+    const [{ status }] = await Promise.allSettled([once(older, "listening")]);
+    // Node.js 22.12 cannot listen at the padded address.
+    seesBoth &&= status === "fulfilled";
+    if (status === "rejected") continue;
+    await assert.rejects(lockDirectory(options(directory)), /in use by another process/u);
+    await once(older.close(), "close");
+  }
+  const guard = `${fs.readlinkSync("/proc/self/ns/net")} ${name}`;
+  leaveLock(directory, { ...thisProcess(HOST, guard), pidNamespace: "pid:[1]" }, PAST);
+  const given = options(directory);
+  await (await lockDirectory(given)).release();
+  assert.equal(given.manual.now(), seesBoth ? 0 : STALE_MS);
+});
+
+test("a terminated worker thread frees its directory while its process lives", FLOCK, async (t) => {
+  const directory = temporaryDirectory();
+  const script = `
+    const { parentPort, workerData: { directory, host, url } } = require("node:worker_threads");
+    import("tsx/esm/api").then(async ({ tsImport }) => {
+      const { lockDirectory } = await tsImport("./directory-lock.ts", url);
+      await lockDirectory({ directory, host, clock: performance, wallTimeMs: Date.now });
+      parentPort.on("message", () => {}).postMessage("locked");
+    });`;
+  const workerData = { directory, host: HOST, url: import.meta.url };
+  const worker = new Worker(script, { eval: true, workerData });
+  t.after(() => worker.terminate());
+  await once(worker, "message");
+  await assert.rejects(lockDirectory(options(directory)), { code: "directory-locked" });
+  await worker.terminate();
+  const next = startOwner(directory);
+  t.after(() => next.child.kill("SIGKILL"));
+  await next.locked;
+  assert.deepEqual(socketsIn(directory), []);
 });
 
 /** Does what a node on another machine does once the lock has stood still. */

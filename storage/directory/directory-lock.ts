@@ -2,8 +2,8 @@
  * Allows one process per data directory, without a wait after `kill -9`.
  *
  * There are two kinds of lock, because each alone fails in some environment:
- * 1. Sockets, by which the kernel tells that an owner on this machine exists, however long it is
- *    frozen (`lock-sockets.ts`). Such an owner is never replaced.
+ * 1. Sockets and flock, by which the kernel tells that an owner on this machine exists, however long
+ *    it is frozen (`lock-sockets.ts`, `lock-flock.ts`). Such an owner is never replaced.
  * 2. A directory `lock` inside, whose modification time proper-lockfile updates every few seconds
  *    while its owner lives, with an owner file beside it. It also works across machines.
  *    An owner that is proven dead (`lock-owner.ts`) is replaced at once. If that cannot be checked
@@ -14,9 +14,9 @@
  * its age, so it is only called once the lock is gone. So a clock that was wrong before a power
  * failure does not block a later start.
  *
- * The socket file is made last, so that it never takes the room that the lock needs. Each process
- * looks for other listeners once it listens itself, so of two that race for the lock, at most one
- * keeps it. This file uses promises, because it runs once, before the order of events matters.
+ * Of two processes that race for the lock, only one gets the flock. A socket file is made last, so
+ * that it never takes the room that the lock needs, and each process then looks for other
+ * listeners. This file uses promises, because it runs once, before the order of events matters.
  */
 import { realpathSync, rmdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -28,6 +28,8 @@ import { ReserveFiles } from "../log/reserve-files.ts";
 import { dropStartReserve } from "../log/start-reserve.ts";
 import {
   forgetOwner,
+  isKnownToLive,
+  isLocal,
   judge,
   type Owner,
   readOwner,
@@ -45,7 +47,7 @@ export interface DirectoryLockOptions extends TenureOptions {
   readonly onWait?:
     | ((wait: { readonly owner: string; readonly waitMs: number }) => void)
     | undefined;
-  /** The directory takes no socket file, so another container can take it while this one stalls. */
+  /** There is neither flock nor a socket file, so another container can replace a stalled owner. */
   readonly onNoSocket?: ((errno: string) => void) | undefined;
 }
 
@@ -95,10 +97,13 @@ async function takeLock(
   const { tenure, unlock } = made;
   try {
     const ownerPath = join(directory, OWNER);
+    const owner = { ...self, hasFlock: sockets.flock.isHeld };
+    let isWritten = writeOwner(ownerPath, owner);
     // The start's own reserve is too small to spare a file for the owner.
-    if (!writeOwner(ownerPath, self) && dropWriteReserve(directory)) writeOwner(ownerPath, self);
+    if (!isWritten && dropWriteReserve(directory)) isWritten = writeOwner(ownerPath, owner);
     tenure.begin();
-    const errno = await sockets.openFile();
+    await sockets.removeLeftFiles();
+    const errno = owner.hasFlock && isWritten ? undefined : await sockets.openFile();
     if (errno !== undefined) options.onNoSocket?.(errno);
     if (await sockets.findsListener()) throw lockedBy(directory, undefined);
   } catch (error) {
@@ -108,7 +113,7 @@ async function takeLock(
   const release = async (): Promise<void> => {
     try {
       // A process that waits for the lock must find no listener once the lock is gone.
-      await sockets.closeFile();
+      await sockets.withdraw();
       await unlock();
     } finally {
       await sockets.close();
@@ -129,14 +134,21 @@ async function clearLock(
   const position = positionOf(path);
   const owner = readOwner(ownerPath);
   const state = position === undefined ? "dead" : judge(owner, self);
-  if (state === "alive") throw lockedBy(directory, owner);
+  if (state === "alive" || isKnownToLive(owner, self)) throw lockedBy(directory, owner);
   if (state === "unknown") {
     onWait?.({ owner: describe(owner), waitMs: STALE_MS });
     if (await moves(path, clock)) throw lockedBy(directory, owner);
   }
-  // The sockets are asked after the wait, during which an owner that was stopping has ended.
+  // The kernel is asked after the wait, during which an owner that was stopping has ended.
   if (await sockets.findsListener()) throw lockedBy(directory, owner);
+  const flock = sockets.flock.take();
+  // A flock that no owner claims is another program's, as in `flock DIRECTORY raft-kv server`.
+  if (flock === "busy" && owner?.hasFlock) throw lockedBy(directory, owner);
   if (position === undefined || positionOf(path) !== position) return;
+  if (flock === "unavailable" && state === "unknown" && owner?.hasFlock && isLocal(owner, self)) {
+    const doubt = `${directory} may be in use by ${describe(owner)}: only the program flock can tell`;
+    throw new DirectoryLockedError(`${doubt}. If that process has ended, remove ${path}`);
+  }
   // Another process may take the lock next, and must not be judged by this owner.
   forgetOwner(ownerPath);
   removeLock(path);

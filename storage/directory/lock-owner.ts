@@ -14,6 +14,7 @@ import {
   rmSync,
   writeSync,
 } from "node:fs";
+import { isMainThread } from "node:worker_threads";
 import { isOutOfSpace } from "../errors.ts";
 
 export interface Owner {
@@ -26,14 +27,19 @@ export interface Owner {
    * 1.
    */
   readonly startTime: string;
-  /** The address of its guard socket, including the network namespace; "" if it has none. */
+  /** The network namespace and the name of its guard socket, as words; "" if it has none. */
   readonly guard: string;
+  /** A worker thread may end without a release, while its process lives on. */
+  readonly isWorker: boolean;
+  /** It holds the directory's flock, and so has no socket file. */
+  readonly hasFlock?: boolean;
 }
 
 export function thisProcess(host: string, guard: string): Owner {
   const { pid } = process;
   const startTime = startTimeOf(pid) ?? "";
-  return { host, boot: bootId(), pidNamespace: namespaceOf("pid"), pid, startTime, guard };
+  const place = { host, boot: bootId(), pidNamespace: namespaceOf("pid") };
+  return { ...place, pid, startTime, guard, isWorker: !isMainThread };
 }
 
 /** The identity of this process's pid or network namespace; "" if there are none. */
@@ -95,10 +101,32 @@ export function readOwner(path: string): Owner | undefined {
     const pid = fields.get("pid");
     if (typeof pid !== "number") return undefined;
     const place = { host: text("host"), boot: text("boot"), pidNamespace: text("pidNamespace") };
-    return { ...place, pid, startTime: text("startTime"), guard: text("guard") };
+    const isWorker = fields.get("isWorker") === true;
+    const hasFlock = fields.get("hasFlock") === true;
+    return {
+      ...place,
+      pid,
+      startTime: text("startTime"),
+      guard: text("guard"),
+      isWorker,
+      hasFlock,
+    };
   } catch {
     return undefined;
   }
+}
+
+/** Whether the owner has locked this very directory on this kernel, and not a copy's original. */
+export function isLocal(owner: Owner, self: Owner): boolean {
+  const isSameDirectory = owner.guard.split(" ")[1] === self.guard.split(" ")[1];
+  return self.boot !== "" && owner.boot === self.boot && isSameDirectory;
+}
+
+/** This outranks every other sign. The life of this process says nothing of its earlier nodes. */
+export function isKnownToLive(owner: Owner | undefined, self: Owner): boolean {
+  if (owner === undefined || owner.isWorker || owner.pid === self.pid) return false;
+  const isVisible = isLocal(owner, self) && owner.pidNamespace === self.pidNamespace;
+  return isVisible && startTimeOf(owner.pid) === owner.startTime;
 }
 
 export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" | "unknown" {

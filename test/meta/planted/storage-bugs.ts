@@ -184,7 +184,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "storage/directory/lock-sockets.ts",
-        find: "if (await this.#listensAt(name)) return true;",
+        find: "if (await this.#listensAt(file)) return true;",
         replace: "",
       },
     ],
@@ -201,5 +201,29 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [testFile("storage/file-system/locked-file-system.test.ts")],
+  },
+  {
+    number: 224,
+    title: "a start on another Node.js takes the directory of a running node",
+    edits: [
+      {
+        file: "storage/directory/directory-lock.ts",
+        find: " || isKnownToLive(owner, self)",
+        replace: "",
+      },
+    ],
+    finders: [testFile("storage/directory/directory-lock.test.ts")],
+  },
+  {
+    number: 225,
+    title: "a start ignores the flock of a frozen node",
+    edits: [
+      {
+        file: "storage/directory/directory-lock.ts",
+        find: 'flock === "busy" && owner?.hasFlock',
+        replace: "false",
+      },
+    ],
+    finders: [testFile("storage/directory/directory-lock.test.ts")],
   },
 ];

@@ -95,7 +95,8 @@ test("a frozen node keeps its directory from a container, and yields it to anoth
       () => "no answer",
     );
   const put = { method: "PUT", body: "x" };
-  const first = start(context, [process.execPath], words);
+  // Without flock, the node keeps a socket file, which this test can hide.
+  const first = start(context, ["env", "PATH=/nowhere", process.execPath], words);
   const patience = { what: "a write succeeds", limitMs: PATIENCE_MS };
   await until(patience, async () => (await statusOf(put)) === 200 || undefined);
   first.child.kill("SIGSTOP");
