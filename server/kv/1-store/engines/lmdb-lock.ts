@@ -21,6 +21,8 @@ export function withLockInMemory<Opened>(file: string, open: (path: string) => O
       folder = mkdtempSync("/dev/shm/raft-kv-");
       const link = join(folder, basename(file));
       symlinkSync(resolve(file), link);
+      // This throws on a mount that follows no links. The file itself may not exist yet.
+      statSync(link, { throwIfNoEntry: false });
       allocateLock(link);
       path = link;
     }
