@@ -23,7 +23,7 @@ import type { ServerConfig } from "./settings/config.ts";
 
 const BUILD = identifyBuild();
 
-type StoreContext = Pick<NodeContext, "log" | "fail" | "confirmLock"> & {
+type StoreContext = Pick<NodeContext, "log" | "fail" | "lock"> & {
   readonly config: Pick<ServerConfig, "engine" | "data">;
   readonly storage: ImagePlace & Pick<StorageOptions, "writeReserve">;
 };
@@ -55,11 +55,11 @@ class GuardedEngines extends DurableEngines {
 }
 
 export function chooseStore(context: StoreContext): ChosenStore {
-  const { config, storage, log, fail, confirmLock } = context;
+  const { config, storage, log, fail, lock } = context;
   const { engine, data } = config;
   const { fileSystem, clusterId, nodeId } = storage;
   const directory = join(data, "engine");
-  const choice = chooseEngine(engine, directory, confirmLock);
+  const choice = chooseEngine(engine, directory, () => lock.confirmSync());
   const image = new ImageFile(storage, choice.kind === "memory" ? BUILD : undefined, log);
   if (choice.kind === "memory") return { openStore: openMemoryStore, engines: undefined, image };
   if (choice.kind === "engine") {

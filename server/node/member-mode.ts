@@ -107,7 +107,7 @@ export function serveMachine(
     keepsWriteOrder: isEmbedded,
     onRemoved: () => endAsRemoved(context),
     onProgress,
-    confirmLock: context.confirmLock,
+    lock: context.lock,
     cpuMs: threadCpuMs,
     onLongWork: insight.workedLong,
     onDiverged: diverged,

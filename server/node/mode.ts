@@ -3,7 +3,7 @@
  * shows what the disk of a survivor contains. Types only.
  */
 import type { Clock, Random } from "../../raft/index.ts";
-import type { DurableStorage, Recall, StorageOptions } from "../../storage/index.ts";
+import type { DurableStorage, LockCheck, Recall, StorageOptions } from "../../storage/index.ts";
 import type { Insight } from "../api/insight/index.ts";
 import type { Channels } from "../api/resp/index.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -27,7 +27,7 @@ export interface NodeContext {
   readonly log: Logger;
   readonly storage: StorageOptions;
   /** Whether the data directory is still this node's. If it is not, `fail` was called. */
-  readonly confirmLock: () => boolean;
+  readonly lock: LockCheck;
   /** Reads their file only once, so that a change of mode cannot fail for that file. */
   readonly peerSecrets: () => readonly string[];
   /** Ends the process, because its answers can no longer be trusted. */

@@ -45,14 +45,14 @@ export function nodeContext(
   config: ServerConfig,
   directory: string,
   surroundings: Surroundings,
-  parts: Pick<NodeContext, "insight" | "memory" | "stateBytesMax" | "confirmLock">,
+  parts: Pick<NodeContext, "insight" | "memory" | "stateBytesMax" | "lock">,
 ): NodeContext {
   const { log, fail, removed = () => {}, serve: own = serve, hasClientPort = true } = surroundings;
   const { insight } = parts;
   const clock = new SystemClock(insight.timerFired);
   const { id: nodeId, clusterId, members, segmentBytes } = config;
   const firstBytes = Math.min(FIRST_SEGMENT_BYTES, segmentBytes);
-  const fileSystem = lockedFileSystem(new NodeFileSystem(), parts.confirmLock);
+  const fileSystem = lockedFileSystem(new NodeFileSystem(), parts.lock);
   const copying = copyingOf(directory);
   const writeReserve = new WriteReserve({ fileSystem, directory, clock, copying });
   const storage: StorageOptions = {

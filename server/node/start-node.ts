@@ -63,10 +63,9 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const wasNew = isNew(directory) && !config.survivor;
   // No client can send or read while the event loop is blocked, so that time is no stall.
   const memory = new MemoryAccount(pausingClock(clock, () => insight.blockedMs));
-  const connected = { insight, memory, stateBytesMax: plan.stateBytesMax };
+  const connected = { insight, memory, stateBytesMax: plan.stateBytesMax, lock: lock.check };
   const discovering = new Discovering();
-  const confirmLock = lock.confirm;
-  const own = nodeContext(config, directory, { ...given, log }, { ...connected, confirmLock });
+  const own = nodeContext(config, directory, { ...given, log }, connected);
   const context = calledBack(discovering.prepare(own));
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
   if (wasNew) markAsNew(directory);
@@ -99,7 +98,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const running = { clients, modes, lock, insight, discovering, stopClock };
   const { app, headers } = clients;
   const releaseLostLock = async (): Promise<void> => {
-    if (!lock.confirm()) await Promise.allSettled([lock.release()]);
+    if (!lock.check.confirmSync()) await Promise.allSettled([lock.release()]);
   };
   return { gateway, app, headers, stopClock, stop: (done) => stop(running, done), releaseLostLock };
 }

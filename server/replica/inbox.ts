@@ -38,9 +38,12 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   #tickedAtMs: MonotonicMs = 0;
 
   readonly #tidy: () => void;
+  /** For questions that are answered outside a turn. Their senders repeat them. */
+  readonly #hasLock: () => boolean;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, loop: Loop<Result>) {
     this.#tidy = () => options.machine.tidy?.();
+    this.#hasLock = () => options.lock?.isCertain() !== false;
     this.#clock = options.clock;
     this.#timing = options.timing;
     this.#parts = parts;
@@ -175,7 +178,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         // A stopping leader transfers leadership to a member that stays. Otherwise, several
         // stopping members would pass it around.
         if (requests.service.isLeaving && message.envelope.message.kind === "timeout-now") return;
-        if (this.#hasForgotten(message.envelope)) return;
+        // Without turns, the answers would pile up for as long as the disk hangs.
+        if (this.#loop.isStalled || this.#hasForgotten(message.envelope)) return;
         // To the leader this is a lost message, which it repeats until there is room.
         if (this.#parts.checkpoints?.isOverfull === true && hasCommands(message.envelope)) return;
         this.#step(message.envelope);
@@ -189,7 +193,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         requests.writes.results(message);
         return;
       case "repair-request":
-        if (!isGuest) lender.asked(message, this.#loop.transport);
+        if (!isGuest && this.#hasLock()) lender.asked(message, this.#loop.transport);
         return;
       case "state-report":
         if (!isGuest) stateGuard.reported(message, this.#loop.appliedIndex, this.#clock.now());
@@ -198,7 +202,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         if (!isGuest) stateGuard.judged(message, this.#clock.now());
         return;
       case "leader-question":
-        if (!isGuest) this.#asked(message);
+        if (!isGuest && this.#hasLock()) this.#asked(message);
         return;
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
@@ -275,16 +279,19 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     return this.#parts.longWork.isBusy(id);
   }
 
-  /** The envelope is handled at once, in its own turn, while the received file is available. */
+  /** The envelope is handled in its own turn, while the received file is available. */
   snapshotReceived(envelope: Envelope, received: ReceivedSnapshot): void {
     const { node, snapshotter } = this.#parts;
-    snapshotter.received(received);
-    if (envelope.term !== LENT_TERM && !snapshotter.isInstalling) {
-      node.step(envelope, this.#clock.now());
-      this.#loop.turn();
-      this.#loop.adoptIfUseful(received.description);
-    }
-    snapshotter.discardReceived();
+    this.#loop.withLock(() => {
+      if (this.#loop.isClosed) return;
+      snapshotter.received(received);
+      if (envelope.term !== LENT_TERM && !snapshotter.isInstalling) {
+        node.step(envelope, this.#clock.now());
+        this.#loop.confirmedTurn();
+        this.#loop.adoptIfUseful(received.description);
+      }
+      snapshotter.discardReceived();
+    });
   }
 
   snapshotSent(to: number, ok: boolean): void {

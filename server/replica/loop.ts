@@ -91,6 +91,8 @@ export class Loop<Result> {
   #isApplyPostponed = false;
   #isClosed = false;
   #isAwaitingRoom = false;
+  /** Since when a turn waits for the check of the lock. */
+  #lockAskedAtMs: MonotonicMs | undefined;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, member: MembershipView) {
     this.#options = options;
@@ -199,9 +201,33 @@ export class Loop<Result> {
   }
 
   /** Handles one Ready, and further ones until `untilMs` (turn-timing.ts). */
-  turn(untilMs: MonotonicMs = Number.NEGATIVE_INFINITY): void {
+  turn(untilMs?: MonotonicMs): void {
     // A successor on this node's directory may have voted, so not even a heartbeat is answered.
-    if (!this.#mayWork || this.#options.confirmLock?.() === false) return;
+    if (this.#options.lock?.isCertain() !== false) this.confirmedTurn(untilMs);
+    else if (this.#lockAskedAtMs === undefined) {
+      this.#lockAskedAtMs = this.#now();
+      this.withLock(() => this.confirmedTurn());
+    }
+  }
+
+  /** Runs `work` once the lock is confirmed, and never if the lock is lost. */
+  withLock(work: () => void): void {
+    const { lock } = this.#options;
+    if (lock === undefined) work();
+    else lock.confirm((isHeld) => isHeld && work());
+  }
+
+  /** Whether turns have waited so long for the lock that the others count this node as down. */
+  get isStalled(): boolean {
+    const askedAtMs = this.#lockAskedAtMs;
+    const { electionTimeoutMs } = this.#options.timing;
+    return askedAtMs !== undefined && this.#now() - askedAtMs >= electionTimeoutMs;
+  }
+
+  /** The caller must just have confirmed the lock. */
+  confirmedTurn(untilMs: MonotonicMs = Number.NEGATIVE_INFINITY): void {
+    this.#lockAskedAtMs = undefined;
+    if (!this.#mayWork) return;
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();

@@ -11,7 +11,7 @@ import type {
   SnapshotMetadata,
   StateMachine,
 } from "../../raft/index.ts";
-import type { Recall, Storage } from "../../storage/index.ts";
+import type { LockCheck, Recall, Storage } from "../../storage/index.ts";
 import type { StateHash } from "../kv/index.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { ProgressListener } from "../platform/progress.ts";
@@ -244,7 +244,7 @@ export interface ReplicaOptions<Result> {
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
   readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
   /** Whether the storage is still this node's. Undefined: nobody can take it. */
-  readonly confirmLock?: (() => boolean) | undefined;
+  readonly lock?: Omit<LockCheck, "confirmSync"> | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */
   readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */

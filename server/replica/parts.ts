@@ -294,7 +294,7 @@ function buildRequests<Result>(
     self: { id: storage.identity.nodeId, incarnation: options.processIncarnation },
     settings: options.initialConfiguration.members,
     requestTimeoutMs: timing.requestTimeoutMs,
-    hasLease: timing.leaseDriftBound !== undefined,
+    hasLease: () => timing.leaseDriftBound !== undefined && options.lock?.isCertain() !== false,
     appliedIndex: restored.snapshot?.index ?? 0,
     accepts: options.acceptsCommand,
     quota: options.quota,

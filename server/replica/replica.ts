@@ -265,7 +265,7 @@ export class Replica<Result> implements MembershipView {
     if (this.isStopping || !this.isCaughtUp || node.leaderId === 0) return false;
     // Supervisors stop the next node once this one is ready, so it must count in the majority.
     if (this.#options.discovers === true && this.#isLearner) return false;
-    if (!stateGuard.trustsState || commits.isStandingStill) return false;
+    if (!stateGuard.trustsState || commits.isStandingStill || this.#loop.isStalled) return false;
     // Most commands are refused without a feature level.
     if (featureLevels.isRising) return false;
     if (checkpoints?.isFailing === true && checkpoints.isFull) return false;

@@ -572,17 +572,42 @@ for (const [name, stall] of Object.entries(STALLS)) {
     const { directory, lost } = given;
     const lock = await lockDirectory(given);
     stall(given);
-    assert.equal(lock.confirm(), true);
+    assert.equal(lock.check.confirmSync(), true);
     assert.equal(lost.length, 0);
     // The last answer has not renewed the lock, so it must not be relied on.
     takeOver(directory);
-    assert.deepEqual([lock.confirm(), lock.confirm()], [false, false]);
+    assert.deepEqual([lock.check.confirmSync(), lock.check.confirmSync()], [false, false]);
     assert.equal(lost.length, 1);
     assert.match(String(lost[0]), /the lock of .* is lost/u);
     await lock.release();
     assert.deepEqual(new Set(fs.readdirSync(directory)), new Set(["lock", "lock-owner"]));
   });
 }
+
+test("a check that hangs is repeated once, since its answer may be outdated", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const given = options(temporaryDirectory());
+  const lock = await lockDirectory(given);
+  let meanwhile = (): void => {};
+  const hang = (path: string, _: string, done: (error: null, text: string) => void): void => {
+    setImmediate(done, null, fs.readFileSync(path, "utf8"));
+    given.manual.advance(STALE_MS);
+    meanwhile();
+  };
+  const reads = t.mock.method(nodeFs, "readFile", hang);
+  syncBuiltinESMExports();
+  t.after(() => {
+    reads.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const confirms = () => new Promise((resolve) => lock.check.confirm(resolve));
+  assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 0]);
+  given.manual.advance(STALE_MS);
+  assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 2]);
+  meanwhile = () => takeOver(given.directory);
+  assert.deepEqual([await confirms(), given.lost.length], [false, 1]);
+  await lock.release();
+});
 
 test("an owner that stops right after a stall leaves a successor's lock alone", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
@@ -608,7 +633,7 @@ test("only a stalled owner reads its file, and it can do without a descriptor", 
   });
   const confirmsByReading = (): boolean => {
     const before = reads.mock.callCount();
-    assert.equal(lock.confirm(), true);
+    assert.equal(lock.check.confirmSync(), true);
     return reads.mock.callCount() > before;
   };
   assert.equal(confirmsByReading(), false);
@@ -622,6 +647,37 @@ test("only a stalled owner reads its file, and it can do without a descriptor", 
   await lock.release();
   assert.deepEqual(given.lost, []);
 });
+
+for (const isShown of [true, false]) {
+  const outcome = isShown ? "counts if its time shows" : "ends the lock if its time never shows";
+  test(`a renewal that a quota refuses ${outcome}`, async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout", "Date"], now: FUTURE });
+    const given = options(temporaryDirectory());
+    const lock = await lockDirectory(given);
+    const refuse = (path: string, at: Date, changed: Date, done: fs.NoParamCallback): void => {
+      if (isShown) fs.utimesSync(path, at, changed);
+      done(Object.assign(new Error("quota exceeded"), { code: "EDQUOT", errno: -122 }));
+    };
+    const renewals = t.mock.method(nodeFs, "utimes", refuse);
+    syncBuiltinESMExports();
+    t.after(() => {
+      renewals.mock.restore();
+      syncBuiltinESMExports();
+    });
+    const renewUpTo = async (count: number): Promise<void> => {
+      while (given.lost.length === 0 && renewals.mock.callCount() < count) {
+        t.mock.timers.tick(500);
+        await new Promise((resolve) => setImmediate(resolve));
+      }
+    };
+    await renewUpTo(20);
+    assert.equal(given.lost.length, isShown ? 0 : 1);
+    takeOver(given.directory);
+    await renewUpTo(40);
+    assert.equal(given.lost.length, 1);
+    await assert.rejects(lock.release());
+  });
+}
 
 test("a directory that cannot hold data is refused in words", {
   skip: process.platform === "win32" && "needs ENOTDIR",

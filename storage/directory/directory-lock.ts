@@ -23,6 +23,7 @@ import { join } from "node:path";
 import lockfile from "proper-lockfile";
 import type { Clock } from "../../raft/index.ts";
 import { DirectoryLockedError, errnoOf, isOutOfSpace, UnusableDirectoryError } from "../errors.ts";
+import type { LockCheck } from "../file-system/locked-file-system.ts";
 import { NodeFileSystem } from "../file-system/node-file-system.ts";
 import { ReserveFiles } from "../log/reserve-files.ts";
 import { dropStartReserve } from "../log/start-reserve.ts";
@@ -52,8 +53,8 @@ export interface DirectoryLockOptions extends TenureOptions {
 }
 
 export interface DirectoryLock {
-  /** Whether this process still has the lock. It is cheap enough to ask at each write. */
-  readonly confirm: () => boolean;
+  /** It is cheap enough to ask at each write. */
+  readonly check: LockCheck;
   release(): Promise<void>;
 }
 
@@ -120,7 +121,7 @@ async function takeLock(
     }
   };
   let released: Promise<void> | undefined;
-  return { confirm: () => tenure.confirm(), release: () => (released ??= release()) };
+  return { check: tenure, release: () => (released ??= release()) };
 }
 
 /** Removes the lock of an owner that is gone, unless another process is quicker. */

@@ -10,7 +10,8 @@
  */
 import * as nodeFs from "node:fs";
 import type { Clock } from "../../raft/index.ts";
-import { errnoOf, LockLostError } from "../errors.ts";
+import { errnoOf, isOutOfSpace, LockLostError } from "../errors.ts";
+import type { LockCheck } from "../file-system/locked-file-system.ts";
 
 /** After this time without an update, the owner of a lock counts as gone. */
 export const STALE_MS = 10_000;
@@ -38,7 +39,7 @@ interface OwnerFile {
 
 type Done = (error: Error | null) => void;
 
-export class LockTenure {
+export class LockTenure implements LockCheck {
   readonly #ownerPath: string;
   readonly #options: TenureOptions;
   #renewedAt: Moment;
@@ -60,8 +61,30 @@ export class LockTenure {
     this.#written = { text: changedMs === undefined ? undefined : this.#text(), changedMs };
   }
 
+  isCertain(): boolean {
+    return !this.#isOver && (this.#written === undefined || this.#isRecent(this.#renewedAt));
+  }
+
+  /**
+   * An answer that took long may be outdated, so the file is read again. That happens only once, or
+   * a slow disk would never confirm the lock.
+   */
+  confirm(done: (isHeld: boolean) => void, mayRepeat = true): void {
+    if (this.#isOver || this.isCertain()) {
+      done(!this.#isOver);
+      return;
+    }
+    const began = this.#now();
+    nodeFs.readFile(this.#ownerPath, "utf8", (error, text) => {
+      if (mayRepeat && !this.#isRecent(began)) this.confirm(done, false);
+      else if (error === null && text === this.#written?.text) done(!this.#isOver);
+      // The disk has just answered, so the rare cases may block.
+      else done(this.confirmSync());
+    });
+  }
+
   /** Whether the lock is held. Reports its loss, or that it cannot be checked. */
-  confirm(): boolean {
+  confirmSync(): boolean {
     try {
       if (this.#isHeld()) return true;
     } catch (error) {
@@ -73,10 +96,12 @@ export class LockTenure {
 
   #isHeld(): boolean {
     if (this.#isOver) return false;
+    return this.#written === undefined || this.isCertain() || this.#finds(this.#written);
+  }
+
+  #isRecent({ monotonicMs, wallMs }: Moment): boolean {
     const { clock, wallTimeMs } = this.#options;
-    const { monotonicMs, wallMs } = this.#renewedAt;
-    const ageMs = Math.max(clock.now() - monotonicMs, Math.abs(wallTimeMs() - wallMs));
-    return ageMs < CERTAIN_MS || this.#written === undefined || this.#finds(this.#written);
+    return Math.max(clock.now() - monotonicMs, Math.abs(wallTimeMs() - wallMs)) < CERTAIN_MS;
   }
 
   lose(cause?: unknown): void {
@@ -93,15 +118,10 @@ export class LockTenure {
     return {
       mkdir: nodeFs.mkdir,
       stat: nodeFs.stat,
-      utimes: (path: string, accessed: Date, changed: Date, done: Done): void => {
-        const began = this.#now();
-        if (!this.confirm()) {
-          done(new LockLostError(this.#options.directory));
-          return;
-        }
-        nodeFs.utimes(path, accessed, changed, (error) => {
-          if (error === null && this.confirm()) this.#renewedAt = began;
-          done(error);
+      utimes: (path: string, _accessed: Date, changed: Date, done: Done): void => {
+        this.confirm((isHeld) => {
+          if (isHeld) this.#renew(path, changed, done);
+          else done(new LockLostError(this.#options.directory));
         });
       },
       rmdir: (path: string, done: Done): void => {
@@ -113,6 +133,16 @@ export class LockTenure {
         if (this.#isHeld()) nodeFs.rmdirSync(path);
       },
     };
+  }
+
+  #renew(lock: string, time: Date, done: Done): void {
+    const began = this.#now();
+    touch(lock, time, (error) => {
+      this.confirm((isHeld) => {
+        if (error === null && isHeld) this.#renewedAt = began;
+        done(error);
+      });
+    });
   }
 
   #release(lock: string, done: Done): void {
@@ -151,4 +181,12 @@ export class LockTenure {
   #now(): Moment {
     return { monotonicMs: this.#options.clock.now(), wallMs: this.#options.wallTimeMs() };
   }
+}
+
+/** Beyond a quota, btrfs refuses the call but shows the new time, which is all that a start sees. */
+function touch(path: string, time: Date, done: Done): void {
+  nodeFs.utimes(path, time, time, (error) => {
+    if (!isOutOfSpace(error)) done(error);
+    else nodeFs.stat(path, (_, stats) => done(stats?.mtime.getTime() === +time ? null : error));
+  });
 }

@@ -10,7 +10,11 @@ import { NodeFileSystem } from "./node-file-system.ts";
 function owner(context: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-locked-"));
   const lock = { isHeld: true };
-  const fileSystem = lockedFileSystem(new NodeFileSystem(), () => lock.isHeld);
+  const fileSystem = lockedFileSystem(new NodeFileSystem(), {
+    isCertain: () => false,
+    confirm: (done) => void setImmediate(done, lock.isHeld),
+    confirmSync: () => lock.isHeld,
+  });
   const path = join(directory, "log");
   const file = fileSystem.openSync(path, { access: "create", durable: true });
   context.after(() => {

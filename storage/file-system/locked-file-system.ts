@@ -8,8 +8,18 @@
 import { FileSystemError } from "../errors.ts";
 import type { Done, File, FileSystem } from "./file-system.ts";
 
-export function lockedFileSystem(inner: FileSystem, confirm: () => boolean): FileSystem {
-  const fence = new Fence(confirm);
+/** Tells whether the directory is still this process's. A loss is also reported to its owner. */
+export interface LockCheck {
+  /** Whether the lock is known to be held without a look at the disk. */
+  isCertain(): boolean;
+  /** Calls `done` at once, unless the answer needs a look at the disk. */
+  confirm(done: (isHeld: boolean) => void): void;
+  /** Only for a caller that blocks on the disk anyway. */
+  confirmSync(): boolean;
+}
+
+export function lockedFileSystem(inner: FileSystem, lock: LockCheck): FileSystem {
+  const fence = new Fence(lock);
   return {
     listSync: (directory) => inner.listSync(directory),
     freeBytes: (directory, done) => inner.freeBytes(directory, done),
@@ -21,12 +31,14 @@ export function lockedFileSystem(inner: FileSystem, confirm: () => boolean): Fil
     unlink: (path, done) => fence.run(path, done, (ended) => inner.unlink(path, ended)),
     syncDirectory: (path, done) => fence.run(path, done, (end) => inner.syncDirectory(path, end)),
     openSync(path, options) {
-      if (options.access === "create" && !confirm()) throw lost(path);
+      if (options.access === "create" && !lock.confirmSync()) throw lost(path);
       return lockedFile(inner.openSync(path, options), fence);
     },
     open(path, options, done) {
-      if (options.access === "create" && !confirm()) process.nextTick(done, lost(path), undefined);
-      else inner.open(path, options, (error, file) => done(error, file && lockedFile(file, fence)));
+      const open = (): void =>
+        inner.open(path, options, (error, file) => done(error, file && lockedFile(file, fence)));
+      if (options.access !== "create") open();
+      else fence.run(path, (error) => done(error, undefined), open);
     },
   };
 }
@@ -48,21 +60,22 @@ function lockedFile(file: File, fence: Fence): File {
 }
 
 class Fence {
-  readonly #confirm: () => boolean;
+  readonly #lock: LockCheck;
 
-  constructor(confirm: () => boolean) {
-    this.#confirm = confirm;
+  constructor(lock: LockCheck) {
+    this.#lock = lock;
   }
 
   runSync(path: string, change: () => void): void {
-    if (!this.#confirm()) throw lost(path);
+    if (!this.#lock.confirmSync()) throw lost(path);
     change();
-    if (!this.#confirm()) throw lost(path);
+    if (!this.#lock.confirmSync()) throw lost(path);
   }
 
   run(path: string, done: Done, change: (ended: Done) => void): void {
-    if (this.#confirm()) change((error) => done(this.#confirm() ? error : lost(path)));
-    else process.nextTick(done, lost(path));
+    const ended: Done = (error) =>
+      this.#lock.confirm((isHeld) => done(isHeld ? error : lost(path)));
+    this.#lock.confirm((isHeld) => (isHeld ? change(ended) : process.nextTick(done, lost(path))));
   }
 }
 

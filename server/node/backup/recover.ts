@@ -45,7 +45,7 @@ export async function recover(directory: string, file: string): Promise<Recovere
     const { clusterId, nodeId } = identity;
     const state = readSurvivor({ fileSystem, directory, clusterId, nodeId });
     // Reading blocks the renewal of the lock, and may take long enough for a node to start here.
-    if (!lock.confirm()) throw new LockLostError(directory);
+    if (!lock.check.confirmSync()) throw new LockLostError(directory);
     const { previous } = await save(state, file);
     return { ...summaryOf(state), previous };
   } finally {

@@ -31,7 +31,8 @@ interface Deps {
   /** For timeouts (../long-work/). */
   readonly requestClock: Pick<Clock, "now">;
   readonly requestTimeoutMs: number;
-  readonly hasLease: boolean;
+  /** False also while the directory's lock is in doubt, since only a turn confirms that lock. */
+  readonly hasLease: () => boolean;
   readonly appliedIndex: LogIndex;
   readonly service: Service;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
@@ -114,7 +115,7 @@ export class Reads {
     const writesUntilMs = awaitsWrites ? nowMs + WRITES_WAIT_MS : undefined;
     this.#pending.gather({ done, minRevision, patientUntilMs, deadlineMs, forward, writesUntilMs });
     // With a lease, the read is answered in this turn, if the clock was read after the request.
-    if (hasLease && node.role === "leader") this.#startBatch();
+    if (hasLease() && node.role === "leader") this.#startBatch();
     askTurn();
   }
 

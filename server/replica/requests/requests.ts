@@ -32,7 +32,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   /** The members according to this node's settings. */
   readonly settings: readonly Member[];
   readonly requestTimeoutMs: number;
-  readonly hasLease: boolean;
+  readonly hasLease: () => boolean;
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly isRenewal: ((command: Uint8Array) => boolean) | undefined;

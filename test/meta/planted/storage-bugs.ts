@@ -196,7 +196,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "storage/file-system/locked-file-system.ts",
-        find: "done(this.#confirm() ? error : lost(path))",
+        find: "done(isHeld ? error : lost(path))",
         replace: "done(error)",
       },
     ],

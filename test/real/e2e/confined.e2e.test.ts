@@ -6,11 +6,14 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
+  closeSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
@@ -198,4 +201,52 @@ test("a script says so if Lua gets no memory", async (context) => {
   } finally {
     client.disconnect();
   }
+});
+
+for (const engine of ["memory", "disk"]) {
+  test(`only probes and stale reads pass while the check of the lock hangs: ${engine}`, {
+    skip: process.platform !== "linux" && "needs a named pipe",
+  }, async (context) => {
+    const { words, data, url } = await singleNode();
+    const flags = ["--engine", engine, "--lease-drift-bound", "0.1"];
+    // The signal moves the wall clock, as a suspension does, so that the lock must be checked.
+    const suspension = `data:text/javascript,process.on("SIGURG", () => {
+      const { now } = Date; Date.now = () => now() + 60_000; console.log("suspended"); })`;
+    const node = start(context, [process.execPath, "--import", suspension], [...words, ...flags]);
+    const statusOf = async (path: string, init: RequestInit = {}): Promise<number> =>
+      (await fetch(`${url}${path}`, { ...init, signal: AbortSignal.timeout(PATIENCE_MS) })).status;
+    const put = (key: string) => statusOf(`/v1/kv/${key}`, { method: "PUT", body: "x" });
+    const patience = { what: "a write succeeds", limitMs: PATIENCE_MS };
+    await node.says('"serving"');
+    await until(patience, async () => (await put("a")) === 200 || undefined);
+    // A read of a named pipe hangs like that of a file whose server does not answer.
+    const owner = join(data, "lock-owner");
+    renameSync(owner, `${owner}.kept`);
+    execFileSync("mkfifo", [owner]);
+    const pipe = openSync(owner, "r+");
+    node.child.kill("SIGURG");
+    await node.says("suspended");
+    const answered: number[] = [];
+    const held = [statusOf("/v1/kv/a"), put("b")].map(async (call) => answered.push(await call));
+    const unready = { ...patience, what: "the node is not ready" };
+    await until(unready, async () => (await statusOf("/readyz")) === 503 || undefined);
+    assert.equal(await statusOf("/livez"), 200);
+    assert.equal(await statusOf("/v1/kv/a?consistency=stale"), 200);
+    assert.equal(await statusOf("/v1/kv/b?consistency=stale"), 404);
+    assert.deepEqual(answered, []);
+    renameSync(`${owner}.kept`, owner);
+    closeSync(pipe);
+    await Promise.all(held);
+    assert.deepEqual(answered, [200, 200]);
+  });
+}
+
+const HARDENED = 'mount -t tmpfs -o nosymfollow none /dev/shm && exec "$@"';
+
+test("the disk engine starts where /dev/shm follows no links", {
+  skip: !works("unshare", "--mount", "sh", "-c", HARDENED, "sh", "true") && "needs to mount",
+}, async (context) => {
+  const { words } = await singleNode();
+  const launcher = ["unshare", "--mount", "sh", "-c", HARDENED, "sh", process.execPath];
+  await start(context, launcher, [...words, "--engine", "disk"]).says('"serving"');
 });

@@ -78,6 +78,8 @@ export class GuardedNode {
   readonly lines: string[] = [];
   /** The wall clock stands still unless a test moves it. */
   wallMs = WALL_CLOCK_MS;
+  /** While this is set, the lock is in doubt, and each check waits here for its answer. */
+  lockChecks: (() => void)[] | undefined;
   machine = new FallibleMachine();
   replica: Replica<KvResult>;
   #storage: Storage | undefined;
@@ -210,6 +212,10 @@ export class GuardedNode {
       storage,
       machine: this.machine,
       checkpointer: this.#cluster.checkpointerFor(this),
+      lock: {
+        isCertain: () => this.lockChecks === undefined,
+        confirm: (done) => (this.lockChecks ? this.lockChecks.push(() => done(true)) : done(true)),
+      },
       onProgress: clock.onProgress,
       cpuMs: () => clock.now() * this.#cluster.cpuShare,
       featureLevelMax: this.#cluster.featureLevel,
