@@ -108,6 +108,7 @@ export function serveMachine(
     onRemoved: () => endAsRemoved(context),
     onProgress,
     lock: context.lock,
+    askForRoom: (done) => void membersWithRoom(context).then(done),
     cpuMs: threadCpuMs,
     onLongWork: insight.workedLong,
     onDiverged: diverged,
@@ -133,6 +134,14 @@ export function serveMachine(
     leave: (done) => replica.leave(done),
     close: (done, spentMs = 0) => replica.close(GRACE_MS - spentMs, done),
   };
+}
+
+/** A member with a `reason` has no current report. */
+async function membersWithRoom({ insight }: NodeContext): Promise<ReadonlySet<number>> {
+  const members = (await insight.cluster())?.members.filter(
+    ({ reason, report }) => reason === null && !report?.diskLacks && !report?.checkpointsFail,
+  );
+  return new Set(members?.map(({ id }) => id));
 }
 
 function scriptPartsOf(

@@ -245,6 +245,8 @@ export interface ReplicaOptions<Result> {
   readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
   /** Whether the storage is still this node's. Undefined: nobody can take it. */
   readonly lock?: Omit<LockCheck, "confirmSync"> | undefined;
+  /** Finds the members that report room for entries. `done` is called at most once. */
+  readonly askForRoom?: ((done: (ids: ReadonlySet<number>) => void) => void) | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */
   readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */

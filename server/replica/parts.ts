@@ -106,9 +106,9 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const trustsState = (): boolean => stateGuard.trustsState;
   const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
   const isServing = (): boolean => isCaughtUp() && trustsState();
-  const forDuties = { node, storage, machine, wallClock, grace, isServing, isLinked, submit };
+  const forDuties = { node, machine, wallClock, grace, isServing, isLinked, submit };
   const knowsDate = (): boolean => wallTime?.isMeasuring !== true;
-  const leaderDuties = new LeaderDuties({ ...forDuties, checkpoints, knowsDate });
+  const leaderDuties = new LeaderDuties({ ...options, ...forDuties, checkpoints, knowsDate });
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = buildLevels(options, node, requests);

@@ -11,6 +11,9 @@ class Bench {
   term = 1;
   hasRoom = true;
   isServing = true;
+  nowMs = 1;
+  withRoom: readonly number[] = [];
+  timesAsked = 0;
   timesStopped = 0;
   /** The members to which leadership was to be transferred, once for each attempt. */
   readonly offers: number[] = [];
@@ -73,6 +76,11 @@ class Bench {
         this.#decide.push(done);
       },
       isLinked: () => true,
+      clock: { now: () => this.nowMs },
+      askForRoom: (done) => {
+        this.timesAsked += 1;
+        done(new Set(this.withRoom));
+      },
     });
   }
 
@@ -85,7 +93,7 @@ class Bench {
     this.role = role;
     this.term = term;
     this.hasRoom = hasRoom;
-    this.#duties.tick(1, 0);
+    this.#duties.tick(this.nowMs, 0);
   }
 }
 
@@ -134,6 +142,19 @@ describe("a leader whose disk is full", () => {
     bench.tick("follower", true);
     bench.tick("leader", false, 3);
     assert.deepEqual(bench.offers, [3, 3]);
+  });
+
+  test("hands over again once a majority reports room, and asks once a second", () => {
+    const bench = new Bench();
+    bench.tick("leader", false);
+    for (const withRoom of [[], [2], [3], [2, 4], [2, 3]]) {
+      assert.deepEqual(bench.offers, [3]);
+      bench.withRoom = withRoom;
+      bench.nowMs += 1_000;
+      bench.tick("leader", false, 3);
+      bench.tick("leader", false);
+    }
+    assert.deepEqual([bench.offers, bench.timesAsked], [[3, 3], 5]);
   });
 
   test("writes no time entries", () => {

@@ -5,6 +5,7 @@
  */
 
 import {
+  type Clock,
   type ClusterTime,
   encodeCommands,
   type LogIndex,
@@ -18,7 +19,7 @@ import {
 import type { Storage } from "../../../storage/index.ts";
 import { featuresAt } from "../../platform/features.ts";
 import type { LeaseGrace } from "../long-work/lease-grace.ts";
-import type { ReplicatedMachine } from "../options.ts";
+import type { ReplicaOptions, ReplicatedMachine } from "../options.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 
 /**
@@ -27,13 +28,15 @@ import type { Checkpoints } from "../snapshots/checkpoints.ts";
  */
 const UNLOGGED_MS = 5_000;
 const UNLOGGED_PART = 0.01;
+const ASK_FOR_ROOM_MS = 1_000;
 
 type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transferLeadership"> &
   Pick<RaftNode, "clusterTime" | "lastTime" | "proposeTime" | "stopTime"> & {
     status(): Pick<RaftStatus, "id" | "progress">;
   };
 
-interface Deps<Result> {
+interface Deps<Result> extends Pick<ReplicaOptions<Result>, "askForRoom"> {
+  readonly clock: Pick<Clock, "now">;
   readonly node: Leader;
   readonly storage: Pick<Storage, "hasRoom">;
   readonly checkpoints?: Pick<Checkpoints, "isFull"> | undefined;
@@ -58,6 +61,7 @@ export class LeaderDuties<Result> {
   #timeIndex: LogIndex = 0;
   /** The term in which it transferred leadership because of a full disk; 0 while there is space. */
   #transferredIn: Term = 0;
+  #asksForRoomAtMs: MonotonicMs = 0;
   /** The number of running commands that the state machine requested. */
   #submitting = 0;
   #searched: { readonly index: LogIndex; readonly deadline: ClusterTime } | undefined;
@@ -81,7 +85,7 @@ export class LeaderDuties<Result> {
     if (hasRoom) {
       if (knowsDate()) this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
-    } else this.#transferOnce(nowMs);
+    } else this.#leaveFullDisk(nowMs);
   }
 
   /** Returns the time until something expires. */
@@ -103,14 +107,27 @@ export class LeaderDuties<Result> {
   }
 
   /**
-   * Transfers leadership only once per term and full disk. Every election uses space in all logs,
-   * so if all disks are full, repeated transfers would use up the space for elections. The term is
-   * checked, because leadership may return within a tick.
+   * Every election uses space in all logs, so if all disks are full, repeated transfers would use
+   * up the space for elections. So only the first transfer is made without asking for room. The
+   * term is checked, because leadership may return within a tick.
    */
-  #transferOnce(nowMs: MonotonicMs): void {
+  #leaveFullDisk(nowMs: MonotonicMs): void {
     const { term } = this.#deps.node;
     if (this.#transferredIn === 0) this.#transferredIn = term;
     if (this.#transferredIn === term) this.handOver(nowMs);
+    else if (nowMs >= this.#asksForRoomAtMs) {
+      this.#asksForRoomAtMs = nowMs + ASK_FOR_ROOM_MS;
+      this.#deps.askForRoom?.((ids) => this.#handOverToRoom(ids));
+    }
+  }
+
+  /** Without room at a majority, a successor would accept writes that cannot commit. */
+  #handOverToRoom(withRoom: ReadonlySet<NodeId>): void {
+    const { node, clock } = this.#deps;
+    const { progress, id: self } = node.status();
+    const others = progress.filter(({ id, role }) => id !== self && role === "voter");
+    const isMajority = 2 * others.filter(({ id }) => withRoom.has(id)).length > others.length + 1;
+    if (isMajority && !this.hasRoom) this.handOver(clock.now(), withRoom);
   }
 
   /** Asks the most up-to-date reachable voter among these to take over (3.10). */

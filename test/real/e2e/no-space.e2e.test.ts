@@ -11,7 +11,13 @@ import { chooseEngine } from "../../../server/kv/1-store/engines/choose-engine.t
 import { retryingFiles } from "../../../server/kv/1-store/engines/retrying-files.ts";
 import { SystemClock } from "../../../server/platform/clock.ts";
 import { FileSystemError, NodeFileSystem, WriteReserve } from "../../../storage/index.ts";
-import { ask, PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
+import {
+  ask,
+  PATIENCE_MS,
+  STEADY_LEADER,
+  startCluster,
+  until,
+} from "../support/cluster-process.ts";
 
 const MIB = 1024 * 1024;
 const BTRFS = "truncate -s 160M image; mkfs.btrfs image";
@@ -179,6 +185,38 @@ for (const shortage of SHORTAGES) {
     });
   }
 }
+
+test("after all disks were full, writes resume once both followers have room", async (context) => {
+  const place = mounted(
+    context,
+    `mount -t tmpfs none disk
+    for n in 1 2 3; do mkdir disk/node$n; mount -t tmpfs -o size=8m none disk/node$n; done`,
+  );
+  if (place === undefined) return;
+  const flags = [...STEADY_LEADER, "--segment-bytes", String(MIB)];
+  const cluster = await startCluster({ nodes: 3, flags, directory: place.disk });
+  const init = { method: "PUT", body: "x".repeat(100_000) };
+  const put = async () => (await ask(cluster, 1, `/v1/kv/${randomUUID()}`, init)).status;
+  try {
+    await cluster.settled(PATIENCE_MS);
+    while ((await put()) === 200);
+    // Each full leader hands over once, so the leader stays after some refusals in one term.
+    let leader = await cluster.leader(PATIENCE_MS);
+    let refusals = 0;
+    await waitFor("a full leader stays", async () => {
+      const { term } = leader;
+      leader = await cluster.leader(PATIENCE_MS);
+      refusals = (await put()) === 507 && leader.term === term ? refusals + 1 : 0;
+      return refusals === 20;
+    });
+    for (const id of [1, 2, 3]) {
+      if (id !== leader.nodeId) place.run(`mount -o remount,size=100m disk/node${id}`);
+    }
+    await waitFor("a write succeeds", async () => (await put()) === 200);
+  } finally {
+    await cluster.endAll("SIGKILL");
+  }
+});
 
 test("the reserve gives way to the file of the disk engine", async (context) => {
   const place = mounted(context, "mount -t tmpfs -o size=30m none disk");
