@@ -31,7 +31,6 @@ import { readEntries } from "./log/entry-reader.ts";
 import type { Weight } from "./log/entry-weight.ts";
 import { segmentName } from "./log/segment-header.ts";
 import { SegmentPool } from "./log/segment-pool.ts";
-import { StartReserve } from "./log/start-reserve.ts";
 import { Wal } from "./log/wal.ts";
 import type { PendingBarrier } from "./log/wal-queue.ts";
 import type { WriteReserve } from "./log/write-reserve.ts";
@@ -58,8 +57,6 @@ export interface StorageOptions extends IdentityExpectation {
   readonly batchBytesMax?: number;
   /** After a pause of this length, a mark is written. */
   readonly idleMarkMs?: number;
-  /** Reserves space for starts on a full disk (`start-reserve.ts`). */
-  readonly keepsStartReserve?: boolean;
   /** The reserve that `fileSystem` draws on. It is kept filled while the storage is open. */
   readonly writeReserve?: WriteReserve | undefined;
   /**
@@ -96,7 +93,6 @@ export class DurableStorage implements Storage {
   readonly #snapshots: SnapshotStore;
   /** Removal of evidence and reads of old segments, for which only a close has to wait. */
   readonly #jobs = new Jobs();
-  readonly #reserve: StartReserve;
   readonly #skipped: SkippedFiles;
   /** The pool and the write reserve may both lack space, which is reported as one shortage. */
   #shortages = 0;
@@ -148,8 +144,6 @@ export class DurableStorage implements Storage {
       hardState: state.restored.hardState,
       voters: state.voters,
     });
-    this.#reserve = new StartReserve(fileSystem, directory);
-    this.#fillReserve();
     options.writeReserve?.begin({ segmentBytes: sizes.at(-1) ?? MIB, onReport });
     const parts = { fileSystem, directory, clock, onReport, snapshots: this.#snapshots };
     this.#skipped = new SkippedFiles({ ...parts, jobs: this.#jobs }, state.skipped);
@@ -389,7 +383,7 @@ export class DurableStorage implements Storage {
     const { writeReserve } = this.#options;
     const closeJobs = (): void =>
       this.#jobs.end(() => (writeReserve ? writeReserve.close(done) : done()));
-    const closePool = (): void => this.#pool.close(() => this.#reserve.close(closeJobs));
+    const closePool = (): void => this.#pool.close(closeJobs);
     this.#snapshots.close(() => {
       writeReserve?.stop();
       this.#wal.close(() => this.#hardStateFile.close(closePool));
@@ -417,13 +411,7 @@ export class DurableStorage implements Storage {
     if (report.kind === "allocation-failed" && ++this.#shortages > 1) return;
     if (report.kind === "allocation-recovered" && --this.#shortages > 0) return;
     this.#options.onReport?.(report);
-    if (report.kind === "allocation-recovered") this.#fillReserve();
-  }
-
-  #fillReserve(): void {
-    // The space that a start has just freed is for the log.
-    if (this.#options.writeReserve?.shortage !== undefined) return;
-    if (this.#options.keepsStartReserve === true) this.#reserve.fill();
+    if (report.kind === "allocation-recovered") this.#options.writeReserve?.restock();
   }
 
   #restartBehind(description: SnapshotDescription): PendingBarrier {

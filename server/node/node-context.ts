@@ -64,7 +64,6 @@ export function nodeContext(
     mintIncarnation: randomIdentifier,
     mintFounding: members.length === 1 ? mintFounding : undefined,
     segmentBytes: [firstBytes, firstBytes, segmentBytes],
-    keepsStartReserve: true,
     writeReserve,
     onFailure: fail,
     onFlush: insight.flushed,

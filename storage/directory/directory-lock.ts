@@ -26,7 +26,6 @@ import { DirectoryLockedError, errnoOf, isOutOfSpace, UnusableDirectoryError } f
 import type { LockCheck } from "../file-system/locked-file-system.ts";
 import { NodeFileSystem } from "../file-system/node-file-system.ts";
 import { ReserveFiles } from "../log/reserve-files.ts";
-import { dropStartReserve } from "../log/start-reserve.ts";
 import {
   forgetOwner,
   isKnownToLive,
@@ -101,7 +100,7 @@ async function takeLock(
     const owner = { ...self, hasFlock: sockets.flock.isHeld };
     let isWritten = writeOwner(ownerPath, owner);
     // The start's own reserve is too small to spare a file for the owner.
-    if (!isWritten && dropWriteReserve(directory)) isWritten = writeOwner(ownerPath, owner);
+    if (!isWritten && reserveOf(directory).drop("write")) isWritten = writeOwner(ownerPath, owner);
     tenure.begin();
     await sockets.removeLeftFiles();
     const errno = owner.hasFlock && isWritten ? undefined : await sockets.openFile();
@@ -190,17 +189,13 @@ async function makeLock(
   } catch (error) {
     if (Object(error).code === "ELOCKED") return undefined;
     // A directory takes a block and an inode, which a start on a full disk needs first.
-    if (isOutOfSpace(error) && dropReserve(directory)) return await makeLock(sockets, options);
-    throw error;
+    if (!isOutOfSpace(error) || !reserveOf(directory).drop("start")) throw error;
+    return await makeLock(sockets, options);
   }
 }
 
-function dropReserve(directory: string): boolean {
-  return dropWriteReserve(directory) || dropStartReserve(new NodeFileSystem(), directory);
-}
-
-function dropWriteReserve(directory: string): boolean {
-  return new ReserveFiles(new NodeFileSystem(), directory).drop();
+function reserveOf(directory: string): ReserveFiles {
+  return new ReserveFiles(new NodeFileSystem(), directory);
 }
 
 function removeLock(path: string): void {

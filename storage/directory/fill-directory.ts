@@ -30,12 +30,7 @@ export function fillDirectory(
   const { fileSystem, directory } = options;
   fileSystem.makeDirectorySync(directory);
   clear(fileSystem, directory);
-  const storage = openStorage({
-    ...options,
-    keepsStartReserve: false,
-    writeReserve: undefined,
-    isBeingFilled: true,
-  });
+  const storage = openStorage({ ...options, writeReserve: undefined, isBeingFilled: true });
   storage.saveSnapshot(description, chunks, (error) => {
     storage.close(() => {
       if (error === undefined) removeRestoreMark(fileSystem, directory);

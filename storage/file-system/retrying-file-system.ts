@@ -10,9 +10,10 @@ import type { Done, File, FileSystem, OpenOptions } from "./file-system.ts";
 /**
  * - "durable": an overwrite in the log or the hard state.
  * - "required": a failure would end the node or its start.
+ * - "start": the same, for a file of the engine, which may also have the space for later starts.
  * - "optional": the caller can try again later, as for a snapshot or the next segment.
  */
-export type SpaceNeed = "durable" | "required" | "optional";
+export type SpaceNeed = "durable" | "required" | "start" | "optional";
 
 export interface SpaceSource {
   /** How much `free` can give to optional writes. */

@@ -7,7 +7,7 @@
  */
 import type { HardState } from "../../raft/index.ts";
 import type { Identity } from "../contract.ts";
-import { CorruptionError, isOutOfSpace } from "../errors.ts";
+import { CorruptionError, FileSystemError, isOutOfSpace } from "../errors.ts";
 import type { File, FileSystem } from "../file-system/file-system.ts";
 import { batchFileBytes, encodeBatch } from "./batch-codec.ts";
 import { type EntryPlace, placeOf } from "./entry-places.ts";
@@ -19,15 +19,11 @@ import {
   type LogRecord,
   type LogStart,
 } from "./record-codec.ts";
+import { RESERVE_BYTES, ReserveFiles } from "./reserve-files.ts";
 import { PAGE_BYTES } from "./sector.ts";
 import { encodeSegmentHeader, segmentName } from "./segment-header.ts";
-import {
-  createZeroFile,
-  dropStartReserve,
-  RESERVE_BYTES,
-  takeStartReserve,
-} from "./start-reserve.ts";
 import type { WalPosition } from "./wal.ts";
+import { ZEROS } from "./zeros.ts";
 
 export interface FirstSegment {
   readonly fileSystem: FileSystem;
@@ -128,14 +124,32 @@ function makeSegment(
     createZeroFile(fileSystem, path, wantedBytes);
     return wantedBytes;
   } catch (error) {
-    const isKept = isOutOfSpace(error) && usedBytes <= RESERVE_BYTES;
-    if (isKept && takeStartReserve(fileSystem, directory, path)) return RESERVE_BYTES;
+    if (!isOutOfSpace(error)) throw error;
+    const reserve = new ReserveFiles(fileSystem, directory);
+    if (usedBytes <= RESERVE_BYTES && reserve.takeAsLog(path)) return RESERVE_BYTES;
     // A larger last batch needs a new file, in the inodes and the space of the reserve.
-    const isLarger = isOutOfSpace(error) && usedBytes > RESERVE_BYTES;
-    if (!isLarger || !dropStartReserve(fileSystem, directory)) throw error;
+    if (usedBytes <= RESERVE_BYTES || !reserve.drop("start")) throw error;
     const smaller = Math.min(wantedBytes, usedBytes + RESERVE_BYTES / 2);
     return makeSegment(fileSystem, directory, path, { usedBytes, wantedBytes: smaller });
   }
+}
+
+/** Creates a file of zeros. If there is not enough space, the file is removed again. */
+function createZeroFile(fileSystem: FileSystem, path: string, byteLength: number): void {
+  const temporary = `${path}.tmp`;
+  const file = fileSystem.openSync(temporary, { access: "create" });
+  try {
+    for (let at = 0; at < byteLength; at += ZEROS.length) {
+      file.writeSync(ZEROS.subarray(0, Math.min(ZEROS.length, byteLength - at)), at);
+    }
+    file.syncSync();
+  } catch (error) {
+    file.closeSync();
+    if (error instanceof FileSystemError) fileSystem.unlinkSync(temporary);
+    throw error;
+  }
+  file.closeSync();
+  fileSystem.renameSync(temporary, path);
 }
 
 function encodeRecord(record: LogRecord): readonly Uint8Array[] {

@@ -11,6 +11,8 @@ import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
 import { WriteReserve } from "./write-reserve.ts";
 
 const MIB = 1024 * 1024;
+/** The files for starts never give way to the log, so each disk with a reserve has room for them. */
+const START_BYTES = MIB;
 
 class ReservingRun extends ScriptedRun {
   protected readonly reserve = new WriteReserve({ ...this, directory: DIRECTORY });
@@ -96,7 +98,7 @@ function saves(run: ScriptedRun, mib: number): boolean {
 }
 
 function begin(roomBytes = 100 * MIB, Run = ReservingRun, copiesOnWrite = true): ReservingRun {
-  const run = new Run(diskOf(roomBytes, copiesOnWrite), 1);
+  const run = new Run(diskOf(roomBytes + START_BYTES, copiesOnWrite), 1);
   run.step(() => run.open());
   run.step(() => run.vote(1, 1));
   return run;
@@ -114,6 +116,21 @@ test("the write that finds the disk full is completed, and others are refused un
   assert.deepEqual(reported, ["allocation-failed", "allocation-recovered"]);
   assert.equal(run.restart().model.lastIndex, 1);
 });
+
+for (const calls of [["renameSync"], ["renameSync", "unlinkSync"]] as const) {
+  test(`writes resume although the reserve's ${calls.join(" and ")} failed once`, (context) => {
+    const run = begin();
+    run.appendWhileFull(1);
+    const refuse = (path: string): never => {
+      throw new FileSystemError("change", path, "EDQUOT");
+    };
+    for (const call of calls) context.mock.method(run.fileSystem, call, refuse, { times: 1 });
+    run.fileSystem.limitRoom(100 * MIB);
+    run.wait();
+    run.wait();
+    assert.deepEqual([run.failures, run.storage.hasRoom(0), run.reserveFiles], [[], true, 22]);
+  });
+}
 
 test("a node starts and votes again and again, although another program takes all that is freed", () => {
   let run = begin();
@@ -195,7 +212,7 @@ test("where overwrites need no space, the log gets as long as without a reserve"
   }
   for (const mib of [3.3, 12, 30.7]) {
     const [plain = 0, reserving] = [PlainRun, ReservingRun].map((Run) => {
-      const run = new Run(diskOf(mib * MIB, false), 1);
+      const run = new Run(diskOf(mib * MIB + (Run === PlainRun ? 0 : START_BYTES), false), 1);
       run.step(() => run.open());
       while (run.storage.hasRoom(100_000)) {
         run.step(() => run.append(1, run.model.lastIndex + 1, 1, 100_000));

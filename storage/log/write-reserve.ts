@@ -6,6 +6,8 @@
  * - While overwrites succeed on the full disk, the reserve is of no use, and gives way to any call.
  * - Once an overwrite has failed, only the calls that a node cannot do without get a file's space.
  *   The disk then counts as full until those files are back.
+ *
+ * It also keeps the files for starts, on every file system (`reserve-files.ts`).
  */
 import type { Clock, Timer } from "../../raft/index.ts";
 import type { FileSystemError } from "../errors.ts";
@@ -19,7 +21,6 @@ import {
 import { Jobs } from "../jobs.ts";
 import type { StorageReport } from "../report.ts";
 import { FILE_BYTES, ReserveFiles } from "./reserve-files.ts";
-import { dropStartReserve } from "./start-reserve.ts";
 
 /**
  * A follower gets entries although its disk is full, and would leave nothing for a start. A start
@@ -66,6 +67,8 @@ export class WriteReserve implements SpaceSource {
   /** The writes for which nothing could be freed. */
   readonly #waiting: (() => void)[] = [];
   #isRefilling = false;
+  /** Those files get one try whenever the log has room, so they never compete with a full log. */
+  #mayWriteForStarts = false;
   #retry: Timer | undefined;
 
   constructor(options: WriteReserveOptions) {
@@ -94,6 +97,14 @@ export class WriteReserve implements SpaceSource {
     this.#jobs = new Jobs();
     const error = this.#shortage;
     if (error !== undefined) log.onReport({ kind: "allocation-failed", error });
+    this.restock();
+  }
+
+  /** Must be called when a shortage has ended. */
+  restock(): void {
+    this.#files.find();
+    // The space that a start has just freed is for the log.
+    this.#mayWriteForStarts = this.#shortage === undefined;
     this.#refill();
   }
 
@@ -103,15 +114,9 @@ export class WriteReserve implements SpaceSource {
       this.#becomeFull(cause);
     }
     this.#retryLater();
-    const isFreed = this.#files.drop();
+    const isFreed = this.#files.drop(need === "start" ? "start" : "write");
     if (isFreed) this.#freeings += 1;
     return isFreed;
-  }
-
-  /** For a file of a start that is not its log, and so cannot be a renamed file of its reserve. */
-  freeForStart(cause: Error): boolean {
-    const { fileSystem, directory } = this.#options;
-    return this.free(cause, "required") || dropStartReserve(fileSystem, directory);
   }
 
   freeOrWait(cause: FileSystemError, done: Done): void {
@@ -129,7 +134,7 @@ export class WriteReserve implements SpaceSource {
   syncFailed(): void {
     if (this.#isNeeded()) return;
     this.#use = "useless";
-    while (this.#files.drop()) this.#freeings += 1;
+    while (this.#files.drop("write")) this.#freeings += 1;
   }
 
   /** Gives the waiting writes a last try. No write waits from now on, so a close cannot hang. */
@@ -182,15 +187,21 @@ export class WriteReserve implements SpaceSource {
 
   #refill(): void {
     const { fileSystem, directory } = this.#options;
-    if (this.#isRefilling || this.#log === undefined || this.#use === "useless") return;
-    if (this.#files.isComplete && this.#shortage === undefined) return;
+    if (this.#isRefilling || this.#log === undefined) return;
+    this.#mayWriteForStarts &&= !this.#files.isComplete("start");
+    const isForStarts = this.#mayWriteForStarts;
+    const isComplete = this.#files.isComplete("write") && this.#shortage === undefined;
+    if (!isForStarts && (isComplete || this.#use === "useless")) return;
     this.#isRefilling = true;
     const stepped = this.#jobs.begin((hasAdvanced: boolean) => {
       this.#isRefilling = false;
+      if (isForStarts) this.#mayWriteForStarts &&= hasAdvanced;
       if (hasAdvanced) this.#refill();
       else this.#retryLater();
     });
-    fileSystem.freeBytes(directory, (freeBytes) => this.#refillStep(freeBytes, stepped));
+    // The files for writes give way to those for starts, as to any other file.
+    if (isForStarts) this.#files.writeNext("start", this.fileSystem, stepped);
+    else fileSystem.freeBytes(directory, (freeBytes) => this.#refillStep(freeBytes, stepped));
   }
 
   /** Ends the shortage, or writes a file, but never in the next segment's space. */
@@ -205,6 +216,6 @@ export class WriteReserve implements SpaceSource {
       log.onReport({ kind: "allocation-recovered" });
       done(true);
     } else if (freeBytes < segments * log.segmentBytes + FILE_BYTES) done(false);
-    else this.#files.writeNext(done);
+    else this.#files.writeNext("write", this.#options.fileSystem, done);
   }
 }

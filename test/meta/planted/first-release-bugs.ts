@@ -206,11 +206,11 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "storage/log/wal-begin.ts",
-        find: "isOutOfSpace(error) && usedBytes <= RESERVE_BYTES",
+        find: "reserve.takeAsLog(path)",
         replace: "false",
       },
     ],
-    finders: [testFile("storage/log/start-reserve.test.ts")],
+    finders: [testFile("storage/log/reserve-files.test.ts")],
   },
   {
     number: 75,

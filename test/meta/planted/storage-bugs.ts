@@ -115,7 +115,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "killed right after the first log file was made: a dead member (etcd 12578)",
     edits: [
       {
-        file: "storage/log/start-reserve.ts",
+        file: "storage/log/wal-begin.ts",
         find: ".tmp`;\n  const file",
         replace: "`;\n  const file",
       },

@@ -64,7 +64,7 @@ test("An I/O error on a disk with room is reported, and the write is not repeate
   t.mock.method(files, "open", () => inner);
   t.mock.method(inner, "write", (_: unknown, done: (error: Error) => void) => done(failure));
   const free = (): boolean => assert.fail("the reserve is asked");
-  const map = retryingFiles(files, { free, freeForStart: free, spareBytes: 0 }).open(1);
+  const map = retryingFiles(files, { free, spareBytes: 0 }).open(1);
   assert.equal(await new Promise((done) => map.write([], done)), failure);
   map.close();
 });
@@ -75,12 +75,14 @@ test("An optional file does not get the reserve for starts", (t) => {
   const inner = filesIn(directory);
   const failure = Object.assign(new Error("no space left"), { code: "ENOSPC", errno: -28 });
   t.mock.method(inner, "open", () => assert.fail(failure));
-  const freeForStart = t.mock.fn(() => false);
-  const files = retryingFiles(inner, { free: () => false, freeForStart, spareBytes: 0 });
+  const free = t.mock.fn((_cause: Error, _need: string) => false);
+  const files = retryingFiles(inner, { free, spareBytes: 0 });
   assert.throws(() => files.open(1, "optional"), failure);
-  assert.equal(freeForStart.mock.callCount(), 0);
   assert.throws(() => files.open(1), failure);
-  assert.equal(freeForStart.mock.callCount(), 1);
+  assert.deepEqual(
+    free.mock.calls.map((call) => call.arguments[1]),
+    ["optional", "start"],
+  );
 });
 
 test("A truncated or foreign file is refused without crashing the process", (t) => {

@@ -6,14 +6,14 @@ import { isOutOfSpace, type SpaceNeed, type WriteReserve } from "../../../../sto
 import type { DiskMap } from "./durable/disk-map.ts";
 import type { EngineFiles } from "./durable/durable-engines.ts";
 
-type Reserve = Pick<WriteReserve, "free" | "freeForStart" | "spareBytes">;
+type Reserve = Pick<WriteReserve, "free" | "spareBytes">;
 
 export function retryingFiles(files: EngineFiles, reserve: Reserve): EngineFiles {
   return {
     get numbers() {
       return files.numbers;
     },
-    open: (number, need = "required") =>
+    open: (number, need = "start") =>
       retryingMap(
         retried(reserve, need, () => files.open(number)),
         reserve,
@@ -64,6 +64,5 @@ function retried<Result>(reserve: Reserve, need: SpaceNeed, call: () => Result):
 }
 
 function frees(reserve: Reserve, error: unknown, need: SpaceNeed): boolean {
-  if (!(error instanceof Error && isOutOfSpace(error))) return false;
-  return need === "required" ? reserve.freeForStart(error) : reserve.free(error, need);
+  return error instanceof Error && isOutOfSpace(error) && reserve.free(error, need);
 }

@@ -36,7 +36,7 @@ export interface EngineFiles {
   /** The numbers of the existing files. */
   readonly numbers: readonly number[];
   /** Creates or opens a file, or throws. An optional file leaves the space for starts alone. */
-  open(number: number, need?: Exclude<SpaceNeed, "durable">): DiskMap;
+  open(number: number, need?: Extract<SpaceNeed, "start" | "optional">): DiskMap;
   remove(number: number): void;
 }
 

@@ -2,13 +2,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
 import { FileSystemError } from "../errors.ts";
+import { ManualClock } from "../testing/manual-clock.ts";
 import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";
 import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
-import { RESERVE_BYTES, StartReserve } from "./start-reserve.ts";
+import { RESERVE_BYTES } from "./reserve-files.ts";
+import { WriteReserve } from "./write-reserve.ts";
+
+function beginReserve(fileSystem: SimulatedFileSystem, clock = new ManualClock()): WriteReserve {
+  const reserve = new WriteReserve({ fileSystem, directory: DIRECTORY, clock, copying: "never" });
+  reserve.begin({ segmentBytes: 32 * RESERVE_BYTES, onReport: ({ kind }) => assert.fail(kind) });
+  return reserve;
+}
 
 function fillReserve(fileSystem: SimulatedFileSystem): void {
-  const reserve = new StartReserve(fileSystem, DIRECTORY);
-  reserve.fill();
+  const reserve = beginReserve(fileSystem);
   fileSystem.run();
   fileSystem.syncDirectorySync(DIRECTORY);
   let isLeftAlone = false;
@@ -72,9 +79,28 @@ test("a start on a full disk has room for a last batch that is larger than a res
 test("a lack of descriptors while the reserve is filled does not end the process", (context) => {
   const fileSystem = new SimulatedFileSystem();
   fileSystem.makeDirectorySync(DIRECTORY);
-  new StartReserve(fileSystem, DIRECTORY).fill();
+  beginReserve(fileSystem);
   context.mock.method(fileSystem, "listSync", () => {
     throw new FileSystemError("list", DIRECTORY, "EMFILE");
   });
   assert.doesNotThrow(() => fileSystem.run());
+});
+
+test("the files for starts leave new room to a full log, and return after its shortage", () => {
+  const fileSystem = new SimulatedFileSystem();
+  const clock = new ManualClock();
+  const countLater = (): number => {
+    clock.advance(5_000);
+    fileSystem.run();
+    return fileSystem.listSync(DIRECTORY).length;
+  };
+  fileSystem.makeDirectorySync(DIRECTORY);
+  fileSystem.limitRoom(RESERVE_BYTES);
+  const reserve = beginReserve(fileSystem, clock);
+  assert.equal(countLater(), 1);
+  fileSystem.unlinkSync(`${DIRECTORY}/reserve-1`);
+  fileSystem.limitRoom(4 * RESERVE_BYTES);
+  assert.equal(countLater(), 0);
+  reserve.restock();
+  assert.equal(countLater(), 16);
 });
