@@ -179,7 +179,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         // stopping members would pass it around.
         if (requests.service.isLeaving && message.envelope.message.kind === "timeout-now") return;
         // Without turns, the answers would pile up for as long as the disk hangs.
-        if (this.#loop.isStalled || this.#hasForgotten(message.envelope)) return;
+        if (this.#loop.isStalled) return;
+        if (this.#hasForgotten(message.envelope)) return;
         // To the leader this is a lost message, which it repeats until there is room.
         if (this.#parts.checkpoints?.isOverfull === true && hasCommands(message.envelope)) return;
         this.#step(message.envelope);

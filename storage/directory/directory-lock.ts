@@ -2,8 +2,8 @@
  * Allows one process per data directory, without a wait after `kill -9`.
  *
  * There are two kinds of lock, because each alone fails in some environment:
- * 1. Sockets and flock, by which the kernel tells that an owner on this machine exists, however long
- *    it is frozen (`lock-sockets.ts`, `lock-flock.ts`). Such an owner is never replaced.
+ * 1. Sockets and flock, by which the kernel tells that an owner on this machine exists, however
+ *    long it is frozen (`lock-sockets.ts`, `lock-flock.ts`). Such an owner is never replaced.
  * 2. A directory `lock` inside, whose modification time proper-lockfile updates every few seconds
  *    while its owner lives, with an owner file beside it. It also works across machines.
  *    An owner that is proven dead (`lock-owner.ts`) is replaced at once. If that cannot be checked

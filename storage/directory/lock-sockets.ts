@@ -12,8 +12,7 @@
  * Each owner gives its file a name of its own, because Node.js removes the name when it closes the
  * socket, even if a successor has it by then.
  */
-import { closeSync, openSync, readdirSync, rmSync, statSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { closeSync, openSync, readdirSync, rm, rmSync, statSync } from "node:fs";
 import { connect, createServer, type ListenOptions, type Server } from "node:net";
 import { basename, join } from "node:path";
 import { DirectoryLockedError, errnoOf } from "../errors.ts";
@@ -21,7 +20,7 @@ import { Flock } from "./lock-flock.ts";
 import { namespaceOf } from "./lock-owner.ts";
 
 const SOCKET_FILE = /^(.+)-[0-9a-f]{8}\.sock$/u;
-/** Node.js 20 pads an abstract address with zeros to this length, which makes it another address. */
+/** Node.js 20 pads an abstract address with zeros to this length, so that it is another one. */
 const PADDED_BYTES = 108;
 const NODE_MAJOR = Number.parseInt(process.versions.node, 10);
 /** The limit of macOS; Linux takes four more. Node.js 20 cuts a longer address without a word. */
@@ -83,7 +82,7 @@ export class LockSockets {
   async removeLeftFiles(): Promise<void> {
     for (const file of this.#otherFiles()) {
       // A file that cannot be removed, such as another user's in /tmp, keeps nobody out.
-      if (!(await this.#listensAt(file))) await Promise.allSettled([rm(file)]);
+      if (!(await this.#listensAt(file))) await new Promise((tried) => rm(file, tried));
     }
   }
 

@@ -183,7 +183,7 @@ export class LockTenure implements LockCheck {
   }
 }
 
-/** Beyond a quota, btrfs refuses the call but shows the new time, which is all that a start sees. */
+/** Beyond a quota, btrfs refuses the call but shows the new time, and a start sees only that. */
 function touch(path: string, time: Date, done: Done): void {
   nodeFs.utimes(path, time, time, (error) => {
     if (!isOutOfSpace(error)) done(error);

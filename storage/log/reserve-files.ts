@@ -5,8 +5,8 @@
  * - "write": overwrites may need space, too (`write-reserve.ts`).
  *
  * Removing a file frees space only if it owns its blocks, but a copy of the directory may share
- * them, and no call tells whether it does. So each process writes all files again. It also keeps the
- * last ones open without a name, where no later copy finds them.
+ * them, and no call tells whether it does. So each process writes all files again. It also keeps
+ * the last ones open without a name, where no later copy finds them.
  */
 import { randomFillSync } from "node:crypto";
 import { assert } from "../../raft/index.ts";

@@ -11,7 +11,7 @@ import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
 import { WriteReserve } from "./write-reserve.ts";
 
 const MIB = 1024 * 1024;
-/** The files for starts never give way to the log, so each disk with a reserve has room for them. */
+/** The files for starts never give way to the log, so disks get this room in addition. */
 const START_BYTES = MIB;
 
 class ReservingRun extends ScriptedRun {

@@ -64,7 +64,16 @@ const FOLDERS: ReadonlyMap<string, FolderRule> = new Map<string, FolderRule>([
     {
       doors: ["raft/index.ts"],
       packages: ["proper-lockfile"],
-      node: ["node:fs", "node:path", "node:zlib", "node:net", "node:os", "node:crypto"],
+      node: [
+        "node:fs",
+        "node:path",
+        "node:zlib",
+        "node:net",
+        "node:os",
+        "node:crypto",
+        "node:child_process",
+        "node:worker_threads",
+      ],
     },
   ],
   ...serverRules(),

@@ -80,6 +80,10 @@ export class GuardedNode {
   wallMs = WALL_CLOCK_MS;
   /** While this is set, the lock is in doubt, and each check waits here for its answer. */
   lockChecks: (() => void)[] | undefined;
+  readonly #lock: ReplicaParts["lock"] = {
+    isCertain: () => this.lockChecks === undefined,
+    confirm: (done) => (this.lockChecks ? this.lockChecks.push(() => done(true)) : done(true)),
+  };
   machine = new FallibleMachine();
   replica: Replica<KvResult>;
   #storage: Storage | undefined;
@@ -212,10 +216,7 @@ export class GuardedNode {
       storage,
       machine: this.machine,
       checkpointer: this.#cluster.checkpointerFor(this),
-      lock: {
-        isCertain: () => this.lockChecks === undefined,
-        confirm: (done) => (this.lockChecks ? this.lockChecks.push(() => done(true)) : done(true)),
-      },
+      lock: this.#lock,
       onProgress: clock.onProgress,
       cpuMs: () => clock.now() * this.#cluster.cpuShare,
       featureLevelMax: this.#cluster.featureLevel,
