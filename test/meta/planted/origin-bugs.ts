@@ -58,7 +58,7 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     testFile("server/api/resp/scripts/call-answers.test.ts"),
   ),
   bug(
-    224,
+    226,
     "the origin takes a restarted leader's refusal of a copy for proof",
     {
       file: `${REQUESTS}forwarder.ts`,
