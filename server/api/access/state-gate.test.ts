@@ -177,6 +177,19 @@ test("A node with an admin's token opens once the state has that token, also wit
   assert.equal(gate.isOpen, true);
 });
 
+test("A node without a state sends nginx to the next node at once, if nginx offers that", async (context) => {
+  const gateway = emptyNode();
+  const { ask, held } = await portsOf(context, gateway);
+  const plain = writing("http", "key");
+  const offering = plain.replace("\r\n", "\r\nX-Raft-Kv-Pass-On: 1\r\n");
+  assert.match(await ask("http", offering), /^HTTP\/1.1 503 .*X-Accel-Redirect: @next_node/isu);
+  const answer = ask("http", plain);
+  await held();
+  gateway.clock.advance(3_010);
+  assert.doesNotMatch(await answer, /X-Accel-Redirect/iu);
+  assert.equal(gateway.submitted, 0);
+});
+
 test("A node warns once when the token in its file is revoked, and at each start", async (context) => {
   const gateway = new FakeGateway();
   const token = newToken();

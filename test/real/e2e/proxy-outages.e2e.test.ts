@@ -25,7 +25,7 @@ const { scheme } = secured();
 const skip = skipWithout("nginx") || skipWithout("haproxy");
 
 /** A silent node accepts connections but completes no handshake, as during a large command. */
-type Condition = "ready" | "unready" | "silent" | "slow" | "restarting";
+type Condition = "ready" | "unready" | "silent" | "slow" | "restarting" | "empty";
 
 class StandIn {
   condition: Condition = "ready";
@@ -40,6 +40,11 @@ class StandIn {
     { cert: pem("first.pem"), key: pem("first-key.pem") },
     (request, response) => this.#answer(request, response),
   );
+
+  loseData(): void {
+    this.condition = "empty";
+    this.status = 503;
+  }
 
   async listen(context: TestContext, port: number): Promise<void> {
     const server = createServer({ pauseOnConnect: true }, (socket) => {
@@ -59,12 +64,15 @@ class StandIn {
     await once(server.listen(port, "127.0.0.1"), "listening");
   }
 
-  #answer({ url }: IncomingMessage, response: ServerResponse): void {
+  #answer({ url, headers }: IncomingMessage, response: ServerResponse): void {
     response.setHeader("Connection", "close");
     if (url === "/readyz") response.writeHead(this.condition === "ready" ? 200 : 503).end();
     else if (this.status === undefined) this.waiting.push(response);
     else {
       this.answered += 1;
+      if (this.condition === "empty" && "x-raft-kv-pass-on" in headers) {
+        response.setHeader("X-Accel-Redirect", "@next_node");
+      }
       response.writeHead(this.status).end("from a node");
     }
   }
@@ -100,8 +108,8 @@ async function behind(context: TestContext, name: Balancer) {
   return { nodes, front };
 }
 
-async function put(address: string, nodes: readonly StandIn[]): Promise<Arrival> {
-  const init = { method: "PUT", body: "value", signal: AbortSignal.timeout(3 * PATIENCE_MS) };
+async function put(address: string, nodes: readonly StandIn[], body = "value"): Promise<Arrival> {
+  const init = { method: "PUT", body, signal: AbortSignal.timeout(3 * PATIENCE_MS) };
   let early: number | string | undefined;
   const outcome = fetch(`${scheme}://${address}/a//b%2F?c`, init).then((it) => it.status, String);
   void outcome.then((it) => {
@@ -113,7 +121,7 @@ async function put(address: string, nodes: readonly StandIn[]): Promise<Arrival>
   });
   const response = node.waiting.shift() ?? assert.fail("no request");
   const { req } = response;
-  assert.deepEqual([req.method, req.url, await text(req)], ["PUT", "/a//b%2F?c", "value"]);
+  assert.deepEqual([req.method, req.url, await text(req)], ["PUT", "/a//b%2F?c", body]);
   return { node, response, outcome };
 }
 
@@ -123,59 +131,54 @@ async function complete({ response, outcome }: Arrival): Promise<void> {
 }
 
 /** Returns the status and the body that a client gets, and how many nodes got the request. */
-async function ask(address: string, nodes: readonly StandIn[], method = "POST"): Promise<string> {
+async function ask(address: string, nodes: readonly StandIn[]): Promise<string> {
   for (const node of nodes) node.answered = 0;
-  const response = await fetch(`${scheme}://${address}/`, { method, body: "value" });
+  const response = await fetch(`${scheme}://${address}/`, { method: "PUT", body: "value" });
   const asked = nodes.reduce((sum, { answered }) => sum + answered, 0);
   return `${response.status} ${await response.text()}, ${asked} asked`;
 }
 
+/** The node that the hash chooses for this client has lost its data. */
+async function behindNginxWithEmptyNode(context: TestContext) {
+  const { nodes, front } = await behind(context, "nginx");
+  const first = await put(front.client, nodes);
+  await complete(first);
+  first.node.loseData();
+  return { nodes, address: front.client, others: nodes.filter((node) => node !== first.node) };
+}
+
 describe("Nodes that refuse", { skip, concurrency: true }, () => {
+  test("nginx passes a request on from a node without data, unchanged", async (context) => {
+    const { nodes, address } = await behindNginxWithEmptyNode(context);
+    // nginx keeps the larger body in a file.
+    for (const bytes of [1, 30_000]) await complete(await put(address, nodes, "v".repeat(bytes)));
+  });
+
+  test("nginx does not repeat such a request if the second answer is lost", async (context) => {
+    const { nodes, address } = await behindNginxWithEmptyNode(context);
+    const { response, outcome } = await put(address, nodes);
+    for (const node of nodes) node.status = 200;
+    response.destroy();
+    assert.equal(await outcome, 502);
+  });
+
+  test("nginx returns a node's error if the others are empty or down", async (context) => {
+    const { nodes, address, others } = await behindNginxWithEmptyNode(context);
+    for (const node of others) node.loseData();
+    assert.equal(await ask(address, nodes), "503 from a node, 2 asked");
+    for (const node of others) node.condition = "restarting";
+    assert.equal(await ask(address, nodes), "503 from a node, 2 asked");
+  });
+
   for (const name of ["nginx", "haproxy"] as const) {
-    test(`${name} passes a refused request on to another node`, async (context) => {
+    test(`${name} returns every other error, and asks no second node`, async (context) => {
       const { nodes, front } = await behind(context, name);
-      const first = await put(front.client, nodes);
-      await complete(first);
-      for (const node of nodes) node.status = node === first.node ? 503 : 200;
-      assert.equal(await ask(front.client, nodes), "200 from a node, 2 asked");
-    });
-
-    test(`${name} repeats no request whose outcome is unknown`, async (context) => {
-      const { nodes, front } = await behind(context, name);
-      const first = await put(front.client, nodes);
-      await complete(first);
-      first.node.status = 503;
-      const second = await put(front.client, nodes);
-      for (const node of nodes) node.status = 200;
-      second.response.destroy();
-      assert.equal(await second.outcome, 502);
-      for (const status of [500, 504]) {
+      for (const status of [500, 503, 504]) {
         for (const node of nodes) node.status = status;
-        assert.equal(await ask(front.client, nodes, "PUT"), `${status} from a node, 1 asked`);
-      }
-    });
-
-    test(`${name} returns a node's refusal while all nodes refuse`, async (context) => {
-      const { nodes, front } = await behind(context, name);
-      for (const node of nodes) node.status = 503;
-      for (let sent = 0; sent < 10; sent += 1) {
-        assert.match(await ask(front.client, nodes), /^503 from a node, [12] asked$/u);
+        assert.equal(await ask(front.client, nodes), `${status} from a node, 1 asked`);
       }
     });
   }
-
-  test("nginx returns a node's refusal while one node is down and the others refuse", async (context) => {
-    const { nodes, front } = await behind(context, "nginx");
-    const first = await put(front.client, nodes);
-    await complete(first);
-    first.node.condition = "restarting";
-    for (const node of nodes) node.status = 503;
-    for (let sent = 0; sent < 10; sent += 1) {
-      assert.match(await ask(front.client, nodes), /^503 from a node, [12] asked$/u);
-    }
-    for (const node of nodes) node.condition = "restarting";
-    assert.match(await ask(front.client, nodes), /^502 /u);
-  });
 });
 
 // These tests mostly wait for checks, so they run at the same time.
@@ -232,7 +235,7 @@ test("nginx passes a request to another node if it was never sent, but not if it
 const nginx = readFileSync(join(ROOT, "docs", "deploy", "nginx.conf"), "utf8");
 
 test("nginx leaves out a node for no longer than a restart takes, at every port", () => {
-  assert.deepEqual(nginx.match(/(?<=server 10\S+ ).*/gu), new Array(12).fill("fail_timeout=1s;"));
+  assert.deepEqual(nginx.match(/(?<=server 10\S+ ).*/gu), new Array(9).fill("fail_timeout=1s;"));
 });
 
 test("nginx may open a socket and a temporary file for each connection", () => {

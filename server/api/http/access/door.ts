@@ -90,7 +90,8 @@ export class Door {
     return caller === undefined ? this.#toStranger(request) : noted(this.#bound(caller), request);
   }
 
-  #awaitGate(request: RequestView): Promise<Deps | PlainResponse> {
+  #awaitGate(request: RequestView): Awaitable<Deps | PlainResponse> {
+    if (mayPassOn(request)) return this.#refuse(request, this.#gate.refusal);
     return new Promise((resolve) => {
       this.#gate.wait((refusal) => {
         resolve(refusal === undefined ? this.identify(request) : this.#refuse(request, refusal));
@@ -98,8 +99,11 @@ export class Door {
     });
   }
 
-  #refuse({ awaitsContinue }: RequestView, refusal: GateRefusal): PlainResponse {
-    return noStateResponse(refusal, this.#gateway.status().startDoubt, awaitsContinue);
+  #refuse(request: RequestView, refusal: GateRefusal): PlainResponse {
+    const { startDoubt } = this.#gateway.status();
+    const response = noStateResponse(refusal, startDoubt, request.awaitsContinue);
+    if (mayPassOn(request)) response.headers["X-Accel-Redirect"] = "@next_node";
+    return response;
   }
 
   /**
@@ -157,6 +161,11 @@ export class Door {
     const own = new GuardedGateway(this.#gateway, this.#keyring, caller);
     return this.#bind(own, caller, ticket);
   }
+}
+
+/** Whether nginx offers to send the request to another node (docs/deploy/nginx.conf). */
+function mayPassOn(request: RequestView): boolean {
+  return request.header("x-raft-kv-pass-on") !== undefined;
 }
 
 function noted(deps: Deps, { record }: RequestView): Deps {
