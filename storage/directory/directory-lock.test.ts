@@ -447,7 +447,11 @@ for (const script of ["exit 0", "exit 1", "echo unsupported >&2; exit 1", "exit 
 
 test("a node starts below a supervisor that holds the directory's flock", FLOCK, async (t) => {
   const directory = temporaryDirectory();
-  for (const start of ["first", "after a crash"]) {
+  const holder = startOwner(directory);
+  await holder.locked;
+  holder.child.kill("SIGKILL");
+  await holder.gone;
+  for (const start of ["after the crash of a holder", "after the crash of such a start"]) {
     const owner = startOwner(directory, ["flock", "--no-fork", directory]);
     t.after(() => owner.child.kill("SIGKILL"));
     await owner.locked;

@@ -142,8 +142,10 @@ async function clearLock(
   // The kernel is asked after the wait, during which an owner that was stopping has ended.
   if (await sockets.findsListener()) throw lockedBy(directory, owner);
   const flock = sockets.flock.take();
-  // A flock that no owner claims is another program's, as in `flock DIRECTORY raft-kv server`.
-  if (flock === "busy" && owner?.hasFlock) throw lockedBy(directory, owner);
+  // A flock that no living owner claims is another program's, as in `flock DIRECTORY raft-kv …`.
+  if (flock === "busy" && owner?.hasFlock && judge(owner, self) !== "dead") {
+    throw lockedBy(directory, owner);
+  }
   if (position === undefined || positionOf(path) !== position) return;
   if (flock === "unavailable" && state === "unknown" && owner?.hasFlock && isLocal(owner, self)) {
     const doubt = `${directory} may be in use by ${describe(owner)}: only the program flock can tell`;
