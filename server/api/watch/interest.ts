@@ -51,17 +51,17 @@ function laterOf(a: ByteString | undefined, b: ByteString | undefined): ByteStri
 
 /**
  * Searches by the key itself and by each used length of a prefix. Only ranges are compared one by
- * one.
+ * one. The watchers of a key are a set, because thousands leave at once when a connection ends.
  */
 export class InterestIndex<Watching> {
-  readonly #byKey = new TextMap<Watching[]>();
-  readonly #byPrefix = new Map<number, Map<ByteString, Watching[]>>();
+  readonly #byKey = new TextMap<Set<Watching>>();
+  readonly #byPrefix = new Map<number, Map<ByteString, Set<Watching>>>();
   readonly #spans = new Map<Watching, readonly Span[]>();
 
   add({ keys, prefixes, spans }: Interest, watching: Watching): void {
     for (const key of keys) addTo(this.#byKey, key, watching);
     for (const prefix of prefixes) {
-      const ofLength = this.#byPrefix.get(prefix.length) ?? new TextMap<Watching[]>();
+      const ofLength = this.#byPrefix.get(prefix.length) ?? new TextMap<Set<Watching>>();
       this.#byPrefix.set(prefix.length, ofLength);
       addTo(ofLength, prefix, watching);
     }
@@ -92,21 +92,21 @@ export class InterestIndex<Watching> {
 }
 
 function addTo<Watching>(
-  map: Map<ByteString, Watching[]>,
+  map: Map<ByteString, Set<Watching>>,
   text: ByteString,
   watching: Watching,
 ): void {
   const there = map.get(text);
-  if (there === undefined) map.set(text, [watching]);
-  else there.push(watching);
+  if (there === undefined) map.set(text, new Set([watching]));
+  else there.add(watching);
 }
 
 function removeFrom<Watching>(
-  map: Map<ByteString, Watching[]>,
+  map: Map<ByteString, Set<Watching>>,
   text: ByteString,
   watching: Watching,
 ): void {
-  const left = map.get(text)?.filter((each) => each !== watching) ?? [];
-  if (left.length === 0) map.delete(text);
-  else map.set(text, left);
+  const there = map.get(text);
+  there?.delete(watching);
+  if (there?.size === 0) map.delete(text);
 }
