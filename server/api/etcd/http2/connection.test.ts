@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { Http2Connection, STREAM_BYTES } from "./connection.ts";
+import {
+  CONNECTION_WINDOW_BYTES,
+  Http2Connection,
+  OVERFLOW_PIECES_MAX,
+  STREAM_BYTES,
+} from "./connection.ts";
 import { Http2FrameReader } from "./frame-reader.ts";
 import {
   FLAGS,
@@ -219,6 +224,54 @@ test("a client that never reads is not read from after a megabyte of replies", a
   }
   assert.equal(peer.isPaused, true);
   peer.connection.drained();
+  assert.equal(peer.isPaused, false);
+});
+
+/** Returns a client with one open stream, whose socket is full. */
+async function notReading(): Promise<Peer> {
+  const peer = await connected();
+  peer.isTaking = false;
+  await peer.say(frame(TYPES.headers, FLAGS.endHeaders, 1, HEADERS));
+  await peer.say(frame(TYPES.ping, FLAGS.none, 0, Buffer.alloc(8)));
+  return peer;
+}
+
+test("a client that does not read can send its window, and more only after reading", async () => {
+  const peer = await notReading();
+  const bytes = 16_384;
+  const data = frame(TYPES.data, FLAGS.none, 1, Buffer.alloc(bytes));
+  const count = Math.floor(CONNECTION_WINDOW_BYTES / bytes);
+  const gotWindow = (): boolean => peer.heard().includes(`${TYPES.window}/0`);
+  await peer.say(...Array.from({ length: count }, () => data));
+  assert.equal(gotWindow(), false);
+  assert.equal(peer.isPaused, false);
+  await peer.say(data);
+  assert.equal(peer.isPaused, true);
+  peer.connection.drained();
+  await peer.say();
+  assert.equal(gotWindow(), true);
+  assert.equal(peer.isPaused, false);
+});
+
+test("the input stops while too many short answers wait behind a full socket", async () => {
+  const peer = await notReading();
+  const answer = (): unknown => peer.streams[0]?.write(Buffer.from("a"));
+  for (let count = 0; count < OVERFLOW_PIECES_MAX; count += 1) answer();
+  assert.equal(peer.isPaused, false);
+  answer();
+  assert.equal(peer.isPaused, true);
+  peer.connection.drained();
+  await peer.say();
+  answer();
+  assert.equal(peer.isPaused, false);
+});
+
+test("answers that wait only for a window do not stop the input, which brings it", async () => {
+  const peer = await connected();
+  await peer.say(frame(TYPES.headers, END, 1, HEADERS));
+  const message = Buffer.alloc(100);
+  for (let count = 0; count < 2 * OVERFLOW_PIECES_MAX; count += 1) peer.streams[0]?.write(message);
+  await peer.say();
   assert.equal(peer.isPaused, false);
 });
 

@@ -41,6 +41,8 @@ export interface Carrier {
   headerBlock(block: Buffer): Buffer;
   /** The memory for what waits has grown by so many bytes, or shrunk. */
   held(bytes: number): void;
+  /** One more piece of an answer waits. */
+  queued(): void;
   /** Whether the client reads too slowly for more. */
   readonly isFull: boolean;
   /** For how long so many streams have been open that the client may be waiting to open more. */
@@ -188,6 +190,7 @@ export class Stream {
     this.#waiting.add(data);
     this.#waitingBytes += data.length;
     carrier.held(data.length + PIECE_BYTES);
+    carrier.queued();
     this.flush();
     return this.#waitingBytes === 0 && !carrier.isFull;
   }
