@@ -3,6 +3,8 @@
 # One part of the requests takes minutes, so this has only the largest ones and the slow clients.
 stage_memory() { long memory --clusters small --parts largest,slow --timeout 20000; }
 
+stage_memory_overwrites() { long memory --overwrites 512; }
+
 # All parts take many hours, so each day has the next one, on one kind of cluster.
 stage_memory_in_turn() { long memory --turn $(($(date +%s) / 86400)); }
 

@@ -40,12 +40,12 @@ function createGroup(
   v2: Files,
 ): ControlGroup | undefined {
   const isV1 = existsSync(join(ROOT, controller));
-  const parent = isV1 ? join(ROOT, controller) : ROOT;
+  const parent = isV1 ? ownGroup(controller) : ROOT;
   const directory = join(parent, `${name}-${process.pid}`);
   try {
     const enabled = join(ROOT, "cgroup.subtree_control");
     if (!isV1 && !wordsOf(enabled).includes(controller)) writeFileSync(enabled, `+${controller}`);
-    mkdirSync(directory);
+    mkdirSync(directory, { recursive: true });
     for (const [file, value] of Object.entries(isV1 ? v1 : v2)) {
       writeFileSync(join(directory, file), String(value));
     }
@@ -57,10 +57,20 @@ function createGroup(
     add: (pid) => writeFileSync(members, String(pid)),
     enter: ["sh", "-c", 'echo $$ > "$0" && exec "$@"', members],
     remove: () => {
+      // With version 2, limits of the same name share their group.
+      if (!existsSync(directory)) return;
       for (const pid of wordsOf(members)) writeFileSync(join(parent, "cgroup.procs"), pid);
       rmdirSync(directory);
     },
   };
+}
+
+/** The limits of this process also bind the new group. A container has its group at the root. */
+function ownGroup(controller: string): string {
+  const line = new RegExp(`[:,]${controller}(?:,[^:]*)?:(.*)$`, "mu");
+  const [, path = ""] = line.exec(readFileSync("/proc/self/cgroup", "utf8")) ?? [];
+  const own = join(ROOT, controller, path);
+  return existsSync(own) ? own : join(ROOT, controller);
 }
 
 function wordsOf(file: string): readonly string[] {

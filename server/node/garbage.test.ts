@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 /** A process of 512 MiB whose living objects have 100 MiB. Sizes are in MiB. */
 function watched() {
   const clock = new ManualClock();
-  const process = { resident: 0, allocated: 100, progressed: (): void => {} };
+  const process = { resident: 0, allocated: 100, buffers: 0, progressed: (): void => {} };
   const collected: number[] = [];
   const stop = collectNearLimit({
     clock,
@@ -19,6 +19,7 @@ function watched() {
     },
     memoryBytes: 512 * MIB,
     residentBytes: () => process.resident * MIB,
+    bufferBytes: () => process.buffers * MIB,
     allocatedBytes: () => process.allocated * MIB,
     collect: () => {
       process.progressed();
@@ -48,6 +49,19 @@ test("New garbage is collected before the resident memory grows again", () => {
   assert.deepEqual(collected, [300, 120, 130]);
 });
 
+test("Less garbage is allowed only while buffers bring the process close to its limit", () => {
+  const collectsSooner = (resident: number, buffers: number): boolean => {
+    const { clock, process, collected } = watched();
+    Object.assign(process, { resident, buffers });
+    for (process.allocated of [300, 110]) clock.advance(100);
+    return collected.includes(110);
+  };
+  assert.equal(collectsSooner(490, 280), true);
+  assert.equal(collectsSooner(450, 280), false);
+  assert.equal(collectsSooner(490, 100), false);
+  assert.equal(collectsSooner(900, 700), false);
+});
+
 test("Garbage is collected within long work", () => {
   const { process, collected } = watched();
   Object.assign(process, { resident: 460, allocated: 300 }).progressed();
@@ -69,6 +83,7 @@ test("Garbage is collected within long work that began far from the limit", () =
     },
     memoryBytes: 2_048 * MIB,
     residentBytes: () => process.resident * MIB,
+    bufferBytes: () => 0,
     allocatedBytes: () => process.resident * MIB,
     collect: () => {
       process.collections += 1;
@@ -89,6 +104,7 @@ test("One large copy is enough for a look at the memory, even far from the limit
     onProgress,
     memoryBytes: 2_048 * MIB,
     residentBytes: () => process.resident * MIB,
+    bufferBytes: () => 0,
     allocatedBytes: () => process.resident * MIB,
     collect: () => {
       process.collections += 1;
@@ -112,6 +128,7 @@ test("The more memory is free, the less often an idle process looks at its memor
       process.reads += 1;
       return process.resident * MIB;
     },
+    bufferBytes: () => 0,
     allocatedBytes: () => 0,
     collect: () => {},
   });

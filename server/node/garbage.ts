@@ -24,6 +24,12 @@ const LOOK_MS = 10;
 const FAR_REPORTS = 16;
 /** Collections get a third of the time at most. */
 const PAUSE_TIMES = 2;
+/**
+ * So close to the limit, dead buffers can end the process, so collections do not pause. A process
+ * that is further beyond the limit has more memory than it was told.
+ */
+const TIGHT_BYTES = 48 * MIB;
+const TIGHT_GROWTH_BYTES = 8 * MIB;
 
 const SECOND_MS = 1_000;
 /** Enough for three of V8's checks. */
@@ -39,6 +45,7 @@ export interface GarbageParts {
   readonly residentBytes: () => number;
   /** The heap and the buffers. Unlike the resident memory, they shrink with each collection. */
   readonly allocatedBytes: () => number;
+  readonly bufferBytes: () => number;
   readonly collect: () => void;
 }
 
@@ -59,12 +66,15 @@ export function collectNearLimit(parts: GarbageParts): () => void {
     if (freeBytes > RESERVE_BYTES) return;
     const bytes = allocatedBytes();
     leastBytes = Math.min(leastBytes, bytes);
-    if (bytes - leastBytes < Math.max(GROWTH_BYTES, freeBytes / 4)) return;
+    // With fewer buffers, the memory is a heap that takes long to collect, or an engine's files.
+    const isTight = Math.abs(freeBytes) < TIGHT_BYTES && parts.bufferBytes() > memoryBytes / 2;
+    const growthBytes = isTight ? TIGHT_GROWTH_BYTES : Math.max(GROWTH_BYTES, freeBytes / 4);
+    if (bytes - leastBytes < growthBytes) return;
     // A collection reports its own beginning as progress.
     nextMs = Number.POSITIVE_INFINITY;
     collect();
     leastBytes = allocatedBytes();
-    nextMs = clock.now() + PAUSE_TIMES * (clock.now() - sinceMs);
+    nextMs = clock.now() + (isTight ? 0 : PAUSE_TIMES) * (clock.now() - sinceMs);
   };
   const progressed: ProgressListener = (_isPausing, isLarge = false) => {
     reports = (reports + 1) % FAR_REPORTS;

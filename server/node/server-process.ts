@@ -10,7 +10,7 @@ import { performance } from "node:perf_hooks";
 import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
 import { MEMORY_BYTES } from "../platform/memory.ts";
-import { residentBytes } from "../platform/process-memory.ts";
+import { heapUsage, residentBytes } from "../platform/process-memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
@@ -94,6 +94,7 @@ async function runNode(config: ServerConfig, codeCache: CacheOutcome): Promise<n
       memoryBytes: MEMORY_BYTES,
       residentBytes,
       allocatedBytes,
+      bufferBytes: () => heapUsage().external,
       onProgress,
       collect: collectGarbage,
     });

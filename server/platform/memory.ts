@@ -23,7 +23,11 @@ export const RESULT_BYTES_MAX = scaled(REPLY_BYTES_MAX);
 export const BASE_BYTES = 320 * MIB;
 
 /** The limit of the account of memory, without its reserve (docs/design/memory.md). */
-export const ACCOUNT_BYTES = Math.min(1024 * MIB, Math.floor((MEMORY_BYTES - BASE_BYTES) / 4));
+export const ACCOUNT_BYTES = accountBytesFor(MEMORY_BYTES);
+
+export function accountBytesFor(memoryBytes: number): number {
+  return Math.min(1024 * MIB, Math.floor((memoryBytes - BASE_BYTES) / 4));
+}
 
 /** How much the disk engine keeps in memory of the changes since a checkpoint began. */
 export const UNSAVED_BYTES_MAX = (MEMORY_BYTES - SMALLEST_BYTES / 2) / 8;

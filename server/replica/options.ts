@@ -50,6 +50,8 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   applyShort?(entries: readonly Entry[], answer: OnResult<Result>): number;
   /** Whether writes leave old versions faster than the snapshot that keeps them is written. */
   readonly isSnapshotBehind?: boolean;
+  /** Whether a snapshot is behind, and its old versions also exceed the node's spare memory. */
+  readonly isShortOfMemory?: boolean;
   /**
    * True while a start restores the state and replays the log. A restore may then take long in one
    * step. Entries may leave some work for later ones, and for the call with false. Does not change

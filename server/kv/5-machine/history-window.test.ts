@@ -61,3 +61,21 @@ test("Kept history has the limits of release 0.4.0, also on a small node", () =>
     assert.equal(window.pinnedBytesMax(KEPT), 4 * bytes);
   }
 });
+
+test("only a small node that is nearly full has less spare memory than a snapshot's room", () => {
+  const spareMiB = (memoryMiB: number, stateMiB: number): number => {
+    const memoryBytes = memoryMiB * MIB;
+    const limits = { ...historyLimits(0), memoryBytes, stateRoomBytes: 0.3 * memoryBytes };
+    return new HistoryWindow(limits).spareBytes(stateMiB * MIB) / MIB;
+  };
+  assert.equal(spareMiB(512, 146), 16);
+  assert.equal(spareMiB(512, 112), 32);
+  assert.equal(spareMiB(1024, 307), 221);
+  assert.equal(spareMiB(2048, 614), 682);
+  assert.ok(spareMiB(8192, 8192) > 8192 / 4);
+});
+
+test("a state on the disk does not use up the spare memory", () => {
+  const window = new HistoryWindow({ ...historyLimits(0), memoryBytes: 512 * MIB });
+  assert.equal(window.spareBytes(1024 * MIB), Number.POSITIVE_INFINITY);
+});

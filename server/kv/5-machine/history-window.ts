@@ -11,7 +11,7 @@
  */
 
 import type { ClusterTime } from "../../../raft/index.ts";
-import { scaled } from "../../platform/memory.ts";
+import { accountBytesFor, BASE_BYTES, MEMORY_BYTES, scaled } from "../../platform/memory.ts";
 import type { RecordStore } from "../1-store/records/record-store.ts";
 import type { History } from "../3-execution/collections/all-stores.ts";
 
@@ -32,6 +32,8 @@ export interface HistoryLimits {
   readonly endless: SizeLimits;
   /** The memory that the state may fill. Undefined if the state is not in memory. */
   readonly stateRoomBytes?: number | undefined;
+  /** The memory of the node. By default, that of this process. */
+  readonly memoryBytes?: number;
 }
 
 type SizeLimits = Pick<HistoryLimits, "bytesMax" | "loweredBytes" | "revisionsMax">;
@@ -74,6 +76,8 @@ const HELD_PART_MAX = 4;
  * A multiple of the state. With that reserve, a client that reads as fast as others write succeeds.
  */
 const RESERVE_TIMES_MAX = 2;
+/** So many pinned bytes only take the place of empty space in the store (cleaner.ts). */
+const SPARE_BYTES_MIN = 16 * MIB;
 
 interface Seen {
   readonly time: ClusterTime;
@@ -109,6 +113,15 @@ export class HistoryWindow {
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
   roomOfSnapshot(stateBytes: number): number {
     return Math.max(scaled(heldBytesMax(this.#limits)), stateBytes / 4);
+  }
+
+  /** Returns the memory that is left for the old versions that a snapshot pins. */
+  spareBytes(stateBytes: number): number {
+    const { stateRoomBytes, memoryBytes = MEMORY_BYTES } = this.#limits;
+    if (stateRoomBytes === undefined) return Number.POSITIVE_INFINITY;
+    const storeBytes = memoryBytes - BASE_BYTES - accountBytesFor(memoryBytes);
+    // A state beyond its room shows that the operator counts on more memory.
+    return Math.max(SPARE_BYTES_MIN, storeBytes - Math.min(stateBytes, stateRoomBytes));
   }
 
   /** Returns how much a backup may pin in addition, in the memory that the state leaves free. */

@@ -34,6 +34,11 @@ export class Holders {
     return false;
   }
 
+  get isShortOfMemory(): boolean {
+    for (const snapshot of this.snapshots) if (snapshot.isShortOfMemory) return true;
+    return false;
+  }
+
   longEntryAdded(historyBytes: number): void {
     this.#longBytes = Math.max(this.#longBytes, historyBytes);
   }

@@ -327,6 +327,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#holders.isSnapshotBehind;
   }
 
+  /** See `ReplicatedMachine`. */
+  get isShortOfMemory(): boolean {
+    return this.#holders.isShortOfMemory;
+  }
+
   /** Releases compacted data, even if nobody writes. */
   tidy(): void {
     const { records, collections } = this.#executor;
@@ -377,6 +382,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const snapshot: SnapshotCapture = new SnapshotCapture(held, {
       stateBytes: this.recordBytes + historyOf(stores).historyBytes,
       roomBytes: this.#window.roomOfSnapshot(this.stateBytes),
+      spareBytes: this.#window.spareBytes(this.stateBytes),
       oldBytes: () => oldBytesOf(stores),
     });
     this.#holders.snapshots.add(snapshot);

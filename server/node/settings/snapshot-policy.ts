@@ -14,6 +14,8 @@ const SMALL_SEGMENTS_MAX = 32;
 const HELD_BYTES_MAX = 256 * MIB;
 /** A smaller snapshot reaches a member within moments. */
 const LARGE_SNAPSHOT_BYTES = 8 * MIB;
+/** Below 1 GiB of memory, a follower that lags gets its entries from the disk sooner. */
+const TAIL_BYTES_MAX = MEMORY_BYTES / 64;
 
 interface SnapshotOptions {
   readonly snapshotEveryEntries: number;
@@ -24,6 +26,7 @@ interface SnapshotOptions {
 
 export function snapshotPolicyOf(options: SnapshotOptions): SnapshotPolicy {
   const isDefault = options.snapshotEveryBytes === SNAPSHOT_EVERY_BYTES;
+  const tailBytes = DEFAULT_RAFT_CONFIG.tailBytesMax * floorShareFor(options.stateBytesMax);
   return {
     everyEntries: options.snapshotEveryEntries,
     everyBytes: options.snapshotEveryBytes,
@@ -34,6 +37,6 @@ export function snapshotPolicyOf(options: SnapshotOptions): SnapshotPolicy {
     largeSnapshotBytes: LARGE_SNAPSHOT_BYTES,
     // A start reads the log after the snapshot into memory.
     replayedBytesMax: MEMORY_BYTES / 8,
-    memoryBytesMax: DEFAULT_RAFT_CONFIG.tailBytesMax * floorShareFor(options.stateBytesMax),
+    memoryBytesMax: Math.min(tailBytes, TAIL_BYTES_MAX),
   };
 }

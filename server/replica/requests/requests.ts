@@ -25,7 +25,10 @@ import { Writes } from "./writes.ts";
 interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly node: RaftNode;
   readonly storage: Storage;
-  readonly machine: Pick<ReplicatedMachine<unknown>, "revision" | "featureLevel">;
+  readonly machine: Pick<
+    ReplicatedMachine<unknown>,
+    "revision" | "isShortOfMemory" | "featureLevel"
+  >;
   readonly clock: Clock;
   readonly wallClock: () => number;
   readonly self: { readonly id: number; readonly incarnation: number };

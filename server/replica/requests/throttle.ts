@@ -15,6 +15,7 @@ import { assert, type Clock, type MonotonicMs, type RaftNode } from "../../../ra
 import { Fifo } from "../../platform/fifo.ts";
 import { KIB, MIB } from "../../platform/limits.ts";
 import { ACCOUNT_BYTES } from "../../platform/memory.ts";
+import type { ReplicatedMachine } from "../options.ts";
 import {
   type ClientWrite,
   countOverload,
@@ -58,6 +59,7 @@ const PATIENCE_PART = 3 / 4;
 interface Deps<Result> {
   readonly writes: Pick<Writes<Result>, "isChangingOver" | "submit">;
   readonly node: Pick<RaftNode, "leaderId">;
+  readonly machine: Pick<ReplicatedMachine<unknown>, "isShortOfMemory">;
   readonly service: Pick<Service, "isOpen" | "overloads" | "writeRefusal">;
   readonly clock: Pick<Clock, "now">;
   /** Stands still during long work, which is no backlog. */
@@ -86,7 +88,7 @@ interface Flow<Result> {
 
 export class Throttle<Result> {
   readonly #deps: Deps<Result>;
-  readonly #window = new WriteWindow();
+  readonly #window: WriteWindow;
   /** In the order of their turns. */
   readonly #flows = new Fifo<Flow<Result>>();
   readonly #byConnection = new Map<SharedConnection, Flow<Result>>();
@@ -97,6 +99,7 @@ export class Throttle<Result> {
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
+    this.#window = new WriteWindow(deps.machine);
   }
 
   /** The number of waiting writes. */

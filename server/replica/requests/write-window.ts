@@ -6,15 +6,20 @@
  * The window shrinks while writes take much longer than a lone write. A slow disk or link delays a
  * lone write as well, and so leaves the window open.
  *
+ * The window is narrow while the node is short of memory (docs/design/memory.md).
+ *
  * A much smaller write than the others gets in although the window is full. Each one lowers the
  * mean size, so together they add at most a third to the window.
  */
 import { KIB, MIB } from "../../platform/limits.ts";
+import type { ReplicatedMachine } from "../options.ts";
 
 /** As much as a leader sends to a follower in one round trip. */
 const BYTES_MIN = 4 * MIB;
 /** A forwarded write takes two round trips. */
 const BYTES_MAX = 8 * MIB;
+/** While the node is short of memory. So much passes in each pause of the log (write-pace.ts). */
+const NARROW_BYTES = 512 * KIB;
 /** A small write costs more than its bytes. */
 const WRITE_BYTES = 256;
 /** A write is small if the writes under way are, on average, so many times as large. */
@@ -27,11 +32,14 @@ const STALL_MS = 250;
 const SATURATED_BYTES = 256 * KIB;
 const SATURATED_MS = 200;
 
+type Machine = Pick<ReplicatedMachine<unknown>, "isShortOfMemory">;
+
 export function weightOf(commandBytes: number): number {
   return commandBytes + WRITE_BYTES;
 }
 
 export class WriteWindow {
+  readonly #machine: Machine;
   #bytesMax = BYTES_MAX;
   #bytes = 0;
   #count = 0;
@@ -41,17 +49,25 @@ export class WriteWindow {
   #answeredMs = 0;
   #hasShed = false;
 
+  constructor(machine: Machine) {
+    this.#machine = machine;
+  }
+
   get isEmpty(): boolean {
     return this.#bytes === 0;
   }
 
   get hasRoom(): boolean {
-    return this.#bytes < this.#bytesMax;
+    return this.#bytes < this.#bytesMax && !this.#fillsNarrow(1);
+  }
+
+  #fillsNarrow(part: number): boolean {
+    return this.#bytes >= part * NARROW_BYTES && this.#machine.isShortOfMemory === true;
   }
 
   /** Half the window is enough, since each answer leaves room until the next turn. */
   isFilledWithLarger(commandBytes: number): boolean {
-    const isFilled = this.#bytes >= BYTES_MIN / 2;
+    const isFilled = this.#bytes >= BYTES_MIN / 2 || this.#fillsNarrow(1 / 2);
     return isFilled && SMALL_TIMES * weightOf(commandBytes) * this.#count <= this.#bytes;
   }
 

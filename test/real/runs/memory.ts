@@ -1,7 +1,7 @@
 /**
  * Sends every request at its largest size to a follower of a cluster with little memory. Each has
  * to succeed unless memory/expected.ts lists its refusal, and no node may end or pass its memory.
- * The part `slow` has all kinds of slow clients at once.
+ * The part `slow` has all kinds of slow clients at once. `--overwrites` is a load of its own.
  */
 import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
 import { type Cluster, serverScript, until } from "../support/cluster-process.ts";
@@ -11,6 +11,7 @@ import { escapeAttempts } from "./memory/escapes.ts";
 import { isExpected } from "./memory/expected.ts";
 import { largestAttempts } from "./memory/largest.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
+import { overwrite } from "./memory/overwrites.ts";
 import { redisAttempts } from "./memory/redis.ts";
 import { GROUPS } from "./memory/redis-cases.ts";
 import { slowAttempts } from "./memory/slow-clients.ts";
@@ -52,12 +53,14 @@ export const RUN = program({
     ),
     turn: count("only one part on one cluster; consecutive numbers take all in turn"),
     leader: onOff("sends the requests to the leader"),
+    overwrites: count("only bulk overwrites of full nodes, in control groups of so many MiB"),
   },
   run: async ({ clusters = USUAL_SHAPES, parts = PARTS, ways = WAYS, match = "", ...nodes }) => {
     const { engine = "memory", leader, turn, timeout = TIMEOUT_MS[engine] } = nodes;
     const isWanted = ({ title, way }: Attempt): boolean =>
       ways.includes(way) && new RegExp(match, "u").test(title);
     const script = serverScript();
+    if (nodes.overwrites !== undefined) return await runOverwrites(script, nodes.overwrites);
     const totals = { attempts: 0, faults: 0, peakMiB: 0 };
     const turns = clusters.flatMap((shape) => parts.map((part) => ({ shape, part })));
     for (const [at, { shape, part }] of turns.entries()) {
@@ -76,6 +79,16 @@ export const RUN = program({
     return faults === 0 && attempts > 0 ? 0 : 1;
   },
 });
+
+async function runOverwrites(script: string, memoryMiB: number): Promise<number> {
+  const peakMiB = await overwrite(script, memoryMiB);
+  console.log(
+    peakMiB === undefined
+      ? "SKIPPED: only root can make a control group, and not in every container"
+      : `no node ended; the leader used ${peakMiB} MiB at most, with the cached pages of its program`,
+  );
+  return 0;
+}
 
 interface Choice {
   readonly script: string;

@@ -20,6 +20,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
+import { MEMORY_BYTES } from "../../../platform/memory.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, wholeOf } from "../bytes/byte-range.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
@@ -70,6 +71,9 @@ import { Slots } from "./slots.ts";
 const PRESENT = Number.POSITIVE_INFINITY;
 const NOTHING = wholeOf(Buffer.alloc(0));
 
+/** In a larger store, old large values take the place of empty space, like pinned versions. */
+const ROOMY_BYTES_MAX = MEMORY_BYTES < 1024 ** 3 ? MEMORY_BYTES / 5 : Number.POSITIVE_INFINITY;
+
 export interface StoreOptions {
   readonly memory?: ChunkMemory | undefined;
   readonly limits?: ChunkLimits | undefined;
@@ -114,11 +118,12 @@ export class MemoryStore implements LoadedStore {
     this.#items = new Items(this.#chunks, slots);
     this.#keys = new Keys(slots, this.#items);
     this.#log = new ItemLog(this.#chunks);
-    this.#cleaner = new Cleaner(this.#chunks, this.#items, () =>
-      this.#holds.oldest < this.#compactedRevision
-        ? this.#log.bytesUpTo(this.#compactedRevision)
-        : 0,
-    );
+    this.#cleaner = new Cleaner(this.#chunks, this.#items, () => {
+      const isPinned = this.#holds.oldest < this.#compactedRevision;
+      const largeBytes =
+        this.#recordBytes > ROOMY_BYTES_MAX ? (this.replacedPieces?.total ?? 0) : 0;
+      return largeBytes + (isPinned ? this.#log.bytesUpTo(this.#compactedRevision) : 0);
+    });
     this.#images = images;
     const image = images?.get(FIRST_STORE);
     if (image !== undefined) this.resume(image);

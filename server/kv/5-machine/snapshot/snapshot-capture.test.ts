@@ -9,10 +9,12 @@ import type { Operation } from "../../2-commands/command/operation.ts";
 import { encodeOperation } from "../../2-commands/command/wide-command.ts";
 import { LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { LEVEL_6 } from "../../testing/levels.ts";
+import { type HistoryLimits, historyLimits } from "../history-window.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 
 const MIB = 2 ** 20;
 const SIZES = { bytesMax: MIB / 4, revisionsMax: 1e9 };
+const HISTORY: HistoryLimits = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
 const VALUE = "v".repeat(10_000);
 const STORES: Readonly<Record<string, OpenStore>> = {
   memory: openMemoryStore,
@@ -31,8 +33,7 @@ function setField(key: string, n: number): Operation<string> {
 }
 
 /** Returns a state of 3 MB, whose snapshot has room for 1 MiB of old versions. */
-function start(open: OpenStore, write: typeof setField) {
-  const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
+function start(open: OpenStore, write: typeof setField, history = HISTORY) {
   const machine = new KvStateMachine({ history, openStore: open });
   const log = new LogWriter(machine);
   log.raiseLevel(LEVEL_6);
@@ -87,6 +88,28 @@ for (const [store, open] of Object.entries(STORES)) {
     });
   }
 }
+
+test("a node without spare memory is short of it after 8 MiB of old versions", () => {
+  // In this memory, the test's small state leaves as little as a full one does in 512 MiB.
+  const history = { ...historyLimits(0), stateRoomBytes: 4 * MIB, memoryBytes: 324 * MIB };
+  const { machine, overwrite } = start(openMemoryStore, put, history);
+  const snapshot = machine.capture();
+  let bytes = 0;
+  for (; !machine.isShortOfMemory && bytes < 12 * MIB; bytes += VALUE.length) overwrite();
+  assert.equal(Math.round(bytes / MIB), 8);
+  assert.equal(machine.isSnapshotBehind, true);
+  snapshot.release();
+  assert.equal(machine.isShortOfMemory, false);
+});
+
+test("a node with spare memory is not short of it when its snapshot falls behind", () => {
+  const history = { ...HISTORY, stateRoomBytes: 153 * MIB, memoryBytes: 512 * MIB };
+  const { machine, overwrite } = start(openMemoryStore, put, history);
+  machine.capture();
+  for (let n = 0; n < 300; n += 1) overwrite();
+  assert.equal(machine.isSnapshotBehind, true);
+  assert.equal(machine.isShortOfMemory, false);
+});
 
 test("a snapshot whose file hangs is given up only if it is behind", () => {
   const { machine, overwrite } = start(openMemoryStore, put);

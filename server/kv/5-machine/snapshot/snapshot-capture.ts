@@ -13,6 +13,8 @@ export interface CaptureSizes {
   readonly stateBytes: number;
   /** By how much the old versions may grow until the snapshot is complete. */
   readonly roomBytes: number;
+  /** By how much the old versions can grow before the node's memory is in danger. */
+  readonly spareBytes: number;
   /** Returns a measure of the size of all old versions. Only its differences are used. */
   readonly oldBytes: () => number;
 }
@@ -35,9 +37,15 @@ export class SnapshotCapture implements HeldState {
 
   /** Writes get half of the room at once, and the other half as the snapshot advances. */
   get isBehind(): boolean {
-    const { stateBytes, roomBytes, oldBytes } = this.#sizes;
+    const { stateBytes, spareBytes, oldBytes } = this.#sizes;
+    const roomBytes = Math.min(this.#sizes.roomBytes, spareBytes);
     const progress = Math.min(1, this.#writtenBytes / Math.max(1, stateBytes));
     return oldBytes() - this.#leastOldBytes > (roomBytes * (1 + progress)) / 2;
+  }
+
+  get isShortOfMemory(): boolean {
+    const { spareBytes, oldBytes } = this.#sizes;
+    return oldBytes() - this.#leastOldBytes > spareBytes / 2 && this.isBehind;
   }
 
   *chunks(): IterableIterator<Uint8Array> {

@@ -18,8 +18,7 @@ export async function startWithMemories(
   const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
   flags.push("--request-timeout-ms", `${timeoutMs}`, "--engine", engine);
   const options = { script, nodes: memories.length, etcd: true, flags };
-  // As in the image (Dockerfile).
-  Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });
+  useAllocatorOfImage();
   const cluster = await createCluster(options);
   for (const [at, memory] of memories.entries()) {
     cluster.start(at + 1, [], [`--max-old-space-size=${memory / 2}`]);
@@ -31,6 +30,11 @@ export async function startWithMemories(
     return undefined;
   });
   return cluster;
+}
+
+/** Nodes that start from now on get the settings of the Dockerfile. */
+export function useAllocatorOfImage(): void {
+  Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });
 }
 
 /** Returns the peak since the last call. */

@@ -182,6 +182,10 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#machine.wanted(now);
   }
 
+  get isShortOfMemory(): boolean {
+    return this.#machine.isShortOfMemory;
+  }
+
   get isSnapshotBehind(): boolean {
     return this.#machine.isSnapshotBehind;
   }
