@@ -96,6 +96,8 @@ export class Throttle<Result> {
   #bytes = 0;
   /** Whether a write was refused since the queue was last empty. */
   #isOverloaded = false;
+  /** When the node was last short of memory. That ends with its snapshot, so writes wait for it. */
+  #shortOfMemoryMs: MonotonicMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -175,6 +177,7 @@ export class Throttle<Result> {
     if (this.#size === 0) return;
     const { requestClock, requestTimeoutMs } = this.#deps;
     const nowMs = requestClock.now();
+    if (this.#deps.machine.isShortOfMemory === true) this.#shortOfMemoryMs = nowMs;
     const { latencyMs } = this.#window;
     const neededMs = this.#isOverloaded ? latencyMs * SPREAD : latencyMs / SPREAD;
     const patienceMs = Math.max(requestTimeoutMs - neededMs, PATIENCE_PART * requestTimeoutMs);
@@ -186,10 +189,11 @@ export class Throttle<Result> {
       const next = flow?.waiting.first;
       if (flow === undefined || next === undefined) return;
       const waitedMs = nowMs - next.sinceMs;
+      const idleMs = nowMs - Math.max(flow.servedMs, this.#shortOfMemoryMs);
       const { caller } = next.write;
       if (caller !== undefined && isHopeless(caller, neededMs)) {
         this.#missed(this.#take(flow).done, caller);
-      } else if (Math.min(waitedMs, nowMs - flow.servedMs) >= patienceMs) {
+      } else if (Math.min(waitedMs, idleMs) >= patienceMs) {
         this.#refuse(this.#take(flow).done);
       } else if (this.#window.hasRoom && !isChangingOver) {
         this.#serve(flow, waitedMs, nowMs);
