@@ -105,6 +105,8 @@ function jsonDifference({ key, before, now }: Difference): string {
 /** The limits of one transaction: many small records, or some large ones. */
 const BATCH_KEYS = LIMITS.transactionStepsMax;
 const BATCH_BYTES = LIMITS.transactionBytesMax / 4;
+/** A larger burst opens so many TLS connections that reads time out on a busy machine. */
+const READS_AT_ONCE = 16;
 
 /** Restores the values before a revision, if nobody has written the same keys since. */
 export async function undo(
@@ -231,7 +233,11 @@ async function batchesBefore(
   const options = { revision: revision - 1, signal };
   const read = (key: Key) =>
     options.revision === BEGINNING ? undefined : client.get(key, options);
-  const all = await Promise.all(keys.map(async (key) => ({ key, entry: await read(key) })));
+  const all: Before[] = [];
+  for (let at = 0; at < keys.length; at += READS_AT_ONCE) {
+    const some = keys.slice(at, at + READS_AT_ONCE);
+    all.push(...(await Promise.all(some.map(async (key) => ({ key, entry: await read(key) })))));
+  }
   const batches: Before[][] = [];
   let bytes = 0;
   for (const before of all) {

@@ -199,6 +199,25 @@ test("a revision that deleted more keys than a transaction takes is taken back, 
   assert.deepEqual([refused, await run(["list", "k", "--count"])], [1, [0, "1\n", ""]]);
 });
 
+test("Undo reads the old values in small groups, which need few connections", async () => {
+  const lines = Array.from({ length: 100 }, (_, at) => `{"key":"k${at}","value":"${at}"}`);
+  await run(["import"], lines.join("\n"));
+  const { revision } = JSON.parse((await run(["del", "--all", "-o", "json"]))[1]);
+  const answer = fetch;
+  let open = 0;
+  let openMax = 0;
+  fetch = (url, init) => {
+    open += 1;
+    openMax = Math.max(openMax, open);
+    return answer(url, init).finally(() => {
+      open -= 1;
+    });
+  };
+  assert.equal((await run(["undo", `${revision}`]))[0], 0);
+  assert.equal(openMax, 16);
+  assert.deepEqual(await run(["list", "--count"]), [0, "100\n", ""]);
+});
+
 /** Deletes more keys than one revision takes, and returns the advice. */
 async function deleteMany(range: readonly string[], db: string): Promise<string> {
   const lines = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`);
