@@ -66,6 +66,7 @@ test("a node that does not answer is a finding, too", async () => {
   cluster.fault = () => "refused";
   const [, alone] = await run("doctor");
   assert.match(alone, /n1:8001 does not answer.*n2:8002 does not answer/su);
+  assert.match(alone, /If all disks are lost, a start without --restore founds an empty cluster/u);
 });
 
 test("a node that needs a token is not called broken", async () => {

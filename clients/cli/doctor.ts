@@ -163,7 +163,8 @@ function refused(endpoint: string, { code, message }: KvClientError): Told {
 
 function unreachable(endpoint: string, why: string): Told {
   const text = `${endpoint} does not answer: ${why.replace(/\.+$/u, "")}.`;
-  const advice = "Start the node, or check the network between this machine and the node.";
+  const advice =
+    "Start the node, or check the network between this machine and the node. If all disks are lost, a start without --restore founds an empty cluster.";
   return { code: "unreachable", text, advice };
 }
 
