@@ -24,6 +24,12 @@ stage_skipping() {
     --from "$(script_of "${EARLIER_RELEASES[0]}"),$(script_of $LAST_RELEASE)"
 }
 
+stage_drills() {
+  unshare --mount mount -t tmpfs tmpfs "$WORK" || skip "no disk can be filled without a tmpfs"
+  need_release $LAST_RELEASE
+  long drills --release "$(script_of $LAST_RELEASE)"
+}
+
 stage_http_answers() {
   need_release $LAST_RELEASE
   long http-answers --seed 1 --requests 5000 --beside "$(script_of $LAST_RELEASE)"

@@ -20,7 +20,10 @@ export function snippetsOf(document: string): readonly Snippet[] {
   });
 }
 
-/** `block` returns the only block with these words. `untyped` lists the blocks never asked for. */
+/**
+ * `block` returns the only block with these words, and `inline` the only such code within a
+ * sentence. `untyped` lists the blocks never asked for.
+ */
 export function pageOf(document: string) {
   const blocks = snippetsOf(document).map(({ text }) => text);
   const left = new Set(blocks);
@@ -30,7 +33,13 @@ export function pageOf(document: string) {
     left.delete(found);
     return found;
   };
-  return { block, untyped: (): readonly string[] => [...left] };
+  const inline = (words: string): string => {
+    const spans = readFileSync(join(ROOT, document), "utf8").match(/`[^`\n]+`/gu);
+    const [found, ...more] = new Set(spans?.filter((text) => text.includes(words)));
+    assert.ok(found !== undefined && more.length === 0, `one command of ${document} has ${words}`);
+    return found.slice(1, -1);
+  };
+  return { block, inline, untyped: (): readonly string[] => [...left] };
 }
 
 /** Removes the types from a TypeScript example, so that Node.js 20 can run it. */

@@ -32,11 +32,17 @@ export class Machines {
   readonly #subnet: string;
   readonly #spaces: readonly ChildProcess[];
   readonly #running: ChildProcess[] = [];
+  /** An interrupted run must leave no node behind. */
+  readonly #onExit = (): void => {
+    for (const child of [...this.#running, ...this.#spaces]) child.kill("SIGKILL");
+    rmSync(this.#home, { recursive: true, force: true, maxRetries: 5 });
+  };
 
   private constructor(home: string, subnet: string, spaces: readonly ChildProcess[]) {
     this.#home = home;
     this.#subnet = subnet;
     this.#spaces = spaces;
+    process.once("exit", this.#onExit);
   }
 
   /** Each machine has the command `raft-kv`, and a folder in which its commands run. */
@@ -65,9 +71,9 @@ export class Machines {
     return text.replaceAll(DOCUMENTED, this.#subnet);
   }
 
-  /** Types on the first machine. The text must succeed. */
-  async run(text: string): Promise<string> {
-    const { code, output } = await this.type(1, text);
+  /** Types on the first machine, unless another is named. The text must succeed. */
+  async run(text: string, id = 1): Promise<string> {
+    const { code, output } = await this.type(id, text);
     assert.equal(code, 0, `${text}\n${output}`);
     return output;
   }
@@ -121,8 +127,8 @@ export class Machines {
     const ended = left.map((shell) => new Promise((resolve) => shell.once("exit", resolve)));
     for (const shell of left) shell.kill("SIGKILL");
     await Promise.all(ended);
-    for (const space of this.#spaces) space.kill("SIGKILL");
-    rmSync(this.#home, { recursive: true, force: true });
+    process.removeListener("exit", this.#onExit);
+    this.#onExit();
   }
 }
 
