@@ -20,6 +20,7 @@ import {
   findIdentity,
   hasRestoreMark,
   type Identity,
+  isOfCluster,
   isUnassigned,
   isUnused,
   type StorageOptions,
@@ -263,7 +264,7 @@ async function isFrom(source: Source, storage: Place, found: Identity): Promise<
     const mark = isEtcd ? await markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
     // A later start may leave the mode out.
     const modes = [source, { file, restoreClock: "off" } as const];
-    return modes.some((mode) => found.clusterId === restoredId(storage, markWith(mode, mark)));
+    return modes.some((mode) => isOfCluster(found, restoredId(storage, markWith(mode, mark))));
   } catch (error) {
     if (!isMissing(error)) throw error;
     return found.clusterId.startsWith(`${storage.clusterId}-`);

@@ -171,6 +171,29 @@ test("what must not be restored is refused, and nothing is changed", async () =>
   });
 });
 
+test("A single node starts again with its --restore, but not with another backup", async () => {
+  await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
+    const { directory } = cluster.node(1);
+    const fileOf = (color: string): string => join(dirname(directory), `${color}.backup`);
+    for (const color of ["red", "blue"]) {
+      await ask(cluster, 1, "/v1/kv/color", { method: "PUT", body: color });
+      assert.equal((await type(cluster, "backup", fileOf(color))).code, 0);
+    }
+    await cluster.end(1, "SIGTERM");
+    rmSync(directory, { recursive: true });
+    for (const expected of ["red", "green"]) {
+      cluster.start(1, ["--restore", fileOf("red")]);
+      await cluster.settled(PATIENCE_MS);
+      assert.equal((await ask(cluster, 1, "/v1/kv/color?raw")).body, expected);
+      await ask(cluster, 1, "/v1/kv/color", { method: "PUT", body: "green" });
+      await cluster.end(1, "SIGTERM");
+    }
+    const refused = cluster.start(1, ["--restore", fileOf("blue")]);
+    assert.equal((await cluster.ends(1)).code, 1);
+    assert.match(refused.lastWords(), /holds data already/u);
+  });
+});
+
 /**
  * After the loss of the majority, a backup of a remaining node must have everything on its disk.
  */
