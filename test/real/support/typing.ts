@@ -20,7 +20,8 @@ export function type(cluster: Cluster, ...words: readonly string[]): Promise<Typ
   return new Promise((resolve) => {
     const args = [serverScript(), ...words];
     execFile(process.execPath, args, settings, (error, output, complaint) => {
-      const code = error === null ? 0 : Number(error.code);
+      // A command that its timeout has ended has no exit code.
+      const code = error === null ? 0 : Number(error.code ?? -1);
       resolve({ code, output, complaint });
     });
   });
