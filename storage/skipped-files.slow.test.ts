@@ -5,14 +5,14 @@ import { SeededRandom, type SnapshotMetadata } from "../raft/index.ts";
 import { type DurableStorage, openStorage } from "./durable-storage.ts";
 import { entryChecksum } from "./encoding/entry-codec.ts";
 import { CorruptionError } from "./errors.ts";
-import { SECTOR_BYTES } from "./log/sector.ts";
+import { PAGE_BYTES, SECTOR_BYTES } from "./log/sector.ts";
 import { DIRECTORY, describe, ScriptedRun } from "./testing/scripted-run.ts";
 import { SimulatedFileSystem } from "./testing/simulated-file-system.ts";
 
 const KIB = 1024;
 const SNAPSHOT = 6;
 
-/** A disk with a snapshot, the log after it, and a state that was saved at the last entry. */
+/** A disk with a snapshot, the log after it, and a state that was saved at a later entry. */
 class Disk extends ScriptedRun {
   /** The size of each segment and snapshot, by its path. */
   readonly sizes = new Map<string, number>();
@@ -20,14 +20,14 @@ class Disk extends ScriptedRun {
   readonly #intact: SimulatedFileSystem;
   readonly #kept: SnapshotMetadata;
 
-  constructor(segmentBytes: number, entryBytes: readonly number[]) {
+  constructor(segmentBytes: number, entryBytes: readonly number[], keptIndex = entryBytes.length) {
     super(new SimulatedFileSystem(), 1);
     this.#segmentBytes = segmentBytes;
     this.step(() => this.open());
     for (const bytes of entryBytes) this.step(() => this.append(1, Infinity, 1, bytes));
     this.#saveIn(this.storage, this.#metadataAt(SNAPSHOT));
     this.step(() => this.compact(SNAPSHOT));
-    this.#kept = this.#metadataAt(entryBytes.length);
+    this.#kept = this.#metadataAt(keptIndex);
     this.#intact = this.fileSystem.restart("everything", new SeededRandom(1));
     for (const name of this.#intact.listSync(DIRECTORY)) {
       const path = `${DIRECTORY}/${name}`;
@@ -131,4 +131,17 @@ test("A large segment is checked in pieces, also with batches that are larger th
   const sizes = [1, 1, 1, 1, 200, 100, 300, 1, 600, 1, 600, 1].map((size) => size * KIB);
   const hidden = hiddenKinds(new Disk(1024 * KIB, sizes), 251 * KIB, /01\.log$/u);
   assert.ok(hidden.has("a flipped bit: log") && hidden.has("zeros: log"));
+});
+
+test("A sector that was misdirected to a segment's first batch is damage, and crashes no start", () => {
+  const disk = new Disk(16 * KIB, new Array(14).fill(2 * KIB), 10);
+  for (const [path, size] of disk.sizes) {
+    if (!path.endsWith(".log")) continue;
+    for (let from = 0; from < size; from += SECTOR_BYTES) {
+      disk.assertSameVerdict(`the sector at ${from} of ${path}`, (files) => {
+        const bytes = Buffer.from(files.bytesOf(path));
+        files.plant(path, bytes.copyWithin(PAGE_BYTES, from, from + SECTOR_BYTES));
+      });
+    }
+  }
 });

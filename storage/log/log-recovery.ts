@@ -212,7 +212,10 @@ class LogRecovery {
    */
   #firstEntryIn(sequence: number): LogIndex {
     const page = this.#readPage(sequence, PAGE_BYTES);
-    if (page.length < PAGE_BYTES || classifySector(page, 0, sequence).state !== "ours") return 0;
+    if (page.length < PAGE_BYTES) return 0;
+    const sector = classifySector(page, 0, sequence);
+    // A misdirected write may have put an intact sector here that begins no batch.
+    if (sector.state !== "ours" || sector.kind !== "batch" || sector.index !== 0) return 0;
     return decodeBatchHeader(gatherPayload(page, 0, 1)).firstIndex;
   }
 
