@@ -13,7 +13,7 @@ import { Believers } from "./checks/believers.ts";
 import { EarlyExpiry } from "./checks/early-expiry.ts";
 import { Ledger } from "./checks/ledger.ts";
 import { MembershipLedger } from "./checks/membership-ledger.ts";
-import { isUncountedOutage } from "./checks/outages.ts";
+import { isLeaderNoticing, isUncountedOutage } from "./checks/outages.ts";
 import { require } from "./checks/violation.ts";
 import { between, fork } from "./environment/chance.ts";
 import { LongSteps } from "./environment/long-steps.ts";
@@ -296,7 +296,7 @@ export class Cluster {
   #observe(): void {
     this.scheduler.after(OBSERVE_MS, () => {
       for (const node of this.nodes) node.observe();
-      this.earlyExpiry.observe(isUncountedOutage(this));
+      this.earlyExpiry.observe(isUncountedOutage(this), isLeaderNoticing(this));
       this.#observe();
     });
   }

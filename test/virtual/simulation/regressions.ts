@@ -173,4 +173,23 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["duplicate", "slow-disk", "not-scheduled", "wiped-disk"],
     durationMs: 4_000,
   },
+  {
+    found: "the check of expiry gave a paused leader no time to notice an outage",
+    seed: 288_808_124,
+    faults: ["disk-full", "lost-file", "not-scheduled", "wiped-founder"],
+    durationMs: 8_000,
+  },
+  {
+    found: "a start took a misdirected sector for the header of a segment's first batch",
+    seed: 288_808_173,
+    faults: [
+      "kill-all",
+      "misdirected-write",
+      "promote",
+      "wiped-disk",
+      "engine-rot",
+      "moved-member",
+    ],
+    durationMs: 8_000,
+  },
 ];

@@ -34,11 +34,11 @@ export class EarlyExpiry {
     this.#scheduler = scheduler;
   }
 
-  /** Called often, with whether the cluster time must stand still. */
-  observe(isOutage: boolean): void {
+  /** Called often, with whether the cluster time must stand still once the leader has noticed. */
+  observe(isOutage: boolean, isNoticing: boolean): void {
     const passedMs = this.#scheduler.nowMs - this.#observedAtMs;
     this.#observedAtMs = this.#scheduler.nowMs;
-    if (isOutage && this.#outageMs > OUTAGE_MS_MAX) this.#uncountedMs += passedMs;
+    if (isOutage && !isNoticing && this.#outageMs > OUTAGE_MS_MAX) this.#uncountedMs += passedMs;
     this.#outageMs = isOutage ? this.#outageMs + passedMs : 0;
   }
 

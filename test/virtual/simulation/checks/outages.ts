@@ -1,6 +1,7 @@
 /** Says from outside whether the cluster time must stand still, for early-expiry.ts. */
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/node.ts";
+import { ELECTION_TIMEOUT_MS } from "../shape.ts";
 
 /** Nodes with shorter stalls are only slow, even if they never run at the same moment. */
 const SLOW_MS_MAX = 1_000;
@@ -21,4 +22,11 @@ export function isUncountedOutage(cluster: Cluster): boolean {
     return heard.length > voters.length / 2;
   };
   return !running.some(hearsMajority);
+}
+
+/** A leader that was paused reads old answers first, and notices an outage only after them. */
+export function isLeaderNoticing({ nodes }: Cluster): boolean {
+  return nodes.some(
+    (node) => node.isLeader && node.process?.clock.hasResumed(SLOW_MS_MAX, 2 * ELECTION_TIMEOUT_MS),
+  );
 }

@@ -119,6 +119,12 @@ export class SimulatedClock implements Clock {
     return this.#scheduler.nowMs < this.#stalledUntilMs ? this.#stallMs : 0;
   }
 
+  /** Whether a stall of at least `stallMs` has ended within the last `recentMs`. */
+  hasResumed(stallMs: number, recentMs: number): boolean {
+    const sinceMs = this.#scheduler.nowMs - this.#stalledUntilMs;
+    return this.#stallMs >= stallMs && sinceMs >= 0 && sinceMs < recentMs;
+  }
+
   /** Changes the rate from now on. Running timers keep their time on this clock. */
   setRate(rate: number): void {
     this.#ownMs = this.now();
