@@ -345,3 +345,15 @@ test("INFO has the limit on memory, hits and misses, and the counts of commands"
   assert.doesNotMatch(await pipeline(ports, ["INFO"]), /cmdstat/u);
   assert.match(await pipeline(ports, ["CONFIG GET maxmemory"]), /\r\n900\r\n/u);
 });
+
+test("A request that waits for the reports of members is counted, but not timed", async (context) => {
+  const { ask, activity } = await openPorts(context);
+  for (const path of ["/metrics", "/v1/members", "/v1/cluster"]) {
+    await ask("http", httpRequest(`GET ${path}`, ""));
+  }
+  const used = activity.meters.of("http").filter(({ count }) => count > 0);
+  assert.deepEqual(
+    used.map(({ seconds }) => seconds.count),
+    [0, 0, 0],
+  );
+});

@@ -101,6 +101,9 @@ insightRoutes.add(
   async (c) => {
     const { insight } = c.var.deps;
     const { guard } = c.var.gateway;
+    const { record } = c.var.request;
+    // A leader waits for members that hang, which must raise no alert about slow requests.
+    if (record !== undefined) record.startedMs = undefined;
     const mayRead = (key: string) => guard?.missing({ right: "read", key }) === undefined;
     const text = await insight?.metrics(mayRead);
     if (text === undefined) return notKept(insight);

@@ -150,13 +150,15 @@ type MemberCall = RouteCall<{
   readonly query: { readonly forward: boolean; readonly dryRun?: boolean };
 }>;
 
-async function carryOut({ gateway, query, deps }: MemberCall, wish: MemberWish): Promise<Response> {
+async function carryOut(call: MemberCall, wish: MemberWish): Promise<Response> {
+  const { gateway, query, deps, request } = call;
   const leader = gateway.leader();
   if (!query.forward && gateway.status().role !== "leader") {
     return toResponse(memberRefusal("not-leader", wish, leader));
   }
   const question = { wish, isDryRun: query.dryRun === true };
-  // The change does not wait for the reports of the members; only its answer does.
+  // The change does not wait for the reports of the members; only its answer does, untimed.
+  if (request.record !== undefined) request.record.startedMs = undefined;
   const view = deps.insight?.cluster();
   const answer = await new Promise<MemberAnswer>((resolve) =>
     gateway.askMembers(question, resolve),
