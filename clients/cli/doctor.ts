@@ -71,6 +71,8 @@ function byKnowledge(one: Answer, other: Answer): number {
   return (
     more((code) => code === "no-quorum") ||
     more((code) => code === "no-leader") ||
+    // Nodes up to 0.9.0 lack this finding.
+    -more((code) => code === "no-room") ||
     more((code) => code === "late-report") ||
     more(() => true)
   );
