@@ -10,14 +10,16 @@ import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import type { Progress } from "./progress.ts";
 import { isActive, quorumOf } from "./replication.ts";
 
-/** A successor whose links were not full for so long has fared better than its predecessor. */
+/** A successor whose links the backlog does not fill within this time has fared better. */
+const BURST_MS = 10_000;
+/** Any other successor stays until its links have not been full for so long. */
 const CALM_MS = 30_000;
 /** A forwarded write needs the rest of its timeout for the way to the leader and back. */
 const FORWARDED_PART = 4 / 5;
 
 /** A leader has left a backlog behind, so another change of the leader may be of no use. */
 export function noteBacklog(state: NodeState): void {
-  state.staysUntilMs = state.time.awakeMs + CALM_MS;
+  state.staysUntilMs = Math.max(state.staysUntilMs, state.time.awakeMs + BURST_MS);
 }
 
 /** Returns whether the leader should step down, because writes keep timing out on full links. */
@@ -27,7 +29,7 @@ export function tickBacklog(state: NodeState, leader: LeaderRole): boolean {
   if (!areWritesLate(state, leader, requestTimeoutMs)) leader.writesInTimeMs = awakeMs;
   if (!areLinksFull(state, leader)) return false;
   if (awakeMs < state.staysUntilMs) {
-    noteBacklog(state);
+    state.staysUntilMs = awakeMs + CALM_MS;
     return false;
   }
   return awakeMs - leader.writesInTimeMs >= requestTimeoutMs && isReplaceable(state, leader);

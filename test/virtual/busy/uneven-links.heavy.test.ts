@@ -23,6 +23,15 @@ class UnevenCluster extends BusyCluster {
     for (const { id } of nodes) this.network.bandwidth.limit(id, directions, THIN_MBIT);
   }
 
+  loadUntilStepDown(): void {
+    const { leader } = this;
+    this.thin([leader]);
+    for (let second = 0; leader.replica.raft.role === "leader"; second += 1) {
+      assert.ok(second < SERVING_SECONDS);
+      this.load([leader], 1);
+    }
+  }
+
   /** Writes at the nodes in turn, without waiting for answers. Returns the rate of successes. */
   load(nodes: readonly GuardedNode[], seconds: number, perSecond = PER_SECOND): number {
     let turn = 0;
@@ -56,9 +65,9 @@ for (const [nodes, directions, perSecond] of [
 test("A successor that has fared better is replaced when its own link turns thin", () => {
   const cluster = new UnevenCluster();
   const first = cluster.leader;
-  assertReplaced(cluster);
+  cluster.loadUntilStepDown();
   cluster.network.bandwidth.limit(first.id, BOTH, undefined);
-  cluster.run(30_000);
+  cluster.run(15_000);
   assertReplaced(cluster);
 });
 
@@ -109,11 +118,7 @@ test("A former leader leads again if the others cannot reach each other", () => 
   const cluster = new UnevenCluster();
   const { leader, followers } = cluster;
   for (const from of followers) for (const to of followers) cluster.network.cut(from.id, to.id);
-  cluster.thin([leader]);
-  for (let second = 0; leader.replica.raft.role === "leader"; second += 1) {
-    assert.ok(second < SERVING_SECONDS);
-    cluster.load([leader], 1);
-  }
+  cluster.loadUntilStepDown();
   cluster.network.bandwidth.limit(leader.id, BOTH, undefined);
   cluster.run(2 * TIMEOUT_MS);
   assert.equal(leader.replica.raft.role, "leader");
