@@ -287,12 +287,13 @@ export class Waiting {
     const { of } = waiter;
     if (this.#left.has(key) || !isWaited(of)) return;
     const { waits } = this.#others;
-    const { length } = waits.before(key, { of, since }, this.#ownNode);
+    const earlier = (limit?: number) => waits.before(key, { of, since }, this.#ownNode, limit);
+    const firstOfEachNode = earlier(1);
     const patience = this.#clock.after(PATIENCE_MS, () => {
       this.#left.delete(key);
-      const earlier = waits.before(key, { of, since }, this.#ownNode);
       // The earlier waiters are skipped only if none of them was served, and an element is left.
-      if (earlier.length >= length && this.#lengthOf(key, waiter) > 0) waits.forget(earlier);
+      const isNoneServed = firstOfEachNode.every((first) => earlier(1).includes(first));
+      if (isNoneServed && this.#lengthOf(key, waiter) > 0) waits.forget(earlier());
       this.#serveAll([key]);
     });
     this.#left.set(key, patience);

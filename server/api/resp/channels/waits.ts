@@ -68,7 +68,7 @@ export class Waits {
     this.end(node, [...(this.#nodes.get(node)?.keys() ?? [])]);
   }
 
-  /** Returns up to `limit` of those who began to wait for such a key before somebody here. */
+  /** Returns the waiters for such a key that came before one here, up to `limit` of each node. */
   before(
     key: ByteString,
     own: Pick<Wait, "of" | "since">,
@@ -77,10 +77,11 @@ export class Waits {
   ): readonly Remote[] {
     const found: Remote[] = [];
     for (const line of this.#byKey.get(key)?.values() ?? []) {
+      const lengthMax = found.length + limit;
       for (const remote of line) {
         const { of, since } = remote.wait;
         const isEarlier = since < own.since || (since === own.since && remote.node < ownNode);
-        if (of !== own.of || !isEarlier || found.length >= limit) break;
+        if (of !== own.of || !isEarlier || found.length >= lengthMax) break;
         found.push(remote);
       }
     }
