@@ -169,7 +169,8 @@ test("a range is deleted until nothing is left of it", async () => {
     const more = paths.length < 3;
     return { status: 200, body: { deleted: more ? 2_000 : 5, revision: paths.length, more } };
   };
-  assert.deepEqual(await client.deleteRange("a/"), { deleted: 4_005, revision: 3 });
+  const wanted = { deleted: 4_005, revision: 3, revisions: [1, 2, 3] };
+  assert.deepEqual(await client.deleteRange("a/"), wanted);
   assert.deepEqual(new Set(paths), new Set(["/v1/kv?prefix=a%2F&forward=false"]));
   await client.deleteRange({ all: true });
   assert.equal(paths.at(-1), "/v1/kv?all=true&forward=false");
