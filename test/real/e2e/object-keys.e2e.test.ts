@@ -107,9 +107,8 @@ test("a key in the environment, in a profile and of a machine's role opens a buc
   }
 });
 
-const skip = !process.allowedNodeEnvironmentFlags.has("--use-env-proxy") && "needs Node.js 24";
-
-test("A large backup uses the proxy exactly if Node.js is told to", { skip }, async (context) => {
+test("A large backup uses the proxy exactly if Node.js can, and is told to", async (context) => {
+  const canProxy = process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
   const reached: string[] = [];
   const serve = async (name: string): Promise<string> => {
     const { url, server } = await listen((request, response) => {
@@ -142,5 +141,5 @@ test("A large backup uses the proxy exactly if Node.js is told to", { skip }, as
       await promisify(execFile)(process.execPath, words, settings);
     }
   });
-  assert.deepEqual(reached, ["bucket", "proxy", "bucket"]);
+  assert.deepEqual(reached, ["bucket", canProxy ? "proxy" : "bucket", "bucket"]);
 });
