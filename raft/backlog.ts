@@ -8,7 +8,7 @@
 import { type LeaderRole, NEVER_HEARD, type NodeState } from "./node-state.ts";
 import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import type { Progress } from "./progress.ts";
-import { isActive, quorumOf } from "./replication.ts";
+import { isActive, lacksQuorumWithout, quorumOf } from "./replication.ts";
 
 /** A successor whose links the backlog does not fill within this time has fared better. */
 const BURST_MS = 10_000;
@@ -54,7 +54,7 @@ function areWritesLate({ log, time }: NodeState, leader: LeaderRole, timeoutMs: 
 function areLinksFull(state: NodeState, leader: LeaderRole): boolean {
   const lateMs = FIRST_STEP_TIMEOUTS * state.config.electionTimeoutMs;
   const isFull = (peer: Progress): boolean => peer.roundTripMs > lateMs && peer.window.isLoaded;
-  return quorumOf(state, leader, 1, (peer) => (isFull(peer) ? 0 : 1)) === 0;
+  return lacksQuorumWithout(state, leader, isFull);
 }
 
 /** The others must be a majority by themselves, since this node votes for no shorter log. */

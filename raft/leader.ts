@@ -29,6 +29,7 @@ import {
   broadcastHeartbeat,
   confirmReads,
   isQuorumActive,
+  lacksQuorumWithout,
   peerOf,
   quorumOf,
   tellCommit,
@@ -259,7 +260,7 @@ function transferMsMax({ config }: NodeState, { flushWatch }: LeaderRole): numbe
 
 function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
   const { roundTripMsMax } = state.timing;
-  return quorumOf(state, leader, 1, (peer) => (peer.roundTripMs > roundTripMsMax ? 0 : 1)) === 0;
+  return lacksQuorumWithout(state, leader, (peer) => peer.roundTripMs > roundTripMsMax);
 }
 
 /**
@@ -271,7 +272,7 @@ function areLinksSlow(state: NodeState, leader: LeaderRole): boolean {
   const { roundTripMsMax } = state.timing;
   const isSlow = (peer: Progress): boolean =>
     peer.roundTripMs > roundTripMsMax && !peer.window.isLoaded;
-  return quorumOf(state, leader, 1, (peer) => (isSlow(peer) ? 0 : 1)) === 0;
+  return lacksQuorumWithout(state, leader, isSlow);
 }
 
 /** Returns the last entry that is durable on any other voter. */

@@ -59,6 +59,15 @@ export function quorumOf(
   return quorumValue(values);
 }
 
+/** Whether this node has no quorum without the peers for which `isLeftOut` holds. */
+export function lacksQuorumWithout(
+  state: NodeState,
+  leader: LeaderRole,
+  isLeftOut: (peer: Progress) => boolean,
+): boolean {
+  return quorumOf(state, leader, 1, (peer) => (isLeftOut(peer) ? 0 : 1)) === 0;
+}
+
 /**
  * CheckQuorum: a quorum was heard within the election timeout (thesis 6.2), or within the longer
  * time that slow followers have needed. During a pause of this process, the others had nothing to
