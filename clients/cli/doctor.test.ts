@@ -26,7 +26,7 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
   cluster.fault = ({ endpoint }) => said(idOf(endpoint), [FINDING]);
   const [code, output] = await run("doctor");
   assert.equal(code, EXIT.notApplied);
-  assert.equal(output, `The disk of node 3 has 5 % left.\n    Make room.\n${builds}`);
+  assert.equal(output, `The disk of node 3 has 5 % left. [disk]\n    Make room.\n${builds}`);
   cluster.fault = ({ endpoint }) => said(idOf(endpoint), [FINDING], `1.2.${idOf(endpoint)}`);
   const [, json] = await run("doctor -o json");
   const apart = [
@@ -76,7 +76,7 @@ test("a node that needs a token is not called broken", async () => {
   assert.equal(code, EXIT.notApplied);
   assert.match(
     output,
-    /:8001 runs, but refuses the request: it needs a valid token\.\n {4}Set RAFT_KV_TOKEN/u,
+    /:8001 runs, but refuses the request: it needs a valid token\. \[refused\]\n {4}Set RAFT_KV_TOKEN/u,
   );
 });
 
@@ -136,7 +136,8 @@ test("Advice is printed once, also that of a node which no member hears, and fai
   };
   const [code, output] = await run("doctor");
   assert.equal(code, EXIT.ok);
-  assert.match(output, /^No problems found\.\nAdvice: The disk .*\n {4}Make room\.\n/u);
+  const advised = `Advice: ${FINDING.text} [of-a-later-release]\n    Make room.\n`;
+  assert.ok(output.startsWith(`No problems found.\n${advised}`), output);
   const [, json] = await run("doctor -o json");
   assert.deepEqual(JSON.parse(json).advice, [1, 2, 3].map(about));
 });

@@ -180,14 +180,19 @@ function buildsOf(answers: readonly Answer[]): readonly Build[] {
   });
 }
 
+/** The code follows the text, since scripts may match the beginning of a line. */
+function paragraphOf({ code, text, advice }: Finding): string {
+  return `${text} [${code}]\n    ${advice}`;
+}
+
 function textOf(
   found: readonly Finding[],
   advised: readonly Finding[],
   builds: readonly Build[],
 ): string {
-  const lines = found.map(({ text, advice }) => `${text}\n    ${advice}`);
+  const lines = found.map(paragraphOf);
   if (found.length === 0) lines.push("No problems found.");
-  lines.push(...advised.map(({ text, advice }) => `Advice: ${text}\n    ${advice}`));
+  lines.push(...advised.map((advice) => `Advice: ${paragraphOf(advice)}`));
   for (const { version, nodes } of builds) {
     const where = nodes.length === 1 ? "node" : "nodes";
     lines.push(`raft-kv ${version} runs on ${where} ${nodes.join(", ")}.`);
