@@ -215,11 +215,11 @@ test("the image is well with TLS and the disk engine, and the unit sees that it 
   await until({ what: "the node is well", limitMs: PATIENCE_MS }, isWell);
 
   const [, file = ""] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
-  const manual = readFileSync(join(ROOT, "docs", "operations.md"), "utf8");
+  const manual = readFileSync(join(ROOT, "docs", "three-machines.md"), "utf8");
   const [, ready = ""] = new RegExp(`^echo READY=(\\S+) > ${file}$`, "mu").exec(manual) ?? [];
   const own = {
     MAINPID: `${process.pid}`,
-    READY: ready.replace("10.0.0.1:8001", `127.0.0.1:${client}`),
+    READY: ready.replace("10.0.0.$ID:8001", `127.0.0.1:${client}`),
   };
   assert.equal(awaitReady({ ...process.env, ...own }), 0);
 });

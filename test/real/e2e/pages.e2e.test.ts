@@ -1,7 +1,8 @@
 /** Runs the blocks of the operators' pages that show no output, and checks their effects. */
 import assert from "node:assert/strict";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { cpSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { buildSync } from "esbuild";
@@ -23,44 +24,50 @@ beforeEach(async () => {
 });
 afterEach(() => reader.close());
 
-const inShell = (text: string): string => `export RAFT_KV_ENDPOINTS=${reader.url}\n${text}`;
+/** Types in a shell that has only the variable which operations.md sets. */
+const typeUntil = (text: string, wanted: RegExp): Promise<string> =>
+  reader.machines.runUntil(operations.block("member list").replace(/^raft-kv .*/mu, text), wanted);
 
-async function startFounders(command: string): Promise<void> {
-  reader.url = "http://10.0.0.1:8001";
-  await reader.type(operations.block("/dev/urandom"));
+async function startFounders(command: string): Promise<readonly ChildProcess[]> {
+  await reader.machines.run(operations.block("/dev/urandom"));
   const secret = (id: number): string => join(reader.machines.folder(id), "peer-secret");
   for (const id of [2, 3, 4]) cpSync(secret(1), secret(id));
-  for (const id of FOUNDERS) {
+  return FOUNDERS.map((id) => {
     const advertise = `--advertise 10.0.0.${id}:9001/10.0.0.${id}:8001`;
-    reader.start(
-      id,
-      command.replace("--id 1", `--id ${id}`).replace(/--advertise \S+/u, advertise),
-    );
-  }
+    const own = command.replace("--id 1", `--id ${id}`).replace(/--advertise \S+/u, advertise);
+    return reader.start(id, own);
+  });
 }
 
 async function haveVoters(count: number): Promise<void> {
-  await reader.untilReady();
-  await reader.machines.runUntil(
-    inShell("raft-kv member list"),
-    RegExp(`${count} voters, all up`, "u"),
-  );
+  const wanted = new RegExp(`${count} voters, all up`, "u");
+  await reader.machines.runUntil(operations.block("member list"), wanted);
 }
 
-test("operations.md: three founders start, and a fourth member joins", { skip }, async () => {
-  await startFounders(operations.block("--cluster"));
+test("operations.md: three founders start, and members come and go", { skip }, async () => {
+  const server = operations.block("--cluster");
+  const [, , third] = await startFounders(server);
   await haveVoters(3);
-  const [add = "", joining = ""] = operations.block("member add").split("\n");
-  // A busy leader refuses the change, and the page says that the command can be repeated.
-  const printed = await reader.machines.runUntil(inShell(add), /raft-kv join/u);
+  // A busy leader refuses a change, and the page says that the command can be repeated.
+  const printed = await typeUntil(operations.block("member add"), /raft-kv join/u);
   const [cluster] = /@\S+/u.exec(printed) ?? assert.fail(printed);
-  reader.start(4, joining.replace("@8c1f…", cluster));
+  reader.start(4, operations.block("raft-kv join").replace("@8c1f…", cluster));
   await haveVoters(4);
+  await typeUntil(`${operations.block("member remove").trimEnd()} && echo done`, /done\n$/u);
+  await haveVoters(3);
+
+  assert.ok(third?.kill("SIGKILL"));
+  await once(third, "exit");
+  rmSync(join(reader.machines.folder(3), "data"), { recursive: true });
+  reader.start(3, server.replace("--id 1", "--id 3"));
+  await typeUntil("raft-kv doctor", /raft-kv member replace/u);
+  await typeUntil(operations.block("member replace"), /member 3 votes/u);
+  await haveVoters(3);
 });
 
 test("operations.md: nodes with --discover become a cluster", { skip }, async () => {
   await startFounders(operations.block("--advertise"));
-  await reader.type(operations.block("raft-kv found"));
+  await reader.machines.run(operations.block("raft-kv found"));
   await haveVoters(3);
 });
 
@@ -82,7 +89,8 @@ test("access.md: a new cluster needs tokens from its start", { skip }, async () 
   const [init = "", server = "", ...rest] = access.block("raft-kv init").split(/(?<!\\)\n/u);
   await reader.machines.run(init);
   await reader.startAlone(server);
-  const token = await reader.type(`export NODE_EXTRA_CA_CERTS=authority.pem\n${rest.join("\n")}`);
+  const variables = `export NODE_EXTRA_CA_CERTS=authority.pem\n${rest.join("\n")}`;
+  const token = await reader.type(variables + access.block("token create shop"));
   const [secret] = /rkv_\S+/u.exec(token) ?? assert.fail(token);
   const put = `curl -s --cacert authority.pem -X PUT -d 1 ${reader.url}/v1/kv/shop/a`;
   assert.match(await reader.type(put), /UNAUTHENTICATED/u);
@@ -127,14 +135,16 @@ test("engines.md: a module passes the check, and stores a node's keys", { skip }
   assert.equal(await reader.type("raft-kv put a 1; raft-kv get a"), "revision 1\n1\n");
 });
 
-test("backup.md: a mistake is undone, and a disk becomes a backup", { skip }, async () => {
-  const { block } = pageOf("docs/backup.md");
+test("backup.md and disk-caveats.md: undo, and backups from a disk", { skip }, async () => {
+  const { block, inline } = pageOf("docs/backup.md");
   // The report of the backup is revision 2.
   const early = (words: string) => block(words).replace("18203", "1").replace("18204", "3");
   const node = await reader.startAlone();
   await reader.type(
     "raft-kv put users/ana right; raft-kv backup --to backups; raft-kv del users/ana",
   );
+  const copy = inline("cp backups").replace("NAME", "$(ls backups)");
+  assert.match(await reader.type(`${copy}; raft-kv verify before.backup`), /1 key at revision 1/u);
   // `raft-kv diff` exits with 1 if there are differences.
   const undone = await reader.type(`set +e\n${early("undo")}raft-kv get users/ana`);
   assert.match(undone, /\tright\n- users\/ana\tright\n.*revision 4\nright\n$/su);
@@ -148,12 +158,9 @@ test("backup.md: a mistake is undone, and a disk becomes a backup", { skip }, as
   const identity = findIdentity(fileSystem, directory) ?? assert.fail("the node has an identity");
   const unused = { clock: new ManualClock(), onFailure: assert.fail, mintIncarnation: assert.fail };
   setAside({ ...identity, ...unused, fileSystem, directory }, 0);
-  assert.match(await reader.type(block("diverged-")), /1 keys? at revision 4/u);
+  assert.match(await reader.type(pageOf("docs/disk-caveats.md").block("diverged-")), /1 keys? at revision 4/u);
 });
 
-test("of access.md and operations.md, only the installation of systemd's unit is left", {
-  skip,
-}, () => {
-  const left = [...access.untyped(), ...operations.untyped()];
-  assert.deepEqual(left, [operations.block("systemctl")]);
+test("every block of access.md and operations.md has run", { skip }, () => {
+  assert.deepEqual([...access.untyped(), ...operations.untyped()], []);
 });

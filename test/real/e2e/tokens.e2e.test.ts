@@ -1,6 +1,6 @@
 /**
  * Tests tokens on real nodes: from their first start, over crashes, and when they are revoked
- * during use. The table in docs/access.md says what each token may do at both client ports.
+ * during use. A table in docs/operations-caveats.md says what each token may do at both ports.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -208,7 +208,7 @@ test("no diagnostic route or command shows a token the data or the names of othe
 
 /** Returns the rows of the table: the kind of token, with `yes` or `no` for each action. */
 function documented(): Readonly<Record<string, readonly string[]>> {
-  const text = readFileSync(join(ROOT, "docs", "access.md"), "utf8");
+  const text = readFileSync(join(ROOT, "docs", "operations-caveats.md"), "utf8");
   const rows = (text.match(/^\| (?:no|the) .*token.*\| (?:yes|no) \|$/gmu) ?? []).map((row) => {
     const [name = "", ...cells] = row.split("|").slice(1, -1);
     return [name.trim(), cells.map((cell) => cell.trim())] as const;
@@ -216,7 +216,7 @@ function documented(): Readonly<Record<string, readonly string[]>> {
   return Object.fromEntries(rows);
 }
 
-test("each token does what docs/access.md says, over HTTP and as a Redis client", async () => {
+test("each token does what the manual says, over HTTP and as a Redis client", async () => {
   await withGuardedCluster(async (cluster, admin, adminToken) => {
     const roles = [{ prefix: "own/", may: ["read", "write"] }] as const;
     const own = await admin.admin.createToken({ name: "own", roles });

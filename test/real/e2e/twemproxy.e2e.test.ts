@@ -1,4 +1,4 @@
-/** Runs twemproxy in front of two clusters as docs/sizing.md says. Only the addresses differ. */
+/** Runs twemproxy in front of two clusters as the manual says. Only the addresses differ. */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const skip = skipWithoutProgram("nutcracker") || skipWithoutProgram("redis-cli")
 const REFUSED = ["multi", "xadd s 1-1 a b", "blpop l 1", "publish c m", "scan 0"];
 
 function blockWith(part: string) {
-  const block = snippetsOf("docs/sizing.md").find(({ text }) => text.includes(part));
+  const block = snippetsOf("docs/proxy-caveats.md").find(({ text }) => text.includes(part));
   assert.ok(block !== undefined, `the page has no "${part}"`);
   return block;
 }
@@ -51,7 +51,7 @@ async function startProxy(context: TestContext, first: string, second: string): 
   return port;
 }
 
-test("twemproxy spreads keys over two clusters as docs/sizing.md says", { skip }, (context) =>
+test("twemproxy spreads keys over two clusters as the manual says", { skip }, (context) =>
   withCluster({ nodes: 1 }, (one) =>
     withCluster({ nodes: 1 }, async (other) => {
       const shards = [one.node(1).redis, other.node(1).redis] as const;

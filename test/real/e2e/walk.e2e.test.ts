@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { userInfo } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { ROOT, until } from "../support/cluster-process.ts";
@@ -15,12 +14,11 @@ import { Machines, PATIENCE } from "../support/walk/machines.ts";
 import {
   block,
   CERTIFICATES,
+  DATA,
   ETCD,
-  FIRST,
   has,
   Nodes,
   REDIS,
-  SERVER,
   untyped,
   VARIABLES,
 } from "../support/walk/nodes.ts";
@@ -45,8 +43,7 @@ const typeUntil = (text: string, wanted: RegExp) => machines.runUntil(VARIABLES 
 
 test("three nodes serve three protocols, each with TLS and a token", OPTIONS, async (context) => {
   if (!machines.areApart) context.diagnostic("no network namespaces here: all on loopback");
-  await type(block("raft-kv init") + CERTIFICATES);
-  for (const id of FIRST) nodes.start(id, SERVER);
+  await nodes.found();
   const [put = "", doctor = ""] = block("raft-kv status").split(/^(?=raft-kv doctor)/mu);
   await typeUntil(put, /(?:^https:.* (?:leader|follower) .*\n){3}/mu);
   await typeUntil(doctor, /^(?!.*(?:not heard|not answer|certificate|token|TLS)).+/su);
@@ -90,6 +87,7 @@ test("Prometheus reads the rules and scrapes all nodes", OPTIONS, async (context
 
 test("two more nodes join with the lines that member add prints", OPTIONS, async () => {
   await type(CERTIFICATES.replace("1 2 3", "4 5"));
+  for (const id of [4, 5]) await nodes.install(id);
   for (const id of [4, 5]) await nodes.add(id);
   await typeUntil(block("member list"), /5 voters, all up/u);
 });
@@ -117,29 +115,16 @@ test("The commands of docs/troubleshooting.md work with TLS and tokens", OPTIONS
   }
 });
 
-/** Stands in for systemd: runs the unit's command with the unit's environment. */
-function systemctl(): string {
-  const unit = readFileSync(join(ROOT, "docs/deploy/raft-kv.service"), "utf8");
-  const variables = unit.replaceAll("\\\n", " ").match(/(?<=^Environment=).*$/gmu) ?? [];
-  const [, file] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
-  const [, command] = /^ExecStart=(.*)$/mu.exec(unit) ?? [];
-  return `systemctl() { cd /; exec env ${variables.join(" ")} $(cat ${file}) ${command}; }\n`;
-}
-
-test("nodes that move to the systemd unit keep their data, and need no home", OPTIONS, async () => {
-  const { username } = userInfo();
-  const typed = block("useradd")
-    .replace(/^useradd .*$/mu, "mkdir -p /var/lib/ /etc/systemd/system")
-    .replaceAll(/(?<=-[oR] )raft-kv/gu, username)
-    .replace("$(npm root --global)/raft-kv", ROOT)
-    .replace("systemctl", "rm -r secrets node.json; systemctl");
-  for (const id of [2, 3]) {
-    await nodes.stop(id);
-    const script = `ID=${id}\n${systemctl()}${typed}`;
-    machines.start(id, script.replaceAll(/\/(?:etc|var)\//gu, `${machines.folder(id)}$&`));
-    await typeUntil(`raft-kv get greeting --endpoint https://10.0.0.${id}:8001`, /^hello\n$/u);
-  }
+test("a node that moves its data to the systemd unit keeps that data", OPTIONS, async () => {
+  await nodes.stop(2);
+  await nodes.type(2, `mv ${DATA} data; mkdir ${DATA}`);
+  await nodes.type(2, pageOf("docs/operations-caveats.md").block("mv -T"));
+  nodes.start(2);
+  await typeUntil("raft-kv get greeting --endpoint https://10.0.0.2:8001", /^hello\n$/u);
   await typeUntil(block("member list"), /5 voters, all up/u);
-  const remedies = ["member replace", "raft-kv verify", "--restore"];
-  assert.deepEqual(untyped(), remedies.map(block), "only the blocks of the drills are left");
+});
+
+test("only the installation by npm and the remedies of the drills are left", OPTIONS, () => {
+  const remedies = ["member replace", "raft-kv verify", "restore.backup", "/^RAFT_KV_RESTORE"];
+  assert.deepEqual(untyped(), ["npm ci", ...remedies].map(block));
 });

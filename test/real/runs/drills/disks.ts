@@ -1,16 +1,16 @@
 /** The drills for disks that are lost or full. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { block, FIRST, partOf, SERVER } from "../../support/walk/nodes.ts";
+import { block, DATA, FIRST, inline, partOf } from "../../support/walk/nodes.ts";
 import { BACKUP, CURL, type Site, TROUBLESHOOTING } from "./site.ts";
 
 /** Such advice would found an empty cluster, or take the node with the data for a stranger. */
 const AGAINST_THE_DATA = /absent-founders|belongs to cluster/u;
 
-/** A supervisor starts the nodes again with their usual command, now on empty disks. */
+/** Starts the nodes again with their usual settings, on empty disks. */
 async function wipe(site: Site, ids: readonly number[]): Promise<void> {
   await site.loseDisks(ids);
-  for (const id of ids) site.nodes.start(id, SERVER);
+  for (const id of ids) await site.nodes.type(id, inline("systemctl start"));
   for (const id of ids) await site.typeUntil(`curl https://10.0.0.${id}:8001/readyz`, /"error"/u);
 }
 
@@ -21,6 +21,19 @@ function acceptLoss(site: Site, printed: string, safe: number): void {
   site.writer.mayLoseAfter(kept);
 }
 
+/** Starts the nodes from a file of the first machine. `members` replaces those of the page. */
+async function restore(site: Site, ids: readonly number[], file: string, members?: string): Promise<void> {
+  const steps = block("restore.backup")
+    .replace("newest.backup", file)
+    .replace(/(?<=^RAFT_KV_CLUSTER=).*/mu, (all) => members ?? all);
+  for (const id of ids) {
+    site.nodes.copyTo(id, file);
+    await site.nodes.type(id, steps);
+  }
+  await site.typeUntil(block("member list"), new RegExp(`${ids.length} voters?, all up`, "u"));
+  for (const id of ids) await site.nodes.type(id, block("/^RAFT_KV_RESTORE"));
+}
+
 export async function lostDisk(site: Site): Promise<void> {
   await wipe(site, [3]);
   const advice = await site.doctorFinds(/Node 3 does not answer.*raft-kv member replace/u);
@@ -29,10 +42,9 @@ export async function lostDisk(site: Site): Promise<void> {
   await site.writer.progress();
 
   // Only a restored cluster needs another start command.
-  const [join] = /(?<=`)raft-kv join [^`]+/u.exec(advice) ?? [];
-  if (join !== undefined) {
-    await site.nodes.stop(3);
-    site.nodes.start(3, join);
+  if (advice.includes("raft-kv join")) {
+    await site.nodes.type(3, inline("systemctl stop"));
+    await site.nodes.join(3, advice);
   }
   const replace = partOf(advice, /raft-kv member replace [^`\n]+/u);
   assert.equal(`${replace}\n`, site.machines.addressed(block("member replace")));
@@ -52,16 +64,16 @@ export async function lostMajority(site: Site): Promise<void> {
 
   for (const id of FIRST) await site.nodes.stop(id);
   const recover = partOf(advice, /raft-kv recover [^`]+/u);
-  const printed = await site.type(recover.replace("DIR FILE", "data rescued.backup"));
+  const typed = recover.replace("DIR FILE", `${DATA} rescued.backup`);
+  assert.equal(`${typed}\n`, BACKUP.block("raft-kv recover"));
+  const printed = await site.nodes.type(1, typed);
   acceptLoss(site, printed, safe);
-  for (const id of FIRST) await site.machines.run(BACKUP.inline("mv data"), id);
-  const server = partOf(printed, /raft-kv server .*/u).replace("DIR", "data");
-  site.nodes.start(1, server);
-  await site.ready(1);
+  for (const id of FIRST) await site.nodes.type(id, BACKUP.inline("old-data"));
+  await restore(site, [1], "rescued.backup", partOf(printed, /(?<=--cluster )\S+/u));
   for (const id of [2, 3]) await site.nodes.add(id);
-  // The supervisor keeps that command, which must not restore the backup a second time.
+  // The next start must continue with the node's data, and not with the backup.
   await site.writer.progress();
-  await site.restart(1, server);
+  await site.restart(1);
 }
 
 export async function allLost(site: Site): Promise<void> {
@@ -73,11 +85,9 @@ export async function allLost(site: Site): Promise<void> {
 
   assert.ok(job.kill("SIGTERM"), "the backup job runs");
   await once(job, "exit");
+  for (const id of FIRST) await site.nodes.type(id, inline("systemctl disable"));
   acceptLoss(site, await site.type(block("raft-kv verify")), safe);
-  for (const id of FIRST) {
-    site.nodes.copyTo(id, "newest.backup");
-    site.nodes.start(id, block("--restore"));
-  }
+  await restore(site, FIRST, "newest.backup");
 }
 
 /** Fills the disks of both followers, or all disks. Afterwards, only the followers get room. */
@@ -100,8 +110,8 @@ export async function fullDisks(site: Site, which: "followers" | "all"): Promise
   await site.verdict("no-room", 0);
   await site.typeUntil("raft-kv get shop/first", /^by HTTP\n$/u);
 
-  const df = TROUBLESHOOTING.inline("df -h").replace("DATA", "data");
-  for (const { id } of full) assert.match(await site.machines.run(df, id), /100%/u);
+  const df = TROUBLESHOOTING.inline("df -h").replace("DATA", DATA);
+  for (const { id } of full) assert.match(await site.nodes.type(id, df), /100%/u);
   for (const { disk } of await ofFollowers()) disk.free();
   await site.writer.progress();
   await site.verdict(null, which === "all" ? 0 : 1);

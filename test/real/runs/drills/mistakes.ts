@@ -1,7 +1,7 @@
 /** The drills for the mistakes of people, in which all machines keep working. */
 import assert from "node:assert/strict";
 import { pageOf } from "../../support/snippets.ts";
-import { CERTIFICATES, FIRST, partOf, SERVER, VARIABLES } from "../../support/walk/nodes.ts";
+import { CERTIFICATES, FIRST, partOf, SETTINGS, VARIABLES } from "../../support/walk/nodes.ts";
 import { BACKUP, type Site, TROUBLESHOOTING } from "./site.ts";
 
 /** The deletion of so many keys takes several revisions. */
@@ -24,8 +24,9 @@ export async function deletedPrefix(site: Site): Promise<void> {
   await site.verdict(null, 1);
   await site.rewindTo(revision);
   const side = BACKUP.block("init side").replace("env -i", "exec env -i");
-  site.machines.start(1, `${VARIABLES}export RAFT_KV_CONFIG=node.json\n${side}`);
-  await site.typeUntil("curl -fs http://127.0.0.1:8099/readyz && echo up", /up\n$/u);
+  const config = site.nodes.placed(1, "export RAFT_KV_CONFIG=/etc/raft-kv/node.json\n");
+  site.machines.start(1, VARIABLES + config + side);
+  await site.typeUntil(`${BACKUP.inline("/readyz")} && echo up`, /up\n$/u);
   await site.type(BACKUP.block("raft-kv import"));
   assert.equal(await site.type("raft-kv list users/"), before.replace("old", "new"));
 }
@@ -36,17 +37,27 @@ export async function lostAdminToken(site: Site): Promise<void> {
   await site.doctorFinds(/(?:it needs a valid token.*){3}/u);
 
   await site.type(inline("raft-kv init new"));
-  const server = `${SERVER.trimEnd()} ${inline("--admin-token-file new")}`;
-  await site.restart(1, server);
+  const giveNewToken = async (id: number): Promise<void> => {
+    site.nodes.copyTo(id, "new");
+    await site.nodes.type(id, `${inline("install -m")}\n${inline("systemctl restart")}`);
+    await site.ready(id);
+  };
+  await giveNewToken(1);
   await site.type("cp new/admin-token secrets/admin-token");
   await site.verdict(null, 1);
   const tokens = await site.type(inline("raft-kv token list"));
   await site.type(inline("token revoke").replace("ID", partOf(tokens, /^\d+(?=\t.*\tadmin$)/mu)));
-  for (const id of [2, 3]) {
-    site.nodes.copyTo(id, "new");
-    await site.restart(id, server);
-  }
+  for (const id of [2, 3]) await giveNewToken(id);
   await site.typeUntil("raft-kv doctor --token-file lost.token", /(?:a valid token.*){3}/su);
+}
+
+/** Repeats only the `install` command of the nodes' settings, as the page says for a renewal. */
+async function installCertificates(site: Site): Promise<void> {
+  const install = partOf(SETTINGS, /^install .*\n.*/mu);
+  for (const id of FIRST) {
+    site.nodes.copyTo(id, "secrets");
+    await site.nodes.type(id, `ID=${id}\n${install}`);
+  }
 }
 
 export async function expiredCertificates(site: Site): Promise<void> {
@@ -56,31 +67,35 @@ export async function expiredCertificates(site: Site): Promise<void> {
       openssl x509 -x509toreq -copy_extensions copy -in ${file} -key secrets/node${id}-key.pem > csr
       openssl x509 -req -copy_extensions copy -in csr -days 0 -out ${file} \\
         -CA secrets/authority.pem -CAkey authority-key.pem`);
-    site.nodes.copyTo(id, file);
   }
+  await installCertificates(site);
   await site.doctorFinds(/(?:has expired: renew the file in --tls-cert.*){3}/u);
   const look = TROUBLESHOOTING.inline("-enddate").replace("FILE", "secrets/node1.pem");
   assert.ok(Date.parse(partOf(await site.type(look), /(?<=notAfter=).*/u)) <= Date.now());
 
   await site.type(CERTIFICATES);
-  for (const id of FIRST) site.nodes.copyTo(id, "secrets");
+  await installCertificates(site);
   await site.verdict(null, 1);
 }
 
 /** Steps 2 and 3 of docs/upgrading.md. `release` is the script of the last release. */
 export async function rollback(site: Site, release: string): Promise<void> {
-  const old = SERVER.replace("raft-kv", `'${process.execPath}' '${release}'`);
-  await site.found(old);
+  const current = site.nodes.program;
+  const old = `'${process.execPath}' '${release}'`;
+  site.nodes.program = old;
+  await site.found();
   const versions = /raft-kv \S+ runs on nodes 1, 2, 3/u;
   const before = partOf(await site.typeUntil("raft-kv doctor", versions), versions);
-  for (const id of FIRST) await site.restart(id, SERVER);
+  site.nodes.program = current;
+  for (const id of FIRST) await site.restart(id);
   await site.writer.progress();
 
+  site.nodes.program = old;
   for (const id of [3, 2]) {
-    await site.restart(id, old);
+    await site.restart(id);
     await site.doctorFinds(/The nodes run different versions/u);
     await site.verdict(null, 1);
   }
-  await site.restart(1, old);
+  await site.restart(1);
   assert.equal(partOf(await site.typeUntil("raft-kv doctor", versions), versions), before);
 }

@@ -1,11 +1,10 @@
 /** The cluster of docs/three-machines.md under a light workload, as its operator sees it. */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
-import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, rmSync } from "node:fs";
 import { pageOf } from "../../support/snippets.ts";
 import type { Machines } from "../../support/walk/machines.ts";
-import { block, CERTIFICATES, FIRST, Nodes, SERVER, VARIABLES } from "../../support/walk/nodes.ts";
+import { block, DATA, FIRST, Nodes, VARIABLES } from "../../support/walk/nodes.ts";
 import { RamDisk } from "../chaos/ram-disk.ts";
 import { Writer } from "./writer.ts";
 
@@ -27,9 +26,8 @@ export class Site {
     this.writer = new Writer(machines);
   }
 
-  async found(server = SERVER): Promise<void> {
-    await this.machines.run(block("raft-kv init") + CERTIFICATES);
-    for (const id of FIRST) this.nodes.start(id, server);
+  async found(): Promise<void> {
+    await this.nodes.found();
     for (const id of FIRST) await this.ready(id);
     await this.type(block("token create shop") + block("token create backups") + block("curl"));
     this.writer.start();
@@ -72,9 +70,8 @@ export class Site {
     for (const id of FIRST) await this.ready(id);
   }
 
-  async restart(id: number, command: string): Promise<void> {
-    await this.nodes.stop(id);
-    this.nodes.start(id, command);
+  async restart(id: number): Promise<void> {
+    await this.nodes.type(id, "systemctl restart raft-kv");
     await this.ready(id);
   }
 
@@ -87,12 +84,15 @@ export class Site {
   }
 
   #dataOf(id: number): string {
-    return join(this.machines.folder(id), "data");
+    return this.nodes.placed(id, DATA);
   }
 
   async loseDisks(ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.nodes.stop(id, "SIGKILL")));
-    for (const id of ids) rmSync(this.#dataOf(id), { recursive: true });
+    for (const id of ids) {
+      rmSync(this.#dataOf(id), { recursive: true });
+      mkdirSync(this.#dataOf(id));
+    }
   }
 
   /** Resolves once there is a backup, so that only the journal has the writes from now on. */

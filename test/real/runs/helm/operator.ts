@@ -1,4 +1,4 @@
-/** A person with a shell, a clone and a kubeconfig, who types the blocks of docs/kubernetes.md. */
+/** A person with a shell, a clone and a kubeconfig, who types the manual's blocks on Kubernetes. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -9,7 +9,8 @@ import { ROOT, serverScript } from "../../support/cluster-process.ts";
 import { snippetsOf } from "../../support/snippets.ts";
 import type { World } from "./world.ts";
 
-const BLOCKS = snippetsOf("docs/kubernetes.md")
+const CAVEATS = snippetsOf("docs/operations-caveats.md").filter(({ text }) => /kubectl|helm/u.test(text));
+const BLOCKS = [...snippetsOf("docs/kubernetes.md"), ...CAVEATS]
   .filter(({ language }) => language === "sh")
   .map(({ text }) => text);
 const LIMIT_SECONDS = 120;

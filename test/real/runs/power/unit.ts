@@ -1,4 +1,4 @@
-/** Runs a global installation under systemd, by the steps of docs/operations.md. */
+/** Runs a global installation under systemd, as docs/three-machines.md does, but without TLS. */
 import assert from "node:assert/strict";
 import type { SeededRandom } from "../../../../raft/random.ts";
 import { call } from "./calls.ts";
