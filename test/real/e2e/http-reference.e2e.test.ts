@@ -1,4 +1,4 @@
-/** Runs the HTTP reference as a user would: each `curl` command in order must succeed. */
+/** Runs the pages about HTTP as a user would: each `curl` command in order must succeed. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,19 +9,28 @@ import { clientOf, PATIENCE_MS, ROOT, until, withCluster } from "../support/clus
 import { skipWithoutProgram } from "../support/programs.ts";
 
 const skip = skipWithoutProgram("curl");
-const CURL_SETTINGS = 'silent\nmax-time = 20\nwrite-out = "\\n%{http_code}"\n';
+/** The statuses go to standard error, so that a command can still read a response. */
+const CURL_SETTINGS = 'silent\nmax-time = 20\nwrite-out = "%{stderr}%{http_code}\\n"\n';
 /** Endless streams are stopped after a second, which is not a failure. */
 const STREAM = "curl -N";
 const TIMED_OUT = 28;
+const SUCCESSES = [200, 201, 304];
 
-/** Returns the commands as written. One may have several lines. */
+interface Typed {
+  readonly output: string;
+  /** One HTTP status for each call of curl, or 0 if no response came. */
+  readonly statuses: readonly number[];
+}
+
+/** Returns the commands as written. A block that sets variables stays in one piece. */
 function commands(): readonly string[] {
   const pages = [
     "http.md",
+    "http-reference.md",
     "http-answers.md",
     "http-admin.md",
     "collections.md",
-    "queues.md",
+    "queues-reference.md",
     "monitoring.md",
   ];
   const markdown = pages.map((page) => readFileSync(join(ROOT, "docs", page), "utf8")).join("");
@@ -29,26 +38,26 @@ function commands(): readonly string[] {
     markdown.matchAll(/^```(?:sh|bash)\n(.*?)^```\n/gmsu),
     ([, text]) => text,
   );
-  return blocks.flatMap((block = "") => block.trimEnd().split(/\n(?=curl )/u));
+  return blocks.flatMap((block = "") =>
+    block.includes("=$(") ? [block] : block.trimEnd().split(/\n(?=curl )/u),
+  );
 }
 
-/** Resolves with the output of the command, and the HTTP status after it. */
-function type(command: string, home: string): Promise<readonly [string, number]> {
+function type(command: string, home: string): Promise<Typed> {
   const env = { ...process.env, CURL_HOME: home };
   return new Promise((resolve, reject) => {
-    execFile("sh", ["-c", command], { env }, (error, output) => {
+    execFile("sh", ["-c", command], { env }, (error, output, statuses) => {
       if (error !== null && error.code !== TIMED_OUT) return reject(error);
-      const end = output.lastIndexOf("\n");
-      resolve([output.slice(0, end), Number(output.slice(end))]);
+      resolve({ output, statuses: statuses.trimEnd().split("\n").map(Number) });
     });
   });
 }
 
 /** Opens a stream again if its status has not arrived within the second. */
-function typeStream(command: string, home: string): Promise<readonly [string, number]> {
+function typeStream(command: string, home: string): Promise<Typed> {
   return until({ what: `an answer to ${command}`, limitMs: PATIENCE_MS }, async () => {
-    const [output, status] = await type(command.replace(STREAM, `${STREAM} --max-time 1`), home);
-    return status === 0 ? undefined : ([output, status] as const);
+    const typed = await type(command.replace(STREAM, `${STREAM} --max-time 1`), home);
+    return typed.statuses.includes(0) ? undefined : typed;
   });
 }
 
@@ -62,20 +71,22 @@ test("each curl line of the HTTP reference is answered as a success", { skip }, 
     for (let revision = 1; revision <= 7; revision += 1) await kv.put("greeting", "hello");
     await kv.put("users/ana", "x");
     await kv.close();
-    const given = new Map<string, string>();
+    let receipt = "";
     for (const command of commands()) {
       const typed = command
-        .replace(/(?:127\.0\.0\.1|localhost):8001/u, cluster.endpoints[0] ?? "")
-        .replace(/(?<=receipt=)[\d.-]+/u, given.get("receipt") ?? "")
-        .replace(/(leases\/|lease=)7/u, (_, place) => place + given.get("id"))
-        .replace(/(backup;|token=|"token":)9/u, (_, place) => place + given.get("token"));
-      const [answer, status] = await (typed.startsWith(STREAM) ? typeStream : type)(typed, home);
-      assert.ok([200, 201, 304].includes(status), `${command}\n${status} ${answer}`);
-      for (const [receipt] of answer.matchAll(/(?<="receipt":")[^"]+/gu))
-        given.set("receipt", receipt);
-      for (const [, name = "", value = ""] of answer.matchAll(/"(id|token)":(\d+)/gu)) {
-        given.set(name, value);
-      }
+        .replaceAll(/(?:127\.0\.0\.1|localhost):8001/gu, cluster.endpoints[0] ?? "")
+        .replace(/(?<=receipt=)[\d.-]+/u, receipt);
+      const { output, statuses } = await (typed.startsWith(STREAM) ? typeStream : type)(
+        typed,
+        home,
+      );
+      const seen = `${command}\n${statuses} ${output}`;
+      assert.equal(statuses.length, command.match(/\bcurl /gu)?.length, seen);
+      assert.ok(
+        statuses.every((status) => SUCCESSES.includes(status)),
+        seen,
+      );
+      receipt = /(?<="receipt":")[^"]+/u.exec(output)?.[0] ?? receipt;
     }
   });
 });

@@ -4,11 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { REDIS_PORTS_ABOVE, SENTINEL_PORTS_ABOVE } from "../../../server/node/dev/dev-options.ts";
 import { openBrowser, skip as skipsBrowser } from "../support/browser.ts";
 import { PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { type Newcomer, newcomer, START, skip } from "../support/newcomer.ts";
-import { snippetsOf } from "../support/snippets.ts";
+import { pageOf, snippetsOf } from "../support/snippets.ts";
 
 const skipsRedis =
   spawnSync("redis-cli", ["--version"]).status === 0 ? skip : "needs redis-cli (redis-tools)";
@@ -37,14 +40,12 @@ async function sees(seen: { readonly printed: string }, value: string): Promise<
 test("whoever types docs/index.md sees the first changes in a terminal and in a browser", {
   skip: skip === false ? skipsBrowser : skip,
 }, async (context) => {
-  const blocks = snippetsOf("docs/index.md");
-  assert.deepEqual(
-    blocks.map(({ language }) => language),
-    ["sh", "sh", "sh", "js", "sh"],
-  );
-  const [start = "", write = "", watch = "", inBrowser = "", breaks = ""] = blocks.map(
-    ({ text }) => text,
-  );
+  const { block } = pageOf("docs/index.md");
+  const start = block("npm start");
+  const write = block("'hello'");
+  const watch = block("curl -N");
+  const inBrowser = block("EventSource");
+  const breaks = block("dev kill");
   assert.equal(start, `${START}\n`);
   const person = await newcomer(context);
   assert.match(await person.type("sh", "-c", person.moved(write)), /"value":"hello"/u);
@@ -73,26 +74,79 @@ test("whoever types docs/index.md sees the first changes in a terminal and in a 
   assert.match(await person.type("./raft-kv", "status"), /leader/u);
 });
 
-test("the lines for redis-cli and redis-benchmark work as they stand in the documents", {
+/** Returns the port that `raft-kv dev` gives a node at this distance from its HTTP port. */
+function portOf(person: Newcomer, id: number, above: number): number {
+  return Number(person.moved(`:800${id}`).slice(1)) + above;
+}
+
+/** Returns a text from a document with the HTTP, Redis and Sentinel ports of this cluster. */
+function withOwnPorts(text: string, person: Newcomer): string {
+  return person.moved(
+    text.replaceAll(/\b(6379|2639)(\d)\b/gu, (_, kind, id) => {
+      const above = kind === "6379" ? REDIS_PORTS_ABOVE : SENTINEL_PORTS_ABOVE;
+      return String(portOf(person, Number(id), above));
+    }),
+  );
+}
+
+test("the commands of docs/redis.md have the effects that the page describes", {
   skip: skipsRedis,
 }, async (context) => {
   const person = await newcomer(context);
-  const [, client = ""] = /:(\d+)/u.exec(person.moved(":8001")) ?? [];
-  const [, second = ""] = /:(\d+)/u.exec(person.moved(":8002")) ?? [];
-  const settings = await person.type("sh", "-c", `./${snippetsOf("docs/redis.md")[0]?.text}`);
-  assert.match(settings, /^clock=wall\noutages=redis$/mu);
-  for (const page of ["docs/coming-from.md", "docs/redis.md"]) {
-    const lines = snippetsOf(page).find(({ text }) => text.startsWith("redis-cli"))?.text ?? "";
-    assert.match(lines, /^redis-cli -p 63791 /u, page);
-    const text = lines
-      .replaceAll("63791", String(Number(client) + 200))
-      .replaceAll("63792", String(Number(second) + 200))
-      // The load test is shortened, because it would take a minute on a busy machine.
-      .replaceAll("-n 100000", "-n 1000");
-    const printed = await person.type("sh", "-c", `set -e\n${text}`);
-    assert.match(printed, /^OK\n/u, page);
-    if (text.includes("get greeting")) assert.match(printed, /^OK\nhello\n/u);
-  }
+  const { block, untyped } = pageOf("docs/redis.md");
+  const type = (text: string): Promise<string> =>
+    person.type("sh", "-ec", withOwnPorts(text, person));
+  // The load test is shortened, because it would take a minute on a busy machine.
+  assert.match(await type(block("greeting").replace("-n 100000", "-n 1000")), /^OK\nhello\n/u);
+  assert.match(await type(block("settings")), /^clock=wall\noutages=redis$/mu);
+  assert.equal(await type(block("eval")), "5\n");
+  assert.equal(await type(block("/v1/redis")), '{"result":7}\n');
+  assert.deepEqual(
+    untyped(),
+    [block("token create")],
+    "protocol-pages.e2e.test.ts runs this block",
+  );
+});
+
+test("the program of docs/redis-libraries.md counts on when the page's commands kill its node", {
+  skip: skipsRedis,
+}, async (context) => {
+  const person = await newcomer(context);
+  const { block, inline } = pageOf("docs/redis-libraries.md");
+  const file = join(person.directory, "counter.mjs");
+  writeFileSync(file, withOwnPorts(block("ioredis"), person));
+  symlinkSync(join(ROOT, "node_modules"), join(person.directory, "node_modules"));
+  const program = leave(`'${process.execPath}' '${file}'`, person);
+  context.after(() => program.end());
+  const lines = (): readonly { readonly count: number; readonly port: number }[] =>
+    Array.from(program.printed.matchAll(/^(\d+) at port (\d+)\n/gmu), ([, count, port]) => ({
+      count: Number(count),
+      port: Number(port),
+    }));
+  await until({ what: "the program counts", limitMs: PATIENCE_MS }, () => lines()[1]);
+
+  // The ports of this cluster do not end in the numbers of their nodes.
+  const [first, second] = [1, 2].map((id) => portOf(person, id, REDIS_PORTS_ABOVE));
+  const id = `port == ${first} ? 1 : port == ${second} ? 2 : 3`;
+  const kill = withOwnPorts(block("dev kill"), person).replace("port % 10", id);
+  const said = await person.type("sh", "-ec", `${kill}echo "killed $node at $port"`);
+  const [, node, killed] = /^killed (\w+) at (\d+)$/mu.exec(said) ?? assert.fail(said);
+  assert.ok(
+    lines().some(({ port }) => port === Number(killed)),
+    program.printed,
+  );
+  const before = lines().length;
+  await until({ what: "the program counts at another port", limitMs: PATIENCE_MS }, () =>
+    lines()
+      .slice(before)
+      .find(({ port }) => port !== Number(killed)),
+  );
+  const counts = lines().map(({ count }) => count);
+  assert.ok(
+    counts.every((count, at) => count > (counts[at - 1] ?? 0)),
+    program.printed,
+  );
+  await person.type("sh", "-ec", `node=${node}\n${inline("dev start")}`);
 });
 
 test(
@@ -114,6 +168,6 @@ test(
           execFileSync("sh", ["-ec", text], { encoding: "utf8", timeout: PATIENCE_MS }),
         );
       assert.equal(list, "1\nsend mail 7\n1\n");
-      assert.match(stream, /^OK\n(\d+-0)\njobs\n\1\nkind\nmail\nto\nann\n0\n0-0\n+$/u);
+      assert.match(stream, /^OK\nevents\n\d+-0\nkind\nmail\nto\nann\n1\n0-0\n+$/u);
     }),
 );

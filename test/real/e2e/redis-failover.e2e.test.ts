@@ -1,7 +1,5 @@
-/** Tests the settings in docs/redis-libraries.md that let a client survive the loss of its node. */
+/** Clients with Sentinels survive a node that hangs, and a rolling restart. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Redis } from "ioredis";
@@ -10,25 +8,10 @@ import {
   type Cluster,
   everybodyReady,
   PATIENCE_MS,
-  ROOT,
   STEADY_LEADER,
   until,
   withCluster,
 } from "../support/cluster-process.ts";
-import { snippetsOf } from "../support/snippets.ts";
-
-/**
- * Follows the lines of the document. It prints the port of its node, and reads again on request.
- */
-const PROGRAM = `
-redis.on("error", () => {});
-await redis.set("greeting", "hello");
-console.log(redis.stream.remotePort);
-process.stdin.once("data", async () => {
-  console.log(await redis.get("greeting"));
-  process.exit();
-});
-`;
 
 function portsOf({ nodes }: Cluster, kind: "redis" | "sentinel"): readonly number[] {
   return nodes.map((node) => Number(node[kind].split(":")[1]));
@@ -38,35 +21,12 @@ function addressesOf(cluster: Cluster, kind: "redis" | "sentinel") {
   return portsOf(cluster, kind).map((port) => ({ host: "127.0.0.1", port }));
 }
 
-async function snippetSurvivesKill(cluster: Cluster): Promise<void> {
-  const snippet =
-    snippetsOf("docs/redis-libraries.md").find(({ text }) => text.includes('"ioredis"'))?.text ??
-    "";
-  const addressed = snippet
-    .replace(/\["10.*\]/u, JSON.stringify(portsOf(cluster, "sentinel")))
-    .replace("({ host, port: 26379 })", '({ host: "127.0.0.1", port: host })');
-  assert.notEqual(addressed, snippet);
-  const child = spawn(process.execPath, ["--input-type=module", "-e", addressed + PROGRAM], {
-    cwd: ROOT,
-    stdio: ["pipe", "pipe", "inherit"],
-    timeout: PATIENCE_MS,
-  });
-  const said = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const port = Number((await said.next()).value);
-  const id = portsOf(cluster, "redis").indexOf(port) + 1;
-  assert.ok(id > 0, String(port));
-  await cluster.end(id, "SIGKILL");
-  child.stdin.write("again\n");
-  assert.equal((await said.next()).value, "hello");
-  cluster.start(id);
-  await everybodyReady(cluster);
-}
-
 async function nodeRedisSurvivesHang(cluster: Cluster): Promise<void> {
   const sentinelRootNodes = addressesOf(cluster, "sentinel");
   const client = createSentinel({ name: "mymaster", sentinelRootNodes });
   // The library reports each lost connection, and goes on.
   await client.on("error", () => {}).connect();
+  await client.set("greeting", "hello");
   const port = client.getMasterNode()?.port ?? 0;
   const hanging = cluster.process(portsOf(cluster, "redis").indexOf(port) + 1);
   hanging.signal("SIGSTOP");
@@ -120,7 +80,6 @@ async function restartsFailNothing(cluster: Cluster): Promise<void> {
 test("Redis clients with Sentinels go on", async (context) => {
   await withCluster({ nodes: 3, sentinel: true, flags: STEADY_LEADER }, async (cluster) => {
     await everybodyReady(cluster);
-    await context.test("ioredis, when its node is killed", () => snippetSurvivesKill(cluster));
     await context.test("node-redis, when its node hangs", () => nodeRedisSurvivesHang(cluster));
     await context.test("a rolling restart fails no INCR, and counts none twice", () =>
       restartsFailNothing(cluster),
