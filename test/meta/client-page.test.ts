@@ -1,4 +1,4 @@
-/** docs/client.md is the whole reference of the client, except for the queues' own page. */
+/** docs/client-reference.md covers the whole client, except for the queues' own reference. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { defaultRetryPolicy } from "../../clients/transport/retry.ts";
 import { ROOT } from "./planted/source-tree.ts";
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
-const PAGE = read("docs/client.md").replaceAll(/^```.*?^```/gmsu, "");
+const PAGE = read("docs/client-reference.md").replaceAll(/^```.*?^```/gmsu, "");
 const CODE = PAGE.match(/`[^`]+`/gu)?.join("") ?? "";
 const OF_QUEUES = /^(?:QUEUE|ENQUEUE|DUE|SCHEDULE|ADD|RELEASE|CLAIM|RECEIVE|RENEW|WORK)/u;
 

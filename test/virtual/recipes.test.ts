@@ -1,31 +1,197 @@
-/** Runs the programs in docs/recipes.md without changes on the store in memory. */
+/** Runs the programs of the recipes and of the pages about queues on the store in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Cron } from "croner";
+import superjson from "superjson";
+import { z } from "zod";
 import {
   ClientClosedError,
+  type Entry,
+  type KvClient,
   type LeaseOptions,
+  SKIP,
   TimeoutError,
   type WatchEvent,
 } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { snippetsOf, withoutTypes } from "../real/support/snippets.ts";
 
-const PROGRAMS = snippetsOf("docs/recipes.md").filter(({ language }) => language === "ts");
+const PROGRAMS = ["recipes", "queues", "queues-reference"]
+  .flatMap((page) => snippetsOf(`docs/${page}.md`))
+  .filter(({ language }) => language === "ts" || language === "js")
+  .map(({ text }) => text);
+const MINUTE_MS = 60_000;
 
-/** Runs the program that contains `part`, with the variables that it expects. */
-async function run(part: string, own: Readonly<Record<string, unknown>>): Promise<void> {
+type Given = Readonly<Record<string, unknown>>;
+
+function programWith(part: string): string {
+  const [found, ...more] = PROGRAMS.filter((text) => text.includes(part));
+  assert.ok(found !== undefined && more.length === 0, part);
+  return found;
+}
+
+/** Runs a program, and returns the value of the expression `result`. `own` replaces its imports. */
+function evaluate<Result>(program: string, own: Given, result = ""): Promise<Result> {
   const given = { ClientClosedError, process: { once: () => {} }, ...own };
-  const found = PROGRAMS.filter(({ text }) => text.includes(part));
-  assert.equal(found.length, 1, part);
+  const body = withoutTypes(program.replaceAll(/^import .*\n/gmu, ""));
   const { constructor: AsyncFunction } = Object.getPrototypeOf(async () => {});
-  await new AsyncFunction(...Object.keys(given), withoutTypes(found[0]?.text ?? ""))(
+  return new AsyncFunction(...Object.keys(given), `${body}return ${result};`)(
     ...Object.values(given),
   );
 }
 
-test("each program in docs/recipes.md is run below, except the common beginning", () => {
-  assert.equal(PROGRAMS.length, 1 + 10);
+/** Runs the program that contains `part`, with the variables that it expects. */
+function run<Result = void>(part: string, own: Given, result?: string): Promise<Result> {
+  return evaluate(programWith(part), own, result);
+}
+
+test("each program of the pages is run below, except the common beginning of the recipes", () => {
+  assert.equal(PROGRAMS.length, 1 + 16);
 });
+
+type IsAllowed = (user: string) => Promise<boolean>;
+
+const rateLimitOf = (kv: KvClient) => run<IsAllowed>("isAllowed", { kv }, "isAllowed");
+
+async function countAllowed(limits: readonly IsAllowed[], callsEach: number): Promise<number> {
+  const calls = limits.flatMap((isAllowed) =>
+    Array.from({ length: callsEach }, () => isAllowed("ann")),
+  );
+  return (await Promise.all(calls)).filter((isAllowed) => isAllowed).length;
+}
+
+test("a rate limit: concurrent callers get exactly the limit, for each user", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const limits = await Promise.all([1, 2, 3].map(() => rateLimitOf(kv.another())));
+  assert.equal(await countAllowed(limits, 33), 99, "the callers race to create the counter");
+  assert.equal(await countAllowed(limits, 10), 1, "the callers race for the last request");
+  assert.equal(await limits[0]?.("bob"), true);
+  await kv.close();
+});
+
+test("a rate limit: later requests neither extend the window nor remove its end", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const limits = [await rateLimitOf(kv)];
+  for (const _ of [1, 2]) {
+    assert.equal(await countAllowed(limits, 60), 60);
+    await kv.advance(MINUTE_MS - 1);
+    assert.equal(await countAllowed(limits, 60), 40);
+    await kv.advance(1);
+  }
+  await kv.close();
+});
+
+type GetMany = (keys: readonly string[]) => Promise<readonly (Entry | undefined)[]>;
+
+test("many keys: the records come in order, and the limits are those of the page", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const getMany = await run<GetMany>("getMany", { kv }, "getMany");
+  await kv.txn().put("a", "text").putJson("b", [1]).commit();
+  const values = (await getMany(["b", "missing", "a", "b"])).map((record) => record?.value);
+  assert.deepEqual(values, [[1], undefined, "text", [1]]);
+  assert.deepEqual(await getMany([]), []);
+  assert.equal((await getMany(Array(1_000).fill("a"))).length, 1_000);
+  await assert.rejects(getMany(Array(1_001).fill("a")), { code: "BAD_REQUEST" });
+  await kv.put("large", "x".repeat(2 ** 20));
+  assert.equal((await getMany(Array(3).fill("large"))).length, 3);
+  await assert.rejects(getMany(Array(6).fill("large")), { code: "UNEXPECTED_RESPONSE" });
+  await kv.close();
+});
+
+test("many keys: a concurrent writer of all keys is never seen halfway", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const getMany = await run<GetMany>("getMany", { kv: kv.another() }, "getMany");
+  const keys = Array.from({ length: 200 }, (_, at) => `key/${at}`);
+  const seen = new Set<unknown>();
+  let isWriting = true;
+  const write = async () => {
+    for (let round = 0; round < 20; round += 1)
+      await kv.batch(keys.map((key) => [key, `${round}`]));
+    isWriting = false;
+  };
+  const read = async () => {
+    while (isWriting) {
+      const values = new Set((await getMany(keys)).map((record) => record?.value));
+      assert.equal(values.size, 1);
+      seen.add([...values][0]);
+    }
+  };
+  await Promise.all([write(), read()]);
+  assert.ok(seen.size > 1, "the reads overlap the writes");
+  await kv.close();
+});
+
+interface Booking {
+  readonly seats: { get(seat: string): Promise<{ readonly value: unknown } | undefined> };
+  holdSeat(seat: string, user: string): Promise<boolean>;
+  confirmSeat(seat: string, user: string): Promise<boolean>;
+}
+
+const HOLD_MS = 10 * MINUTE_MS;
+
+const bookingOf = (kv: KvClient, program = programWith("holdSeat")) =>
+  evaluate<Booking>(program, { kv, z }, "{ seats, holdSeat, confirmSeat }");
+
+async function jobsOf(kv: KvClient, queue: string): Promise<readonly unknown[]> {
+  return (await kv.queue(queue).list("waiting")).map(({ value }) => value);
+}
+
+test("a hold: one of two customers gets the seat, until the hold expires", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const { holdSeat, confirmSeat } = await bookingOf(kv);
+  assert.deepEqual(await Promise.all([holdSeat("7", "ann"), holdSeat("7", "bob")]), [true, false]);
+  await kv.advance(HOLD_MS - 1);
+  assert.deepEqual([await holdSeat("7", "bob"), await confirmSeat("7", "bob")], [false, false]);
+  await kv.advance(1);
+  assert.deepEqual([await confirmSeat("7", "ann"), await holdSeat("7", "bob")], [false, true]);
+  assert.deepEqual(await jobsOf(kv, "tickets"), []);
+  await kv.close();
+});
+
+test("a hold: a confirmed seat stays, but only because of keepExpiry: false", async () => {
+  const program = programWith("holdSeat");
+  const seatAfter = async (text: string) => {
+    const kv = openKv(":memory:", { edition: "2027b" });
+    const { seats, holdSeat, confirmSeat } = await bookingOf(kv, text);
+    assert.ok((await holdSeat("7", "ann")) && (await confirmSeat("7", "ann")));
+    await kv.advance(2 * HOLD_MS);
+    const seat = await seats.get("7");
+    await kv.close();
+    return seat?.value;
+  };
+  assert.deepEqual(await seatAfter(program), { user: "ann", confirmed: true });
+  assert.equal(await seatAfter(program.replace(", { keepExpiry: false }", "")), undefined);
+});
+
+test("a hold: concurrent confirmations all succeed, and add one job", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const { holdSeat, confirmSeat } = await bookingOf(kv);
+  await holdSeat("7", "ann");
+  const confirmed = await Promise.all([1, 2, 3].map(() => confirmSeat("7", "ann")));
+  assert.deepEqual(confirmed, [true, true, true]);
+  assert.deepEqual(await jobsOf(kv, "tickets"), [{ seat: "7", user: "ann" }]);
+  await kv.close();
+});
+
+for (const next of [undefined, "bob"]) {
+  test(`a hold that expires during its confirmation goes to ${next ?? "nobody"}`, async (t) => {
+    const kv = openKv(":memory:", { edition: "2027b" });
+    const { seats, holdSeat, confirmSeat } = await bookingOf(kv);
+    await holdSeat("7", "ann");
+    const get = seats.get.bind(seats);
+    const getAndExpire = async (seat: string) => {
+      const held = await get(seat);
+      await kv.advance(HOLD_MS);
+      if (next !== undefined) assert.ok(await holdSeat(seat, next));
+      return held;
+    };
+    t.mock.method(seats, "get", getAndExpire, { times: 1 });
+    assert.equal(await confirmSeat("7", "ann"), false);
+    assert.deepEqual((await get("7"))?.value, next && { user: next, confirmed: false });
+    assert.deepEqual(await jobsOf(kv, "tickets"), []);
+    await kv.close();
+  });
+}
 
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
   const kv = openKv(":memory:", { edition: "2027b" });
@@ -70,38 +236,82 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
   await kv.close();
 });
 
+type Send = (job: { readonly value: { readonly to: string } }) => unknown;
+
+/** Runs the first program of docs/queues.md with another handler. The program adds one job. */
+function runWorker(kv: KvClient, send: Send): Promise<void> {
+  const program = programWith("mails.work(")
+    .replace(/^const kv = .*\n/mu, "")
+    .replace(/^async function send.*?^\}\n/msu, "");
+  return evaluate(program, { kv, send, console: { log: () => {} } });
+}
+
 test("a queue: the job of a dead worker is done by another worker", async () => {
   const kv = openKv(":memory:", { edition: "2027b" });
-  await run('kv.queue("images").add', { kv });
   const dying = kv.another();
-  const done = [] as string[];
-  const given = { console: { warn: () => {} } };
-  await run("images.work(", { ...given, kv: dying, resize: () => new Promise(() => {}) });
-  await run("images.work(", { ...given, kv, resize: (file: string) => done.push(file) });
+  await runWorker(dying, () => new Promise(() => {}));
+  await kv.advance(1);
   await dying.close();
-  assert.equal(done.length, 0);
-  await kv.advance(31_000);
-  assert.deepEqual(done, ["cat.png"]);
-  assert.equal((await kv.elements("images"))?.length, 0);
+  const done: string[] = [];
+  await runWorker(kv, ({ value }) => done.push(value.to));
+  await kv.advance(29_000);
+  assert.equal(done.length, 1, "only the job that the second worker has added");
+  await kv.advance(1_000);
+  assert.deepEqual(done, ["ann", "ann"]);
+  assert.equal((await kv.elements("mails"))?.length, 0);
   await kv.close();
 });
 
 test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
   const kv = openKv(":memory:", { edition: "2027b" });
-  await run('kv.queue("images").add', { kv });
-  await kv.queue("images").add({ resize: "dog.png" });
-  const done: string[] = [];
-  const stops: (() => Promise<void>)[] = [];
-  const resize = async (file: string) => {
-    if (file === "dog.png") throw new Error("it fails");
-    done.push(file);
-  };
-  const process = { once: (_: string, stop: () => Promise<void>) => stops.push(stop) };
-  await run("images.work(", { kv: kv.another(), resize, process, console: { warn: () => {} } });
-  await kv.advance(20_000);
-  await stops[0]?.();
-  assert.deepEqual(done, ["cat.png"]);
-  assert.equal((await kv.queue("images").counts()).dead, 1);
+  await run("mails.addMany(", { kv });
+  const tried: string[] = [];
+  await runWorker(kv, ({ value }) => {
+    tried.push(value.to);
+    if (value.to === "di") throw new Error("it fails");
+  });
+  await kv.advance(5 * MINUTE_MS - 1);
+  assert.deepEqual(tried.toSorted(), ["ann", "cy", ...Array(5).fill("di")]);
+  assert.equal((await kv.queue("mails").counts()).dead, 1);
+  await kv.advance(1_000);
+  assert.deepEqual(tried.slice(7), ["bob"]);
+  await kv.close();
+});
+
+test("deduplication: a key adds one job in a day", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const add = () => run<boolean>(".addOnce(", { kv, user: "ann" }, "added");
+  assert.deepEqual([await add(), await add()], [true, false]);
+  await kv.advance(24 * 60 * MINUTE_MS);
+  assert.equal(await add(), true);
+  assert.deepEqual(await jobsOf(kv, "mails"), [{ to: "ann" }, { to: "ann" }]);
+  await kv.close();
+});
+
+test("a serializer keeps the date in a job", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  await run("superjson", { kv, superjson });
+  const [job] = await kv.queue("mails", { serializer: superjson }).receive();
+  assert.ok(Object(job?.value).since instanceof Date);
+  await kv.close();
+});
+
+test("a cron expression gives a job on each working day at nine in Berlin", async () => {
+  const kv = openKv(":memory:", { edition: "2027b" });
+  const hourMs = 60 * MINUTE_MS;
+  const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
+  await run("new Cron(", { kv, Cron, SKIP, console: { warn: assert.fail } });
+  await kv.advance(7 * 24 * hourMs);
+  const inBerlin = new Intl.DateTimeFormat("en-GB", {
+    timeZone: "Europe/Berlin",
+    dateStyle: "full",
+    timeStyle: "short",
+  });
+  const due = Array.from({ length: 7 * 24 }, (_, at) => nowMs - (nowMs % hourMs) + (at + 1) * hourMs)
+    .filter((hour) => /^(?!Sat|Sun|.* 25 December).* 09:00$/u.test(inBerlin.format(hour)))
+    .map((until) => ({ until }));
+  assert.ok(due.length > 0);
+  assert.deepEqual(await jobsOf(kv, "reports"), due);
   await kv.close();
 });
 
@@ -120,7 +330,7 @@ test("an hourly job: many workers add one job for each hour, which is due then",
   const hourMs = 3_600_000;
   const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   const firstMs = nowMs - (nowMs % hourMs) + hourMs;
-  await Promise.all([1, 2, 3].map(() => run(".schedule(", { kv: kv.another() })));
+  await Promise.all([1, 2, 3].map(() => run('.schedule("hourly"', { kv: kv.another() })));
   await kv.advance(2 * hourMs);
   const jobs = await kv.queue("reports").receive({ limit: 9 });
   assert.deepEqual(

@@ -17,50 +17,38 @@ beforeEach(async () => {
 });
 afterEach(() => reader.close());
 
+const moved = (text: string): string => text.replaceAll(/127\.0\.0\.1:800\d/gu, reader.url);
+
+const withClient = (text: string): string =>
+  `${IMPORT_CLIENT}const kv = new KvClient({ edition: "2027b", endpoints: "${reader.url}" });
+  ${text}`;
+
 test("client.md: each program has the effect that the page describes", { skip }, async () => {
   const { block, untyped } = pageOf("docs/client.md");
   await reader.startAlone();
-  const moved = (text: string): string => text.replaceAll(/127\.0\.0\.1:800\d/gu, reader.url);
   assert.equal(await reader.runProgram(moved(block("greeting"))), "hello\n");
-  const spied = await reader.runProgram(`${IMPORT_CLIENT}${moved(block("traced"))}
-    const versions = { revision: 1, createRevision: 1, version: 1 };
-    const record = { key: "k", value: "mock", type: "text", ...versions };
-    globalThis.fetch = async () => Response.json(record);
-    console.log((await traced.get("k")).value);`);
-  assert.equal(spied, "mock\n");
-  reader.write("users.csv", "key,value\nusers/ana,31\n");
-  const connect = `${IMPORT_CLIENT}const kv = new KvClient({ edition: "2027b", endpoints: "${reader.url}" });`;
-  const printed = await reader.runProgram(`${connect}
-    while ((await kv.put("stock/apples", "5")).revision < 7);
-    ${block(".ifRevision(")}
-    console.log(succeeded, (await kv.get("stock/apples")).value);
-    ${block("importLines")}
-    await kv.put("chat", '{"id":106242075399214372653}', { type: "json" });
-    ${moved(block("exact"))}
-    const { version, value } = await exact.get("chat");
-    console.log(version, value, (await kv.get("users/ana")).value);
-    await Promise.all([kv.close(), exact.close()]);`);
-  assert.match(printed, /^true 4\n(?:1\n)+2 \{"id":106242075399214372653\} 31\n$/u);
+  const sell = withClient(`${block(".else()")}
+    console.log(succeeded, await kv.counter("sold").get());
+    await kv.close();`);
+  assert.equal(await reader.runProgram(sell), "true 1\n");
+  assert.equal(await reader.runProgram(sell), "taken by ann\nfalse 1\n");
   for (const name of ["superjson", "zod"]) {
     symlinkSync(
       join(ROOT, "node_modules", name),
       join(reader.machines.folder(1), "node_modules", name),
     );
   }
-  const values = await reader.runProgram(`${connect}
-    ${block("updateJson")}
+  const change = withClient(`${block("updateJson")}
     ${block("superjson")}
-    console.log(cart, ann.value.roles, ann.value.joined instanceof Date);
+    console.log(cart, (await kv.get("cart/ann")).ttlMs > 0);
+    console.log(ann.value.roles, ann.value.joined instanceof Date);
     await kv.close();
     ${block("catch")}`);
-  assert.equal(values, "[ 'lamp', 'desk' ] Set(1) { 'admin' } true\nnot counted: CLIENT_CLOSED\n");
-  const sold = await reader.runProgram(`${connect}
-    await kv.putJson("stock/pears", { count: 3 });
-    ${block(".putItem(")}
-    console.log((await stock.get("pears")).value, (await orders.get("2")).value);
-    await kv.close();`);
-  assert.equal(sold, "{ count: 2 } { fruit: 'pears' }\n");
-  reader.write("watch.mjs", connect + block("kv.watch"));
+  assert.equal(
+    await reader.runProgram(change),
+    "[ 'lamp', 'desk' ] true\nSet(1) { 'admin' } true\nnot counted: CLIENT_CLOSED\n",
+  );
+  reader.write("watch.mjs", withClient(block("kv.watch")));
   reader.start(1, `'${process.execPath}' watch.mjs > changes`);
   await reader.machines.runUntil(
     `curl -s -X PUT -d blue ${reader.url}/v1/kv/config/a; cat changes`,
@@ -68,6 +56,45 @@ test("client.md: each program has the effect that the page describes", { skip },
   );
   const install = /^npm install "\$\(npm pack --allow-git=all git\+\S+ \| tail -n 1\)"\n$/u;
   assert.match(untyped().join(""), install, "only this line needs a network");
+});
+
+test("client-reference.md: a file is imported", { skip }, async () => {
+  const { block, untyped } = pageOf("docs/client-reference.md");
+  await reader.startAlone();
+  reader.write("users.csv", "key,value\nusers/ana,31\n");
+  const program = withClient(`${block("importLines")}await kv.close();`);
+  assert.match(await reader.runProgram(program), /^(?:1\n)+$/u);
+  assert.equal(await reader.type("raft-kv get users/ana"), "31\n");
+  assert.deepEqual(untyped(), []);
+});
+
+test("client-caveats.md: a mock sees a call, and a large number survives", { skip }, async () => {
+  const { block, untyped } = pageOf("docs/client-caveats.md");
+  await reader.startAlone();
+  const spied = await reader.runProgram(`${IMPORT_CLIENT}${moved(block("traced"))}
+    const versions = { revision: 1, createRevision: 1, version: 1 };
+    const record = { key: "k", value: "mock", type: "text", ...versions };
+    globalThis.fetch = async () => Response.json(record);
+    console.log((await traced.get("k")).value);`);
+  assert.equal(spied, "mock\n");
+  const program = withClient(`
+    await kv.put("chat", '{"id":106242075399214372653}', { type: "json" });
+    ${moved(block("exact"))}
+    const { version, value } = await exact.get("chat");
+    console.log(version, value);
+    await Promise.all([kv.close(), exact.close()]);`);
+  assert.equal(await reader.runProgram(program), '2 {"id":106242075399214372653}\n');
+  assert.deepEqual(untyped(), []);
+});
+
+test("cache.md: the commands set two quotas that evict", { skip }, async () => {
+  await reader.startAlone();
+  await reader.type(pageOf("docs/cache.md").block("raft-kv quota"));
+  const program = withClient(`
+    for (const quota of await kv.admin.quotas()) console.log(quota.evict);
+    await kv.close();`);
+  const policies = (await reader.runProgram(program)).trim().split("\n");
+  assert.deepEqual(policies.toSorted(), ["allkeys", "volatile"]);
 });
 
 test("recipes.md: a script writes while it holds a lock", { skip }, async () => {

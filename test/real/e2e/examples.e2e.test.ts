@@ -14,13 +14,15 @@ const GIVEN = `
   declare const KvClient: typeof import("raft-kv/client").KvClient;
   declare const ClientClosedError: typeof import("raft-kv/client").ClientClosedError;
   declare const kv: import("raft-kv/client").KvClient;
+  declare const z: typeof import("zod").z;
+  type Entry = import("raft-kv/client").Entry;
+  type Transaction<Then extends readonly unknown[]> = import("raft-kv/client").Transaction<Then>;
   declare const MyEngine: new () => import("raft-kv/engine").Engine;
   declare const test: typeof import("node:test").test;
   declare const endpoints: string[];
   declare const cert: string, key: string, ca: string;
   declare const id: number, cents: number, address: string, token: string, user: string;
   declare function sleep(ms: number): Promise<void>;
-  declare function resize(file: string): Promise<void>;
   declare function scheduleOnce(term: { signal: AbortSignal }): Promise<void>;`;
 
 const { home, node, dispose } = projectWithPackage();

@@ -1,5 +1,6 @@
 /** Tests the result of `npm pack` as a user finds it after the installation in an empty folder. */
 import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,9 +11,9 @@ import { type BuildOptions, build } from "esbuild";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
 import { freePorts } from "../../../loadtest/processes/free-ports.ts";
-import { PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
+import { clientOf, PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { projectWithPackage } from "../support/installed-package.ts";
-import { snippetsOf, withoutTypes } from "../support/snippets.ts";
+import { pageOf, snippetsOf, withoutTypes } from "../support/snippets.ts";
 
 /**
  * What a page may pay for the client, compressed: 0.2 s on a mobile link of 1.6 Mbit/s. If the
@@ -110,6 +111,44 @@ describe("the package", () => {
       await ended;
     }
     await assert.rejects(fetch(`${url}/livez`));
+  });
+
+  test("the first commands of docs/queues.md make a project whose worker retries", async (t) => {
+    const { block } = pageOf("docs/queues.md");
+    const mailer = join(home, "mailer");
+    const type = (text: string, cwd: string, more = {}): string => {
+      const env = { ...process.env, npm_config_offline: "true", ...more };
+      return execFileSync("sh", ["-ec", text], { cwd, env, encoding: "utf8", stdio: "pipe" });
+    };
+    type(block("npm install").replaceAll("../mailer", mailer), ROOT);
+    const { text, answer } =
+      snippetsOf("docs/queues.md").find(({ language }) => language === "js") ?? assert.fail();
+    await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
+      const program = text.replace(/(?<=endpoints: )\[.*\]/u, JSON.stringify(cluster.endpoints));
+      writeFileSync(join(mailer, "worker.mjs"), program);
+      const worker = spawn(process.execPath, ["worker.mjs"], {
+        cwd: mailer,
+        stdio: ["ignore", "pipe", "inherit"],
+      });
+      t.after(() => worker.kill("SIGKILL"));
+      let printed = "";
+      worker.stdout.on("data", (chunk) => {
+        printed += chunk;
+      });
+      const sent = { what: "the mail is sent", limitMs: PATIENCE_MS };
+      await until(sent, async () => printed.includes("sent") || undefined);
+      const ended = once(worker, "close", { signal: AbortSignal.timeout(PATIENCE_MS) });
+      worker.kill("SIGINT");
+      assert.deepEqual([await ended, printed], [[0, null], answer]);
+
+      const kv = clientOf(cluster);
+      const mails = kv.queue("mails", { maxDeliveries: 1 });
+      await mails.add({ to: "bob" });
+      await (await mails.work(() => Promise.reject(new Error("no such user")))).stop();
+      const shown = type(block("--redrive"), mailer, { RAFT_KV_ENDPOINTS: cluster.urlOf(1) });
+      assert.match(shown, /no such user.*"bob".*\nmoved\t1\n$/u);
+      await kv.close();
+    });
   });
 
   test("all that docs/embedding.md and examples/ show does what it says", () => {

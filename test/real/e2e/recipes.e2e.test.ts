@@ -1,4 +1,4 @@
-/** Runs each program of docs/recipes.md unchanged, as two processes on one machine. */
+/** Runs the programs of docs/recipes.md and docs/queues.md as two processes on one machine. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,23 +19,26 @@ import {
 import { pageOf, withoutTypes } from "../support/snippets.ts";
 
 const { block, untyped } = pageOf("docs/recipes.md");
+const queues = pageOf("docs/queues.md");
 const cluster = await startCluster({ nodes: 1 });
 await everybodyReady(cluster);
 const kv = clientOf(cluster);
+
+const withEndpoints = (text: string): string =>
+  text.replace(/(?<=endpoints: )\[.*\]/u, JSON.stringify(cluster.endpoints));
 
 /** What the recipes leave to the reader. `hold` lasts until the test sends a message. */
 const GIVEN = `
   import { once } from "node:events";
   process.on("disconnect", () => process.exit());
   const tell = (kind, value) => process.send({ kind, value });
-  const endpoints = "${cluster.endpoints}";
   const { prototype: socket } = (await import("node:net")).Socket;
   const send = socket.write;
   socket.write = function (data, ...rest) {
     if (String(data).includes("/v1/locks/")) tell("asks");
     return send.call(this, data, ...rest);
   };
-  ${block("new KvClient(")}
+  ${withEndpoints(block("new KvClient("))}
   const hold = (value, signal) => {
     tell("holds", value);
     return once(process, "message", { signal }).catch(() => signal.throwIfAborted());
@@ -45,12 +48,15 @@ const GIVEN = `
     await hold(term.token, term.signal);
     throw new Error("the leader has failed");
   };
-  const resize = (file) => tell("resized", file);
   const console = { log: (value) => tell("log", value), warn: (error) => tell("warn", String(error)) };
   const id = process.argv[1], token = id, user = "ann", address = "mail.example", cents = 25;
   // Only the recipe may keep its process running.
   process.channel.unref();
   process.on("newListener", (name) => name === "SIGTERM" && setImmediate(tell, "listens"));`;
+
+/** The common beginning has the client already. */
+const WORKER = queues.block("mails.work(").replace(/^import .*\n\nconst kv = .*\n/u, "");
+const HOURLY = queues.block('.schedule("hourly"');
 
 interface Message {
   readonly child: ChildProcess;
@@ -72,12 +78,12 @@ function eventually(what: string, holds: () => boolean | Promise<boolean>): Prom
   return until({ what, limitMs: PATIENCE_MS }, async () => (await holds()) || undefined);
 }
 
-/** Starts two processes, each of which runs the programs with these words in turn. */
-function runTwice(words: readonly string[], ids = ["1", "2"]) {
-  const text = [GIVEN, ...words.map((each) => withoutTypes(block(each))), 'tell("done");'];
+/** Starts two processes, each of which runs these programs in turn. */
+function runTwice(programs: readonly string[], ids = ["1", "2"]) {
+  const text = withoutTypes([GIVEN, ...programs, 'tell("done");'].join("\n"));
   const messages: Message[] = [];
   const pair = ids.map((id) => {
-    const args = ["--input-type=module", "-e", text.join("\n"), id];
+    const args = ["--input-type=module", "-e", text, id];
     const child = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: ["ignore", "ignore", "inherit", "ipc"],
@@ -96,7 +102,7 @@ function runTwice(words: readonly string[], ids = ["1", "2"]) {
 
 /** Lets the first holder go once both have asked. Returns what the two saw as holders. */
 async function takeTurns(words: string): Promise<readonly unknown[]> {
-  const { told, both } = runTwice([words]);
+  const { told, both } = runTwice([block(words)]);
   await both("asks");
   await eventually("one holds the lock", () => told("holds").length > 0);
   told("holds")[0]?.child.send("go");
@@ -129,14 +135,42 @@ test("Two workers lead in different terms", async () => {
 });
 
 test("Two workers do each job once", async () => {
-  const { told, both } = runTwice(['kv.queue("images").add', "images.work("]);
+  const { told, both } = runTwice([WORKER]);
   await both("done");
-  await eventually("the jobs are done", () => told("resized").length >= 2 && isEmpty("images"));
-  assert.equal(told("resized").length, 2);
+  const sent = () => told("log").filter(({ value }) => value === "sent to ann").length;
+  await eventually("the jobs are done", () => sent() >= 2 && isEmpty("mails"));
+  assert.equal(sent(), 2);
+});
+
+/** Runs a recipe in two processes, and returns the value that `expression` has in each. */
+async function valuesOf(words: string, expression: string): Promise<readonly unknown[]> {
+  const { told, both } = runTwice([block(words), `tell("value", ${expression});`]);
+  await both("value");
+  return told("value").map(({ value }) => value);
+}
+
+test("Two processes together get exactly the rate limit", async () => {
+  const calls = 'await Promise.all(Array.from({ length: 80 }, () => isAllowed("ann")))';
+  const allowed = (await valuesOf("isAllowed", calls)).flat();
+  assert.equal(allowed.filter((isAllowed) => isAllowed).length, 100);
+});
+
+test("Two processes read many keys in the order of the keys", async () => {
+  await kv.txn().put("many/a", "1").put("many/b", "2").commit();
+  const read = '(await getMany(["many/b", "many/c", "many/a"])).map((each) => each?.value).join()';
+  assert.deepEqual(await valuesOf("getMany", read), ["2,,1", "2,,1"]);
+});
+
+test("One of two processes gets a seat, which does not expire once it is confirmed", async () => {
+  const steps = '[await holdSeat("7", id), await confirmSeat("7", id)].join()';
+  assert.deepEqual((await valuesOf("holdSeat", steps)).toSorted(), ["false,false", "true,true"]);
+  const seat = (await kv.get("seats/7")) ?? assert.fail("the seat is taken");
+  assert.equal(seat.ttlMs, undefined);
+  assert.equal((await kv.queue("tickets").counts()).waiting, 1);
 });
 
 test("An order that both processes place is billed once", async () => {
-  await runTwice(['.enqueue("billing"', '("billing").work('], ["17", "17"]).both("done");
+  await runTwice(['.enqueue("billing"', '("billing").work('].map(queues.block), ["17", "17"]).both("done");
   await eventually("the job is done", () => isEmpty("billing"));
   assert.equal((await kv.get("revenue"))?.value, "25");
 });
@@ -145,7 +179,7 @@ test("Two processes add one job for a missed hour", async () => {
   const hourMs = 3_600_000;
   const next = (Math.floor(Date.now() / hourMs) - 1) * hourMs;
   await kv.put("reports:schedule/hourly", JSON.stringify({ after: next - hourMs, next }));
-  await runTwice([".schedule("]).both("done");
+  await runTwice([HOURLY]).both("done");
   const hours = async () =>
     (await kv.queue("reports").list("waiting")).map(({ value }) => Object(value).hour);
   await eventually("a job is added", async () => (await hours()).length > 0);
@@ -156,8 +190,8 @@ test("Two processes add one job for a missed hour", async () => {
 });
 
 test("Two watchers each see both services", async () => {
-  runTwice(["kv.lease("]);
-  const { told } = runTwice(["kv.watch("]);
+  runTwice([block("kv.lease(")]);
+  const { told } = runTwice([block("kv.watch(")]);
   const watchersOf = (key: string) =>
     new Set(
       told("log").flatMap(({ child, value }) =>
@@ -169,7 +203,7 @@ test("Two watchers each see both services", async () => {
 });
 
 test("The sessions of two processes both have an expiry", async () => {
-  await runTwice(["session/"]).both("done");
+  await runTwice([block("session/")]).both("done");
   const { items } = await kv.list({ prefix: "session/" });
   assert.deepEqual(
     items.map(({ ttlMs = 0 }) => ttlMs > 0),
@@ -177,19 +211,19 @@ test("The sessions of two processes both have an expiry", async () => {
   );
 });
 
-const LONG_RUNNING = {
-  'kv.lock("backup"': "holds",
-  scheduleOnce: "holds",
-  "images.work(": "done",
-  '("billing").work(': "done",
-  ".schedule(": "done",
-  "kv.lease(": "listens",
-  "kv.watch(": "log",
-};
+const LONG_RUNNING = [
+  ["a lock", block('kv.lock("backup"'), "holds"],
+  ["a leader", block("scheduleOnce"), "holds"],
+  ["a worker with retries", WORKER, "log"],
+  ["a worker with a transaction", queues.block('("billing").work('), "done"],
+  ["a schedule", HOURLY, "done"],
+  ["a lease", block("kv.lease("), "listens"],
+  ["a watch", block("kv.watch("), "log"],
+] as const;
 
-for (const [words, sign] of Object.entries(LONG_RUNNING)) {
-  test(`The recipe with ${words} exits with 0 after SIGTERM`, async () => {
-    const { told, both, pair } = runTwice([words]);
+for (const [name, program, sign] of LONG_RUNNING) {
+  test(`The program for ${name} exits with 0 after SIGTERM`, async () => {
+    const { told, both, pair } = runTwice([program]);
     await both("listens");
     await eventually(`one says "${sign}"`, () => told(sign).length > 0);
     const signal = AbortSignal.timeout(PATIENCE_MS);
@@ -200,6 +234,6 @@ for (const [words, sign] of Object.entries(LONG_RUNNING)) {
   });
 }
 
-test("Every program of the page has been run", () => {
+test("Every program of docs/recipes.md has been run", () => {
   assert.deepEqual(untyped(), []);
 });
