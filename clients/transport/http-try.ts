@@ -205,7 +205,8 @@ async function readResponse(response: FetchResponse, expects: Expected): Promise
   }
   if (isGood && expects === "bytes") {
     const body = new Uint8Array(await response.arrayBuffer());
-    // Any bytes could be a value, so only the lack of all signs of a server shows a mock.
+    // A response without a URL, `Date` and `Content-Type` counts as a test's mock. The body cannot
+    // tell, since any bytes may be a value.
     const isWritten = !response.url && SERVER_HEADERS.every((name) => headers.get(name) === null);
     return {
       kind: "answer",
@@ -248,7 +249,8 @@ function readRefusal(response: FetchResponse, cluster: string | undefined, body:
   } as const;
   if (!errorBodySchema.accepts(body)) {
     const message = `HTTP status ${status} without an error code that this client knows${proxyAdvice(status)}`;
-    // Otherwise a node may have received the request before, whoever wrote this answer.
+    // Only "too large" proves that nothing was written. A proxy may send any other status after it
+    // has forwarded the request.
     const outcome = isTooLarge(status) ? "not_applied" : "unknown";
     return { ...common, code: "unrecognized", message, outcome, leader: undefined };
   }

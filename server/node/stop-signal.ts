@@ -1,7 +1,7 @@
 /**
- * The signals that ask a process to stop. SIGHUP is one of them only on a terminal, which sends it
- * when it is closed; to a process whose output goes elsewhere it comes from logrotate, or in spite
- * of `nohup`, which Node undoes, and means nothing.
+ * The signals that ask a process to stop. A terminal sends SIGHUP when it is closed. Without a
+ * terminal, the process ignores SIGHUP itself: logrotate sends that signal, and `nohup` does not
+ * keep it away, because Node.js resets what `nohup` has set.
  */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

@@ -65,7 +65,10 @@ export class WriteWindow {
     return this.#bytes >= part * NARROW_BYTES && this.#machine.isShortOfMemory === true;
   }
 
-  /** Half the window is enough, since each answer leaves room until the next turn. */
+  /**
+   * Whether much larger writes than this one fill the window. The window counts as filled from half
+   * its minimum on, since answers free room that is not refilled before the next turn.
+   */
   isFilledWithLarger(commandBytes: number): boolean {
     const isFilled = this.#bytes >= BYTES_MIN / 2 || this.#fillsNarrow(1 / 2);
     return isFilled && SMALL_TIMES * weightOf(commandBytes) * this.#count <= this.#bytes;

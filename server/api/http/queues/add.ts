@@ -25,7 +25,10 @@ export async function addJob(call: GuardedCall & WriteCall, job: NewJob): Promis
   return answer;
 }
 
-/** A request that release 0.4.0 allows keeps that release's command, which a retry must match. */
+/**
+ * Encodes an add that release 0.4.0 allowed as that release did, so that a retry across an upgrade
+ * is recognised as the same write.
+ */
 function additionOf(
   gateway: Gateway,
   { key, value, delayMs, atMs }: NewJob,

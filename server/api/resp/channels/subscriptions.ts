@@ -80,7 +80,7 @@ export class Subscriptions implements Subscriber {
     return channel.size + pattern.size + shard.size;
   }
 
-  /** A pattern such as `*` expects both, and the channel of invalidations neither. */
+  /** `*` matches both messages and keyspace events; `__redis__:invalidate` matches neither. */
   expects(what: Subscribed): boolean {
     return NAME_KINDS.some((kind) =>
       [...this.#names[kind]].some((name) => {

@@ -82,7 +82,10 @@ function countOf(result: StepResult): number {
 
 type Taking = Extract<Operation<Bytes>, { kind: "take" }>;
 
-/** The parts remove from the lowest rank on, so the ranks that count across that gap change. */
+/**
+ * Each part removes the lowest members of the range, so the next part shifts its ranks by that
+ * number: a negative `first` rises, and a `last` that is not negative falls.
+ */
 export function takeInParts(write: Write, operation: Taking): Write {
   const { pick } = operation;
   if (pick.by !== "rank") return inParts(write);

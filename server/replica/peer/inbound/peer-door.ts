@@ -51,7 +51,7 @@ export interface PeerDoor {
   snapshot(incoming: IncomingMessage, call: AcceptedCall): Promise<SnapshotAnswer>;
 }
 
-/** Each order replaces the previous one. */
+/** Sets the calls that the thread of `repeater` repeats, in place of the earlier ones. */
 export type Repeat = (order: RepeatedCalls<OpenCall & { readonly address: string }>) => void;
 
 export interface PeerNetwork {
