@@ -86,6 +86,8 @@ monitoring:
   # For the Prometheus Operator. The ServiceMonitor needs ca.crt in the Secret of the certificate.
   serviceMonitor: false
   rules: false
+  # The address of the manual's site, such as https://example.org/raft-kv/. Each rule then gets a runbook_url.
+  manualUrl: ""
   # A ConfigMap for the sidecar of Grafana.
   board: false
   # For these three objects, such as the label by which your Prometheus selects them.

@@ -46,6 +46,7 @@ const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ["two sources of the certificate", `${OWN_SECRETS},tls.issuerRef.name=own`, /Set only one/u],
   ["a list of members", `${OWN_SECRETS},env.RAFT_KV_CLUSTER=1`, /Remove env.RAFT_KV_CLUSTER/u],
   ["eight replicas", `${OWN_SECRETS},replicas=8`, /schema.*replicas/su],
+  ["a manual without a scheme", `${OWN_SECRETS},monitoring.manualUrl=kv`, /schema.*manualUrl/su],
   ["an unknown value", `${OWN_SECRETS},backup.enable=true`, /schema.*enable/su],
 ];
 
@@ -101,4 +102,23 @@ test("The reused values of an older chart get the default thresholds", { skip },
 
 test("A node that restores a backup may be silent for as long as a start", { skip }, () => {
   assert.deepEqual(thresholdsWith("restore=s3://bucket/name"), [1800, 360, 3]);
+});
+
+function rulesWith(values: string): string {
+  const { stdout, stderr } = render(`${OWN_SECRETS},monitoring.rules=true,${values}`);
+  return /^kind: PrometheusRule$.*?(?=^---|(?!.))/msu.exec(stdout)?.[0] ?? assert.fail(stderr);
+}
+
+test("With the manual's address, each alert gains a runbook_url", { skip }, () => {
+  const plain = rulesWith("monitoring.manualUrl=null");
+  assert.doesNotMatch(plain, /runbook_url/u);
+  const site = "https://example.org/raft-kv";
+  const expected = plain.replaceAll(
+    /^( +)runbook: docs\/troubleshooting\.md(#\w+)$/gmu,
+    `$&\n$1runbook_url: ${site}/troubleshooting$2`,
+  );
+  assert.equal(expected.split("runbook_url: ").length, plain.split("- alert: ").length);
+  for (const address of [site, `${site}/`]) {
+    assert.equal(rulesWith(`monitoring.manualUrl=${address}`), expected);
+  }
 });

@@ -38,6 +38,12 @@ spec:
 {{- end }}
 
 {{- if $monitoring.rules }}
+{{- $rules := .Files.Get "monitoring/alerts.yml" }}
+{{- with $monitoring.manualUrl }}
+{{- /* The site serves its pages without an extension. */}}
+{{- $link := printf "${0}\n${1}runbook_url: %s/${2}${3}" (trimSuffix "/" .) }}
+{{- $rules = regexReplaceAll "( +)runbook: docs/(\\S+)\\.md(#\\S+)" $rules $link }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -46,7 +52,7 @@ metadata:
   labels:
     {{- toYaml $labels | nindent 4 }}
 spec:
-  {{- .Files.Get "monitoring/alerts.yml" | nindent 2 }}
+  {{- $rules | nindent 2 }}
 {{- end }}
 
 {{- if $monitoring.board }}
