@@ -13,16 +13,21 @@ function textOf(path: string): string {
   return readFileSync(path, "utf8").replace(FENCE, "");
 }
 
-/** Returns the anchors that GitHub gives to the headings of a document. */
-function anchorsOf(path: string): ReadonlySet<string> {
-  const headings = textOf(path).matchAll(/^#+ (.+)$/gmu);
-  return new Set(
-    Array.from(headings, ([, heading = ""]) =>
-      heading
+/**
+ * Returns the heading to which each anchor of a document leads. A heading has the anchor that GitHub
+ * gives it, and those of the `<a id>` elements before it.
+ */
+function anchorsOf(path: string): ReadonlyMap<string, string> {
+  const headings = textOf(path).matchAll(/^(?:(<a id=.+)\n\n)?#+ (.+)$/gmu);
+  return new Map(
+    [...headings].flatMap(([, elements = "", heading = ""]) => {
+      const own = heading
         .toLowerCase()
         .replace(/[^\p{L}\p{N} _-]/gu, "")
-        .replaceAll(" ", "-"),
-    ),
+        .replaceAll(" ", "-");
+      const more = elements.match(/(?<=<a id=")[^"]+/gu) ?? [];
+      return [own, ...more].map((anchor) => [anchor, heading] as const);
+    }),
   );
 }
 
@@ -58,6 +63,40 @@ test("links between documents lead to existing files and headings", () => {
     return links.filter((link) => isDead(path, link)).map((link) => `${name}: ${link}`);
   });
   assert.deepEqual(dead, []);
+});
+
+/** The pages that released messages, charts and configuration files name. Never remove one. */
+const RELEASED_PAGES =
+  "design/disk kubernetes limits operations proxies settings troubleshooting".split(" ");
+
+/** The alerts, findings and advice that releases report. Never remove one. */
+const RELEASED_ENTRIES = `
+  RaftKvNoLeader RaftKvNoWrites RaftKvAllDown RaftKvNodeDown RaftKvMemberMissing RaftKvNotReady
+  RaftKvNodeLags RaftKvNeedsAttention RaftKvManyElections RaftKvSlowDisk RaftKvSaturated
+  RaftKvStalls RaftKvFollowerBehind RaftKvClock RaftKvDiskFull RaftKvStateFull
+  RaftKvLimitReached RaftKvHistory RaftKvQuota RaftKvQueueStuck RaftKvDeadLetters RaftKvBackup
+  RaftKvOpenFiles RaftKvClientsRefused RaftKvRequestsFail RaftKvSlowRequests RaftKvAuditLog
+  RaftKvCertificate RaftKvCertificateExpires RaftKvAuthority no-quorum no-room no-leader
+  not-begun unmet not-heard late-report link state damaged program-gone slow-disk lagging behind
+  clock certificate versions upgrade legacy-errors disk-runway disk state-limit open-files
+  memory clients-refused admin-certificate sessions limit-reached quota cache-room history
+  backup unreachable refused other-cluster slow-cpu saturated slow-leader dial-failed
+  peer-address address-gone loopback-name certificate-refused authority client-authority
+  limit-near lease-limit
+`
+  .trim()
+  .split(/\s+/u);
+
+test("The pages and entries that a release names still exist under those names", () => {
+  const gone = RELEASED_PAGES.filter((page) => !existsSync(join(ROOT, `docs/${page}.md`)));
+  assert.deepEqual(gone, []);
+  const anchors = anchorsOf(join(ROOT, "docs/troubleshooting.md"));
+  const leadsToEntry = (name: string): boolean =>
+    anchors.get(name.toLowerCase())?.split(", ").includes(name) === true;
+  assert.deepEqual(
+    RELEASED_ENTRIES.filter((name) => !leadsToEntry(name)),
+    [],
+  );
 });
 
 /** A source file or a folder, with at least one folder before it. */

@@ -55,12 +55,21 @@ test("The board shows every metric of the cache, of lag and of the memory for cl
   );
 });
 
-/** Returns the heading and the text of each entry in a section of the operator's page. */
-function entriesUnder(section: string): readonly (readonly [string, string])[] {
+function sectionOf(title: string): string {
   const page = readFileSync(join(FOLDER, "../troubleshooting.md"), "utf8");
-  const text = page.split(/^## /mu).find((part) => part.startsWith(`${section}\n`)) ?? "";
-  const [, ...entries] = text.split(/^### /mu);
-  return entries.map((entry) => [entry.slice(0, entry.indexOf("\n")), entry]);
+  return page.split(/^## /mu).find((part) => part.startsWith(`${title}\n`)) ?? "";
+}
+
+/** Returns the first name in the heading, and the text, of each entry in a section. */
+function entriesUnder(section: string): readonly (readonly [string, string])[] {
+  const [, ...entries] = sectionOf(section).split(/^### /mu);
+  return entries.map((entry) => [entry.slice(0, entry.search(/[,\n]/u)), entry]);
+}
+
+/** Returns the codes that a section lists as sharing the entry of an alert. */
+function sharedUnder(section: string): readonly string[] {
+  const [introduction = ""] = sectionOf(section).split(/^### /mu);
+  return introduction.match(/(?<=\]\(#)[\w-]+/gu) ?? [];
 }
 
 test("each alert links to its entry in docs/troubleshooting.md, which has its urgency", () => {
@@ -78,11 +87,17 @@ test("each alert links to its entry in docs/troubleshooting.md, which has its ur
   );
 });
 
+test("Each code in the heading of an alert is also listed as a finding or as advice", () => {
+  const codes = sectionOf("Alerts").match(/(?<=^### .*, )[\w-]+/gmu) ?? [];
+  assert.ok(codes.length > 20);
+  assert.deepEqual(["Findings", "Advice"].flatMap(sharedUnder).sort(), codes.toSorted());
+});
+
 test("each entry of docs/troubleshooting.md has an urgency, a first command and a remedy", () => {
   const entries = ["Alerts", "Findings", "Advice"].flatMap(entriesUnder);
-  assert.ok(entries.length > 60);
+  assert.ok(entries.length > 50);
   for (const [, text] of entries) {
-    assert.match(text, /^\S+\n\n\*\*(?:Now|Today|This week)\.\*\* .+\n\nFirst: `[^`]+`\.\s\S/su);
+    assert.match(text, /^[^\n]+\n\n\*\*(?:Now|Today|This week)\.\*\* .+\n\nFirst: `[^`]+`\.\s\S/su);
   }
 });
 
@@ -95,8 +110,8 @@ test("each alert and each finding is caused on real nodes by a test", () => {
     "../releases/releases.e2e.test.ts",
   ].map((path) => readFileSync(new URL(`../real/${path}`, import.meta.url), "utf8"));
   const caused = new Set(tests.join().match(/(?<=(?:alerts|complains)\([^;]*?")[\w-]+(?=")/gu));
-  const findings = entriesUnder("Findings").map(([name]) => name);
-  assert.ok(findings.length > 10);
+  const findings = [...sharedUnder("Findings"), ...entriesUnder("Findings").map(([name]) => name)];
+  assert.ok(findings.length > 30);
   assert.deepEqual(
     [...alerts, ...findings].filter((name) => !caused.has(name)),
     [],

@@ -241,8 +241,9 @@ test("docs/troubleshooting.md has a heading for every finding and all advice", (
   const documented = read("../../../docs/troubleshooting.md");
   const found = [...source.matchAll(/code: "([\w-]+)"/gu)].map(([, code = ""]) => code);
   assert.ok(found.length >= 12);
+  const headed = documented.match(/(?<=^### ).+/gmu)?.flatMap((heading) => heading.split(", "));
   assert.deepEqual(
-    found.filter((code) => !documented.includes(`\n### ${code}\n`)),
+    found.filter((code) => headed?.includes(code) !== true),
     [],
   );
 });
