@@ -11,36 +11,65 @@ import { withMermaid } from "vitepress-plugin-mermaid";
 const docs = new URL("../", import.meta.url);
 const sourceUrl = process.env.SOURCE_URL;
 
-/** The order of the sidebar. Every page that is not named here is under "Look up". */
-const USE = [
-  "index",
-  "guarantees",
-  "stability",
-  "limits",
-  "recipes",
-  "cache",
-  "embedding",
-  "coming-from",
-  "moving",
-];
-const RUN = [
-  "production",
-  "three-machines",
-  "kubernetes",
-  "proxies",
-  "sizing",
-  "operations",
-  "backup",
-  "settings",
-  "access",
-  "upgrading",
-  "old-releases",
-  "dashboard",
-  "monitoring",
-  "troubleshooting",
-  "engines",
-];
-const UNDERSTAND = ["internals", "playground", "reliability", "performance"];
+/** The parts of the manual, in the order of the sidebar. */
+const PARTS = {
+  Start: ["index"],
+  Use: [
+    "client",
+    "recipes",
+    "queues",
+    "cache",
+    "embedding",
+    "http",
+    "redis",
+    "redis-libraries",
+    "redis-queues",
+    "etcd",
+    "coming-from",
+    "moving",
+  ],
+  Run: [
+    "three-machines",
+    "kubernetes",
+    "operations",
+    "backup",
+    "upgrading",
+    "monitoring",
+    "dashboard",
+    "access",
+    "proxies",
+    "sizing",
+    "production",
+  ],
+  Troubleshooting: ["troubleshooting"],
+  Reference: [
+    "guarantees",
+    "limits",
+    "client-reference",
+    "queues-reference",
+    "http-reference",
+    "http-answers",
+    "collections",
+    "http-admin",
+    "redis-reference",
+    "cli",
+    "settings",
+    "engines",
+    "metrics",
+    "stability",
+  ],
+  Caveats: [
+    "client-caveats",
+    "editions",
+    "redis-caveats",
+    "etcd-caveats",
+    "disk-caveats",
+    "proxy-caveats",
+    "operations-caveats",
+    "old-releases",
+  ],
+};
+const BACKGROUND = ["internals", "playground", "reliability", "performance"];
 
 // biome-ignore lint/style/noDefaultExport: this is where VitePress looks for it.
 export default withMermaid({
@@ -57,19 +86,16 @@ export default withMermaid({
   markdown: { config: (markdown) => markdown.core.ruler.push("source-links", linkSource) },
 });
 
-/** Lists every page under its title. */
+/** Lists every page under its title. The build fails for a page that is in no part. */
 function sidebar() {
-  const named = [...USE, ...RUN, ...UNDERSTAND];
-  const groups = {
-    Use: USE,
-    "Look up": pagesIn("").filter((page) => !named.includes(page)),
-    "Run a cluster": RUN,
-    Understand: UNDERSTAND,
-    "Design decisions": pagesIn("design/"),
-  };
-  return Object.entries(groups).map(([text, pages]) => {
-    return { text, items: pages.map(itemOf) };
-  });
+  const named = [...Object.values(PARTS).flat(), ...BACKGROUND];
+  const unnamed = pagesIn("").filter((page) => !named.includes(page));
+  if (unnamed.length > 0) throw new Error(`Add these pages to a part: ${unnamed.join(", ")}`);
+  const design = { text: "Design", collapsed: true, items: pagesIn("design/").map(itemOf) };
+  return [
+    ...Object.entries(PARTS).map(([text, pages]) => ({ text, items: pages.map(itemOf) })),
+    { text: "Background", collapsed: true, items: [...BACKGROUND.map(itemOf), design] },
+  ];
 }
 
 function pagesIn(folder) {

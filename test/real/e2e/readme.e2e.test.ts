@@ -1,6 +1,7 @@
 /**
- * Runs README.md as a new user would: every command in order on a new cluster must give the output
- * that the page shows. Only the ports differ, and the first command is checked but not run.
+ * Runs the quick start, whose first steps README.md repeats, as a new user would: every command in
+ * order on a new cluster must give the output that the page shows. Only the ports differ, and the
+ * first command is checked but not run.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -25,14 +26,23 @@ function shape(answer: string): string {
 
 const JOB_ID = /\d{13}-\d+(?:\.\d+)?/gu;
 
-test("whoever types README.md line by line gets the answers that it prints", {
+const QUICK_START = snippetsOf("docs/index.md");
+
+test("README.md repeats the first steps of the quick start", () => {
+  assert.deepEqual(snippetsOf("README.md"), QUICK_START.slice(0, 2));
+});
+
+test("whoever types docs/index.md line by line gets the answers that it prints", {
   skip,
 }, async (context) => {
-  const [start, ...others] = snippetsOf("README.md");
+  const [start, write, watch, inBrowser, ...others] = QUICK_START;
   assert.equal(start?.text, `${START}\n`);
+  // quick-start.e2e.test.ts runs the two watches, which never end.
+  assert.match(`${watch?.text}${inBrowser?.text}`, /^curl -N .*\nnew EventSource.*\n$/u);
+  assert.ok(write !== undefined);
   const { cluster, directory, moved, type } = await newcomer(context);
   const typed: string[] = [];
-  for (const { language, text, answer } of others) {
+  for (const { language, text, answer } of [write, ...others]) {
     let printed = "";
     if (language === "sh") {
       for (const line of moved(text).trimEnd().split("\n")) {
@@ -46,6 +56,8 @@ test("whoever types README.md line by line gets the answers that it prints", {
     }
     assert.equal(shape(printed), shape(moved(answer ?? "")), text);
     typed.push(language);
+    // The page has its reader repeat the write for the watch.
+    if (text === write.text) await type("sh", "-c", moved(text));
   }
   assert.deepEqual([...new Set(typed)], ["sh", "ts"]);
   cluster.kill("SIGINT");
