@@ -56,7 +56,8 @@ test("operations.md: three founders start, and members come and go", { skip }, a
   await typeUntil(`${operations.block("member remove").trimEnd()} && echo done`, /done\n$/u);
   await haveVoters(3);
 
-  assert.ok(third?.kill("SIGKILL"));
+  assert.ok(third !== undefined);
+  assert.ok(third.kill("SIGKILL"));
   await once(third, "exit");
   rmSync(join(reader.machines.folder(3), "data"), { recursive: true });
   reader.start(3, server.replace("--id 1", "--id 3"));
@@ -158,7 +159,10 @@ test("backup.md and disk-caveats.md: undo, and backups from a disk", { skip }, a
   const identity = findIdentity(fileSystem, directory) ?? assert.fail("the node has an identity");
   const unused = { clock: new ManualClock(), onFailure: assert.fail, mintIncarnation: assert.fail };
   setAside({ ...identity, ...unused, fileSystem, directory }, 0);
-  assert.match(await reader.type(pageOf("docs/disk-caveats.md").block("diverged-")), /1 keys? at revision 4/u);
+  assert.match(
+    await reader.type(pageOf("docs/disk-caveats.md").block("diverged-")),
+    /1 keys? at revision 4/u,
+  );
 });
 
 test("every block of access.md and operations.md has run", { skip }, () => {

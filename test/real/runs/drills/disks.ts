@@ -22,7 +22,12 @@ function acceptLoss(site: Site, printed: string, safe: number): void {
 }
 
 /** Starts the nodes from a file of the first machine. `members` replaces those of the page. */
-async function restore(site: Site, ids: readonly number[], file: string, members?: string): Promise<void> {
+async function restore(
+  site: Site,
+  ids: readonly number[],
+  file: string,
+  members?: string,
+): Promise<void> {
   const steps = block("restore.backup")
     .replace("newest.backup", file)
     .replace(/(?<=^RAFT_KV_CLUSTER=).*/mu, (all) => members ?? all);
