@@ -307,7 +307,8 @@ test("a cron expression gives a job on each working day at nine in Berlin", asyn
     dateStyle: "full",
     timeStyle: "short",
   });
-  const due = Array.from({ length: 7 * 24 }, (_, at) => nowMs - (nowMs % hourMs) + (at + 1) * hourMs)
+  const firstMs = nowMs - (nowMs % hourMs) + hourMs;
+  const due = Array.from({ length: 7 * 24 }, (_, at) => firstMs + at * hourMs)
     .filter((hour) => /^(?!Sat|Sun|.* 25 December).* 09:00$/u.test(inBerlin.format(hour)))
     .map((until) => ({ until }));
   assert.ok(due.length > 0);

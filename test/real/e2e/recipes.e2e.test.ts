@@ -33,10 +33,10 @@ const GIVEN = `
   process.on("disconnect", () => process.exit());
   const tell = (kind, value) => process.send({ kind, value });
   const { prototype: socket } = (await import("node:net")).Socket;
-  const send = socket.write;
+  const { write } = socket;
   socket.write = function (data, ...rest) {
     if (String(data).includes("/v1/locks/")) tell("asks");
-    return send.call(this, data, ...rest);
+    return write.call(this, data, ...rest);
   };
   ${withEndpoints(block("new KvClient("))}
   const hold = (value, signal) => {
@@ -170,7 +170,8 @@ test("One of two processes gets a seat, which does not expire once it is confirm
 });
 
 test("An order that both processes place is billed once", async () => {
-  await runTwice(['.enqueue("billing"', '("billing").work('].map(queues.block), ["17", "17"]).both("done");
+  const programs = ['.enqueue("billing"', '("billing").work('].map(queues.block);
+  await runTwice(programs, ["17", "17"]).both("done");
   await eventually("the job is done", () => isEmpty("billing"));
   assert.equal((await kv.get("revenue"))?.value, "25");
 });
