@@ -271,7 +271,8 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
     if (value.to === "di") throw new Error("it fails");
   });
   await kv.advance(5 * MINUTE_MS - 1);
-  assert.deepEqual(tried.toSorted(), ["ann", "cy", ...Array(5).fill("di")]);
+  const sorted = tried.toSorted((a, b) => a.localeCompare(b));
+  assert.deepEqual(sorted, ["ann", "cy", ...Array(5).fill("di")]);
   assert.equal((await kv.queue("mails").counts()).dead, 1);
   await kv.advance(1_000);
   assert.deepEqual(tried.slice(7), ["bob"]);

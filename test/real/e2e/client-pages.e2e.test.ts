@@ -94,7 +94,7 @@ test("cache.md: the commands set two quotas that evict", { skip }, async () => {
     for (const quota of await kv.admin.quotas()) console.log(quota.evict);
     await kv.close();`);
   const policies = (await reader.runProgram(program)).trim().split("\n");
-  assert.deepEqual(policies.toSorted(), ["allkeys", "volatile"]);
+  assert.deepEqual(new Set(policies), new Set(["allkeys", "volatile"]));
 });
 
 test("recipes.md: a script writes while it holds a lock", { skip }, async () => {

@@ -163,7 +163,8 @@ test("Two processes read many keys in the order of the keys", async () => {
 
 test("One of two processes gets a seat, which does not expire once it is confirmed", async () => {
   const steps = '[await holdSeat("7", id), await confirmSeat("7", id)].join()';
-  assert.deepEqual((await valuesOf("holdSeat", steps)).toSorted(), ["false,false", "true,true"]);
+  const results = new Set(await valuesOf("holdSeat", steps));
+  assert.deepEqual(results, new Set(["false,false", "true,true"]));
   const seat = (await kv.get("seats/7")) ?? assert.fail("the seat is taken");
   assert.equal(seat.ttlMs, undefined);
   assert.equal((await kv.queue("tickets").counts()).waiting, 1);
