@@ -48,7 +48,7 @@ test("whoever types docs/index.md sees the first changes in a terminal and in a 
   const breaks = block("dev kill");
   assert.equal(start, `${START}\n`);
   const person = await newcomer(context);
-  assert.match(await person.type("sh", "-c", person.moved(write)), /"value":"hello"/u);
+  assert.match(await person.type("sh", "-c", person.moved(write)), /\}\nhello\n$/u);
 
   const terminal = leave(person.moved(watch), person);
   context.after(() => terminal.end());
