@@ -83,8 +83,19 @@ export default withMermaid({
   },
   // Without it `npm run dev` serves the parts of mermaid one by one, and some are no modules.
   vite: { optimizeDeps: { include: ["mermaid"] } },
-  markdown: { config: (markdown) => markdown.core.ruler.push("source-links", linkSource) },
+  markdown: {
+    anchor: { slugify: anchorOnGitHub },
+    config: (markdown) => markdown.core.ruler.push("source-links", linkSource),
+  },
 });
+
+/** The pages link to the anchors of GitHub, which drops punctuation where VitePress puts a dash. */
+function anchorOnGitHub(heading) {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N} _-]/gu, "")
+    .replaceAll(" ", "-");
+}
 
 /** Lists every page under its title. The build fails for a page that is in no part. */
 function sidebar() {
