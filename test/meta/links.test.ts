@@ -14,8 +14,8 @@ function textOf(path: string): string {
 }
 
 /**
- * Returns the heading to which each anchor of a document leads. A heading has the anchor that GitHub
- * gives it, and those of the `<a id>` elements before it.
+ * Returns the heading to which each anchor of a document leads. A heading has the anchor that
+ * GitHub gives it, and those of the `<a id>` elements before it.
  */
 function anchorsOf(path: string): ReadonlyMap<string, string> {
   const headings = textOf(path).matchAll(/^(?:(<a id=.+)\n\n)?#+ (.+)$/gmu);

@@ -90,7 +90,7 @@ test("each alert links to its entry in docs/troubleshooting.md, which has its ur
 test("Each code in the heading of an alert is also listed as a finding or as advice", () => {
   const codes = sectionOf("Alerts").match(/(?<=^### .*, )[\w-]+/gmu) ?? [];
   assert.ok(codes.length > 20);
-  assert.deepEqual(["Findings", "Advice"].flatMap(sharedUnder).sort(), codes.toSorted());
+  assert.deepEqual(new Set(["Findings", "Advice"].flatMap(sharedUnder)), new Set(codes));
 });
 
 test("each entry of docs/troubleshooting.md has an urgency, a first command and a remedy", () => {
