@@ -1,11 +1,13 @@
 /**
  * Runs the tests on two cores.
  *
- *   npm test                          what covers each part once, within minutes
+ *   npm test                          what covers each part once
  *   npm run test:all                  everything
  *   node test/run.mjs server/replica  all tests whose path has this in it; several parts may be given
  *   node test/run.mjs --slow          all that `npm test` leaves out
+ *   node test/run.mjs --gate          those slow tests that the gate runs; --extended: the others
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
+ *   node test/run.mjs --record        also stores how long each file took (runner/durations.mjs)
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
  * time as one process with other tests, and only one of those that load their nodes fully.
@@ -16,6 +18,7 @@ import { run } from "node:test";
 import { serverScript } from "./real/support/compiled.mjs";
 import { bundle } from "./runner/bundle.mjs";
 import { chosenTests, nameOf, ROOT } from "./runner/choice.mjs";
+import { longestFirst, record, secondsByFile } from "./runner/durations.mjs";
 import { Report } from "./runner/report.mjs";
 import { V8_FLAGS } from "./runner/v8-flags.mjs";
 
@@ -25,11 +28,15 @@ const HINT =
   "These were the short tests. All of them: npm run test:all. Those of one part: " +
   "node test/run.mjs server/replica";
 
-/** Runs one process of tests after another, each from the first queue that is not empty. */
+/**
+ * Runs one process of tests after another, each from the first queue that is not empty. Resolves
+ * with the seconds of each file.
+ */
 async function work(queues, report) {
+  const measured = [];
   for (;;) {
     const next = queues.find((queue) => queue.length > 0)?.shift();
-    if (next === undefined) return;
+    if (next === undefined) return measured;
     // A process is reported when it has ended, so that the lines of two processes do not mix.
     const events = [];
     const startedAtMs = performance.now();
@@ -40,7 +47,9 @@ async function work(queues, report) {
     if (events.some(({ type, data }) => type === "test:pass" && data.name === next.file)) {
       throw new Error(`${next.name} ran no tests`);
     }
-    report.add(next.name, events, performance.now() - startedAtMs);
+    const durationMs = performance.now() - startedAtMs;
+    report.add(next.name, events, durationMs);
+    measured.push(...secondsByFile(next.tests, events, durationMs));
   }
 }
 
@@ -54,7 +63,7 @@ function shareCompiledCode(directory) {
 
 async function main() {
   const chosen = chosenTests(process.argv.slice(2));
-  const groups = [...chosen.heavy, ...chosen.endToEnd, ...chosen.others];
+  const groups = [chosen.heavy, chosen.endToEnd, chosen.others].flatMap(longestFirst);
   // The tests run in separate processes, which get the arguments of this one.
   process.execArgv.push("--enable-source-maps", ...V8_FLAGS);
   // Tests call no other machine, and reading a system's certificates doubles the start of Node.js.
@@ -66,17 +75,18 @@ async function main() {
   shareCompiledCode(directory);
   const report = new Report(groups.length, !chosen.isShort);
   const files = await bundle(groups, directory);
-  const queue = groups.map((tests, index) => ({ name: nameOf(tests), file: files[index] }));
+  const queue = groups.map((tests, index) => ({ name: nameOf(tests), tests, file: files[index] }));
   const heavy = queue.splice(0, chosen.heavy.length);
   const endToEnd = queue.splice(0, chosen.endToEnd.length);
   const others = queue;
   // Builds the server first, because two builds at the same time would break running tests.
   if (heavy.length + endToEnd.length > 0) serverScript();
-  await Promise.all([
+  const measured = await Promise.all([
     work([heavy, endToEnd, others], report),
     work([endToEnd, others], report),
     work([others, endToEnd], report),
   ]);
+  if (chosen.isRecorded) record(measured.flat());
   process.exitCode = (await report.end(chosen.isShort ? HINT : undefined)) ? 0 : 1;
 }
 

@@ -6,14 +6,17 @@
  *
  *   x.test.ts            in `npm test`, in a process with the other files of its area
  *   x.slow.test.ts       like that, but only with all tests
- *   x.heavy.test.ts      slow, and in a process of its own, which starts early
+ *   x.heavy.test.ts      slow, and in a process of its own
  *   x.e2e.test.ts        slow, and starts real processes
  *   x.heavy.e2e.test.ts  loads its nodes fully, so two at a time would starve each other's nodes
  *   x.short.e2e.test.ts  starts real processes in `npm test`
+ *
+ * The gate runs heavy and slow end-to-end tests only if gate.mjs lists them.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
+import { IN_GATE } from "./gate.mjs";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const SKIPPED = new Set(["node_modules", "dist", "data", "coverage"]);
@@ -25,8 +28,8 @@ const NEEDS_OWN_PROCESS = /process\.getActiveResourcesInfo|^export /mu;
 
 /**
  * The tests of each of these folders share one process, and those of all other folders share
- * another one. Loading and warming up the same code again costs more than most test files. The
- * folders that take longest come first.
+ * another one. Loading and warming up the same code again costs more than most test files. A file
+ * belongs to the first folder that contains it.
  */
 const AREAS = [
   "test/virtual/simulation",
@@ -41,7 +44,13 @@ const AREAS = [
 ];
 const OTHER_AREAS = "other folders";
 
-const FLAGS = ["--all", "--slow", "--unit", "--e2e"];
+/** Each of these flags keeps only some of the files. */
+const FILTERS = {
+  "--slow": isSlow,
+  "--gate": (path) => isSlow(path) && !isExtended(path),
+  "--extended": isExtended,
+};
+const FLAGS = ["--all", ...Object.keys(FILTERS), "--unit", "--e2e", "--record"];
 
 function isEndToEnd(path) {
   return path.endsWith(".e2e.test.ts");
@@ -53,6 +62,10 @@ function isHeavy(path) {
 
 function isSlow(path) {
   return isEndToEnd(path) ? !path.includes(".short.") : isHeavy(path) || path.includes(".slow.");
+}
+
+function isExtended(path) {
+  return isSlow(path) && (isEndToEnd(path) || isHeavy(path)) && !IN_GATE.includes(path);
 }
 
 function testFiles(folder = "") {
@@ -71,12 +84,12 @@ export function chosenTests(args) {
   const parts = args.filter((arg) => !arg.startsWith("--"));
   const unknown = flags.find((flag) => !FLAGS.includes(flag));
   if (unknown !== undefined) throw new Error(`unknown flag ${unknown}; there are ${FLAGS}`);
-  const isShort = args.length === 0;
+  const isShort = args.every((arg) => arg === "--record");
   const files = testFiles()
     .sort()
     .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
     .filter((path) => !isShort || !isSlow(path))
-    .filter((path) => !flags.includes("--slow") || isSlow(path));
+    .filter((path) => flags.every((flag) => FILTERS[flag]?.(path) ?? true));
   const kinds = flags.filter((flag) => flag === "--unit" || flag === "--e2e");
   const wants = (kind) => kinds.length === 0 || kinds.includes(kind);
   const endToEnd = wants("--e2e") ? files.filter(isEndToEnd) : [];
@@ -84,6 +97,7 @@ export function chosenTests(args) {
   const light = (paths) => paths.filter((path) => !isHeavy(path));
   return {
     isShort,
+    isRecorded: flags.includes("--record"),
     heavy: apart(endToEnd.filter(isHeavy)),
     endToEnd: apart(light(endToEnd)),
     others: [...apart(unit.filter(isHeavy)), ...processes(light(unit))],

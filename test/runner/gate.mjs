@@ -1,0 +1,39 @@
+/**
+ * The end-to-end and heavy tests that the gate runs. All others of these two kinds are the extended
+ * tests, which run before a release and every night. The gate should stay within 15 minutes on two
+ * slow cores, so look at durations.json before you add a file.
+ */
+export const IN_GATE = [
+  // The core and the simulator.
+  "raft/simulation.heavy.test.ts",
+  "test/judges/trace/trace.heavy.test.ts",
+  "test/virtual/simulation/simulation.heavy.test.ts",
+
+  // The stores and the journal.
+  "server/kv/1-store/engine-store/engine-store.heavy.test.ts",
+  "server/kv/1-store/memory/memory-store.heavy.test.ts",
+  "server/kv/1-store/packed/packed-store.heavy.test.ts",
+  "server/node/backup/journal.heavy.test.ts",
+
+  // The programs, data and types of earlier releases.
+  "test/releases/declarations.e2e.test.ts",
+  "test/releases/releases.e2e.test.ts",
+
+  // Real nodes that are killed, frozen, replaced, full or damaged.
+  "test/real/e2e/cluster.e2e.test.ts",
+  "test/real/e2e/disk-full.e2e.test.ts",
+  "test/real/e2e/faults.e2e.test.ts",
+  "test/real/e2e/lost-disks.e2e.test.ts",
+  "test/real/e2e/members.e2e.test.ts",
+  "test/real/e2e/repair.e2e.test.ts",
+
+  // What each caller may do at each port.
+  "test/real/e2e/doors.e2e.test.ts",
+
+  // Real clients: curl, the command line, a Redis library, etcdctl and a browser.
+  "test/real/e2e/readme.e2e.test.ts",
+  "test/real/e2e/command-line.e2e.test.ts",
+  "test/real/e2e/redis-failover.e2e.test.ts",
+  "test/real/e2e/etcd-page.e2e.test.ts",
+  "test/real/e2e/dashboard.e2e.test.ts",
+];
