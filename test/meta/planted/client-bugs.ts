@@ -60,7 +60,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
         replace: "caller.closing.aborted",
       },
     ],
-    finders: [testFile("test/conformance/closing.test.ts")],
+    finders: [testFile("test/conformance/closing.slow.test.ts")],
   },
   {
     number: 221,
@@ -72,7 +72,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
         replace: "maxDeliveries === Number.POSITIVE_INFINITY",
       },
     ],
-    finders: [testFile("test/conformance/closing.test.ts")],
+    finders: [testFile("test/conformance/closing.slow.test.ts")],
   },
   {
     number: 221,
@@ -84,7 +84,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
         replace: "false",
       },
     ],
-    finders: [testFile("test/conformance/closing.test.ts")],
+    finders: [testFile("test/conformance/closing.slow.test.ts")],
   },
   {
     number: 222,
@@ -96,7 +96,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
         replace: "true",
       },
     ],
-    finders: [testFile("test/conformance/silent-losses.test.ts")],
+    finders: [testFile("test/conformance/silent-losses.slow.test.ts")],
   },
   {
     number: 223,

@@ -113,6 +113,6 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
         replace: 'else done({ kind: "undone" });',
       },
     ],
-    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
+    finders: [testFile("server/api/resp/blocking/waiting.slow.test.ts")],
   },
 ];

@@ -55,7 +55,7 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.test.ts")],
+    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.slow.test.ts")],
   },
   {
     number: 136,

@@ -37,6 +37,6 @@ export const ETCD_BUGS: readonly PlantedBug[] = [
         replace: "encodeCompactBefore(Math.min(revision + 1, Number.MAX_SAFE_INTEGER))",
       },
     ],
-    finders: [testFile("server/api/etcd/services/transaction.test.ts")],
+    finders: [testFile("server/api/etcd/services/transaction.slow.test.ts")],
   },
 ];

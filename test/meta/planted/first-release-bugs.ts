@@ -66,7 +66,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.test.ts")],
+    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.slow.test.ts")],
   },
   {
     number: 63,

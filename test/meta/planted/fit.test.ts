@@ -1,6 +1,6 @@
 /** Checks that the list of planted bugs is complete and that its edits fit the current sources. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
@@ -35,6 +35,16 @@ test("every edit fits the sources as they are", () => {
       assert.doesNotThrow(compile, `bug ${number} is valid TypeScript`);
     }
   }
+});
+
+test("every test file that is to find a bug exists", () => {
+  const files = findable
+    .flatMap(({ finders }) => finders)
+    .flatMap((finder) => (finder.kind === "test" ? finder.file : []));
+  assert.deepEqual(
+    files.filter((file) => !existsSync(join(ROOT, file))),
+    [],
+  );
 });
 
 test("an edit whose text is missing or stands twice is refused", () => {

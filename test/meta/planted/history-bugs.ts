@@ -41,7 +41,7 @@ export const HISTORY_BUGS: readonly PlantedBug[] = [
         replace: "...holdAll(this.#executor, this.revision),",
       },
     ],
-    finders: [testFile("server/kv/5-machine/history.test.ts")],
+    finders: [testFile("server/kv/5-machine/history.slow.test.ts")],
   },
   {
     number: 201,

@@ -3,7 +3,7 @@ import { type Edit, type Finder, type PlantedBug, testFile } from "./planted-bug
 
 const REQUESTS = "server/replica/requests/";
 const PAIR = testFile(`${REQUESTS}logged-forward.test.ts`);
-const CLIENTS = testFile("test/virtual/surviving-clients.slow.test.ts");
+const CLIENTS = testFile("test/virtual/surviving-clients.heavy.test.ts");
 
 function bug(number: number, title: string, edit: Edit, finder: Finder): PlantedBug {
   return { number, title, edits: [edit], finders: [finder] };

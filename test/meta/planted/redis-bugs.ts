@@ -43,7 +43,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     ],
     finders: [
       simulation("partition", "kill-all", "stop"),
-      testFile("server/api/resp/connection/connection.test.ts"),
+      testFile("server/api/resp/connection/connection.slow.test.ts"),
     ],
   },
   {
@@ -56,7 +56,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "this.#isRefused = false;",
       },
     ],
-    finders: [testFile("server/api/resp/connection/connection.test.ts")],
+    finders: [testFile("server/api/resp/connection/connection.slow.test.ts")],
   },
   {
     number: 163,
@@ -68,7 +68,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "if (hasNoRoom(outcome) && timesLeft < 0) {",
       },
     ],
-    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
+    finders: [testFile("server/api/resp/blocking/waiting.slow.test.ts")],
   },
   {
     number: 210,
@@ -81,7 +81,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "void endWait;",
       },
     ],
-    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
+    finders: [testFile("server/api/resp/blocking/waiting.slow.test.ts")],
   },
   {
     number: 211,
@@ -93,7 +93,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "for (const { key } of changes) this.#changed(key, 0);",
       },
     ],
-    finders: [testFile("server/api/resp/connection/watched-keys.test.ts")],
+    finders: [testFile("server/api/resp/connection/watched-keys.slow.test.ts")],
   },
   {
     number: 212,
@@ -105,6 +105,6 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
         replace: "this.#waking.hasJustWoken()",
       },
     ],
-    finders: [testFile("server/api/resp/connection/departure.test.ts")],
+    finders: [testFile("server/api/resp/connection/departure.slow.test.ts")],
   },
 ];

@@ -129,7 +129,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: "featuresAt(featureLevel - 1).hasHistory",
       },
     ],
-    finders: [testFile("server/api/http/keys/past-reads.test.ts")],
+    finders: [testFile("server/api/http/keys/past-reads.slow.test.ts")],
   },
   {
     number: 127,

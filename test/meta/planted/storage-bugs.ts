@@ -78,7 +78,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
           "      ((named: (error: undefined) => void) => named(undefined))((syncError) => {",
       },
     ],
-    finders: [simulation("power-loss"), testFile("storage/crash.test.ts")],
+    finders: [simulation("power-loss"), testFile("storage/crash.slow.test.ts")],
   },
   {
     number: 33,
@@ -92,7 +92,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [
-      testFile("storage/crash.test.ts"),
+      testFile("storage/crash.slow.test.ts"),
       simulation("torn-write", "death-in-call", "kill-all"),
     ],
   },
@@ -108,7 +108,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
           '    if (first.state !== "ours" || first.batch !== expected || first.index !== 0) return undefined;',
       },
     ],
-    finders: [simulation(), testFile("storage/crash.test.ts")],
+    finders: [simulation(), testFile("storage/crash.slow.test.ts")],
   },
   {
     number: 35,
@@ -120,7 +120,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         replace: "`;\n  const file",
       },
     ],
-    finders: [testFile("storage/crash.test.ts")],
+    finders: [testFile("storage/crash.slow.test.ts")],
   },
   {
     number: 36,
@@ -132,7 +132,10 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
         replace: "if (name.length > 0) continue;",
       },
     ],
-    finders: [simulation("disk-full", "kill", "death-in-call"), testFile("storage/crash.test.ts")],
+    finders: [
+      simulation("disk-full", "kill", "death-in-call"),
+      testFile("storage/crash.slow.test.ts"),
+    ],
   },
   {
     number: 38,
@@ -158,7 +161,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     ],
     finders: [
       simulation("partition", "death-in-call", "torn-write"),
-      testFile("storage/crash.test.ts"),
+      testFile("storage/crash.slow.test.ts"),
     ],
   },
   {

@@ -1,7 +1,7 @@
 /** Bugs in streams. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const STREAMS = testFile("server/api/resp/streams/streams.test.ts");
+const STREAMS = testFile("server/api/resp/streams/streams.slow.test.ts");
 /** The store beside the specification of the simulator, without a cluster. */
 const SPECIFIED = testFile("test/virtual/simulation/collections.slow.test.ts");
 

@@ -66,6 +66,6 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/api/etcd/services/transaction.test.ts")],
+    finders: [testFile("server/api/etcd/services/transaction.slow.test.ts")],
   },
 ];

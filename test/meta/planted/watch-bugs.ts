@@ -12,7 +12,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
         replace: "if (isTooOld) this.#revision = reader.compactedRevision;",
       },
     ],
-    finders: [testFile("server/api/watch/hub.test.ts")],
+    finders: [testFile("server/api/watch/hub.slow.test.ts")],
   },
   {
     number: 52,
@@ -49,7 +49,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
           "if (current !== undefined && (!isWithin || isFull)) visitor.endRevision(current);",
       },
     ],
-    finders: [testFile("server/api/watch/hub.test.ts")],
+    finders: [testFile("server/api/watch/hub.slow.test.ts")],
   },
   {
     number: 150,
@@ -61,6 +61,6 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/api/watch/hub.test.ts")],
+    finders: [testFile("server/api/watch/hub.slow.test.ts")],
   },
 ];

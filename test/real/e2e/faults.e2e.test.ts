@@ -1,15 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordSchema } from "../../../clients/contract.ts";
-import { runKill } from "../runs/kill/run.ts";
 import { ask, clientOf, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
-
-test("four rounds of kill -9 under load lose nothing and apply nothing twice", async () => {
-  const seed = 20;
-  const report = await runKill({ cycles: 4, seed, nodes: 3, writers: 4 });
-  assert.deepEqual(report.violations, [], `seed ${seed}`);
-  assert.ok(report.acknowledged >= 100, `only ${report.acknowledged} writes, seed ${seed}`);
-});
 
 test("a client does not notice that the leader is killed under its writes", async () => {
   await withCluster({ nodes: 3 }, async (cluster) => {

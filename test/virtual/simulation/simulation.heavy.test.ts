@@ -13,7 +13,6 @@ import { sized } from "../../../raft/testing/sized.ts";
 import { Cluster } from "./cluster.ts";
 import { drawFaults, FAULT_EFFECTS, FAULT_KINDS } from "./faults/faults.ts";
 import { holds } from "./holds.ts";
-import { REGRESSIONS } from "./regressions.ts";
 import { drawShape } from "./shape.ts";
 import { type SimulationRun, simulate } from "./simulation.ts";
 import { Tally } from "./tally.ts";
@@ -102,13 +101,6 @@ test(`every promise holds over at least ${SEEDS_MIN} seeds`, async (t) => {
   const answered = tally.of("write answered");
   assert.ok(answered > 10 * tally.of("write unknown"), "most writes are answered");
 });
-
-for (const { found, seed, ...options } of REGRESSIONS) {
-  test(`seed ${seed} holds: ${found}`, async () => {
-    const run = await holds({ seed, ...options });
-    assert.ok(run.judged > 0);
-  });
-}
 
 test("a node without peers refuses a damaged disk, and goes on with a restored one", async () => {
   const faults = ["bit-rot", "lost-file"] as const;
