@@ -26,8 +26,14 @@ stage_tests_node24() {
   run_tests npm test
 }
 
-# All tests that `npm test` leaves out. A test whose program is missing is skipped alone.
+# The slow tests of the gate. A test whose program is missing is skipped alone.
 stage_tests() {
+  need_browser
+  run_tests npm test -- --gate
+}
+
+# All tests that the stages terminal and tests leave out.
+stage_extended_tests() {
   need_libraries &
   local libraries=$!
   if has micromamba; then
@@ -37,7 +43,7 @@ stage_tests() {
   if has go; then need_etcd; fi
   need_browser
   wait "$libraries"
-  run_tests npm test -- --slow
+  run_tests npm test -- --extended
 }
 
 # The tests of which the gate runs fewer seeds or rounds.

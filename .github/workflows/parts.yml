@@ -4,7 +4,7 @@ on:
   workflow_call:
     inputs:
       command:
-        description: gate, release, nightly or all
+        description: gate, extended, release, nightly or all
         type: string
         required: true
       node:

@@ -30,15 +30,19 @@ jobs:
       command: release
 
   # The oldest supported version of Node.js.
-  gate:
+  oldest:
     needs: version
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [gate, extended]
     uses: ./.github/workflows/parts.yml
     with:
-      command: gate
+      command: ${{ matrix.command }}
       node: "20"
 
   package:
-    needs: [version, test, gate]
+    needs: [version, test, oldest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -58,7 +62,7 @@ jobs:
           CHANNEL: ${{ needs.version.outputs.channel }}
 
   image:
-    needs: [version, test, gate]
+    needs: [version, test, oldest]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

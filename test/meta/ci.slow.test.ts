@@ -62,6 +62,16 @@ test("A release passes the gate first, tries no new seeds, and skips nothing", O
   assert.doesNotMatch(stages.join(), /new_|memory|planted/u);
 });
 
+test("A release and the night run the extended tests, and the gate does not", OPTIONS, () => {
+  const extended = ["tests_node24", "extended_tests"];
+  const amongStagesOf = (command: string): readonly string[] =>
+    run([command]).stages.filter((name) => extended.includes(name));
+  assert.deepEqual(amongStagesOf("gate"), []);
+  for (const command of ["extended", "release", "nightly"]) {
+    assert.deepEqual(amongStagesOf(command), extended, command);
+  }
+});
+
 test("Only a tag without a suffix is published as the latest version", OPTIONS, () => {
   const channelOf = (tag: string, version: string): readonly [number | null, string] => {
     writeFileSync(join(copy, "package.json"), JSON.stringify({ version }));
@@ -95,7 +105,7 @@ test("A failed command ends its stage and the gate, while all goes on", OPTIONS,
   assert.deepEqual([gate.code, gate.stages], [1, ["install", "check"]]);
   assert.doesNotMatch(gate.output, /went on/u);
   const all = run(["all", "short"], bodies);
-  assert.deepEqual([all.code, all.stages], [1, ["install", "check", "terminal", "tests_node24"]]);
+  assert.deepEqual([all.code, all.stages], [1, ["install", "check", "terminal"]]);
   assert.match(all.output, /repeat with: \.ci\/run check$/mu);
 });
 
