@@ -1,4 +1,4 @@
-/** The table of docs/access.md, "The same rules at every port", as a test of each port. */
+/** Tests each port by the table "The same rules at every port" in docs/operations-caveats.md. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";

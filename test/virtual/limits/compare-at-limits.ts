@@ -220,7 +220,10 @@ function firstDifference(
     .find((one) => !isSameReply(one.words, comparable(one.redis), comparable(one.ours)));
 }
 
-/** Redis versions differ in these counts of XINFO, which follow from the data (docs/redis.md). */
+/**
+ * Redis versions differ in these counts of XINFO, which follow from the data
+ * (docs/redis-caveats.md).
+ */
 const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$entries-read", "$lag"]);
 
 function comparable(reply: Parsed): Parsed {
