@@ -1,6 +1,6 @@
 /**
- * The entry point of the load tests. A run starts `driver`, `client-calls`, `yardstick` and
- * `skeleton-…` as helpers.
+ * The entry point of the load tests. A run starts `driver`, `client-calls` and `skeleton-…` as
+ * helpers.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -8,18 +8,13 @@ import { comparison, ROOT } from "./comparison/bench.ts";
 import { COMPARED, OVER_HTTP } from "./comparison/tables.ts";
 import type { Startable } from "./options.ts";
 
-const LOADTEST = comparison(
-  OVER_HTTP,
-  "more load tests: npm run loadtest -- million or --beyond-memory",
-);
+const LOADTEST = comparison(OVER_HTTP, "more load tests: npm run loadtest -- --beyond-memory");
 const BENCH = comparison(
   COMPARED,
-  "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
-    "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
+  "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
     "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
-    "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
     "npm run bench -- restart measures starts with a million keys, beside Redis.\n\n" +
     "npm run bench -- counts counts the calls and instructions of fixed work.\n\n" +
@@ -30,12 +25,10 @@ const BENCH = comparison(
 type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
-  goals: ["the main figures, beside their goals", () => import("./runs/goals.ts")],
   client: ["the TypeScript client beside ioredis", () => import("./runs/client.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
   full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
-  million: ["a million keys under writes: memory, log, starts", () => import("./runs/million.ts")],
   restart: ["starts with many keys, beside Redis", () => import("./runs/restart.ts")],
   sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes.ts")],
   "--beyond-memory": [
@@ -55,9 +48,6 @@ async function main(args: readonly string[]): Promise<number | undefined> {
       console.log(JSON.stringify(await measureCalls(JSON.parse(rest[0] ?? ""), Number(rest[1]))));
       return 0;
     }
-    case "yardstick":
-      (await import("./systems/yardstick.ts")).runYardstick(Number(rest[0]));
-      return undefined;
     case "skeleton-follower":
       (await import("./systems/skeleton.ts")).runSkeletonFollower(Number(rest[0]), rest[1] ?? "");
       return undefined;
@@ -85,7 +75,7 @@ async function main(args: readonly string[]): Promise<number | undefined> {
     const { RUN } = await load();
     return await RUN.start({ command: `npm run loadtest -- ${command}`, about }, rest);
   }
-  const title = { command: "npm run loadtest --", about: "three nodes beside bare Hono" };
+  const title = { command: "npm run loadtest --", about: "three nodes beside an empty skeleton" };
   return await LOADTEST.start(title, args);
 }
 

@@ -3,26 +3,14 @@ import { test } from "node:test";
 import { keyChooser, seededRandom } from "../loads/key-space.ts";
 import type { Load, Sample } from "../loads/load.ts";
 import { httpRequest } from "../loads/requests.ts";
-import { GOALS } from "../runs/goals.ts";
-import { judge, regressionsOf } from "./asked.ts";
 import { readOutcome } from "./clients.ts";
 import { perSecond, ratio } from "./figures.ts";
-import { tableText, verdictsText } from "./report.ts";
+import { regressionsOf } from "./regressions.ts";
+import { tableText } from "./report.ts";
 import { merged } from "./results.ts";
 import type { MeasuredRow, MeasuredTable } from "./run.ts";
 import { ownTable } from "./scenarios.ts";
-import {
-  AFTER_DELETES,
-  BUILD,
-  COMPARED,
-  CURVES,
-  GOAL_TABLES,
-  OURS,
-  OVER_GRPC,
-  REDIS,
-  SKELETON,
-  type Table,
-} from "./tables.ts";
+import { BUILD, COMPARED, OURS, SKELETON } from "./tables.ts";
 
 const LOAD: Load = {
   via: "redis",
@@ -89,10 +77,6 @@ test("what the clients print is read, each in its own form", () => {
     p999Ms: 18.5,
     maxMs: 18.5,
   });
-  const events = ETCD_BENCHMARK.replace(/50%.+/u, "").replace("0.0162", "9.5e-05");
-  const watched = readOutcome({ ...LOAD, via: "grpc" }, `${ETCD_BENCHMARK}${events}`);
-  // An event is counted from the beginning of its write, of which half take 2.4 ms.
-  assert.deepEqual([watched.p50Ms, watched.p99Ms, watched.failed], [2.4, 2.495, 3]);
   assert.throws(() => readOutcome(LOAD, "Could not connect"), /Could not connect/u);
 });
 
@@ -131,49 +115,15 @@ test("a ratio is the median of the rounds' own, since a round hits both sides al
   assert.equal(ratio(busy, row("b", 20), perSecond), undefined, "a round without its other side");
 });
 
-test("what is asked is met, missed or not measured", () => {
+test("a table shows each row with its ratio and its guarantee", () => {
   const set: MeasuredTable = {
     id: "set",
     title: "SET",
-    rows: [row(OURS, 800, 900), row(SKELETON, 1_000, 1_000), row(REDIS, 8_000, 8_000)],
+    rows: [row(OURS, 800, 900), row(SKELETON, 1_000, 1_000)],
   };
-  const verdicts = judge([set]);
-  const about = (what: string) => verdicts.find((each) => each.what === what);
-  assert.deepEqual(about("SET against the skeleton"), {
-    what: "SET against the skeleton",
-    wanted: ">= 0.75",
-    stretch: ">= 0.9",
-    measured: { median: 0.8, min: 0.8, max: 0.9 },
-    isMet: true,
-  });
-  assert.equal(about("SET against redis")?.isMet, false);
-  assert.equal(about("GET against redis")?.measured, undefined);
-  const text = verdictsText(verdicts);
-  assert.match(
-    text,
-    /^SET against the skeleton +>= 0.75 +>= 0.9 +met {2}0\.80 \(0\.80 to 0\.90\)$/mu,
-  );
-  assert.match(text, /^SET against redis .+ MISSED {2}0\.10 /mu);
   assert.match(
     tableText(set),
     /^empty skeleton +1,000 .+ 0\.80 \(0\.80 to 0\.90\) {2}of empty skeleton$/mu,
-  );
-});
-
-test("everything that is asked of is a row of a table", () => {
-  const measure = (tables: readonly Table[]) =>
-    tables.map(({ id, title, rows }) => ({
-      id,
-      title,
-      rows: rows.map(({ name }) => row(name, 1)),
-    }));
-  const verdicts = [
-    ...judge(measure([...COMPARED, ...OVER_GRPC, ...CURVES])),
-    ...judge(measure([...GOAL_TABLES, AFTER_DELETES]), GOALS),
-  ];
-  assert.deepEqual(
-    verdicts.filter(({ measured }) => measured === undefined),
-    [],
   );
 });
 
@@ -195,7 +145,7 @@ test("a table that is measured again takes the place of the one before", () => {
   assert.deepEqual(kept, [newer, other]);
 });
 
-test("a load of one's own is each combination of what was named, beside bare Hono", () => {
+test("a load of one's own is each combination of what was named, beside the skeleton", () => {
   const nothing = {
     connections: undefined,
     mix: undefined,
@@ -211,9 +161,9 @@ test("a load of one's own is each combination of what was named, beside bare Hon
     table?.rows.map(({ name, system }) => [name, system.nodes]),
     [
       ["raft-kv, mixed c=1 3 B uniform", 5],
-      ["bare Hono, mixed c=1 3 B uniform", undefined],
+      ["empty skeleton, mixed c=1 3 B uniform", undefined],
       ["raft-kv, mixed c=8 3 B uniform", 5],
-      ["bare Hono, mixed c=8 3 B uniform", undefined],
+      ["empty skeleton, mixed c=8 3 B uniform", undefined],
     ],
   );
 });

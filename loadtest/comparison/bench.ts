@@ -16,18 +16,18 @@ import {
   unknown,
 } from "../options.ts";
 import { machineLine } from "../processes/machine.ts";
-import { judge, regressionsOf } from "./asked.ts";
-import { tableText, verdictsText } from "./report.ts";
+import { regressionsOf } from "./regressions.ts";
+import { tableText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
 import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
 import { ownTable, SCENARIO_OPTIONS } from "./scenarios.ts";
-import { BUILDS, COMPARED, CURVES, OVER_GRPC, type Table } from "./tables.ts";
+import { BUILDS, COMPARED, OVER_GRPC, type Table } from "./tables.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const ALL = [...COMPARED, ...OVER_GRPC, ...CURVES, ...BUILDS];
+const ALL = [...COMPARED, ...OVER_GRPC, ...BUILDS];
 
-export const FULL: Effort = { rounds: 5, seconds: 3, warmUpRequests: 100_000 };
-export const QUICK: Effort = { rounds: 1, seconds: 1, warmUpRequests: 1 };
+const FULL: Effort = { rounds: 5, seconds: 3, warmUpRequests: 100_000 };
+const QUICK: Effort = { rounds: 1, seconds: 1, warmUpRequests: 1 };
 
 export const PLACE_OPTIONS = {
   etcd: path("DIR", 'where "etcd" and its "benchmark" are, unless on the PATH'),
@@ -61,7 +61,7 @@ export function comparison(usual: readonly Table[], more: string): Startable {
         "FILE",
         "where figures go, beside those of other tables (loadtest/results/bench.json)",
       ),
-      check: onOff("end with code 1 when something that was measured is missed"),
+      check: onOff("end with code 1 when this build is much slower than the other one"),
       seed: count("seed of the choice of keys", 1),
       ...SCENARIO_OPTIONS,
     },
@@ -82,14 +82,11 @@ export function comparison(usual: readonly Table[], more: string): Startable {
         seed,
         places: { etcd, store, build: beside },
       });
-      const verdicts = judge(measured).filter((verdict) => verdict.measured !== undefined);
-      if (verdicts.length > 0) console.log(`\nWhat is asked:\n${verdictsText(verdicts)}`);
       console.log(`\nfigures in ${file}`);
       const failed = failuresOf(measured);
       const slower = regressionsOf(measured);
       for (const line of [...failed, ...slower]) console.error(line);
-      const isMissed = check && (slower.length > 0 || verdicts.some(({ isMet }) => !isMet));
-      return failed.length > 0 || isMissed ? 1 : 0;
+      return failed.length > 0 || (check && slower.length > 0) ? 1 : 0;
     },
   });
 }
@@ -117,7 +114,7 @@ async function measureAll(tables: readonly Table[], file: string, how: Omit<How,
   return measured;
 }
 
-export function failuresOf(measured: readonly MeasuredTable[]): readonly string[] {
+function failuresOf(measured: readonly MeasuredTable[]): readonly string[] {
   return measured.flatMap(({ title, rows }) =>
     rows
       .filter(({ samples }) => samples.some((each) => each.failed > 0))

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { keyName } from "../loads/key-space.ts";
 import { type Load, type Outcome, outcomeSchema, type Shot } from "../loads/load.ts";
 import { findProgram, outputOf } from "../processes/program.ts";
-import { startHelper } from "../systems/yardsticks.ts";
+import { startHelper } from "../systems/helpers.ts";
 
 /**
  * A client that takes this many times longer than expected is stopped, so that it cannot block the
@@ -19,9 +19,6 @@ import { startHelper } from "../systems/yardsticks.ts";
 const PATIENCE = 10;
 const PATIENCE_SECONDS = 30;
 const ETCD_KEY_BYTES = 16;
-/** The load under which the delay of events is measured: neither store nor client is the limit. */
-const WATCHED_WRITES_PER_SECOND = 100;
-const EVENTS_PER_SECOND = 10_000;
 
 /** The directory of etcd's programs, if they are not in the PATH. */
 export interface Places {
@@ -143,22 +140,10 @@ function forEtcdBenchmark(shot: Shot): readonly string[] {
     String(clients),
     "--precise",
   ];
-  switch (operation) {
-    case "read":
-      // This client reads the same key again and again.
-      return [...common, "range", keyName(0), ...total];
-    case "watch": {
-      // Each write is an event for every client.
-      const rate = Math.min(WATCHED_WRITES_PER_SECOND, EVENTS_PER_SECOND / clients);
-      const writes = ["--put-rate", String(rate), "--put-total", String(rate * shot.seconds)];
-      const watches = ["--streams", String(clients), "--watchers-per-stream", "1"];
-      return [...common, "watch-latency", ...sizes, ...writes, ...watches];
-    }
-    default: {
-      const command = operation === "transaction" ? "txn-put" : "put";
-      return [...common, command, ...sizes, ...total, "--key-space-size", String(keys)];
-    }
-  }
+  // This client reads the same key again and again.
+  if (operation === "read") return [...common, "range", keyName(0), ...total];
+  const command = operation === "transaction" ? "txn-put" : "put";
+  return [...common, command, ...sizes, ...total, "--key-space-size", String(keys)];
 }
 
 export function readOutcome({ via }: Load, text: string): Outcome {
@@ -185,23 +170,15 @@ function readRedisBenchmark(text: string): Outcome {
   };
 }
 
-/**
- * With watches, etcd's benchmark reports on the writes, and then on their events. It counts an
- * event from the answer to its write, or as 0 if it came first, which would favour a store that
- * answers late. So the time of a typical write is added.
- */
-function readEtcdBenchmark(all: string): Outcome {
-  const [first = all, events] = all.split("Summary:").slice(1);
-  const text = events ?? first;
-  const writeMs = events === undefined ? 0 : latencyMs(first, 50);
+function readEtcdBenchmark(text: string): Outcome {
   const seconds = Number(find(text, /Total:\s+([\d.e-]+) secs/u));
   return {
     requests: Math.round(Number(find(text, /Requests\/sec:\s+([\d.]+)/u)) * seconds),
     seconds,
-    p50Ms: writeMs + latencyMs(text, 50),
-    p99Ms: writeMs + latencyMs(text, 99),
-    p999Ms: writeMs + latencyMs(text, 99.9),
-    maxMs: writeMs + slowestMs(text),
+    p50Ms: latencyMs(text, 50),
+    p99Ms: latencyMs(text, 99),
+    p999Ms: latencyMs(text, 99.9),
+    maxMs: slowestMs(text),
     failed: [...text.matchAll(/^\s+\[(\d+)\]\s/gmu)].reduce((sum, [, n]) => sum + Number(n), 0),
   };
 }

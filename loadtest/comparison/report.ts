@@ -1,5 +1,4 @@
 /** Formats results as text, for a terminal and for docs/performance.md. */
-import type { Verdict } from "./asked.ts";
 import {
   cpuMicrosEach,
   flushesEach,
@@ -61,16 +60,4 @@ export function tableText({ title, rows }: MeasuredTable): string {
 
 function thousands(value: number | undefined): string {
   return value === undefined ? "-" : Math.round(value).toLocaleString("en-US");
-}
-
-export function verdictsText(verdicts: readonly Verdict[]): string {
-  const line = (cells: readonly string[]): string =>
-    cells.map((cell, at) => (at === 0 ? cell.padEnd(46) : cell.padStart(10))).join("");
-  return [
-    line(["", "asked", "stretch", "", "measured"]),
-    ...verdicts.map(({ what, wanted, stretch, measured, isMet }) => {
-      const end = measured === undefined ? "-" : isMet ? "met" : "MISSED";
-      return `${line([what, wanted, stretch, end])}  ${spread(measured)}`;
-    }),
-  ].join("\n");
 }

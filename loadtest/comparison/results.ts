@@ -1,5 +1,5 @@
 /**
- * Stores results in a file. A whole run takes half an hour, so it can be done in parts: a table
+ * Stores results in a file. A whole run takes long, so it can be done in parts: a table
  * that is measured again replaces its earlier results, and the others are kept.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

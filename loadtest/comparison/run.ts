@@ -3,7 +3,6 @@
  * measures the rows in rounds. Systems that cannot run on this machine are skipped with a message.
  */
 import type { Load, Sample, Shot } from "../loads/load.ts";
-import { writeByRedis } from "../loads/redis-writes.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import { diskCounters } from "../processes/disk-counters.ts";
 import {
@@ -140,16 +139,10 @@ async function warmUp(
 async function fillAll(contenders: readonly Contender[]): Promise<void> {
   const filled = new Set<string>();
   for (const { system, row } of contenders) {
-    const { keys, valueBytes, deleted } = row.load;
+    const { keys, valueBytes } = row.load;
     const what = JSON.stringify([row.system, keys, valueBytes]);
     if (!filled.has(what)) await system.fill(keys, valueBytes);
     filled.add(what);
-    if (deleted === undefined) continue;
-    await writeByRedis({
-      address: await system.address("redis"),
-      count: deleted,
-      valueBytes: undefined,
-    });
   }
 }
 

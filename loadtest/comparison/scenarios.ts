@@ -1,8 +1,8 @@
-/** Loads that the user defines: each combination of the given options, compared with bare Hono. */
+/** Loads that the user defines: each combination of the given options, beside the skeleton. */
 import type { Load } from "../loads/load.ts";
 import { count, countOf, list, oneOf, onOff, type ValuesOf } from "../options.ts";
 import type { SystemSpec } from "../systems/systems.ts";
-import { HONO, OURS, type Row, type Table } from "./tables.ts";
+import { OURS, type Row, SKELETON, type Table } from "./tables.ts";
 
 const OPERATIONS = { put: "write", get: "read", mixed: "mixed" } as const;
 const MIXES = ["put", "get", "mixed"] as const;
@@ -33,7 +33,7 @@ export function ownTable(given: Given): Table | undefined {
   };
   const rows = loadsOf(given).flatMap(([name, load]): readonly Row[] => [
     { name: `${OURS}, ${name}`, system: cluster, load },
-    { name: `${HONO}, ${name}`, system: { kind: "hono" }, load },
+    { name: `${SKELETON}, ${name}`, system: { kind: "skeleton" }, load },
   ]);
   return { id: "own", title: `HTTP, ${cluster.nodes} nodes`, rows };
 }

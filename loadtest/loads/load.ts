@@ -4,19 +4,13 @@ import * as z from "zod";
 export const loadSchema = z.object({
   /** The Redis protocol, plain HTTP, etcd's JSON gateway, or etcd's gRPC protocol. */
   via: z.enum(["redis", "http", "gateway", "grpc"]),
-  /**
-   * "mixed" means nine reads for each write, and "list" reads the first ten keys; both need HTTP.
-   * The last two need gRPC: transactions that write one key, and the events that all clients get
-   * for each write of one.
-   */
-  operation: z.enum(["write", "read", "mixed", "list", "transaction", "watch"]),
+  /** "mixed" is nine reads for each write, over HTTP. A transaction writes one key, over gRPC. */
+  operation: z.enum(["write", "read", "mixed", "transaction"]),
   connections: z.number(),
   /** The number of requests that a connection sends before it waits for the first response. */
   pipeline: z.number(),
   valueBytes: z.number(),
   keys: z.number(),
-  /** How many of the keys, from the first on, are deleted before the measurement. */
-  deleted: z.number().optional(),
   /** A Redis command instead of SET or GET. `__rand_int__` stands for the number of a key. */
   command: z.array(z.string()).optional(),
   /** Whether a few keys get most requests; needs HTTP. */

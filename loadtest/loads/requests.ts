@@ -15,7 +15,6 @@ export function httpRequest({ via, operation, valueBytes }: Load, key: number): 
     const path = isWrite ? "/v3/kv/put" : "/v3/kv/range";
     return { method: "POST", path, headers: JSON_TYPE, body: JSON.stringify(fields) };
   }
-  if (operation === "list") return { method: "GET", path: "/v1/kv?prefix=key:&limit=10" };
   const path = `/v1/kv/${keyName(key)}`;
   return isWrite
     ? { method: "PUT", path, headers: TEXT_TYPE, body: value }

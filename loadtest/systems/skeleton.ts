@@ -1,5 +1,5 @@
 /**
- * The second yardstick: the minimum that a replicated, durable store must do for a write. A leader
+ * The skeleton: the minimum that a replicated, durable store must do for a write. A leader
  * writes the requests of a turn to its file and sends them to two followers, which write them to
  * theirs. It answers when two of the three have done so. There are no terms, indexes, checksums or
  * recovery, so the difference to a node is the cost of correctness.
@@ -199,7 +199,7 @@ function encodeTurn(number: number, writes: readonly Write[]): Buffer {
   return turn;
 }
 
-/** Serves the same paths and responses as the first yardstick, with the same HTTP server. */
+/** Serves a node's paths for single keys with Hono, with responses as long as a node's. */
 export function runSkeletonLeader(
   port: number,
   redisPort: number,

@@ -8,18 +8,14 @@ import type { Load } from "../loads/load.ts";
 import { writeByRedis } from "../loads/redis-writes.ts";
 import { type Cluster, createCluster } from "../processes/cluster.ts";
 import { findProgram } from "../processes/program.ts";
+import { startSkeleton } from "./helpers.ts";
 import { findStore, startEtcd, startRedis, startStore } from "./peers.ts";
-import { startHono, startSkeleton } from "./yardsticks.ts";
 
 export interface SystemSpec {
-  readonly kind: "ours" | "build" | "skeleton" | "hono" | "redis" | "etcd" | "store";
+  readonly kind: "ours" | "build" | "skeleton" | "redis" | "etcd" | "store";
   /** The other fields apply to this store only. Reads use ReadIndex by default. */
   readonly lease?: boolean;
   readonly nodes?: number;
-  /** The minimum duration of a disk write. */
-  readonly diskMs?: number;
-  /** Distinguishes clusters that have the same settings but different data. */
-  readonly data?: string;
 }
 
 export interface System {
@@ -47,7 +43,6 @@ const GUARANTEES: Readonly<Record<SystemSpec["kind"], string>> = {
   ours: "fsync on a majority; linearizable",
   build: "fsync on a majority; linearizable",
   skeleton: "fsync on a majority; no elections, no recovery",
-  hono: "nothing behind it",
   redis: "fsync, one process: not replicated",
   etcd: "fsync on a majority; linearizable",
   store: "what its authors say",
@@ -80,8 +75,6 @@ export async function startSystem(spec: SystemSpec, places: Places): Promise<Sys
       return await startOurs(spec, places.build ?? "");
     case "skeleton":
       return await startSkeleton();
-    case "hono":
-      return await startHono();
     case "redis":
       return await startRedis();
     case "etcd":
@@ -94,21 +87,15 @@ export async function startSystem(spec: SystemSpec, places: Places): Promise<Sys
 /** This is long because several systems start at once on few cores. */
 const START_LIMIT_MS = 60_000;
 export const SERVER = fileURLToPath(new URL("../bin/raft-kv.cjs", import.meta.url));
-const SLOW_DISK = new URL("slow-disk.js", import.meta.url);
 /** The clock drift that is assumed when reads use the lease. */
 const LEASE_FLAGS = ["--lease-drift-bound", "0.1"] as const;
 
-async function startOurs(
-  { lease, nodes = 3, diskMs }: SystemSpec,
-  script: string,
-): Promise<System> {
-  const slowed = diskMs === undefined ? [] : ["--import", `${SLOW_DISK.href}?ms=${diskMs}`];
+async function startOurs({ lease, nodes = 3 }: SystemSpec, script: string): Promise<System> {
   const cluster = await createCluster({
     script,
     nodes,
     etcd: script === SERVER,
     flags: lease ? LEASE_FLAGS : [],
-    nodeFlags: slowed,
   });
   cluster.startAll();
   await cluster.settled(START_LIMIT_MS);

@@ -1,6 +1,6 @@
 /**
- * Starts the systems that are part of every comparison: bare Hono and the replicated skeleton. Each
- * process runs this program with another first argument.
+ * Starts the helpers of a run, such as the processes of the skeleton. Each process runs this program
+ * with another first argument.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,14 +19,6 @@ export function startHelper(name: string, ...args: readonly string[]): ServicePr
   return new ServiceProcess({ name, script: MAIN, args: [name, ...args] });
 }
 
-export async function startHono(): Promise<System> {
-  const [port = 0] = await freePorts(1);
-  const address = `127.0.0.1:${port}`;
-  const service = startHelper("yardstick", String(port));
-  await answers(service, address);
-  return { ...systemOf([service]), address: async () => address, fill: async () => {} };
-}
-
 /** Its files are in the same temporary directory as those of a cluster. */
 export async function startSkeleton(): Promise<System> {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-skeleton-"));
@@ -43,30 +35,19 @@ export async function startSkeleton(): Promise<System> {
   const http = `127.0.0.1:${port}`;
   const redis = `127.0.0.1:${redisPort}`;
   await answers(leader, http);
-  const system = systemOf([leader, ...followers]);
-  return {
-    ...system,
-    address: async (via) => (via === "redis" ? redis : http),
-    fill: async (keys, valueBytes) => {
-      await writeByRedis({ address: redis, count: keys, valueBytes });
-    },
-    end: () => {
-      system.end();
-      rmSync(directory, { recursive: true, force: true });
-    },
-  };
-}
-
-function systemOf(
-  services: readonly ServiceProcess[],
-): Pick<System, "pids" | "assertAlive" | "end"> {
+  const services = [leader, ...followers];
   return {
     pids: () => services.map(({ pid }) => pid),
     assertAlive: () => {
       for (const service of services) assertRunning(service);
     },
+    address: async (via) => (via === "redis" ? redis : http),
+    fill: async (keys, valueBytes) => {
+      await writeByRedis({ address: redis, count: keys, valueBytes });
+    },
     end: () => {
       for (const service of services) service.signal("SIGKILL");
+      rmSync(directory, { recursive: true, force: true });
     },
   };
 }
