@@ -127,6 +127,25 @@ test("a table shows each row with its ratio and its guarantee", () => {
   );
 });
 
+test("a table shows the main threads' time per request, unless a round lacks it", () => {
+  const timed = samples(100, 200, 400).map((sample) => ({
+    ...sample,
+    leaderMicros: 8_000,
+    followerMicros: 3_000,
+  }));
+  const rows = [
+    { ...row("calm"), samples: timed },
+    { ...row("election"), samples: [...timed.slice(1), ...samples(100)] },
+  ];
+  const [, names = "", ...lines] = tableText({ id: "a", title: "a", rows }).split("\n");
+  const cellsOf = (line: string): readonly string[] =>
+    line.slice(names.indexOf("leader"), names.indexOf("flushes")).trim().split(/ +/u).slice(0, 2);
+  assert.deepEqual(lines.map(cellsOf), [
+    ["40.0", "15.0"],
+    ["-", "-"],
+  ]);
+});
+
 test("a build has become slower only if it lost a quarter in every round", () => {
   const beside = (...rates: readonly number[]) =>
     regressionsOf([{ id: "a", title: "SET", rows: [row(OURS, ...rates), row(BUILD, 100, 100)] }]);

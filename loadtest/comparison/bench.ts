@@ -21,10 +21,10 @@ import { tableText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
 import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
 import { ownTable, SCENARIO_OPTIONS } from "./scenarios.ts";
-import { BUILDS, COMPARED, OVER_GRPC, type Table } from "./tables.ts";
+import { BUILDS, COMPARED, OVER_GRPC, type Table, THREADS } from "./tables.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const ALL = [...COMPARED, ...OVER_GRPC, ...BUILDS];
+const ALL = [...COMPARED, ...OVER_GRPC, ...THREADS, ...BUILDS];
 
 const FULL: Effort = { rounds: 5, seconds: 3, warmUpRequests: 100_000 };
 const QUICK: Effort = { rounds: 1, seconds: 1, warmUpRequests: 1 };
@@ -46,6 +46,8 @@ const NAMES: readonly string[] = [...ALL.map(({ id }) => id), ...GROUPS];
 export function comparison(usual: readonly Table[], more: string): Startable {
   return program({
     details:
+      '"leader" and "follower" are the microseconds of CPU time that a request costs the main ' +
+      'thread of the leader and of the busiest follower, or "-" after an election. ' +
       "The last column says how many times as many requests the first row takes, with the least " +
       "and the most of all rounds. Ends with code 1 when a request failed. With --check, " +
       "also when this build is a quarter slower than the other one in every round.\n\n" +

@@ -34,7 +34,7 @@ export class Clients {
   }
 
   /** Returns why this machine cannot generate a load, or undefined if it can. */
-  whyMissing({ via }: Load): string | undefined {
+  whyMissing({ via }: Pick<Load, "via">): string | undefined {
     const isHere = via === "http" || via === "gateway" || this.#programFor(via) !== undefined;
     return isHere ? undefined : `there is no client for ${via}`;
   }
@@ -133,7 +133,10 @@ function forEtcdBenchmark(shot: Shot): readonly string[] {
   const total = ["--total", String(requestsOf(shot))];
   const common = [
     "--endpoints",
-    `http://${shot.address}`,
+    shot.address
+      .split(",")
+      .map((each) => `http://${each}`)
+      .join(),
     "--conns",
     String(connections),
     "--clients",

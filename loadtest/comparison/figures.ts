@@ -5,11 +5,12 @@ import type { MeasuredRow, MeasuredTable } from "./run.ts";
 export type Measure = (sample: Sample) => number | undefined;
 
 export const perSecond: Measure = ({ requests, failed, seconds }) => (requests - failed) / seconds;
-export const p99Ms: Measure = (sample) => sample.p99Ms;
-export const cpuMicrosEach: Measure = ({ cpuMicros, requests }) =>
-  cpuMicros === undefined ? undefined : cpuMicros / requests;
-export const flushesEach: Measure = ({ flushes, requests }) =>
-  flushes === undefined ? undefined : flushes / requests;
+
+export function perRequest(
+  field: "cpuMicros" | "leaderMicros" | "followerMicros" | "flushes",
+): Measure {
+  return ({ [field]: total, requests }) => (total === undefined ? undefined : total / requests);
+}
 
 /**
  * Returns the median, or the lower one of two. Undefined if there are no values, or if one is

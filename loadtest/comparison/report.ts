@@ -1,9 +1,8 @@
 /** Formats results as text, for a terminal and for docs/performance.md. */
 import {
-  cpuMicrosEach,
-  flushesEach,
   type Measure,
   median,
+  perRequest,
   perSecond,
   type Ratio,
   ratio,
@@ -31,8 +30,10 @@ const COLUMNS: readonly (readonly [string, number, Cell])[] = [
   ["p99", 7, middle(({ p99Ms }) => p99Ms, 1)],
   ["p99.9", 7, middle(({ p999Ms }) => p999Ms, 1)],
   ["max", 6, worst],
-  ["CPU us", 8, middle(cpuMicrosEach, 1)],
-  ["flushes", 9, middle(flushesEach, 3)],
+  ["CPU us", 8, middle(perRequest("cpuMicros"), 1)],
+  ["leader", 8, middle(perRequest("leaderMicros"), 1)],
+  ["follower", 9, middle(perRequest("followerMicros"), 1)],
+  ["flushes", 9, middle(perRequest("flushes"), 3)],
   [
     "first / this",
     23,
@@ -42,9 +43,9 @@ const COLUMNS: readonly (readonly [string, number, Cell])[] = [
 const NAME_WIDTH = 20;
 
 /**
- * CPU time (of all processes) and disk flushes are per request. "first / this" is the ratio of
- * requests per second between the first row and this one, with the minimum and maximum of all
- * rounds.
+ * CPU time (of all processes, and of the main threads of the leader and the busiest follower) and
+ * disk flushes are per request. "first / this" is the ratio of requests per second between the
+ * first row and this one, with the minimum and maximum of all rounds.
  */
 export function tableText({ title, rows }: MeasuredTable): string {
   const isAlike = new Set(rows.map(({ guarantee }) => guarantee)).size === 1;

@@ -14,6 +14,7 @@ import {
   whyMissing,
 } from "../systems/systems.ts";
 import { Clients } from "./clients.ts";
+import { timeMainThreads } from "./main-threads.ts";
 import type { Row, Table } from "./tables.ts";
 
 export interface Effort {
@@ -154,7 +155,7 @@ async function sample(
 ): Promise<Sample> {
   const { system, row, requestsPerSecond } = contender;
   const shot = { load: row.load, seconds, requestsPerSecond, seed };
-  const sampled = await measure(clients, system, shot);
+  const sampled = await measure(clients, system, shot, row.isSpread);
   contender.requestsPerSecond = sampled.requests / sampled.seconds;
   return sampled;
 }
@@ -164,8 +165,11 @@ async function measure(
   clients: Clients,
   system: System,
   shot: Omit<Shot, "address">,
+  isSpread = false,
 ): Promise<Sample> {
-  const address = await system.address(shot.load.via);
+  const address = isSpread ? system.etcdAddresses?.join() : await system.address(shot.load.via);
+  if (address === undefined) throw new Error("a load cannot be spread over this system");
+  const endMainThreads = await timeMainThreads(system);
   const cpuBefore = cpuMicrosOf(system.pids());
   const flushesBefore = diskCounters()?.flushes;
   const outcome = await clients.fire({ ...shot, address });
@@ -174,6 +178,7 @@ async function measure(
   system.assertAlive();
   return {
     ...outcome,
+    ...(await endMainThreads()),
     cpuMicros: difference(cpuBefore, cpuAfter),
     flushes: difference(flushesBefore, flushesAfter),
   };

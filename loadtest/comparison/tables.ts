@@ -9,6 +9,8 @@ export interface Row {
   readonly name: string;
   readonly system: SystemSpec;
   readonly load: Load;
+  /** Whether etcd's client sends its requests to all nodes in turn, instead of to the leader. */
+  readonly isSpread?: boolean;
 }
 
 export interface Table {
@@ -105,12 +107,16 @@ const ETCD_CLIENTS = [1_000, 100, 1] as const;
 /** As in the figures that etcd's authors publish. */
 const CLIENTS_PER_CONNECTION = 10;
 
+function etcdLoad(operation: Load["operation"], clients: number): Load {
+  const pipeline = Math.min(clients, CLIENTS_PER_CONNECTION);
+  const connections = clients / pipeline;
+  return { ...SMALL, via: "grpc", operation, pipeline, connections, keys: 1_000 };
+}
+
 /** This store beside etcd, both with the load of etcd's own client: `npm run bench -- etcd`. */
 export const OVER_GRPC: readonly Table[] = OF_ETCD.flatMap(([name, operation]) =>
   ETCD_CLIENTS.map((clients) => {
-    const pipeline = Math.min(clients, CLIENTS_PER_CONNECTION);
-    const shared = { pipeline, connections: clients / pipeline };
-    const load: Load = { ...SMALL, ...shared, via: "grpc", operation, keys: 1_000 };
+    const load = etcdLoad(operation, clients);
     return {
       id: `etcd-${name}-${clients}`,
       group: "etcd",
@@ -122,6 +128,23 @@ export const OVER_GRPC: readonly Table[] = OF_ETCD.flatMap(([name, operation]) =
     };
   }),
 );
+
+/** As in the figures that etcd's authors publish. */
+const PUBLISHED_VALUE_BYTES = 256;
+
+/** What a request costs the main threads of this store: `npm run bench -- threads`. */
+export const THREADS: readonly Table[] = [1_000, 100].map((clients) => ({
+  id: `threads-${clients}`,
+  group: "threads",
+  title: `main threads under etcd's protocol, ${clients.toLocaleString("en-US")} clients`,
+  rows: OF_ETCD.slice(0, 2).flatMap(([name, operation]) => {
+    const load = { ...etcdLoad(operation, clients), valueBytes: PUBLISHED_VALUE_BYTES };
+    return [
+      { name: `${name}, at the leader`, system: ours, load },
+      { name: `${name}, at all nodes`, system: ours, load, isSpread: true },
+    ];
+  }),
+}));
 
 /** The tables that need only this package: `npm run loadtest`. */
 export const OVER_HTTP: readonly Table[] = [

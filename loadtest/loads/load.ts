@@ -20,7 +20,7 @@ export type Load = Readonly<z.infer<typeof loadSchema>>;
 
 export const shotSchema = z.object({
   load: loadSchema,
-  /** `host:port`. */
+  /** `host:port`. For gRPC, several may be separated by commas. */
   address: z.string(),
   seconds: z.number().positive(),
   /** The expected speed, for clients that run for a number of requests. */
@@ -47,6 +47,9 @@ export type Outcome = Readonly<z.infer<typeof outcomeSchema>>;
 export const sampleSchema = outcomeSchema.extend({
   /** The CPU time of all processes of the system. */
   cpuMicros: z.number().optional(),
+  /** The CPU time of the leader's main thread, and of the busiest follower's. */
+  leaderMicros: z.number().optional(),
+  followerMicros: z.number().optional(),
   /** The flushes of the disk during the measurement, including those of other programs. */
   flushes: z.number().optional(),
 });

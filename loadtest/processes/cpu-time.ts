@@ -9,18 +9,27 @@ const SYSTEM_TICKS = 12;
 
 /** Returns user and system time together, or undefined if the system does not provide them. */
 export function cpuMicrosOf(pids: readonly number[]): number | undefined {
+  return microsIn(pids.map((pid) => `/proc/${pid}/stat`));
+}
+
+/** Returns the same for the main thread of a process, whose thread ID is the process ID. */
+export function mainThreadMicrosOf(pid: number): number | undefined {
+  return microsIn([`/proc/${pid}/task/${pid}/stat`]);
+}
+
+function microsIn(files: readonly string[]): number | undefined {
   let ticks = 0;
-  for (const pid of pids) {
-    const fields = readStat(pid);
+  for (const file of files) {
+    const fields = readStat(file);
     if (fields === undefined) return undefined;
     ticks += Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS]);
   }
   return ticks * TICK_MICROS;
 }
 
-function readStat(pid: number): readonly string[] | undefined {
+function readStat(file: string): readonly string[] | undefined {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, "latin1");
+    const text = readFileSync(file, "latin1");
     return text.slice(text.lastIndexOf(")") + 2).split(" ");
   } catch {
     return undefined;

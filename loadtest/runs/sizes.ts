@@ -4,10 +4,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { PLACE_OPTIONS } from "../comparison/bench.ts";
+import { Clients } from "../comparison/clients.ts";
 import { medianOf, spreadOf, spreadText } from "../comparison/figures.ts";
 import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 import { valuesOf } from "../loads/values.ts";
-import { amount, count, countOf, list, oneOf, onOff, program } from "../options.ts";
+import { amount, count, countOf, list, oneOf, onOff, program, UsageError } from "../options.ts";
 import { createCluster } from "../processes/cluster.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import { machineLine } from "../processes/machine.ts";
@@ -31,6 +32,8 @@ const SETTLE_MS = 200;
 /** A system that uses less of a core has ended its work. */
 const IDLE_SHARE = 0.3;
 const START_LIMIT_MS = 60_000;
+/** The assumed speed of a system before its first round. */
+const GUESS_PER_SECOND = 200;
 
 interface Load {
   readonly via: (typeof VIAS)[number];
@@ -39,6 +42,13 @@ interface Load {
   readonly valueBytes: number;
   readonly seconds: number;
   readonly nextValue: () => Buffer;
+  /** Runs etcd's load client, if that is to send the requests. */
+  readonly benchmark: Clients | undefined;
+}
+
+interface Sent {
+  readonly mib: number;
+  readonly seconds: number;
 }
 
 interface Figures {
@@ -59,12 +69,18 @@ export const RUN = program({
     via: list(`the protocols (${VIAS.join()})`, oneOf(VIAS)),
     calls: list(`what is measured (${CALLS.join()})`, oneOf(CALLS)),
     binary: onOff("random bytes instead of text"),
+    benchmark: onOff("only writes by grpc, from etcd's `benchmark put`, which repeats one value"),
     rounds: count("rounds, after one that warms up", 3),
     seconds: amount("of each system in a round; less may miss the snapshots", 5),
     ...PLACE_OPTIONS,
   },
   run: async (given) => {
-    const { kib = SIZES_KIB, via: vias = VIAS, calls = CALLS, rounds, seconds } = given;
+    const { kib = SIZES_KIB, rounds, seconds } = given;
+    const benchmark = given.benchmark ? new Clients({ etcd: given.etcd }) : undefined;
+    const missing = benchmark?.whyMissing({ via: "grpc" });
+    if (missing !== undefined) throw new UsageError(`${missing} (--etcd DIR says where it is)`);
+    const vias = given.benchmark ? (["grpc"] as const) : (given.via ?? VIAS);
+    const calls = given.benchmark ? (["write"] as const) : (given.calls ?? CALLS);
     const places = { etcd: given.etcd, build: given.beside, store: undefined };
     console.log(machineLine());
     for (const valueBytes of kib.map((size) => size * KIB)) {
@@ -78,7 +94,7 @@ export const RUN = program({
             for (const call of calls) {
               await compare(
                 systems,
-                { via, call, clients, valueBytes, seconds, nextValue },
+                { via, call, clients, valueBytes, seconds, nextValue, benchmark },
                 rounds,
               );
             }
@@ -120,15 +136,19 @@ async function startBuild(script: string): Promise<System> {
 /** The systems take turns, so that other work on the machine affects all of them alike. */
 async function compare(systems: Systems, load: Load, rounds: number): Promise<void> {
   const rows = [...systems].map(([name, system]) => ({ name, system, all: [] as Figures[] }));
-  for (let round = 0; round <= rounds; round += 1) {
+  const lastRates = new Map<string, number>();
+  // etcd's client sends a given number of requests, so one more round has to find the rate.
+  for (let round = load.benchmark === undefined ? 0 : -1; round <= rounds; round += 1) {
     for (const { name, system, all } of rows) {
-      const figures = await measure(system, load).catch((cause: unknown) => {
+      const figures = await measure(system, load, lastRates.get(name)).catch((cause: unknown) => {
         throw new Error(`a call to ${name} failed`, { cause });
       });
+      lastRates.set(name, figures.mibPerSecond);
       if (round > 0) all.push(figures);
     }
   }
-  const { via, call, clients, valueBytes } = load;
+  const { call, clients, valueBytes } = load;
+  const via = load.benchmark === undefined ? load.via : "etcd's benchmark";
   console.log(`\n${call} of ${valueBytes / KIB} KiB by ${via}, ${clients} at once`);
   console.log(lineOf(["", "MiB/s", "CPU ms/MiB", "raft-kv's rate", "raft-kv's CPU"]));
   const ours = rows[0]?.all ?? [];
@@ -162,10 +182,33 @@ async function settle(system: System): Promise<void> {
   });
 }
 
-/** Each client has a key of its own, and waits for each reply. */
-async function measure(system: System, load: Load): Promise<Figures> {
-  const { via, call, clients, valueBytes, seconds, nextValue } = load;
+async function measure(
+  system: System,
+  load: Load,
+  lastMibPerSecond = (GUESS_PER_SECOND * load.valueBytes) / MIB,
+): Promise<Figures> {
+  const { via, call, clients, valueBytes, seconds, nextValue, benchmark } = load;
   const address = await system.address(via);
+  if (benchmark !== undefined) {
+    return await figuresOf(system, async () => {
+      const sent = await benchmark.fire({
+        load: {
+          via,
+          operation: call,
+          connections: clients,
+          pipeline: 1,
+          valueBytes,
+          keys: clients,
+        },
+        address,
+        seconds,
+        requestsPerSecond: (lastMibPerSecond * MIB) / valueBytes,
+        seed: 1,
+      });
+      if (sent.failed > 0) throw new Error(`${sent.failed} requests failed`);
+      return { mib: (sent.requests * valueBytes) / MIB, seconds: sent.seconds };
+    });
+  }
   const connections: Connection[] = [];
   try {
     while (connections.length < clients) connections.push(await PROTOCOLS[via](address));
@@ -173,25 +216,35 @@ async function measure(system: System, load: Load): Promise<Figures> {
       for (const [at, one] of connections.entries()) await one.write(`size/${at}`, nextValue());
       await settle(system);
     }
-    const beforeMicros = cpuMicrosOf(system.pids());
-    const beganMs = performance.now();
-    const endMs = beganMs + seconds * 1_000;
-    let mib = 0;
-    const repeat = async (connection: Connection, at: number): Promise<void> => {
-      for (let done = 0; done < CALLS_MIN || performance.now() < endMs; done += 1) {
-        if (call === "read") await connection.read(`size/${at}`, valueBytes);
-        else await connection.write(`size/${at}`, nextValue());
-        mib += valueBytes / MIB;
-      }
-    };
-    await Promise.all(connections.map(repeat));
-    const mibPerSecond = mib / ((performance.now() - beganMs) / 1_000);
-    await settle(system);
-    const afterMicros = cpuMicrosOf(system.pids());
-    const isKnown = beforeMicros !== undefined && afterMicros !== undefined;
-    const cpuMsPerMib = isKnown ? (afterMicros - beforeMicros) / 1_000 / mib : undefined;
-    return { mibPerSecond, cpuMsPerMib };
+    return await figuresOf(system, () => send(connections, load));
   } finally {
     for (const connection of connections) connection.close();
   }
+}
+
+/** Each client has a key of its own, and waits for each reply. */
+async function send(connections: readonly Connection[], load: Load): Promise<Sent> {
+  const { call, valueBytes, seconds, nextValue } = load;
+  const beganMs = performance.now();
+  const endMs = beganMs + seconds * 1_000;
+  let mib = 0;
+  const repeat = async (connection: Connection, at: number): Promise<void> => {
+    for (let done = 0; done < CALLS_MIN || performance.now() < endMs; done += 1) {
+      if (call === "read") await connection.read(`size/${at}`, valueBytes);
+      else await connection.write(`size/${at}`, nextValue());
+      mib += valueBytes / MIB;
+    }
+  };
+  await Promise.all(connections.map(repeat));
+  return { mib, seconds: (performance.now() - beganMs) / 1_000 };
+}
+
+async function figuresOf(system: System, run: () => Promise<Sent>): Promise<Figures> {
+  const beforeMicros = cpuMicrosOf(system.pids());
+  const { mib, seconds } = await run();
+  await settle(system);
+  const afterMicros = cpuMicrosOf(system.pids());
+  const isKnown = beforeMicros !== undefined && afterMicros !== undefined;
+  const cpuMsPerMib = isKnown ? (afterMicros - beforeMicros) / 1_000 / mib : undefined;
+  return { mibPerSecond: mib / seconds, cpuMsPerMib };
 }

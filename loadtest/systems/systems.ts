@@ -18,10 +18,21 @@ export interface SystemSpec {
   readonly nodes?: number;
 }
 
+/** The process IDs of a cluster's nodes, by their roles in one term. */
+export interface Roles {
+  readonly term: number;
+  readonly leader: number;
+  readonly followers: readonly number[];
+}
+
 export interface System {
   /** Returns the address for requests: that of the leader, if there is one. */
   address(via: Load["via"]): Promise<string>;
+  /** The addresses of all nodes for etcd's protocol; only for this store. */
+  readonly etcdAddresses?: readonly string[];
   pids(): readonly number[];
+  /** Only for this store, whose nodes are limited by their main threads. */
+  roles?(): Promise<Roles>;
   /** Writes every key once. */
   fill(keys: number, valueBytes: number): Promise<void>;
   /** Throws if a process died. */
@@ -109,9 +120,16 @@ export function systemOf(cluster: Cluster): System {
     if (via === "grpc") return etcd;
     return via === "redis" ? redis : client;
   };
+  const pids: System["pids"] = () => cluster.running.map(({ id }) => cluster.process(id).pid);
   return {
     address,
-    pids: () => cluster.running.map(({ id }) => cluster.process(id).pid),
+    etcdAddresses: cluster.nodes.map(({ etcd }) => etcd),
+    pids,
+    roles: async () => {
+      const { term, nodeId } = await cluster.leader();
+      const leader = cluster.process(nodeId).pid;
+      return { term, leader, followers: pids().filter((pid) => pid !== leader) };
+    },
     fill: async (keys, valueBytes) => {
       await writeByRedis({ address: await address("redis"), count: keys, valueBytes });
     },
