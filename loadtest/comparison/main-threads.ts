@@ -1,6 +1,6 @@
 /**
- * Measures the CPU time of the main threads of a cluster. A node serves its requests on that thread,
- * so the busiest one limits the rate on machines with cores to spare.
+ * Measures the CPU time of the main threads of a cluster. A node serves its requests on that
+ * thread, so the busiest one limits the rate on machines with cores to spare.
  */
 import type { Sample } from "../loads/load.ts";
 import { mainThreadMicrosOf } from "../processes/cpu-time.ts";

@@ -1,6 +1,6 @@
 /**
- * Starts the helpers of a run, such as the processes of the skeleton. Each process runs this program
- * with another first argument.
+ * Starts the helpers of a run, such as the processes of the skeleton. Each process runs this
+ * program with another first argument.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
