@@ -8,7 +8,11 @@ import { comparison, ROOT } from "./comparison/bench.ts";
 import { COMPARED, OVER_HTTP } from "./comparison/tables.ts";
 import type { Startable } from "./options.ts";
 
-const LOADTEST = comparison(OVER_HTTP, "more load tests: npm run loadtest -- --beyond-memory");
+const LOADTEST = comparison(
+  OVER_HTTP,
+  "Without a name, it takes five to six minutes on two cores; --quick is much shorter.\n\n" +
+    "more load tests: npm run loadtest -- --beyond-memory",
+);
 const BENCH = comparison(
   COMPARED,
   "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
