@@ -162,7 +162,7 @@ export const COMMANDS = {
     about:
       "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Without a prefix, --db, --after, --revision and --strings-only, it prints all databases. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
     options: {
-      revision: "export the state at revision N; collections are left out",
+      revision: "export the state at revision N; with collections, add --strings-only",
       after: "begin after this key",
       "strings-only": "leave out hashes, lists, sets and streams",
       ...DATABASE,
