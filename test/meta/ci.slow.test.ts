@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 
 const CI = fileURLToPath(new URL("../../.ci", import.meta.url));
 /** These long runs only print figures (docs/design/benchmarks.md), so they cannot fail. */
-const MEASUREMENTS = ["handover", "http-cpu", "safeguards", "sizes", "regions"];
+const MEASUREMENTS = ["handover", "http-cpu", "sizes", "regions"];
 
 const stageFiles = readdirSync(join(CI, "stages"));
 const stageText = stageFiles.map((file) => readFileSync(join(CI, "stages", file), "utf8")).join("");
