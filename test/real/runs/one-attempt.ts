@@ -6,6 +6,7 @@ import * as z from "zod";
 import { count, program, seed } from "../../../loadtest/options.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { ask, type Cluster, until, withCluster } from "../support/cluster-process.ts";
+import { freezeAndResume, killAndRestart } from "../support/outages.ts";
 import { inNode } from "../support/redis/libraries.ts";
 import { machineLine } from "./this-machine.ts";
 
@@ -56,11 +57,7 @@ async function failOver(cluster: Cluster, faults: number, random: SeededRandom) 
     await moreJobs();
     const isKill = fault % 2 === 1;
     console.log(`${printed.lines} jobs done, ${isKill ? "kill" : "freeze"} node ${leader}`);
-    if (isKill) await cluster.end(leader, "SIGKILL");
-    else cluster.process(leader).signal("SIGSTOP");
-    await moreJobs();
-    if (isKill) cluster.start(leader);
-    else cluster.process(leader).signal("SIGCONT");
+    await (isKill ? killAndRestart : freezeAndResume)(cluster, [leader], moreJobs);
   }
   child.stdin.end();
   await closed;
@@ -74,14 +71,12 @@ export const RUN = program({
   options: { faults: count("how often the leader is killed or frozen, in turn", 50), seed: seed() },
   run: async ({ faults, seed }) => {
     console.log(`one-attempt: ${faults} faults, seed ${seed}`);
-    let isRight = false;
-    await withCluster({ nodes: 3 }, async (cluster) => {
+    return await withCluster({ nodes: 3 }, async (cluster) => {
       const counts = await failOver(cluster, faults, new SeededRandom(seed));
       const { added, runs, completed, errors, failed } = counts;
       console.log(`${added} jobs added, ${runs} run, ${completed} completed, ${failed} failed`);
       console.log(`${errors} errors; ${machineLine()}`);
-      isRight = errors + failed === 0 && runs === added && completed === added;
+      return errors + failed === 0 && runs === added && completed === added ? 0 : 1;
     });
-    return isRight ? 0 : 1;
   },
 });

@@ -6,7 +6,7 @@ import { KvClient } from "../../../clients/index.ts";
 import { count, program, seed } from "../../../loadtest/options.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { type Cluster, PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
-import { leaderOf } from "./jobs.ts";
+import { killAndRestart } from "../support/outages.ts";
 
 const SECOND_MS = 1_000;
 const STALL_MS = 3 * PATIENCE_MS;
@@ -29,28 +29,20 @@ export const RUN = program({
   options: { seconds: count("how long processes and leaders are killed", 120), seed: seed() },
   run: async ({ seconds, seed }) => {
     console.log(`schedules: ${seconds} seconds, seed ${seed}`);
-    let faults = 0;
-    await withCluster({ nodes: 3 }, async (cluster) => {
+    return await withCluster({ nodes: 3 }, async (cluster) => {
       const kv = new KvClient({ endpoints: cluster.endpoints, timeoutMs: STALL_MS });
       const processes = OFFSETS_MS.map((_, at) => start(cluster, at));
       try {
         await jobsUpTo(kv, 0);
-        await killFor(seconds, { cluster, kv, processes }, new SeededRandom(seed));
-        faults = judge(await jobsUpTo(kv, Date.now()));
+        await killFor(seconds, cluster, processes, new SeededRandom(seed));
+        return judge(await jobsUpTo(kv, Date.now())) === 0 ? 0 : 1;
       } finally {
         for (const child of processes) child.kill("SIGKILL");
         await kv.close();
       }
     });
-    return faults === 0 ? 0 : 1;
   },
 });
-
-interface Parts {
-  readonly cluster: Cluster;
-  readonly kv: KvClient;
-  readonly processes: ChildProcess[];
-}
 
 interface Tick {
   readonly dateMs: number;
@@ -64,17 +56,17 @@ function start({ endpoints }: Cluster, at: number): ChildProcess {
 
 async function killFor(
   seconds: number,
-  { cluster, kv, processes }: Parts,
+  cluster: Cluster,
+  processes: ChildProcess[],
   random: SeededRandom,
 ): Promise<void> {
   const kills = { leaders: 0, processes: 0 };
   const endMs = Date.now() + seconds * SECOND_MS;
   while (Date.now() < endMs) {
-    const leader = await until({ what: "a leader", limitMs: STALL_MS }, () => leaderOf(kv));
+    const { nodeId: leader } = await cluster.leader(STALL_MS);
     await sleep(3 * SECOND_MS - (Date.now() % SECOND_MS) + random.below(KILL_MS_SPREAD));
     if (random.below(3) === 0) {
-      await cluster.end(leader, "SIGKILL");
-      cluster.start(leader);
+      await killAndRestart(cluster, [leader]);
       kills.leaders += 1;
       continue;
     }

@@ -16,6 +16,7 @@ import {
   serverScript,
   until,
 } from "../support/cluster-process.ts";
+import { killAndRestart } from "../support/outages.ts";
 import { Link, TcpProxy } from "../support/proxy/tcp-proxy.ts";
 import { CheckedKey } from "./whole-values/checked-key.ts";
 import { PROTOCOLS, type Protocol } from "./whole-values/protocols.ts";
@@ -85,10 +86,10 @@ class Trial {
       await cluster.settled(PATIENCE.limitMs);
       const reads = PROTOCOLS.map((protocol) => this.#readSlowly(protocol, node));
       await this.#writeDuring(Promise.all(reads), false);
-      await this.#writeDuring(this.#restart([node]), true);
+      await this.#writeDuring(this.#restart([node.id]), true);
       await this.#compareHashes();
     }
-    await this.#writeDuring(this.#restart(nodes), true);
+    await this.#writeDuring(this.#restart(nodes.map(({ id }) => id)), true);
     for (const node of nodes) {
       for (const protocol of PROTOCOLS) await this.#read(protocol, node[protocol.port], 1);
     }
@@ -159,14 +160,13 @@ class Trial {
     this.#counts.reads += values.length;
   }
 
-  async #restart(nodes: readonly ClusterNode[]): Promise<void> {
+  async #restart(ids: readonly number[]): Promise<void> {
     const cluster = this.#cluster;
     const enough = this.#counts.writes + 2 * SIZES_KIB.length;
     await until({ what: "writes are in progress", ...PATIENCE }, () =>
       this.#counts.writes >= enough ? true : undefined,
     );
-    await Promise.all(nodes.map(({ id }) => cluster.end(id, "SIGKILL")));
-    for (const { id } of nodes) cluster.start(id);
+    await killAndRestart(cluster, ids);
     await cluster.settled(PATIENCE.limitMs);
     await everybodyReady(cluster, PATIENCE);
   }

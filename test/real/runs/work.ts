@@ -1,9 +1,9 @@
 /** Jobs pass through `queue.work` while leaders are killed: none is lost, none ends twice. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Fetch, type JobHandler, KvClient, type QueueWorker } from "../../../clients/index.ts";
-import { count, program, seed } from "../../../loadtest/options.ts";
-import { SeededRandom } from "../../../raft/index.ts";
-import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
+import { program } from "../../../loadtest/options.ts";
+import { type Cluster, until, withCluster } from "../support/cluster-process.ts";
+import { killLeaders, OPTIONS, type Progress, STALL_MS } from "./jobs/kills.ts";
 import { machineLine } from "./this-machine.ts";
 
 const PRODUCERS = 4;
@@ -13,25 +13,19 @@ const QUEUE = { visibilityMs: 3_000, maxDeliveries: 4 } as const;
 const FAILING = 101;
 const SLOW = 499;
 const DELAYED = 25;
-const STALL_MS = 6 * PATIENCE_MS;
 const FAILURE = new Error("this job always fails");
 
-interface Tally {
+interface Tally extends Progress {
   /** What became of each job. */
   readonly ends: readonly ("acknowledged" | "dead")[][];
   readonly errors: Map<string, number>;
-  added: number;
-  nextKillAt: number;
 }
 
 export const RUN = program({
   details: "Ends with code 1 unless each job was either acknowledged once or is one dead letter.",
-  options: {
-    jobs: count("how many jobs to add", 100_000),
-    kills: count("how often the leader is killed meanwhile", 20),
-    seed: seed(),
-  },
-  run: async ({ jobs, kills, seed }) => {
+  options: OPTIONS,
+  run: async (options) => {
+    const { jobs, kills, seed } = options;
     console.log(`work: ${jobs} jobs, ${kills} kills of the leader, seed ${seed}`);
     const tally: Tally = {
       ends: Array.from({ length: jobs }, () => []),
@@ -40,7 +34,8 @@ export const RUN = program({
       nextKillAt: 0,
     };
     await withCluster({ nodes: 3 }, async (cluster) => {
-      await pass(cluster, tally, () => kill(cluster, tally, kills, new SeededRandom(seed)));
+      const settled = () => cluster.settled(STALL_MS);
+      await pass(cluster, tally, () => killLeaders(cluster, options, tally, settled));
     });
     const ends = tally.ends.map((all) => all.join());
     const [done = 0, dead = 0, lost = 0] = ["acknowledged", "dead", ""].map(
@@ -83,7 +78,7 @@ function startWorker(kv: KvClient, { ends, errors }: Tally): Promise<QueueWorker
 async function pass(
   { endpoints }: Cluster,
   tally: Tally,
-  killLeaders: () => Promise<void>,
+  kill: () => Promise<void>,
 ): Promise<void> {
   const options = { endpoints, timeoutMs: STALL_MS };
   const kv = new KvClient(options);
@@ -108,7 +103,7 @@ async function pass(
       tally.added += batch.length;
     }
   };
-  await Promise.all([killLeaders(), ...Array.from({ length: PRODUCERS }, produce)]);
+  await Promise.all([kill(), ...Array.from({ length: PRODUCERS }, produce)]);
   await until({ what: "the queue is empty", limitMs: 10 * STALL_MS }, async () => {
     const { waiting, delayed, claimed } = await queue.counts();
     return waiting + delayed + claimed === 0 || undefined;
@@ -122,26 +117,4 @@ async function pass(
     for (const { value } of letters) tally.ends[value]?.push("dead");
   }
   await Promise.all(clients.map((client) => client.close()));
-}
-
-async function kill(
-  cluster: Cluster,
-  tally: Tally,
-  kills: number,
-  random: SeededRandom,
-): Promise<void> {
-  for (let round = 1; round <= kills; round += 1) {
-    const due = (round * tally.ends.length) / (kills + 1);
-    tally.nextKillAt = due;
-    await until(
-      { what: `job ${due} is added`, limitMs: 10 * STALL_MS },
-      () => tally.added >= due || undefined,
-    );
-    const { nodeId } = await cluster.settled(STALL_MS);
-    console.log(`${tally.added} added, kill node ${nodeId}`);
-    await cluster.end(nodeId, "SIGKILL");
-    await sleep(random.below(1_000));
-    cluster.start(nodeId);
-  }
-  tally.nextKillAt = tally.ends.length;
 }

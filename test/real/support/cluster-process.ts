@@ -13,6 +13,7 @@ import {
 } from "../../../loadtest/processes/cluster.ts";
 import { type Patience, until } from "../../../loadtest/processes/until.ts";
 import { serverScript } from "./compiled.mjs";
+import { freezeAndResume, killAndRestart } from "./outages.ts";
 
 export type { Cluster, ClusterNode } from "../../../loadtest/processes/cluster.ts";
 export { NeverHappenedError, until } from "../../../loadtest/processes/until.ts";
@@ -39,15 +40,16 @@ export async function startCluster(options: TestClusterOptions): Promise<Cluster
 }
 
 /** Runs `use` on a cluster whose nodes all serve, and removes it afterwards. */
-export async function withCluster(
+export async function withCluster<Result>(
   options: TestClusterOptions,
-  use: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
+  use: (cluster: Cluster) => Promise<Result>,
+): Promise<Result> {
   const cluster = await startCluster(options);
   try {
     await cluster.settled(PATIENCE_MS);
-    await use(cluster);
+    const result = await use(cluster);
     cluster.assertAlive();
+    return result;
   } finally {
     await cluster.endAll("SIGKILL");
     cluster.dispose();
@@ -184,16 +186,12 @@ export async function disturbLeader(
   limitMs: number,
 ): Promise<void> {
   const { nodeId } = await cluster.leader(PATIENCE_MS);
-  if (signal === "SIGKILL") {
-    await cluster.end(nodeId, signal);
-    cluster.start(nodeId);
-  } else {
-    cluster.process(nodeId).signal(signal);
-    await until({ what: "another node leads", limitMs }, async () => {
+  const anotherLeads = (): Promise<true> =>
+    until({ what: "another node leads", limitMs }, async () => {
       const leaderId = (await cluster.status((nodeId % 3) + 1))?.leaderId;
       return leaderId && leaderId !== nodeId ? true : undefined;
     });
-    cluster.process(nodeId).signal("SIGCONT");
-  }
+  if (signal === "SIGKILL") await killAndRestart(cluster, [nodeId]);
+  else await freezeAndResume(cluster, [nodeId], anotherLeads);
   await cluster.settled(limitMs);
 }

@@ -5,6 +5,7 @@
  */
 import { KvClient, KvClientError } from "../../../../clients/index.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { Pulse } from "../chaos/pulse.ts";
 import { Ledger } from "./ledger.ts";
 
 export interface LoadOptions {
@@ -16,13 +17,9 @@ export interface LoadOptions {
 
 const WRITERS_PER_CLIENT = 2;
 
-interface Waiter {
-  readonly begunAfterMs: number;
-  readonly resolve: (atMs: number) => void;
-}
-
 export class Load {
   readonly ledgers: readonly Ledger[];
+  readonly pulse = new Pulse();
   reads = 0;
   failedReads = 0;
   /** The highest revision in an acknowledgement. */
@@ -31,7 +28,6 @@ export class Load {
   readonly #clients: KvClient[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #options: LoadOptions;
-  #waiters: Waiter[] = [];
   #isStopping = false;
 
   constructor(options: LoadOptions) {
@@ -66,13 +62,6 @@ export class Load {
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 
-  /** Resolves with the time at which a write that begins after `begunAfterMs` is acknowledged. */
-  nextAcknowledgement(begunAfterMs: number): Promise<number> {
-    return new Promise((resolve) => {
-      this.#waiters.push({ begunAfterMs, resolve });
-    });
-  }
-
   #client(number: number): KvClient {
     const random = new SeededRandom(this.#options.seed + number);
     const { endpoints } = this.#options;
@@ -93,20 +82,12 @@ export class Load {
         );
         ledger.acknowledge(intent, written.ok ? written.version : undefined);
         if (written.ok) this.revision = Math.max(this.revision, written.revision);
-        this.#acknowledged(begunAtMs);
+        this.pulse.acknowledged(begunAtMs);
       } catch (error) {
         if (!(error instanceof KvClientError)) throw error;
         ledger.fail(intent, error.outcome);
       }
     }
-  }
-
-  #acknowledged(begunAtMs: number): void {
-    if (this.#waiters.length === 0) return;
-    const now = performance.now();
-    const met = this.#waiters.filter(({ begunAfterMs }) => begunAtMs >= begunAfterMs);
-    this.#waiters = this.#waiters.filter(({ begunAfterMs }) => begunAtMs < begunAfterMs);
-    for (const { resolve } of met) resolve(now);
   }
 
   async #read(client: KvClient, random: SeededRandom): Promise<void> {

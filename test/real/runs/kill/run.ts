@@ -12,9 +12,10 @@ import {
   type OwnState,
   PATIENCE_MS,
   readAll,
-  startCluster,
   until,
+  withCluster,
 } from "../../support/cluster-process.ts";
+import { killAndRestart } from "../../support/outages.ts";
 import { Load } from "./load.ts";
 
 export interface KillOptions {
@@ -58,11 +59,9 @@ const CALM_MS_SPREAD = 400;
 const DEAD_MS_SPREAD = 400;
 const VIOLATIONS_SHOWN = 20;
 
-export async function runKill(options: KillOptions): Promise<KillReport> {
+export function runKill(options: KillOptions): Promise<KillReport> {
   const { nodes, writers, seed } = options;
-  const cluster = await startCluster({ nodes });
-  try {
-    await cluster.settled(PATIENCE_MS);
+  return withCluster({ nodes }, async (cluster) => {
     const load = new Load({ endpoints: cluster.endpoints, writers, readers: READERS, seed });
     load.start();
     const random = new SeededRandom(seed);
@@ -78,10 +77,7 @@ export async function runKill(options: KillOptions): Promise<KillReport> {
       await load.stop();
     }
     return await audit(cluster, load, cycles);
-  } finally {
-    await cluster.endAll("SIGKILL");
-    cluster.dispose();
-  }
+  });
 }
 
 async function runCycle(
@@ -94,16 +90,18 @@ async function runCycle(
   const victims = (["leader", "leader", "any", "all"] as const)[random.below(4)] ?? "any";
   const ids = chooseIds(victims, leader.nodeId, cluster, random);
   const deadMs = random.below(DEAD_MS_SPREAD);
-  const killedAtMs = performance.now();
-  await Promise.all(ids.map((id) => cluster.end(id, "SIGKILL")));
-  const acknowledged = load.nextAcknowledgement(performance.now());
-  // Writes are impossible while all nodes are down, so the nodes are started before waiting for a
-  // write.
   const isSurvivable = ids.length < cluster.nodes.length / 2;
-  const gapBefore = isSurvivable ? (await acknowledged) - killedAtMs : undefined;
-  await sleep(deadMs);
-  const startedAtMs = performance.now();
-  const restartMs = await Promise.all(ids.map((id) => timeRestart(cluster, id)));
+  const killedAtMs = performance.now();
+  let gapBefore: number | undefined;
+  let startedAtMs = 0;
+  await killAndRestart(cluster, ids, async () => {
+    // Writes are impossible while all nodes are down, so that gap counts from their start.
+    if (isSurvivable) gapBefore = (await load.pulse.next(performance.now())) - killedAtMs;
+    await sleep(deadMs);
+    startedAtMs = performance.now();
+  });
+  const acknowledged = load.pulse.next(killedAtMs);
+  const restartMs = await Promise.all(ids.map((id) => timeRestart(cluster, id, startedAtMs)));
   const gapMs = gapBefore ?? (await acknowledged) - startedAtMs;
   return { number, victims, ids, leaderDied: ids.includes(leader.nodeId), gapMs, restartMs };
 }
@@ -128,9 +126,7 @@ function chooseIds(
  * A node serves again when it answers from its own state. Until it has caught up, it refuses
  * requests.
  */
-async function timeRestart(cluster: Cluster, id: number): Promise<number> {
-  const startedAtMs = performance.now();
-  cluster.start(id);
+async function timeRestart(cluster: Cluster, id: number, startedAtMs: number): Promise<number> {
   const patience = { what: `node ${id} serves again`, limitMs: PATIENCE_MS, everyMs: 5 };
   return await until(patience, async () => {
     cluster.assertAlive();

@@ -43,13 +43,8 @@ const CALM_MS_SPREAD = 2_000;
 const PACE_MS_MAX = 15_000;
 const DEAD_MS_SPREAD = 1_500;
 
-export async function runQueue(options: QueueOptions): Promise<QueueReport> {
-  let report: QueueReport | undefined;
-  await options.servers(async (servers) => {
-    report = await useQueue(servers, options);
-  });
-  if (report === undefined) throw new Error("the program did not run");
-  return report;
+export function runQueue(options: QueueOptions): Promise<QueueReport> {
+  return options.servers((servers) => useQueue(servers, options));
 }
 
 async function useQueue(servers: Servers, options: QueueOptions): Promise<QueueReport> {

@@ -27,7 +27,7 @@ export function redisWithSentinels(sync: Sync): WithServers {
     process.once("exit", stop);
     try {
       await redis.start();
-      await use(redis);
+      return await use(redis);
     } finally {
       process.off("exit", stop);
       stop();

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { type Cluster, withCluster } from "../../support/cluster-process.ts";
+import { killAndRestart } from "../../support/outages.ts";
 
 export interface Servers {
   /** Where the Sentinels listen. */
@@ -12,7 +13,7 @@ export interface Servers {
   crash(id: number, deadMs: number): Promise<void>;
 }
 
-export type WithServers = (use: (servers: Servers) => Promise<void>) => Promise<void>;
+export type WithServers = <Result>(use: (servers: Servers) => Promise<Result>) => Promise<Result>;
 
 export const VICTIMS = ["leader", "any"] as const;
 type Victim = (typeof VICTIMS)[number];
@@ -30,11 +31,7 @@ export function threeNodes(victim: Victim): WithServers {
           victim === "any"
             ? await anyNode(cluster, random)
             : (await cluster.settled(LEADER_MS)).nodeId,
-        crash: async (id, deadMs) => {
-          await cluster.end(id, "SIGKILL");
-          await sleep(deadMs);
-          cluster.start(id);
-        },
+        crash: (id, deadMs) => killAndRestart(cluster, [id], () => sleep(deadMs)),
       }),
     );
 }

@@ -12,8 +12,9 @@ import {
   clientOf,
   everybodyReady,
   PATIENCE_MS,
-  startCluster,
+  withCluster,
 } from "../../support/cluster-process.ts";
+import { killAndRestart } from "../../support/outages.ts";
 import { pick } from "../chaos/fault.ts";
 
 export interface WatchingOptions {
@@ -39,30 +40,28 @@ const PREFIX = "watched/";
 const KEYS = 40;
 const KEYS_AT_ONCE = 3;
 
-export async function runWatching(options: WatchingOptions): Promise<WatchingReport> {
-  const cluster = await startCluster({ nodes: 3 });
-  const kv = clientOf(cluster);
-  try {
-    await cluster.settled(PATIENCE_MS);
-    const { revision: from } = await kv.put("the beginning", "");
-    const written: Written = new Map();
-    const listeners = Array.from({ length: options.watchers }, () => new Listener(cluster, from));
-    const writer = new Writer(kv, written);
-    await killAgainAndAgain(cluster, options);
-    const last = await writer.end();
-    for (const listener of listeners) await listener.reaches(last);
-    const changes = listeners.map((listener) => listener.end(written, last));
-    return {
-      kills: options.kills,
-      revisions: written.size,
-      changes: changes.reduce((sum, count) => sum + count, 0),
-      connections: listeners.reduce((sum, { connections }) => sum + connections, 0),
-    };
-  } finally {
-    await kv.close();
-    await cluster.endAll("SIGKILL");
-    cluster.dispose();
-  }
+export function runWatching(options: WatchingOptions): Promise<WatchingReport> {
+  return withCluster({ nodes: 3 }, (cluster) => {
+    const kv = clientOf(cluster);
+    return watch(cluster, kv, options).finally(() => kv.close());
+  });
+}
+
+async function watch(cluster: Cluster, kv: KvClient, options: WatchingOptions) {
+  const { revision: from } = await kv.put("the beginning", "");
+  const written: Written = new Map();
+  const listeners = Array.from({ length: options.watchers }, () => new Listener(cluster, from));
+  const writer = new Writer(kv, written);
+  await killAgainAndAgain(cluster, options);
+  const last = await writer.end();
+  for (const listener of listeners) await listener.reaches(last);
+  const changes = listeners.map((listener) => listener.end(written, last));
+  return {
+    kills: options.kills,
+    revisions: written.size,
+    changes: changes.reduce((sum, count) => sum + count, 0),
+    connections: listeners.reduce((sum, { connections }) => sum + connections, 0),
+  };
 }
 
 async function killAgainAndAgain(cluster: Cluster, options: WatchingOptions): Promise<void> {
@@ -73,10 +72,8 @@ async function killAgainAndAgain(cluster: Cluster, options: WatchingOptions): Pr
     const followers = cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
     const victim = kill % 2 === 1 ? leader : pick(random, followers);
     await sleep(random.below(200));
-    await cluster.end(victim, "SIGKILL");
     options.onKill?.(`${kill}: node ${victim}, ${victim === leader ? "the leader" : "a follower"}`);
-    await sleep(random.below(500));
-    cluster.start(victim);
+    await killAndRestart(cluster, [victim], () => sleep(random.below(500)));
   }
 }
 
