@@ -2,6 +2,7 @@
  * Imports and exports many keys with the command line, and compares them. Prints how much that
  * delays the writes of other clients.
  */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createReadStream, createWriteStream, openSync, readFileSync } from "node:fs";
@@ -15,6 +16,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod";
 import type { KvClient } from "../../../clients/index.ts";
 import { count, program } from "../../../loadtest/options.ts";
+import { Bystander } from "../support/bystander/bystander.ts";
 import { clientOf, serverScript, withCluster } from "../support/cluster-process.ts";
 import { quantile } from "./losses/report.ts";
 
@@ -45,25 +47,15 @@ function* linesOf(keys: number): Generator<string> {
  * from its due time.
  */
 async function writeBeside(kv: KvClient, work: Promise<unknown>): Promise<readonly number[]> {
-  let isDone = false;
-  const end = () => {
-    isDone = true;
-  };
-  // Errors are reported by `work` itself.
-  work.then(end, end);
-  const latenciesMs: number[] = [];
-  const writes: Promise<void>[] = [];
-  const write = async (key: string, dueMs: number) => {
-    await kv.put(key, "x");
-    latenciesMs.push(performance.now() - dueMs);
-  };
-  const beginMs = performance.now();
-  for (let n = 0; !isDone; n += 1) {
-    const dueMs = beginMs + (n * 1_000) / WRITES_PER_SECOND;
-    if (performance.now() < dueMs) await sleep(dueMs - performance.now());
-    writes.push(write(`beside/${n % KEYS_WRITTEN}`, dueMs));
-  }
-  await Promise.all([work, ...writes]);
+  const bystander = new Bystander();
+  bystander.repeatAtRate(
+    (n) => kv.put(`beside/${n % KEYS_WRITTEN}`, "x"),
+    1_000 / WRITES_PER_SECOND,
+  );
+  await Promise.allSettled([work]);
+  const { latenciesMs, errors } = await bystander.stop();
+  await work;
+  assert.deepEqual(errors, []);
   return latenciesMs;
 }
 

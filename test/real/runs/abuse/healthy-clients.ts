@@ -4,8 +4,9 @@
  * a late answer could be the client's own fault. The arguments are the nodes' URLs. It answers
  * every message with the measurements since the previous one.
  */
-import { Agent, request } from "node:http";
-import { Agent as SecureAgent, request as secureRequest } from "node:https";
+import { Bystander } from "../../support/bystander/bystander.ts";
+import { ClosedError, HttpCaller } from "../../support/bystander/calls.ts";
+import { quantile } from "../losses/report.ts";
 
 export interface Waited {
   /** The longest time for `/livez`; -1 if there was no answer. */
@@ -18,69 +19,34 @@ export interface Waited {
 }
 
 const EVERY_MS = 10;
-const QUANTILE = 0.99;
-const QUESTIONS = [
-  { method: "GET", path: "/livez", body: "" },
-  { method: "GET", path: "/v1/kv/healthy", body: "" },
-  { method: "PUT", path: "/v1/kv/healthy", body: "x" },
-] as const;
 
-type Question = (typeof QUESTIONS)[number];
-
-let livezMs = 0;
-let failed = 0;
-let waits: number[] = [];
-
-function ask(url: string, question: Question, agent: Agent): void {
-  const startMs = performance.now();
-  const done = (isAnswer: boolean): void => {
-    const waitedMs = performance.now() - startMs;
-    // A missing answer counts as the slowest one, since it must not look fast.
-    if (question.path === "/livez") livezMs = Math.max(livezMs, isAnswer ? waitedMs : Infinity);
-    else if (isAnswer) waits.push(waitedMs);
-    else failed += 1;
-    setTimeout(() => ask(url, question, agent), EVERY_MS);
-  };
-  send(url, question, agent, done);
-}
-
-function send(
-  url: string,
-  question: Question,
-  agent: Agent,
-  done: (isAnswer: boolean) => void,
-): void {
-  const { method, path, body } = question;
-  const open = url.startsWith("https:") ? secureRequest : request;
-  const headers = method === "PUT" ? { "Content-Type": "text/plain" } : {};
-  const sent = open(`${url}${path}`, { agent, method, headers }, (response) => {
-    response.resume();
-    const { statusCode = 0 } = response;
-    response.once("end", () => done(statusCode < 400));
-  });
-  sent.once("error", () => {
-    // The node may close an idle connection just when it is used again. Clients repeat the request
-    // in that case.
-    if (sent.reusedSocket) send(url, question, agent, done);
-    else done(false);
-  });
-  sent.end(body);
-}
-
-for (const url of process.argv.slice(2)) {
-  for (const question of QUESTIONS) {
-    const agent = url.startsWith("https:") ? SecureAgent : Agent;
-    ask(url, question, new agent({ keepAlive: true }));
+function keepAsking(bystander: Bystander, method: string, path: string, body?: string): void {
+  for (const url of process.argv.slice(2)) {
+    const caller = new HttpCaller(url);
+    const ask = (): Promise<unknown> =>
+      caller.ask(method, path, body).catch((error: unknown) => {
+        // The node may close an idle connection just when it is used again. Clients repeat the
+        // request in that case.
+        if (error instanceof ClosedError) return ask();
+        throw error;
+      });
+    bystander.repeat(ask, EVERY_MS);
   }
 }
+
+const probes = new Bystander();
+const users = new Bystander();
+keepAsking(probes, "GET", "/livez");
+keepAsking(users, "GET", "/v1/kv/healthy");
+keepAsking(users, "PUT", "/v1/kv/healthy", "x");
 process.on("message", () => {
-  const sorted = waits.toSorted((one, other) => one - other);
-  const p99Ms = sorted[Math.floor(QUANTILE * sorted.length)] ?? 0;
-  const count = sorted.length;
-  const waited: Waited = { livezMs: Number.isFinite(livezMs) ? livezMs : -1, p99Ms, count, failed };
-  process.send?.(waited);
-  livezMs = 0;
-  failed = 0;
-  waits = [];
+  const livez = probes.take();
+  const { latenciesMs, errors } = users.take();
+  process.send?.({
+    livezMs: livez.errors.length === 0 ? quantile(livez.latenciesMs, 1) : -1,
+    p99Ms: quantile(latenciesMs, 0.99),
+    count: latenciesMs.length,
+    failed: errors.length,
+  } satisfies Waited);
 });
 process.once("disconnect", () => process.exit(0));

@@ -1,40 +1,35 @@
-/** A bystander on each protocol. Its calls may run at the same time, and reject after a failure. */
+/** The calls of the bystander on each protocol. They may overlap, and reject after a failure. */
 import Redis from "ioredis";
 import * as z from "zod";
+import {
+  callGrpc,
+  HttpCaller,
+  holdGrpcLease,
+  holdLock,
+  type Renew,
+} from "../../support/bystander/calls.ts";
 import type { ClusterNode } from "../../support/cluster-process.ts";
 import { EtcdClient } from "../../support/etcd/client.ts";
-import type { MethodName } from "../../support/etcd/messages.ts";
-import type { Message } from "../../support/etcd/wire.ts";
 
 const TTL_MS = 3_000;
 const DATE_IN_MS = 60_000;
 const DATE_ERROR_MS_MAX = 500;
 const JOB_WAIT_SECONDS = 10;
 
-export interface Bystander {
+export interface Caller {
   read(): Promise<unknown>;
   write(): Promise<unknown>;
-  lock(): Promise<void>;
-  /** Resolves with whether the lock was still held. */
-  renew(): Promise<boolean>;
+  lock(): Promise<Renew>;
   /** Waits for a job, which it adds meanwhile. */
   job(): Promise<unknown>;
   close(): void;
 }
 
 /** A node executes one run of a connection at a time, so each kind of call has its own. */
-export function overRedis({ redis }: ClusterNode, checksDates: boolean): Bystander {
-  const clients: Redis.Redis[] = [];
-  const connect = (): Redis.Redis => {
-    const client = new Redis.Redis(`redis://${redis}`, { maxRetriesPerRequest: 0 });
-    clients.push(client);
-    return client;
-  };
-  const reader = connect();
-  const writer = connect();
-  const holder = connect();
-  const worker = connect();
-  const producer = connect();
+export function overRedis({ redis }: ClusterNode, checksDates: boolean): Caller {
+  const connect = () => new Redis.Redis(`redis://${redis}`, { maxRetriesPerRequest: 0 });
+  const clients = [connect(), connect(), connect(), connect(), connect()] as const;
+  const [reader, writer, holder, worker, producer] = clients;
   const writeDated = async (): Promise<void> => {
     const date = Date.now() + DATE_IN_MS;
     await writer.set("redis/dated", "v", "PXAT", date);
@@ -44,8 +39,10 @@ export function overRedis({ redis }: ClusterNode, checksDates: boolean): Bystand
   return {
     read: () => reader.get("redis/key"),
     write: () => (checksDates ? writeDated() : writer.set("redis/key", "v")),
-    lock: async () => void (await holder.set("redis/lock", "me", "PX", TTL_MS)),
-    renew: async () => (await holder.pexpire("redis/lock", TTL_MS)) === 1,
+    lock: async () => {
+      await holder.set("redis/lock", "me", "PX", TTL_MS);
+      return async () => (await holder.pexpire("redis/lock", TTL_MS)) === 1;
+    },
     job: async () => {
       const waiting = worker.brpop("redis/jobs", JOB_WAIT_SECONDS);
       const [job] = await Promise.all([waiting, producer.lpush("redis/jobs", "job")]);
@@ -57,46 +54,29 @@ export function overRedis({ redis }: ClusterNode, checksDates: boolean): Bystand
   };
 }
 
-export function overHttp({ client }: ClusterNode): Bystander {
-  const closing = new AbortController();
-  /** Statuses in `expected` are no failure, and give undefined. */
-  const ask = async (method: string, path: string, body?: object, ...expected: number[]) => {
-    const init = { method, body: body === undefined ? null : JSON.stringify(body) };
-    const signal = AbortSignal.any([closing.signal]);
-    const response = await fetch(`http://${client}/v1/${path}`, { ...init, signal });
-    const text = await response.text();
-    if (expected.includes(response.status)) return undefined;
-    if (!response.ok) throw new Error(`${response.status} ${text.trim()}`);
-    return text;
-  };
-  let held = { token: 0 };
+export function overHttp({ client }: ClusterNode): Caller {
+  const connect = (): HttpCaller => new HttpCaller(`http://${client}`);
+  const callers = [connect(), connect(), connect(), connect(), connect()] as const;
+  const [reader, writer, holder, worker, producer] = callers;
   return {
-    read: () => ask("GET", "kv/http-key", undefined, 404),
-    write: () => ask("PUT", "kv/http-key", {}),
-    lock: async () => {
-      const text = await ask("POST", "locks/http-lock", { owner: "me", ttlMs: TTL_MS });
-      held = z.object({ token: z.int() }).parse(JSON.parse(text ?? ""));
-    },
-    renew: async () =>
-      (await ask("POST", "locks/http-lock/renew", held, 404, 409, 412)) !== undefined,
+    read: () => reader.ask("GET", "/v1/kv/http-key", undefined, [404]),
+    write: () => writer.ask("PUT", "/v1/kv/http-key", {}),
+    lock: () => holdLock(holder, TTL_MS),
     job: async () => {
       const query = `wait=${JOB_WAIT_SECONDS}s&visibilityMs=3600000`;
-      const waiting = ask("POST", `queues/http-jobs/claim?${query}`);
-      const [text] = await Promise.all([waiting, ask("POST", "queues/http-jobs", {})]);
-      z.object({ jobs: z.array(z.unknown()).min(1) }).parse(JSON.parse(text ?? ""));
+      const waiting = worker.post(`/v1/queues/http-jobs/claim?${query}`);
+      const [claimed] = await Promise.all([waiting, producer.post("/v1/queues/http-jobs", {})]);
+      z.object({ jobs: z.array(z.unknown()).min(1) }).parse(claimed);
     },
-    close: () => closing.abort(),
+    close: () => {
+      for (const caller of callers) caller.close();
+    },
   };
 }
 
 /** etcd's locks are leases, and its workers watch for their jobs. */
-export function overGrpc({ etcd }: ClusterNode): Bystander {
+export function overGrpc({ etcd }: ClusterNode): Caller {
   const client = new EtcdClient(etcd);
-  const call = async (name: MethodName, request: Message): Promise<Message> => {
-    const outcome = await client.call(name, request, "grpc");
-    if ("error" in outcome) throw new Error(JSON.stringify(outcome.error));
-    return outcome.answer;
-  };
   let onEvent = (): void => {};
   let onCreated = (): void => {};
   const created = new Promise<void>((resolve) => {
@@ -104,21 +84,16 @@ export function overGrpc({ etcd }: ClusterNode): Bystander {
   });
   const watch = client.watch((message) => (message["events"] ? onEvent() : onCreated()));
   watch.send({ create_request: { key: "grpc/job" } });
-  let lease: Message = {};
   return {
-    read: () => call("Range", { key: "grpc/key" }),
-    write: () => call("Put", { key: "grpc/key", value: "v" }),
-    lock: async () => {
-      const granted = await call("LeaseGrant", { TTL: `${TTL_MS / 1_000}` });
-      lease = z.object({ ID: z.string() }).parse(granted);
-    },
-    renew: async () => (await call("LeaseKeepAlive", lease))["TTL"] !== undefined,
+    read: () => callGrpc(client, "Range", { key: "grpc/key" }),
+    write: () => callGrpc(client, "Put", { key: "grpc/key", value: "v" }),
+    lock: () => holdGrpcLease(client, TTL_MS),
     job: async () => {
       await created;
       const event = new Promise<void>((resolve) => {
         onEvent = resolve;
       });
-      await Promise.all([event, call("Put", { key: "grpc/job", value: "job" })]);
+      await Promise.all([event, callGrpc(client, "Put", { key: "grpc/job", value: "job" })]);
     },
     close: () => client.close(),
   };

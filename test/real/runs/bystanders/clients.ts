@@ -6,6 +6,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import Redis from "ioredis";
 import { oneOf } from "../../../../loadtest/options.ts";
+import { callGrpc } from "../../support/bystander/calls.ts";
 import { EtcdClient } from "../../support/etcd/client.ts";
 import { Load, type Target } from "../busy/load.ts";
 import type { Protocol } from "../busy/pool.ts";
@@ -65,14 +66,7 @@ const LOADS: Readonly<Record<(typeof OWN_LOADS)[number], () => unknown>> = {
     const client = new EtcdClient(grpc);
     const value = "x".repeat(10_000);
     for (let at = 0; at < 2_000; at += 1) {
-      void repeat(async () => {
-        const outcome = await client.call(
-          "Put",
-          { key: `k${at % 200}`, value, prev_kv: true },
-          "grpc",
-        );
-        if ("error" in outcome) throw new Error(JSON.stringify(outcome.error));
-      });
+      void repeat(() => callGrpc(client, "Put", { key: `k${at % 200}`, value, prev_kv: true }));
     }
   },
   "idle-workers": () => {

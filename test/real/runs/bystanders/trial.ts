@@ -1,12 +1,15 @@
 /** One load on three nodes of one build, with the bystanders at the node that gets the load. */
+import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createCluster } from "../../../../loadtest/processes/cluster.ts";
 import { outputOf } from "../../../../loadtest/processes/program.ts";
+import { Bystander } from "../../support/bystander/bystander.ts";
+import type { Renew } from "../../support/bystander/calls.ts";
 import { type Cluster, until } from "../../support/cluster-process.ts";
-import { type Bystander, overGrpc, overHttp, overRedis } from "./callers.ts";
+import { overGrpc, overHttp, overRedis } from "./callers.ts";
 import type { Harm } from "./harm.ts";
-import { type LoadName, NEEDS, type RunningLoad, startLoad } from "./loads.ts";
+import { type LoadName, NEEDS, startLoad } from "./loads.ts";
 import { ThinLink } from "./thin-links.ts";
 
 const THINK_MS = 100;
@@ -55,64 +58,40 @@ export async function tryLoad(name: LoadName, script: string, seconds: number): 
 async function standBy(name: LoadName, cluster: Cluster, seconds: number) {
   const node = cluster.node((await cluster.leader()).nodeId);
   const checksDates = NEEDS[name]?.keepsDates === true;
-  const bystanders = [overRedis(node, checksDates), overHttp(node), overGrpc(node)];
+  const callers = [overRedis(node, checksDates), overHttp(node), overGrpc(node)];
   // Without a load, a failure is a fault of this run.
-  for (const { read, write, job } of bystanders) await Promise.all([read(), write(), job()]);
+  for (const { read, write, job } of callers) await Promise.all([read(), write(), job()]);
   const load = startLoad(name, cluster, node);
-  const calls = new Calls(load);
-  try {
-    const calling = Promise.all(bystanders.map((bystander) => calls.keepCalling(bystander)));
-    const loading = async (): Promise<void> => {
-      const patience = { what: `a request of ${name} succeeds`, limitMs: FIRST_REQUEST_MS_MAX };
-      await until(patience, () => (load.finished() > 0 ? true : undefined));
-      await sleep(1_000 * seconds);
-    };
-    await Promise.all([calling, loading().finally(() => calls.stop())]);
-    const { errors, lostLocks, passed } = calls;
-    return { errors, lostLocks, passed, finished: load.finished() };
-  } finally {
-    load.stop();
-    for (const { close } of bystanders) close();
-  }
-}
-
-class Calls {
-  readonly errors: string[] = [];
-  lostLocks = 0;
-  passed = 0;
-  readonly #load: RunningLoad;
-  #isStopped = false;
-
-  constructor(load: RunningLoad) {
-    this.#load = load;
-  }
-
-  async keepCalling({ read, write, lock, renew, job }: Bystander): Promise<void> {
-    let isHeld = false;
+  const bystander = new Bystander();
+  const counts = { lostLocks: 0, passed: 0 };
+  const repeat = (call: () => Promise<unknown>): void =>
+    bystander.repeat(async () => {
+      const before = load.finished();
+      const late = sleep(CALL_MS_MAX, "no answer", { ref: false }).then(assert.fail);
+      await Promise.race([call(), late]).finally(() => {
+        counts.passed = Math.max(counts.passed, load.finished() - before);
+      });
+    }, THINK_MS);
+  for (const { read, write, lock, job } of callers) {
+    let renew: Renew | undefined;
     const hold = async (): Promise<void> => {
-      if (!isHeld) {
-        await lock();
-        isHeld = true;
-      } else if (!(await renew())) {
-        isHeld = false;
-        this.lostLocks += 1;
+      if (renew === undefined) renew = await lock();
+      else if (!(await renew())) {
+        renew = undefined;
+        counts.lostLocks += 1;
       }
     };
-    await Promise.all([read, write, hold, job].map((call) => this.#repeat(call)));
+    for (const call of [read, write, hold, job]) repeat(call);
   }
-
-  stop(): void {
-    this.#isStopped = true;
-  }
-
-  async #repeat(call: () => Promise<unknown>): Promise<void> {
-    while (!this.#isStopped) {
-      const before = this.#load.finished();
-      const failing = call().then(() => undefined, String);
-      const error = await Promise.race([failing, sleep(CALL_MS_MAX, "no answer", { ref: false })]);
-      if (error !== undefined) this.errors.push(error);
-      this.passed = Math.max(this.passed, this.#load.finished() - before);
-      await sleep(THINK_MS);
-    }
+  try {
+    const patience = { what: `a request of ${name} succeeds`, limitMs: FIRST_REQUEST_MS_MAX };
+    await until(patience, () => (load.finished() > 0 ? true : undefined));
+    await sleep(1_000 * seconds);
+    const { errors } = await bystander.stop();
+    return { ...counts, errors, finished: load.finished() };
+  } finally {
+    await bystander.stop();
+    load.stop();
+    for (const { close } of callers) close();
   }
 }

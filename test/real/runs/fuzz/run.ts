@@ -9,6 +9,8 @@ import { residentBytesOf } from "../../../../loadtest/processes/cpu-time.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { callerOptions } from "../../../../server/replica/peer/security/encryption.ts";
 import { findIdentity, NodeFileSystem } from "../../../../storage/index.ts";
+import { Bystander } from "../../support/bystander/bystander.ts";
+import { callGrpc } from "../../support/bystander/calls.ts";
 import {
   type Cluster,
   clientOf,
@@ -17,13 +19,13 @@ import {
   until,
   withCluster,
 } from "../../support/cluster-process.ts";
+import { EtcdClient } from "../../support/etcd/client.ts";
 import { secured } from "../../support/secured.ts";
 import { differenceOfWays } from "./both-ways.ts";
 import { pick } from "./damage.ts";
 import { etcdBytes } from "./etcd-bytes.ts";
 import { exchange } from "./exchange.ts";
 import { httpBytes } from "./http-bytes.ts";
-import { Onlookers } from "./onlookers.ts";
 import { type Insider, peerBytes } from "./peer-bytes.ts";
 import { redisBytes } from "./redis-bytes.ts";
 
@@ -56,6 +58,7 @@ const ANSWERS = {
   etcd: /HTTP\/1\.1 (\d{3}) |grpc-status\W(\d{1,2})/gu,
 } as const;
 const AT_ONCE = 8;
+const READ_PAUSE_MS = 20;
 /**
  * The limit for the growth of a node's memory. Most of it is garbage that has not been collected
  * yet.
@@ -77,9 +80,8 @@ export async function runFuzz(options: FuzzOptions): Promise<FuzzReport> {
     await fill(cluster);
     const insider = insiderOf(cluster);
     await beginAsEtcd(cluster, hasTls);
-    // Their client speaks without TLS.
-    const onlookers = hasTls ? undefined : new Onlookers(cluster);
-    onlookers?.start();
+    // Its client speaks without TLS.
+    const endBystander = hasTls ? undefined : startBystander(cluster);
     const before = await contents(cluster);
     const memory = (): number[] =>
       cluster.nodes.map(({ id }) => residentBytesOf(cluster.process(id).pid) ?? 0);
@@ -99,7 +101,7 @@ export async function runFuzz(options: FuzzOptions): Promise<FuzzReport> {
     growthMib = Math.max(
       ...memory().map((bytes, at) => (bytes - (memoryBefore[at] ?? 0)) / 1024 ** 2),
     );
-    problems.push(...((await onlookers?.stop()) ?? []));
+    problems.push(...((await endBystander?.()) ?? []));
     const after = await contents(cluster);
     if (after !== before) problems.push(`the nodes held ${before} and hold ${after}`);
     await assertServes(cluster);
@@ -109,6 +111,24 @@ export async function runFuzz(options: FuzzOptions): Promise<FuzzReport> {
   }
   if (growthMib > GROWTH_MIB_MAX) problems.push(`a node took ${growthMib.toFixed(0)} MiB more`);
   return { connections, statuses, growthMib, problems };
+}
+
+/** Returns a function that ends its reads, all of which must succeed, and returns the problems. */
+function startBystander({ nodes }: Cluster): () => Promise<readonly string[]> {
+  const bystander = new Bystander();
+  const clients = nodes.map(({ etcd }) => new EtcdClient(etcd));
+  for (const client of clients) {
+    bystander.repeat(async () => {
+      const found = await callGrpc(client, "Range", { key: "seed/1", serializable: true });
+      assert.match(JSON.stringify(found), /value 1/u);
+    }, READ_PAUSE_MS);
+  }
+  return async () => {
+    const { latenciesMs, errors } = await bystander.stop();
+    for (const client of clients) client.close();
+    if (latenciesMs.length + errors.length <= clients.length) return ["nobody looked on"];
+    return [...new Set(errors)].map((error) => `a correct client of etcd got ${error}`);
+  };
 }
 
 interface Attacked {

@@ -1,5 +1,6 @@
 /** Writes and reads bytes by each protocol, at one address and without retries. */
 import { Redis } from "ioredis";
+import { callGrpc } from "../../support/bystander/calls.ts";
 import { EtcdClient } from "../../support/etcd/client.ts";
 import { isMessage, listOf, type Message } from "../../support/etcd/wire.ts";
 
@@ -79,12 +80,8 @@ async function callEtcd(
   requests: readonly Message[],
 ): Promise<readonly Message[]> {
   const client = new EtcdClient(address);
-  const calls = requests.map((request) => client.call(name, request, "grpc"));
-  const outcomes = await Promise.all(calls).finally(() => client.close());
-  return outcomes.map((outcome) => {
-    if ("error" in outcome) throw new Error(JSON.stringify(outcome.error));
-    return outcome.answer;
-  });
+  const calls = requests.map((request) => callGrpc(client, name, request));
+  return await Promise.all(calls).finally(() => client.close());
 }
 
 export const PROTOCOLS: readonly Protocol[] = [HTTP, REDIS, ETCD];
