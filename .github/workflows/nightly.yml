@@ -12,3 +12,10 @@ jobs:
     uses: ./.github/workflows/parts.yml
     with:
       command: nightly
+
+  # The gate leaves these tests out on the oldest supported version of Node.js, too.
+  oldest:
+    uses: ./.github/workflows/parts.yml
+    with:
+      command: extended
+      node: "20"
