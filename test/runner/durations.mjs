@@ -8,8 +8,8 @@ import { ROOT } from "./choice.mjs";
 
 const FILE = join(ROOT, "test", "runner", "durations.json");
 /** Shorter files are not stored, and count as `SECONDS_UNKNOWN`. */
-const SECONDS_MIN = 2;
-const SECONDS_UNKNOWN = 0.3;
+const SECONDS_MIN = 1;
+const SECONDS_UNKNOWN = 0.2;
 
 const STORED = JSON.parse(readFileSync(FILE, "utf8"));
 

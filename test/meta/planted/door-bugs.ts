@@ -12,7 +12,7 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
         replace: "headers.host === undefined;",
       },
     ],
-    finders: [testFile("server/replica/peer/inbound/peer-routes.test.ts")],
+    finders: [testFile("server/replica/peer/inbound/peer-routes.slow.test.ts")],
   },
   {
     number: 80,

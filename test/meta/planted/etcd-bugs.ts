@@ -24,7 +24,7 @@ export const ETCD_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/kv/3-execution/coordination/coordinator.test.ts")],
+    finders: [testFile("server/kv/3-execution/coordination/coordinator.slow.test.ts")],
   },
   {
     number: 149,

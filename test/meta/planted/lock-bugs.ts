@@ -26,7 +26,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
         replace: "place: revision",
       },
     ],
-    finders: [testFile("server/kv/3-execution/coordination/coordinator.test.ts")],
+    finders: [testFile("server/kv/3-execution/coordination/coordinator.slow.test.ts")],
   },
   {
     number: 93,
@@ -38,7 +38,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
         replace: "let renewedMs = clock.now();",
       },
     ],
-    finders: [testFile("test/virtual/locks/holding.test.ts")],
+    finders: [testFile("test/virtual/locks/holding.slow.test.ts")],
   },
   {
     number: 130,
@@ -50,7 +50,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
         replace: "clock.now(), () => this.#look());",
       },
     ],
-    finders: [testFile("test/virtual/locks/holding.test.ts")],
+    finders: [testFile("test/virtual/locks/holding.slow.test.ts")],
   },
   {
     number: 128,

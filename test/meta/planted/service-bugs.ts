@@ -165,7 +165,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: '"Other-Range": unsupported(',
       },
     ],
-    finders: [testFile("server/api/http/keys/kv-routes.test.ts")],
+    finders: [testFile("server/api/http/keys/kv-routes.slow.test.ts")],
   },
   {
     number: 139,

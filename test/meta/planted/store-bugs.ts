@@ -157,7 +157,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   hash ^= hash >>> 16;`,
       },
     ],
-    finders: [testFile("server/kv/1-store/memory/hash-index.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/hash-index.slow.test.ts")],
   },
   {
     number: 124,

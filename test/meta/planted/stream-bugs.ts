@@ -113,6 +113,6 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
         replace: "result.items.length >= 0) return undefined;",
       },
     ],
-    finders: [testFile("test/conformance/repeated-claims.test.ts")],
+    finders: [testFile("test/conformance/repeated-claims.slow.test.ts")],
   },
 ];
