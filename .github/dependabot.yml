@@ -18,6 +18,9 @@ updates:
       # The types are those of the oldest Node.js that is supported.
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
+      # From 2.1.13 on, the adapter refuses a path with `%2e%2e`, which is a valid part of a key.
+      - dependency-name: "@hono/node-server"
+        versions: [">=2.1.13"]
   - package-ecosystem: github-actions
     directory: /
     schedule:

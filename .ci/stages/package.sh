@@ -184,7 +184,7 @@ EOP
 stage_runtimes() {
   local home="$WORK/runtimes" node program value
   npm install --silent --ignore-scripts --prefix "$home" deno@2.9.6 bun@1.5.0 "$(packed)" \
-    workerd@1.20261217.1 hono@4.13.19 @hono/node-server@2.1.8 zod@4.6.7
+    workerd@1.20261217.1 hono@4.13.28 @hono/node-server@2.1.12 zod@4.6.7
   cp examples/hono-service/*.js .ci/dropping-worker.mjs "$home"
   npm pkg set type=module --prefix "$home"
   cat >"$home/program.mjs" <<'EOP'
