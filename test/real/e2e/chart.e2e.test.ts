@@ -32,9 +32,11 @@ test("kubernetes.yaml has no secret, and founds no cluster", () => {
   );
 });
 
-test("The chart's appVersion is the version of the package", () => {
+// Flux takes a changed chart from Git only when its version changes.
+test("The chart's version and appVersion are the version of the package", () => {
   const chart = readFileSync(join(ROOT, "docs", "deploy", "helm", "Chart.yaml"), "utf8");
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  assert.equal(/^version: (.*)$/mu.exec(chart)?.[1], version);
   assert.equal(/^appVersion: "(.*)"$/mu.exec(chart)?.[1], version);
 });
 
