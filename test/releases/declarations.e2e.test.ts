@@ -1,7 +1,7 @@
 /**
  * Compares the declarations that the package publishes with those of the last two releases. At the
  * commit of a release, the last one is that commit itself, and only the one before can differ.
- * test/meta/declarations/compare.ts says what counts as a change.
+ * A prerelease counts. test/meta/declarations/compare.ts says what counts as a change.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
 
 test("The published declarations have not changed since the last two releases", async (context) => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");
-  const releases = changelog.match(/(?<=^## )\d+\.\d+\.\d+$/gmu)?.slice(0, 2) ?? [];
+  const releases = changelog.match(/(?<=^## )\d+\.\d+\.\d+(?:-.+)?$/gmu)?.slice(0, 2) ?? [];
   assert.equal(releases.length, 2, "the changelog names two releases");
   // This builds the package if it is older than the sources.
   serverScript();
