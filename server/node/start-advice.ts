@@ -24,7 +24,7 @@ export function adviceFor(error: Error): string | undefined {
     return "Choose an empty --data for the new cluster, or start without --restore.";
   }
   if (error instanceof DirectoryLockedError) {
-    return "Stop that process first, or choose another --data: two nodes cannot share a directory.";
+    return "If that process runs, stop it first, or choose another --data: two nodes cannot share a directory.";
   }
   if (error instanceof OverriddenDataError) {
     return (

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import childProcess, { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import nodeFs, * as fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -92,6 +92,15 @@ function replaceFlock(context: TestContext, script?: string): void {
   if (script) fs.writeFileSync(join(folder, "flock"), `#!/bin/sh\n${script}`, { mode: 0o755 });
   Object.assign(process.env, { PATH: folder });
   context.after(() => Object.assign(process.env, { PATH }));
+}
+
+/** Named imports of Node.js's modules get the test's mocks, until the test ends. */
+function followMocks(context: TestContext): void {
+  syncBuiltinESMExports();
+  context.after(() => {
+    context.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
 }
 
 test("a lock can be had once, and again after it was released", LINUX, async () => {
@@ -445,6 +454,26 @@ for (const script of ["exit 0", "exit 1", "echo unsupported >&2; exit 1", "exit 
   });
 }
 
+test("An owner keeps a socket file if flock hangs", LINUX, async (t) => {
+  const directory = temporaryDirectory();
+  replaceFlock(t, "trap '' TERM; exec /bin/sleep 60");
+  const run = childProcess.spawnSync;
+  const { mock } = t.mock.method(
+    childProcess,
+    "spawnSync",
+    (program: string, words: string[], given: { readonly timeout: number }) =>
+      run(program, words, { ...given, timeout: given.timeout / 100 }),
+  );
+  followMocks(t);
+  const lock = await lockDirectory(options(directory));
+  assert.deepEqual(
+    mock.calls.map(({ result }) => result?.signal),
+    ["SIGKILL"],
+  );
+  assert.equal(socketsIn(directory).length, 1);
+  await lock.release();
+});
+
 test("a node starts below a supervisor that holds the directory's flock", FLOCK, async (t) => {
   const directory = temporaryDirectory();
   const holder = startOwner(directory);
@@ -474,6 +503,56 @@ test("a start without flock leaves a frozen container its directory", CONTAINERS
   await (await lockDirectory(options(directory))).release();
 });
 
+for (const flock of ["with", "without"]) {
+  test(`A start ${flock} flock respects an owner that /proc hides`, CONTAINERS, async (t) => {
+    const directory = temporaryDirectory();
+    const owner = startOwner(directory, ["unshare", "--net"]);
+    t.after(() => owner.child.kill("SIGKILL"));
+    await owner.locked;
+    if (flock === "without") replaceFlock(t);
+    const read = nodeFs.readFileSync;
+    t.mock.method(nodeFs, "readFileSync", (path: string, encoding: "utf8") =>
+      read(path === `/proc/${owner.child.pid}/stat` ? "/proc/0/stat" : path, encoding),
+    );
+    followMocks(t);
+    await assert.rejects(lockDirectory(options(directory)), /in use by process/u);
+    owner.child.kill("SIGKILL");
+    await owner.gone;
+    const given = options(directory);
+    await (await lockDirectory(given)).release();
+    assert.deepEqual(given.waits, []);
+  });
+}
+
+test("A killed owner that its parent has not reaped is replaced at once", CONTAINERS, async (t) => {
+  const directory = temporaryDirectory();
+  const parent = ["sh", "-c", 'exec 3<&0; unshare --net "$@" <&3 & exec sleep 600', "sh"];
+  const owner = startOwner(directory, parent);
+  t.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  const { pid } = ownerIn(directory);
+  process.kill(pid, "SIGKILL");
+  while (!/^State:\sZ.*^Threads:\s1$/msu.test(fs.readFileSync(`/proc/${pid}/status`, "utf8"))) {
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  const given = options(directory);
+  await (await lockDirectory(given)).release();
+  assert.deepEqual(given.waits, []);
+});
+
+test(
+  "A refusal that rests on the flock alone says that it may be another program's",
+  FLOCK,
+  async (t) => {
+    const directory = temporaryDirectory();
+    leaveLock(directory, { ...ELSEWHERE, hasFlock: true }, PAST);
+    const descriptor = fs.openSync(directory, "r");
+    t.after(() => fs.closeSync(descriptor));
+    execFileSync("flock", ["3"], { stdio: ["ignore", "ignore", "inherit", descriptor] });
+    await assert.rejects(lockDirectory(options(directory)), /or another program holds its flock/u);
+  },
+);
+
 test("on macOS, a socket outside the directory protects a stalled owner", LINUX, async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   Object.defineProperty(process, "platform", { value: "darwin" });
@@ -490,7 +569,7 @@ test("on macOS, a socket outside the directory protects a stalled owner", LINUX,
   await (await lockDirectory(options(directory))).release();
 });
 
-function ownerIn(directory: string): { readonly guard: string } {
+function ownerIn(directory: string): { readonly guard: string; readonly pid: number } {
   return JSON.parse(fs.readFileSync(join(directory, "lock-owner"), "utf8"));
 }
 
@@ -599,11 +678,7 @@ test("a check that hangs is repeated once, since its answer may be outdated", as
     meanwhile();
   };
   const reads = t.mock.method(nodeFs, "readFile", hang);
-  syncBuiltinESMExports();
-  t.after(() => {
-    reads.mock.restore();
-    syncBuiltinESMExports();
-  });
+  followMocks(t);
   const confirms = () => new Promise((resolve) => lock.check.confirm(resolve));
   assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 0]);
   given.manual.advance(STALE_MS);
@@ -630,11 +705,7 @@ test("only a stalled owner reads its file, and it can do without a descriptor", 
   const reads = t.mock.method(nodeFs, "readFileSync", () => {
     throw Object.assign(new Error("too many open files"), { code: "EMFILE", errno: -24 });
   });
-  syncBuiltinESMExports();
-  t.after(() => {
-    reads.mock.restore();
-    syncBuiltinESMExports();
-  });
+  followMocks(t);
   const confirmsByReading = (): boolean => {
     const before = reads.mock.callCount();
     assert.equal(lock.check.confirmSync(), true);
@@ -663,11 +734,7 @@ for (const isShown of [true, false]) {
       done(Object.assign(new Error("quota exceeded"), { code: "EDQUOT", errno: -122 }));
     };
     const renewals = t.mock.method(nodeFs, "utimes", refuse);
-    syncBuiltinESMExports();
-    t.after(() => {
-      renewals.mock.restore();
-      syncBuiltinESMExports();
-    });
+    followMocks(t);
     const renewUpTo = async (count: number): Promise<void> => {
       while (given.lost.length === 0 && renewals.mock.callCount() < count) {
         t.mock.timers.tick(500);

@@ -144,7 +144,8 @@ async function clearLock(
   const flock = sockets.flock.take();
   // A flock that no living owner claims is another program's, as in `flock DIRECTORY raft-kv …`.
   if (flock === "busy" && owner?.hasFlock && judge(owner, self) !== "dead") {
-    throw lockedBy(directory, owner);
+    const holder = `${describe(owner)}, or another program holds its flock`;
+    throw new DirectoryLockedError(`${directory} is in use by ${holder}`);
   }
   if (position === undefined || positionOf(path) !== position) return;
   if (flock === "unavailable" && state === "unknown" && owner?.hasFlock && isLocal(owner, self)) {

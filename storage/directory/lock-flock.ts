@@ -8,6 +8,9 @@ import { closeSync, openSync } from "node:fs";
 
 type Outcome = "held" | "busy" | "unavailable";
 
+/** The program never waits for the lock, so only one that hangs takes this long. */
+const TIMEOUT_MS = 10_000;
+
 export class Flock {
   readonly #directory: string;
   #descriptor: number | undefined;
@@ -43,6 +46,8 @@ function flock(descriptor: number): Outcome {
     stdio: ["ignore", "ignore", "pipe", descriptor],
     // The loader would complain of a missing LD_PRELOAD on standard error.
     env: { PATH: process.env["PATH"] },
+    timeout: TIMEOUT_MS,
+    killSignal: "SIGKILL",
   });
   if (status === 0) return "held";
   // BusyBox exits with 1 after any error, but is silent only about a conflict.

@@ -135,8 +135,9 @@ export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" |
   // Only one process at a time listens on a guard, and now it is this one.
   if (owner.guard !== "" && owner.guard === self.guard) return "dead";
   if (owner.pidNamespace !== self.pidNamespace) return "unknown";
-  if (self.boot !== "") return startTimeOf(owner.pid) === owner.startTime ? "alive" : "dead";
-  // Without /proc, only the existence of a process with this pid can be checked.
+  const startTime = self.boot === "" ? undefined : startTimeOf(owner.pid);
+  if (startTime !== undefined) return startTime === owner.startTime ? "alive" : "dead";
+  // /proc may be missing, or hide the process, as with hidepid. Only its existence can be checked.
   return processExists(owner.pid) ? "unknown" : "dead";
 }
 
@@ -151,7 +152,7 @@ function bootId(): string {
 }
 
 /**
- * Returns field 22 of /proc/PID/stat, in clock ticks since boot; undefined if there is no such
+ * Returns field 22 of /proc/PID/stat, in clock ticks since boot; undefined if /proc shows no such
  * process.
  */
 function startTimeOf(pid: number): string | undefined {
@@ -159,8 +160,8 @@ function startTimeOf(pid: number): string | undefined {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     // The name in field 2 may contain spaces and parentheses, so parsing begins after its last one.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    // A zombie does not hold a lock.
-    return fields[0] === "Z" ? undefined : fields[19];
+    // A zombie does not hold a lock, so it matches no owner.
+    return fields[0] === "Z" ? "zombie" : fields[19];
   } catch {
     return undefined;
   }
