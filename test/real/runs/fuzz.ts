@@ -11,8 +11,12 @@ export const RUN = program({
   },
   run: async ({ minutes, seed, tls }) => {
     console.log(`fuzz: seed ${seed}, ${minutes} minutes`);
-    const endMs = performance.now() + minutes * 60_000;
-    const goesOn = (): boolean => performance.now() < endMs;
+    let endMs: number | undefined;
+    const goesOn = (): boolean => {
+      // The time begins with the first connection, since the cluster's start may take all of it.
+      endMs ??= performance.now() + minutes * 60_000;
+      return performance.now() < endMs;
+    };
     const fuzzed = await runFuzz({ seed, goesOn, hasTls: tls });
     const { connections, statuses, growthMib, problems } = fuzzed;
     const answers = [...statuses].toSorted(([a], [b]) => (a < b ? -1 : 1));
