@@ -298,3 +298,34 @@ test("a cluster that is founded anew under its old id mixes with no journal of t
   fill(anew, new SeededRandom(6), 40);
   await assert.rejects(backupFiles.directory(directory).journal(anew.backUp()), founded);
 });
+
+for (const hasJournal of [false, true]) {
+  test(`The latest state is not that of an accidental empty cluster; journal: ${hasJournal}`, async () => {
+    const lost = new History();
+    fill(lost, new SeededRandom(5), 10);
+    lost.backUp();
+    fill(lost, new SeededRandom(6), 10);
+    const last = lost.backUp();
+    if (hasJournal) {
+      const journal = await backupFiles.directory(directory).journal(last);
+      fill(lost, new SeededRandom(7), 10);
+      journal.add(lost.bytes(journal.after));
+      await journal.publish();
+    }
+    const latest = { timeMs: Number.POSITIVE_INFINITY };
+    assert.deepEqual((await rewound(latest)).machine.hash, lost.machine.hash);
+    const anew = new History(60);
+    anew.write(put(1, "anew"));
+    const { name } = anew.backUp();
+    const advice = new RegExp(`${last.name} belongs to an earlier cluster.* name that backup`, "u");
+    await assert.rejects(rewound(latest), advice);
+    const named = await rewound(latest, join(directory, last.name));
+    assert.deepEqual(named.machine.hash, lost.machine.hash);
+    if (hasJournal) return;
+    // Whoever has begun anew on purpose can choose the new cluster.
+    const chosen = await rewound(latest, join(directory, name));
+    assert.deepEqual(chosen.machine.hash, anew.machine.hash);
+    const { revision } = anew.machine;
+    assert.deepEqual((await rewound({ revision })).machine.hash, anew.machine.hash);
+  });
+}

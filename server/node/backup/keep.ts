@@ -47,9 +47,9 @@ export async function keepNewest(
 
 /**
  * Rejects if there are backups of an earlier cluster with the same id: the journal may be that
- * cluster's, whose entries have the same indexes.
+ * cluster's, whose entries have the same indexes. The error names the last such backup.
  */
-export async function checkFounding(place: Place, backup: Founding): Promise<void> {
+export async function checkFounding(place: Place, backup: Founding, advice: string): Promise<void> {
   const until: Founding[] = [backup];
   const names = new Map<Founding, string>();
   for (const { name } of await backupsOf(place, backup.cluster)) {
@@ -58,10 +58,10 @@ export async function checkFounding(place: Place, backup: Founding): Promise<voi
     until.push(other);
     names.set(other, name);
   }
-  for (const [other, name] of names) {
+  for (const [other, name] of [...names].toReversed()) {
     if (!until.some((later) => isNewFounding(other, later))) continue;
     throw new Error(
-      `${place.addressOf(name)} belongs to an earlier cluster that was bootstrapped with the same settings. Their journals would mix, so give the new cluster another directory or prefix`,
+      `${place.addressOf(name)} belongs to an earlier cluster that was bootstrapped with the same settings. ${advice}`,
     );
   }
 }

@@ -27,6 +27,9 @@ import { placeAt, readBackup } from "./source.ts";
 /** A revision, or a time on the leader's wall clock; infinite for the journal's end. */
 export type Moment = { readonly revision: number } | { readonly timeMs: number };
 
+const CHOOSE =
+  "For its data, name that backup instead of the directory. For the later cluster, restore its newest backup without rewind";
+
 /** `from` is a place of backups, or one backup in it, with the journal next to it. */
 export async function rewind(from: string, moment: Moment, file: string): Promise<Written> {
   const isOne = from.endsWith(".backup");
@@ -39,13 +42,15 @@ export async function rewind(from: string, moment: Moment, file: string): Promis
     if (!isBefore(archive, moment)) throw new Error(`${from} was made after that moment`);
     const replay = new Replay(machine, moment, archive);
     const pieces = piecesOf(archive.cluster, names);
-    if (pieces.length > 0) await checkFounding(place, archive);
+    const isLatest = "timeMs" in moment && !Number.isFinite(moment.timeMs);
+    // The newest backup may be of an empty cluster, which nodes have bootstrapped on new disks.
+    if (pieces.length > 0 || (isLatest && !isOne)) await checkFounding(place, archive, CHOOSE);
     const first = pieces.findLastIndex(({ after }) => after <= archive.index);
     for (const { name } of pieces.slice(Math.max(0, first))) {
       if (replay.isDone) break;
       await readPiece(place.addressOf(name), replay);
     }
-    if ("revision" in moment || Number.isFinite(moment.timeMs)) replay.finish();
+    if (!isLatest) replay.finish();
     const { cluster, node, consistency } = archive;
     const { index, time } = replay;
     return await saveState(machine, { cluster, node, consistency, index, time }, file);
