@@ -35,7 +35,8 @@ function placeFor(place: Place, nameOf: (archive: Archive) => string) {
     begin: () => new BackupWriter(place, nameOf),
     keepNewest: (count: number, newest: Founding) => keepNewest(place, count, newest),
     journal: async (backup: Founding) => {
-      const advice = "Their journals would mix, so give the new cluster another directory or prefix";
+      const advice =
+        "Their journals would mix, so give the new cluster another directory or prefix";
       await checkFounding(place, backup, advice);
       return await JournalArchiver.open(place, backup.cluster, backup.index);
     },

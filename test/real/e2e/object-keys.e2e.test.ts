@@ -11,11 +11,19 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import type { Duplex } from "node:stream";
+import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { ask, PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
 
 const CREDENTIALS = "/latest/meta-data/iam/security-credentials/";
+const CAN_PROXY = process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
+const KEY_VARIABLES = {
+  HOME: "/nowhere",
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_ACCESS_KEY_ID: "key",
+  AWS_SECRET_ACCESS_KEY: "not-a-secret",
+};
 
 interface Listening {
   readonly url: string;
@@ -108,7 +116,6 @@ test("a key in the environment, in a profile and of a machine's role opens a buc
 });
 
 test("A large backup uses the proxy exactly if Node.js can, and is told to", async (context) => {
-  const canProxy = process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
   const reached: string[] = [];
   const serve = async (name: string): Promise<string> => {
     const { url, server } = await listen((request, response) => {
@@ -119,10 +126,7 @@ test("A large backup uses the proxy exactly if Node.js can, and is told to", asy
     return url;
   };
   const variables = {
-    HOME: "/nowhere",
-    AWS_EC2_METADATA_DISABLED: "true",
-    AWS_ACCESS_KEY_ID: "key",
-    AWS_SECRET_ACCESS_KEY: "not-a-secret",
+    ...KEY_VARIABLES,
     AWS_ENDPOINT_URL: await serve("bucket"),
     HTTP_PROXY: await serve("proxy"),
   };
@@ -141,5 +145,35 @@ test("A large backup uses the proxy exactly if Node.js can, and is told to", asy
       await promisify(execFile)(process.execPath, words, settings);
     }
   });
-  assert.deepEqual(reached, ["bucket", canProxy ? "proxy" : "bucket", "bucket"]);
+  assert.deepEqual(reached, ["bucket", CAN_PROXY ? "proxy" : "bucket", "bucket"]);
 });
+
+async function triesTunnelsAgain(context: TestContext): Promise<void> {
+  const faults: ((socket: Duplex) => void)[] = [
+    (socket) => socket.end("HTTP/1.1 503 Service Unavailable\r\n\r\n"),
+    (socket) => socket.end(),
+    (socket) => context.after(() => socket.destroy()),
+    (socket) => socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n"),
+  ];
+  const proxy = await listen(() => {});
+  context.after(() => proxy.server.close());
+  let tunnels = 0;
+  proxy.server.on("connect", (_, socket) => faults[tunnels++]?.(socket));
+  const env = {
+    ...KEY_VARIABLES,
+    AWS_ENDPOINT_URL: proxy.url.replace("http:", "https:"),
+    HTTPS_PROXY: proxy.url.replace("//", "//ann:password@"),
+    NODE_USE_ENV_PROXY: "1",
+  };
+  const words = [serverScript(), "verify", "s3://bucket/one.backup"];
+  const settings = { env, timeout: 3 * PATIENCE_MS };
+  await assert.rejects(promisify(execFile)(process.execPath, words, settings), {
+    killed: false,
+    stderr: /^(?!.*password).*cannot be reached.* 407 /su,
+  });
+  assert.equal(tunnels, faults.length);
+}
+
+// Node.js 20 opens no tunnels, so it has nothing to test.
+if (CAN_PROXY)
+  test("A tunnel that fails or hangs is tried again, unless it is forbidden", triesTunnelsAgain);

@@ -29,7 +29,8 @@ export class Retries {
   }
 
   /** Resolves with true after a pause, or with false if the request has failed for good. */
-  async mayRepeat({ errorType, retryAfterHint }: Failure): Promise<boolean> {
+  async mayRepeat({ error, errorType: given, retryAfterHint }: Failure): Promise<boolean> {
+    const errorType = isTunnelOutage(error) ? "TRANSIENT" : given;
     if (errorType !== "TRANSIENT" && errorType !== "THROTTLING") return false;
     const nowMs = this.#clock.now();
     const longestMs = FIRST_PAUSE_MS[errorType] * 2 ** Math.min(this.#failures, DOUBLINGS_MAX);
@@ -50,6 +51,12 @@ export class Retries {
   getRetryDelay(): number {
     return 0;
   }
+}
+
+/** The S3 client does not know the error with which Node.js reports a proxy's failed tunnel. */
+function isTunnelOutage(error: unknown): boolean {
+  const { code, statusCode } = Object(error);
+  return code === "ERR_PROXY_TUNNEL" && (statusCode === undefined || statusCode >= 500);
 }
 
 export function retryUntilDeadline(clock: RetryClock, triesMin: number): Strategy {
