@@ -667,26 +667,52 @@ for (const [name, stall] of Object.entries(STALLS)) {
   });
 }
 
-test("a check that hangs is repeated once, since its answer may be outdated", async (t) => {
+const FILE_SYSTEM_TYPES = { ext4: 0xef53, nfs: 0x6969 } as const;
+
+function pretendFileSystem(context: TestContext, name: keyof typeof FILE_SYSTEM_TYPES): void {
+  context.mock.method(nodeFs, "statfsSync", () => ({ type: FILE_SYSTEM_TYPES[name] }));
+  followMocks(context);
+}
+
+test("On a local disk, a check does not wait for the thread pool", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
+  pretendFileSystem(t, "ext4");
   const given = options(temporaryDirectory());
   const lock = await lockDirectory(given);
-  let meanwhile = (): void => {};
-  const hang = (path: string, _: string, done: (error: null, text: string) => void): void => {
-    setImmediate(done, null, fs.readFileSync(path, "utf8"));
-    given.manual.advance(STALE_MS);
-    meanwhile();
-  };
-  const reads = t.mock.method(nodeFs, "readFile", hang);
-  followMocks(t);
-  const confirms = () => new Promise((resolve) => lock.check.confirm(resolve));
-  assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 0]);
+  const answers: boolean[] = [];
   given.manual.advance(STALE_MS);
-  assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 2]);
-  meanwhile = () => takeOver(given.directory);
-  assert.deepEqual([await confirms(), given.lost.length], [false, 1]);
+  lock.check.confirm((isHeld) => answers.push(isHeld, lock.check.isCertain()));
+  takeOver(given.directory);
+  lock.check.confirm((isHeld) => answers.push(isHeld, lock.check.isCertain()));
+  assert.deepEqual([answers, given.lost.length], [[true, true, false, false], 1]);
   await lock.release();
 });
+
+test(
+  "A file server's hanging check is repeated once, since it may be outdated",
+  LINUX,
+  async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    pretendFileSystem(t, "nfs");
+    const given = options(temporaryDirectory());
+    const lock = await lockDirectory(given);
+    let meanwhile = (): void => {};
+    const hang = (path: string, _: string, done: (error: null, text: string) => void): void => {
+      setImmediate(done, null, fs.readFileSync(path, "utf8"));
+      given.manual.advance(STALE_MS);
+      meanwhile();
+    };
+    const reads = t.mock.method(nodeFs, "readFile", hang);
+    followMocks(t);
+    const confirms = () => new Promise((resolve) => lock.check.confirm(resolve));
+    assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 0]);
+    given.manual.advance(STALE_MS);
+    assert.deepEqual([await confirms(), reads.mock.callCount()], [true, 2]);
+    meanwhile = () => takeOver(given.directory);
+    assert.deepEqual([await confirms(), given.lost.length], [false, 1]);
+    await lock.release();
+  },
+);
 
 test("an owner that stops right after a stall leaves a successor's lock alone", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });

@@ -6,11 +6,14 @@
  *   must agree on that, because the monotonic one stands still while a machine is suspended.
  * - Later, the owner file decides. A successor changes it before it reads any data. So a write
  *   after which the file is unchanged is one that every successor will find.
+ * - That file is read at once on a local disk, because a program may keep the thread pool busy for
+ *   seconds. Only a file server, which may hang, is asked through the pool.
  * - A lost lock stays lost, and is neither renewed nor removed, because it is the successor's.
  */
 import * as nodeFs from "node:fs";
 import type { Clock } from "../../raft/index.ts";
 import { errnoOf, isOutOfSpace, LockLostError } from "../errors.ts";
+import { isOnFileServer } from "../file-system/disk-facts.ts";
 import type { LockCheck } from "../file-system/locked-file-system.ts";
 
 /** After this time without an update, the owner of a lock counts as gone. */
@@ -42,6 +45,7 @@ type Done = (error: Error | null) => void;
 export class LockTenure implements LockCheck {
   readonly #ownerPath: string;
   readonly #options: TenureOptions;
+  readonly #isOnFileServer: boolean;
   #renewedAt: Moment;
   /** Undefined while the lock is being taken. */
   #written: OwnerFile | undefined;
@@ -52,6 +56,7 @@ export class LockTenure implements LockCheck {
   constructor(ownerPath: string, options: TenureOptions) {
     this.#ownerPath = ownerPath;
     this.#options = options;
+    this.#isOnFileServer = isOnFileServer(options.directory);
     this.#renewedAt = this.#now();
   }
 
@@ -62,6 +67,7 @@ export class LockTenure implements LockCheck {
   }
 
   isCertain(): boolean {
+    if (!this.#isOnFileServer) return this.confirmSync();
     return !this.#isOver && (this.#written === undefined || this.#isRecent(this.#renewedAt));
   }
 
@@ -70,7 +76,7 @@ export class LockTenure implements LockCheck {
    * a slow disk would never confirm the lock.
    */
   confirm(done: (isHeld: boolean) => void, mayRepeat = true): void {
-    if (this.#isOver || this.isCertain()) {
+    if (this.isCertain() || this.#isOver) {
       done(!this.#isOver);
       return;
     }
@@ -96,7 +102,8 @@ export class LockTenure implements LockCheck {
 
   #isHeld(): boolean {
     if (this.#isOver) return false;
-    return this.#written === undefined || this.isCertain() || this.#finds(this.#written);
+    const written = this.#written;
+    return written === undefined || this.#isRecent(this.#renewedAt) || this.#finds(written);
   }
 
   #isRecent({ monotonicMs, wallMs }: Moment): boolean {

@@ -20,18 +20,31 @@ export function spaceOf({ bavail, blocks, bsize, frsize }: BlockCounts): DiskSpa
 const EXT4 = 0xef53;
 const TMPFS = 0x01021994;
 const XFS = 0x58465342;
+/** NFS, FUSE with virtiofs, SMB 1 and 2, Ceph, 9P and Lustre. */
+const FILE_SERVERS: readonly unknown[] = [
+  0x6969, 0x65735546, 0xff534d42, 0xfe534d42, 0x00c36400, 0x01021997, 0x0bd00bd0,
+];
 
 /** When an overwrite can need space. A type can only rule that out, so most are "unknown". */
 export type Copying = "never" | "after-reflink" | "unknown";
 
 export function copyingOf(directory: string): Copying {
+  const type = typeOf(directory);
+  if (type === EXT4 || type === TMPFS) return "never";
+  return type === XFS ? "after-reflink" : "unknown";
+}
+
+/** Whether even a read of a file that was just read can wait for a server. */
+export function isOnFileServer(directory: string): boolean {
+  return FILE_SERVERS.includes(typeOf(directory));
+}
+
+function typeOf(directory: string): number | undefined {
   try {
-    const type = process.platform === "linux" ? statfsSync(directory).type : undefined;
-    if (type === EXT4 || type === TMPFS) return "never";
-    return type === XFS ? "after-reflink" : "unknown";
+    return process.platform === "linux" ? statfsSync(directory).type : undefined;
   } catch {
     // A node also runs where a sandbox or the file system refuses this call.
-    return "unknown";
+    return undefined;
   }
 }
 

@@ -10,9 +10,9 @@ import type { Done, File, FileSystem } from "./file-system.ts";
 
 /** Tells whether the directory is still this process's. A loss is also reported to its owner. */
 export interface LockCheck {
-  /** Whether the lock is known to be held without a look at the disk. */
+  /** Whether the lock is known to be held without asking a file server. */
   isCertain(): boolean;
-  /** Calls `done` at once, unless the answer needs a look at the disk. */
+  /** Calls `done` at once, unless a file server must be asked. */
   confirm(done: (isHeld: boolean) => void): void;
   /** Only for a caller that blocks on the disk anyway. */
   confirmSync(): boolean;
