@@ -48,6 +48,8 @@ const PROBE_AFTER_MS = 60_000;
 const IDLE_MS_DEFAULT = 4_000;
 /** A firewall may forget an idle connection without telling either side. */
 const IDLE_MS_MAX = 30_000;
+/** A caller that gives up sooner after a connection's last response shows no fault of the network. */
+const SUSPECT_AFTER_MS = 1_000;
 
 export class Connection implements ResponseSink, BodySource {
   /** When its last response ended. */
@@ -111,7 +113,9 @@ export class Connection implements ResponseSink, BodySource {
     this.#exchange = undefined;
     if (exchange === undefined) return;
     exchange.request.cancellation.onCancel = undefined;
-    if (exchange.response === undefined) this.#owner.onUnanswered(this);
+    const silentMs = this.#owner.runtime.now() - this.idleSinceMs;
+    const isEarly = exchange.request.cancellation.isCancelled && silentMs < SUSPECT_AFTER_MS;
+    if (exchange.response === undefined && !isEarly) this.#owner.onUnanswered(this);
     exchange.reject(error);
     exchange.response?.end({ error });
   }

@@ -122,7 +122,10 @@ for (const how of ["drops", "resets"] as const) {
     const { kv, sockets } = await serve(t, (socket) => {
       if (!forgotten.includes(socket)) return answer(socket);
       lostAttempts += 1;
-      return how === "drops" ? giveUp.abort() : socket.resetAndDestroy();
+      if (how === "resets") return socket.resetAndDestroy();
+      const laterMs = performance.now() + 1_000;
+      t.mock.method(performance, "now", () => laterMs);
+      return giveUp.abort();
     });
     await Promise.all([kv.put("k", "v"), kv.put("k", "v"), kv.put("k", "v")]);
     forgotten = [...sockets];
@@ -131,6 +134,19 @@ for (const how of ["drops", "resets"] as const) {
     assert.equal(lostAttempts, 1);
   });
 }
+
+test("A caller that gives up early costs only its own connection", { skip }, async (t) => {
+  t.mock.method(performance, "now", () => 1_000);
+  const giveUp = new AbortController();
+  let script = answer;
+  const { kv, sockets } = await serve(t, (socket) => script(socket));
+  await Promise.all([kv.put("k", "v"), kv.put("k", "v"), kv.put("k", "v")]);
+  script = () => giveUp.abort();
+  await assert.rejects(kv.put("k", "v", { signal: giveUp.signal }), { outcome: "unknown" });
+  script = answer;
+  await Promise.all([kv.put("k", "v"), kv.put("k", "v")]);
+  assert.equal(sockets.length, 3);
+});
 
 test("A connection that has answered meanwhile outlives a lost request", { skip }, async (t) => {
   let script = answer;
