@@ -329,3 +329,27 @@ for (const hasJournal of [false, true]) {
     assert.deepEqual((await rewound({ revision })).machine.hash, anew.machine.hash);
   });
 }
+
+test("The advice on a journal that was left out holds after the next backup", async () => {
+  const lost = new History();
+  const backup = lost.backUp();
+  const journal = await backupFiles.directory(directory).journal(backup);
+  fill(lost, new SeededRandom(5), 10);
+  journal.add(lost.bytes(journal.after));
+  await journal.publish();
+  const file = join(directory, backup.name);
+  let advice = "";
+  await warnOfJournal(file, await readDescription(file), {
+    warn: (_, message) => {
+      advice = message;
+    },
+  });
+  const restored = { cluster: `${CLUSTER.slice(0, 8)}00000000`, time: "2026-02-01T12:00:00.000Z" };
+  writeFileSync(
+    join(directory, backupName(restored)),
+    archiveBytes(new History().machine, restored),
+  );
+  const from = /rewind (\S+) .* loses all writes since/u.exec(advice)?.[1] ?? assert.fail(advice);
+  const { machine } = await rewound({ timeMs: Number.POSITIVE_INFINITY }, from);
+  assert.deepEqual(machine.hash, lost.machine.hash);
+});

@@ -120,12 +120,12 @@ export async function warnOfJournal(
   { cluster, index }: Archive,
   log: Pick<Logger, "warn">,
 ): Promise<void> {
-  const place = dirname(file);
   try {
-    if ((await JournalArchiver.open(placeAt(place), cluster, index)).after <= index) return;
+    if ((await JournalArchiver.open(placeAt(dirname(file)), cluster, index)).after <= index) return;
+    // The advice names the file, since the newest backup of its place is soon the new cluster's.
     log.warn(
       { event: "journal-left-out", file },
-      `the journal beside the backup has later changes, which are not restored: to keep them, run raft-kv rewind ${place} newest.backup --time latest, and restore that file on empty directories`,
+      `the journal beside the backup has later changes, which are not restored: to keep them, run raft-kv rewind ${file} newest.backup --time latest, and restore that file on empty directories. That loses all writes since this restore`,
     );
   } catch (error) {
     log.warn(
