@@ -7,7 +7,7 @@ import { EMPTY_DISK, OTHER_DISK, type Reported } from "../../replica/peer/index.
 import type { BackupNote } from "../access/backup-notes.ts";
 import { cluster } from "../http/openapi/insight-answers.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
-import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
+import { type ClusterView, ClusterWatch, type Patience } from "./cluster-view.ts";
 
 const REPORT: Report = {
   version: "1.0.0",
@@ -78,9 +78,9 @@ class Watched {
   }
 
   /** Requests a view. The returned list gets it when it is available. */
-  look(): { readonly views: readonly ClusterView[] } {
+  look(patience?: Patience): { readonly views: readonly ClusterView[] } {
     const views: ClusterView[] = [];
-    this.#watch.look((view) => views.push(view));
+    this.#watch.look((view) => views.push(view), patience);
     return { views };
   }
 }
@@ -176,6 +176,15 @@ test("A late report is only a late report, and only Raft says who is missing", (
     for (const ms of [300, 700]) watched.clock.advance(ms);
     assert.deepEqual(findingsIn(views), expected);
   }
+});
+
+test("A brief look ends before a caller's timeout of one second, and a full one waits on", () => {
+  const watched = new Watched();
+  leading(watched, [2, 3]);
+  const [brief, full] = [watched.look("brief"), watched.look()];
+  watched.hear(2);
+  for (const ms of [300, 500]) watched.clock.advance(ms);
+  assert.deepEqual([findingsIn(brief.views), full.views], [["late-report 3"], []]);
 });
 
 function following(watched: Watched, leaderId: number, linked: readonly number[]): void {

@@ -24,8 +24,12 @@ const FRESH_MS = 400;
 const SHARED_MS = 100;
 /** How long a viewer waits for a member that Raft does not reach either. */
 const PATIENCE_MS = 300;
-/** How much longer for the others: a new connection to another continent takes that long. */
-const MORE_PATIENCE_MS = 700;
+/**
+ * How much longer for the others: a new connection to another continent takes that long. A view
+ * that is only a part of another answer is "brief", since callers often give up after one second.
+ */
+const MORE_PATIENCE_MS = { full: 700, brief: 500 } as const;
+export type Patience = keyof typeof MORE_PATIENCE_MS;
 /** An older report no longer says how its member is doing. */
 const HEARD_MS = 1_500;
 
@@ -78,7 +82,7 @@ export class ClusterWatch {
   }
 
   /** `done` is called once, after a short time. */
-  look(done: (view: ClusterView) => void): void {
+  look(done: (view: ClusterView) => void, kind: Patience = "full"): void {
     const { clock } = this.#sources;
     if (clock.now() - this.#askedMs >= FRESH_MS) this.#ask();
     if (this.#open.size === 0) {
@@ -92,7 +96,7 @@ export class ClusterWatch {
     let patience = clock.after(PATIENCE_MS, () => {
       const status = this.#sources.status();
       const isDue = [...this.#open].some((id) => this.#isReachedByRaft(id, status));
-      if (isDue) patience = clock.after(MORE_PATIENCE_MS, answer);
+      if (isDue) patience = clock.after(MORE_PATIENCE_MS[kind], answer);
       else answer();
     });
     this.#waiting.add(answer);

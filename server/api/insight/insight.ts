@@ -18,7 +18,7 @@ import { AuditLog } from "./audit-log.ts";
 import { cacheReport } from "./cache.ts";
 import { Causes } from "./causes.ts";
 import { adviceOnCertificate } from "./certificate-advice.ts";
-import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
+import { type ClusterView, ClusterWatch, type Patience } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
 import { LeaseLimitWatch } from "./limits.ts";
 import { Pulse } from "./pulse.ts";
@@ -223,7 +223,7 @@ export class Insight {
     const needsMembers =
       gateway.status().role === "leader" ||
       backupsIn(gateway.reader.system).some((note) => isMissed(note, wallTimeMs()));
-    const cluster = needsMembers ? await this.cluster() : undefined;
+    const cluster = needsMembers ? await this.cluster("brief") : undefined;
     const queues = await this.#censusOf(served).series(mayRead);
     const { exposition } = await import("./exposition.ts");
     return await exposition(this.#sources(served, { queues, cluster }));
@@ -245,10 +245,10 @@ export class Insight {
   }
 
   /** Resolves with undefined before the node serves requests. */
-  cluster(): Promise<ClusterView | undefined> {
+  cluster(patience?: Patience): Promise<ClusterView | undefined> {
     const cluster = this.#cluster;
     if (cluster === undefined) return Promise.resolve(undefined);
-    return new Promise((resolve) => cluster.look(resolve));
+    return new Promise((resolve) => cluster.look(resolve, patience));
   }
 
   /** Like `cluster`, but first looks for loaded streams, whose limits the findings cover. */

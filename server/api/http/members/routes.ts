@@ -159,7 +159,7 @@ async function carryOut(call: MemberCall, wish: MemberWish): Promise<Response> {
   const question = { wish, isDryRun: query.dryRun === true };
   // The change does not wait for the reports of the members; only its answer does, untimed.
   if (request.record !== undefined) request.record.startedMs = undefined;
-  const view = deps.insight?.cluster();
+  const view = deps.insight?.cluster("brief");
   const answer = await new Promise<MemberAnswer>((resolve) =>
     gateway.askMembers(question, resolve),
   );
