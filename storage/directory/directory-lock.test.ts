@@ -524,6 +524,16 @@ for (const flock of ["with", "without"]) {
   });
 }
 
+test("A flock outranks a start time that another time namespace shows", CONTAINERS, async (t) => {
+  const directory = temporaryDirectory();
+  const owner = startOwner(directory, ["unshare", "--net"]);
+  t.after(() => owner.child.kill("SIGKILL"));
+  await owner.locked;
+  const shifted = { ...ownerIn(directory), startTime: "1" };
+  fs.writeFileSync(join(directory, "lock-owner"), JSON.stringify(shifted));
+  await assert.rejects(lockDirectory(options(directory)), /in use by process/u);
+});
+
 test("A killed owner that its parent has not reaped is replaced at once", CONTAINERS, async (t) => {
   const directory = temporaryDirectory();
   const parent = ["sh", "-c", 'exec 3<&0; unshare --net "$@" <&3 & exec sleep 600', "sh"];

@@ -129,11 +129,15 @@ export function isKnownToLive(owner: Owner | undefined, self: Owner): boolean {
   return isVisible && startTimeOf(owner.pid) === owner.startTime;
 }
 
+/** Only one process at a time listens on a guard, and now it is this one. */
+export function hasLeftGuard(owner: Owner, self: Owner): boolean {
+  return owner.boot === self.boot && owner.guard !== "" && owner.guard === self.guard;
+}
+
 export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" | "unknown" {
   if (owner === undefined) return "unknown";
   if (owner.host !== self.host || owner.boot !== self.boot) return "unknown";
-  // Only one process at a time listens on a guard, and now it is this one.
-  if (owner.guard !== "" && owner.guard === self.guard) return "dead";
+  if (hasLeftGuard(owner, self)) return "dead";
   if (owner.pidNamespace !== self.pidNamespace) return "unknown";
   const startTime = self.boot === "" ? undefined : startTimeOf(owner.pid);
   if (startTime !== undefined) return startTime === owner.startTime ? "alive" : "dead";
