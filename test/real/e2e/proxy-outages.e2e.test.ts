@@ -33,6 +33,7 @@ class StandIn {
   /** If set, every request of a client gets this status. */
   status: number | undefined;
   answered = 0;
+  keepsConnections = false;
   /** The requests of clients, which the test answers. */
   readonly waiting: ServerResponse[] = [];
   readonly #sockets: Socket[] = [];
@@ -65,7 +66,7 @@ class StandIn {
   }
 
   #answer({ url, headers }: IncomingMessage, response: ServerResponse): void {
-    response.setHeader("Connection", "close");
+    if (!this.keepsConnections) response.setHeader("Connection", "close");
     if (url === "/readyz") response.writeHead(this.condition === "ready" ? 200 : 503).end();
     else if (this.status === undefined) this.waiting.push(response);
     else {
@@ -148,6 +149,13 @@ async function behindNginxWithEmptyNode(context: TestContext) {
 }
 
 describe("Nodes that refuse", { skip, concurrency: true }, () => {
+  test("nginx passes requests on over one connection, without a handshake for each", async (t) => {
+    const { nodes, address, others } = await behindNginxWithEmptyNode(t);
+    for (const node of others) node.keepsConnections = true;
+    for (let count = 0; count < 3; count += 1) await complete(await put(address, nodes));
+    assert.deepEqual(new Set(others.map(({ connections }) => connections)), new Set([0, 1]));
+  });
+
   test("nginx passes a request on from a node without data, unchanged", async (context) => {
     const { nodes, address } = await behindNginxWithEmptyNode(context);
     // nginx keeps the larger body in a file.
@@ -235,7 +243,10 @@ test("nginx passes a request to another node if it was never sent, but not if it
 const nginx = readFileSync(join(ROOT, "docs", "deploy", "nginx.conf"), "utf8");
 
 test("nginx leaves out a node for no longer than a restart takes, at every port", () => {
-  assert.deepEqual(nginx.match(/(?<=server 10\S+ ).*/gu), new Array(9).fill("fail_timeout=1s;"));
+  assert.deepEqual(
+    nginx.match(/(?<=^ +server 10\S+ ).*/gmu),
+    new Array(9).fill("fail_timeout=1s;"),
+  );
 });
 
 test("nginx may open a socket and a temporary file for each connection", () => {
