@@ -126,6 +126,21 @@ test("revisions from before a restore lead to the cluster that was lost", async 
   assert.equal((await backupFiles.rewind(directory, { revision: 1 }, then)).cluster, LOST);
 });
 
+test("The latest state is not that of an empty cluster that has followed a restored one", async () => {
+  const latest = (from = directory) =>
+    backupFiles.rewind(from, { timeMs: Number.POSITIVE_INFINITY }, join(directory, "then"));
+  await backUp(LOST, 1);
+  await backUp(PRESENT, 5, 1, 100_000_000_001);
+  const last = await backUp(PRESENT, 6, 2, 100_000_000_001);
+  assert.equal((await latest()).cluster, PRESENT);
+  const empty = await backUp(LOST, 9, 1);
+  await assert.rejects(latest(), new RegExp(`${last} .* name that backup`, "u"));
+  assert.deepEqual([(await latest(last)).cluster, (await latest(empty)).cluster], [PRESENT, LOST]);
+  const restored = "0123456789abcdef-f00000000003";
+  await backUp(restored, 12, 2, 200_000_000_001);
+  assert.equal((await latest()).cluster, restored);
+});
+
 test("a single backup that is replaced remains under another name", async () => {
   const path = join(directory, "today.backup");
   const save = async (second: number) => {

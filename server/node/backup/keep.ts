@@ -66,6 +66,18 @@ export async function checkFounding(place: Place, backup: Founding, advice: stri
   }
 }
 
+/** A restore raises the revision, so a cluster that is behind an earlier one may have begun empty. */
+export async function checkRevision(place: Place, newest: Archive, advice: string): Promise<void> {
+  const backups = backupsIn(await place.list());
+  const others = backups.filter((backup) => isNamedFor(backup, newest.cluster) === false);
+  const lastOfEach = new Map(others.map(({ mark, name }) => [mark, name]));
+  for (const name of [...lastOfEach.values()].toReversed()) {
+    if (((await descriptionOf(place, name))?.revision ?? 0) <= newest.revision) continue;
+    const why = "belongs to an earlier cluster that had a higher revision";
+    throw new Error(`${place.addressOf(name)} ${why}. ${advice}`);
+  }
+}
+
 /** Whether one log cannot contain both: its time begins with the clock, and never goes back. */
 function isNewFounding(one: Founding | undefined, later: Founding | undefined): boolean {
   if (one === undefined || later === undefined) return false;

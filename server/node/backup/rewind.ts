@@ -17,7 +17,7 @@ import {
   positionAt,
   positionOf,
 } from "./journal.ts";
-import { checkFounding } from "./keep.ts";
+import { checkFounding, checkRevision } from "./keep.ts";
 import { type BackupName, backupsIn, isNamedFor } from "./names.ts";
 import type { Place, Written } from "./place.ts";
 import { loadArchive, mayShareRevisions, readDescription } from "./restore.ts";
@@ -44,7 +44,9 @@ export async function rewind(from: string, moment: Moment, file: string): Promis
     const pieces = piecesOf(archive.cluster, names);
     const isLatest = "timeMs" in moment && !Number.isFinite(moment.timeMs);
     // The newest backup may be of an empty cluster, which nodes have bootstrapped on new disks.
-    if (pieces.length > 0 || (isLatest && !isOne)) await checkFounding(place, archive, CHOOSE);
+    const isNewest = isLatest && !isOne;
+    if (isNewest) await checkRevision(place, archive, CHOOSE);
+    if (isNewest || pieces.length > 0) await checkFounding(place, archive, CHOOSE);
     const first = pieces.findLastIndex(({ after }) => after <= archive.index);
     for (const { name } of pieces.slice(Math.max(0, first))) {
       if (replay.isDone) break;
