@@ -113,10 +113,27 @@ export async function undo(
   context: Context,
   [typedRevision = ""]: readonly string[],
 ): Promise<number> {
-  const { client, io, isJson, signal } = context;
+  const { client, signal } = context;
   const revision = wholeNumber("revision", typedRevision) ?? 0;
+  if (revision === BEGINNING) return await revert(context, revision, []);
+  // The watch ends last: after an abort, the `fetch` of Node.js 24 may connect anew for each read.
+  const watch = client.watch({ from: revision - 1, signal });
+  try {
+    const { value: event } = await watch.next().catch((error) => explainLoss(error, revision));
+    const isFound = event?.kind === "change" && event.revision === revision;
+    return await revert(context, revision, isFound ? event.changes : []);
+  } finally {
+    await watch.return();
+  }
+}
+
+async function revert(
+  context: Context,
+  revision: number,
+  changes: readonly WatchedChange[],
+): Promise<number> {
+  const { client, io, isJson, signal } = context;
   const explain = (error: unknown): never => explainLoss(error, revision);
-  const changes = await changesOf(context, revision).catch(explain);
   const keys = changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
   const refuse = async (message: string) => {
     await complain(context, { code: "CONDITION_FAILED", message, outcome: "not_applied" });
@@ -259,16 +276,4 @@ async function batchesBefore(
 
 function textOf({ value }: Entry): string | Uint8Array {
   return value instanceof Uint8Array ? value : String(value);
-}
-
-async function changesOf(
-  { client, signal }: Context,
-  revision: number,
-): Promise<readonly WatchedChange[]> {
-  if (revision === 0) return [];
-  for await (const event of client.watch({ from: revision - 1, signal })) {
-    if (event.kind !== "change" || event.revision !== revision) return [];
-    return event.changes;
-  }
-  return [];
 }

@@ -77,8 +77,9 @@ export async function del(context: Context, [typed]: readonly string[], values: 
       : `${deleted} deleted, revision ${revision}`;
     await write(io.stdout, `${text}\n`);
     if (revisions !== undefined && !isJson) {
-      const command = undoCommand(typed ?? "", Number(values.db ?? 0), revisions);
-      await say(io, `the deletion took several revisions; to undo all of it: ${command}`);
+      const command = undoCommand(typed ?? "", revisions, placeOf(context, values));
+      const took = `the deletion took the revisions ${revisions.join(" ")}`;
+      await say(io, `${took}; to undo all of it: ${command}`);
     }
     await tellOfCollections(context, typed === undefined ? undefined : typedPrefix(typed));
     return deleted > 0 ? EXIT.ok : EXIT.absent;
@@ -93,12 +94,19 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   return EXIT.ok;
 }
 
-/** `undo` needs a watch, which only database 0 has. */
-function undoCommand(prefix: string, db: number, revisions: readonly number[]): string {
-  if (db === 0) return `for R in ${revisions.join(" ")}; do raft-kv undo $R; done`;
-  const [first = 1] = revisions;
-  const before = `raft-kv export ${quoted(prefix)} --db ${db} --revision ${first - 1}`;
-  return `${before} | raft-kv import --db ${db} --existing skip`;
+/** `undo` would refuse a whole revision if one of its keys has been written again. */
+function undoCommand(prefix: string, [first = 1]: readonly number[], place: string): string {
+  const before = `raft-kv export ${quoted(prefix)} --revision ${first - 1} ${place}`;
+  return `${before} | raft-kv import --existing skip ${place}`;
+}
+
+/** The options that reach the same database, since the shell's variables may name another cluster. */
+function placeOf({ client }: Context, values: Values): string {
+  const given = (["db", "token-file", "tls-cert", "tls-key", "tls-ca"] as const).flatMap((name) => {
+    const value = values[name];
+    return value === undefined ? [] : [`--${name} ${quoted(value)}`];
+  });
+  return [`--endpoint ${quoted(client.endpoints.join())}`, ...given].join(" ");
 }
 
 const BY_LINES = "; to type a transaction line by line, use shell, and then type `begin`";

@@ -218,33 +218,63 @@ test("Undo reads the old values in small groups, which need few connections", as
   assert.deepEqual(await run(["list", "--count"]), [0, "100\n", ""]);
 });
 
-/** Deletes more keys than one revision takes, and returns the advice. */
-async function deleteMany(range: readonly string[], db: string): Promise<string> {
-  const lines = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`);
-  await run(["import", "--fast", "--db", db], lines.join("\n"));
-  const [, text, advice] = await run(["del", ...range, "--db", db]);
-  assert.match(text, /^2001 deleted, revision \d+\n$/u);
-  return advice;
-}
+test("Undo ends its watch only after it has read the old values", async () => {
+  await run(["put", "k", "old"]);
+  await run(["del", "k"]);
+  const answer = fetch;
+  const steps: string[] = [];
+  fetch = async (url, init) => {
+    const response = await answer(url, init);
+    if (url.includes("/v1/kv/k")) steps.push("read");
+    if (!url.includes("/v1/watch")) return response;
+    const events = response.body?.getReader() ?? assert.fail("a watch has a body");
+    const body = new ReadableStream({
+      pull: async (controller) => controller.enqueue((await events.read()).value),
+      cancel: () => {
+        steps.push("end of the watch");
+        return events.cancel();
+      },
+    });
+    return Object.defineProperty(response, "body", { value: body });
+  };
+  assert.equal((await run(["undo", "2"]))[0], 0);
+  assert.deepEqual(steps, ["read", "end of the watch"]);
+});
 
-test("A deletion in several revisions says how to undo all of them", async () => {
-  const advice = await deleteMany(["k", "--prefix"], "0");
-  const [, ...revisions] =
-    /for R in (\d+) (\d+); do raft-kv undo \$R; done\n$/u.exec(advice) ?? assert.fail(advice);
-  for (const revision of revisions) assert.equal((await run(["undo", revision]))[0], 0);
+/** More keys than one revision deletes. */
+const MANY = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`).join("\n");
+
+test("A deletion in several revisions lists them as JSON", async () => {
+  await run(["import", "--fast"], MANY);
   const [, json, said] = await run(["del", "--all", "-o", "json"]);
   const { revision, ...rest } = JSON.parse(json);
   assert.deepEqual([rest, said], [{ deleted: 2_001, revisions: [revision - 1, revision] }, ""]);
 });
 
-for (const range of [["k", "--prefix"], ["--all"]]) {
-  test(`In another database, the advice of del ${range.join(" ")} brings all keys back`, async () => {
-    const advice = (await deleteMany(range, "1")).replaceAll("'", "");
-    const [, from = "", to = ""] = /raft-kv (.*) \| raft-kv (.*)/u.exec(advice) ?? [];
+for (const words of ["k --prefix --db 0", "--all --db 0", "k --prefix --db 1", "--all --db 1"]) {
+  test(`The advice of del ${words} brings all keys back, beside a later write`, async () => {
+    const db = words.split(" ").slice(-2);
+    await run(["import", "--fast", ...db], MANY);
+    const [, text, advice] = await run(["del", ...words.split(" ")]);
+    assert.match(text, /^2001 deleted, revision \d+\n$/u);
+    await run(["put", "k1", "later", ...db]);
+    const commands = /raft-kv (.*) \| raft-kv (.*)/u.exec(advice.replaceAll("'", ""));
+    const [, from = "", to = ""] = commands ?? assert.fail(advice);
     await run(to.split(" "), (await run(from.split(" ")))[1]);
-    assert.deepEqual(await run(["list", "--count", "--db", "1"]), [0, "2001\n", ""]);
+    assert.deepEqual(await run(["list", "--count", ...db]), [0, "2001\n", ""]);
+    assert.match((await run(["get", "k1", ...db]))[1], /^later/u);
   });
 }
+
+test("The advice of del names the cluster of the deletion in both commands", async () => {
+  await run(["import", "--fast"], MANY);
+  const env = { RAFT_KV_ENDPOINTS: "production:8001" };
+  const [, , advice] = await run(["del", "--all", "-e", "staging:8001"], "", env);
+  assert.match(
+    advice,
+    /export .*--endpoint '\S*staging:8001'.* \| .*--endpoint '\S*staging:8001'/u,
+  );
+});
 
 test("what changed since a revision is shown, and one revision can be taken back", async () => {
   await run(["put", "gone", "1"]);
