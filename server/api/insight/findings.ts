@@ -29,7 +29,7 @@ const CROWDED = 0.8;
 export const LATE_REPORT = "its report is late";
 
 const RECOVER =
-  "stop the nodes, make a backup of each remaining disk with `raft-kv recover DIR FILE`, and restore the one with the highest term and index on empty disks. Writes that only the lost disks had are lost then.";
+  "stop the nodes, make a backup of each remaining disk with `raft-kv recover DIR FILE`, and restore the one with the highest term and index on empty disks, or your newest backup with its journal if that has a higher revision. Writes that only the lost disks had are lost then.";
 
 const DISK_REMEDIES: ReadonlyMap<string, string> = new Map([
   ["inodes", "Remove files of other programs; `df -i` counts them."],
