@@ -94,9 +94,12 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   return EXIT.ok;
 }
 
-/** `undo` would refuse a whole revision if one of its keys has been written again. */
+/**
+ * `undo` would refuse a whole revision if one of its keys has been written again. The deletion has
+ * spared collections, at which an export of an earlier revision would end.
+ */
 function undoCommand(prefix: string, [first = 1]: readonly number[], place: string): string {
-  const before = `raft-kv export ${quoted(prefix)} --revision ${first - 1} ${place}`;
+  const before = `raft-kv export ${quoted(prefix)} --strings-only --revision ${first - 1} ${place}`;
   return `${before} | raft-kv import --existing skip ${place}`;
 }
 

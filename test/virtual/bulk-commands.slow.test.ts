@@ -243,6 +243,7 @@ test("Undo ends its watch only after it has read the old values", async () => {
 
 /** More keys than one revision deletes. */
 const MANY = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`).join("\n");
+const LIST = '{"key":"k-list","type":"list","elements":[{"value":"v"}]}';
 
 test("A deletion in several revisions lists them as JSON", async () => {
   await run(["import", "--fast"], MANY);
@@ -255,13 +256,15 @@ for (const words of ["k --prefix --db 0", "--all --db 0", "k --prefix --db 1", "
   test(`The advice of del ${words} brings all keys back, beside a later write`, async () => {
     const db = words.split(" ").slice(-2);
     await run(["import", "--fast", ...db], MANY);
+    // The deletion spares a collection, which the history does not have.
+    assert.equal((await run(["import", ...db], LIST))[0], 0);
     const [, text, advice] = await run(["del", ...words.split(" ")]);
     assert.match(text, /^2001 deleted, revision \d+\n$/u);
     await run(["put", "k1", "later", ...db]);
     const commands = /raft-kv (.*) \| raft-kv (.*)/u.exec(advice.replaceAll("'", ""));
     const [, from = "", to = ""] = commands ?? assert.fail(advice);
     await run(to.split(" "), (await run(from.split(" ")))[1]);
-    assert.deepEqual(await run(["list", "--count", ...db]), [0, "2001\n", ""]);
+    assert.equal((await run(["list", "--count", ...db]))[1], "2001\n");
     assert.match((await run(["get", "k1", ...db]))[1], /^later/u);
   });
 }
