@@ -48,7 +48,7 @@ const PROBE_AFTER_MS = 60_000;
 const IDLE_MS_DEFAULT = 4_000;
 /** A firewall may forget an idle connection without telling either side. */
 const IDLE_MS_MAX = 30_000;
-/** A caller that gives up sooner after a connection's last response shows no fault of the network. */
+/** An abort that comes sooner after a connection's last response shows no fault of the network. */
 const SUSPECT_AFTER_MS = 1_000;
 
 export class Connection implements ResponseSink, BodySource {

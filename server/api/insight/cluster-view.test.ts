@@ -181,7 +181,8 @@ test("A late report is only a late report, and only Raft says who is missing", (
 test("A brief look ends before a caller's timeout of one second, and a full one waits on", () => {
   const watched = new Watched();
   leading(watched, [2, 3]);
-  const [brief, full] = [watched.look("brief"), watched.look()];
+  const brief = watched.look("brief");
+  const full = watched.look();
   watched.hear(2);
   for (const ms of [300, 500]) watched.clock.advance(ms);
   assert.deepEqual([findingsIn(brief.views), full.views], [["late-report 3"], []]);

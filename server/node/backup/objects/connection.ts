@@ -62,7 +62,7 @@ export function connect(settings: S3ClientConfig, clock: RetryClock): S3Client {
 function proxyAgents(): Readonly<Record<string, http.Agent>> {
   const proxyEnv: unknown = Object(https.globalAgent.options).proxyEnv;
   if (proxyEnv === undefined) return {};
-  // The client's timeouts do not close a tunnel that is never opened, which keeps the process alive.
+  // The client's timeouts leave an unanswered tunnel open, which keeps the process alive.
   const options = { keepAlive: true, proxyEnv, timeout: CONNECT_MS };
   return { httpAgent: new http.Agent(options), httpsAgent: new https.Agent(options) };
 }
