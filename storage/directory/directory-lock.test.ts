@@ -94,6 +94,13 @@ function replaceFlock(context: TestContext, script?: string): void {
   context.after(() => Object.assign(process.env, { PATH }));
 }
 
+/** As another program would, until the test ends. */
+function holdFlock(context: TestContext, directory: string): void {
+  const descriptor = fs.openSync(directory, "r");
+  context.after(() => fs.closeSync(descriptor));
+  execFileSync("flock", ["3"], { stdio: ["ignore", "ignore", "inherit", descriptor] });
+}
+
 /** Named imports of Node.js's modules get the test's mocks, until the test ends. */
 function followMocks(context: TestContext): void {
   syncBuiltinESMExports();
@@ -534,6 +541,20 @@ test("A flock outranks a start time that another time namespace shows", CONTAINE
   await assert.rejects(lockDirectory(options(directory)), /in use by process/u);
 });
 
+test(
+  "Another program's flock does not speak for an owner whose pid is gone",
+  CONTAINERS,
+  async (t) => {
+    const directory = temporaryDirectory();
+    const owner = startOwner(directory, ["unshare", "--net"]);
+    await owner.locked;
+    owner.child.kill("SIGKILL");
+    await owner.gone;
+    holdFlock(t, directory);
+    await (await lockDirectory(options(directory))).release();
+  },
+);
+
 test("A killed owner that its parent has not reaped is replaced at once", CONTAINERS, async (t) => {
   const directory = temporaryDirectory();
   const parent = ["sh", "-c", 'exec 3<&0; unshare --net "$@" <&3 & exec sleep 600', "sh"];
@@ -556,9 +577,7 @@ test(
   async (t) => {
     const directory = temporaryDirectory();
     leaveLock(directory, { ...ELSEWHERE, hasFlock: true }, PAST);
-    const descriptor = fs.openSync(directory, "r");
-    t.after(() => fs.closeSync(descriptor));
-    execFileSync("flock", ["3"], { stdio: ["ignore", "ignore", "inherit", descriptor] });
+    holdFlock(t, directory);
     await assert.rejects(lockDirectory(options(directory)), /or another program holds its flock/u);
   },
 );

@@ -28,7 +28,7 @@ import { NodeFileSystem } from "../file-system/node-file-system.ts";
 import { ReserveFiles } from "../log/reserve-files.ts";
 import {
   forgetOwner,
-  hasLeftGuard,
+  hasEnded,
   isKnownToLive,
   isLocal,
   judge,
@@ -144,8 +144,7 @@ async function clearLock(
   if (await sockets.findsListener()) throw lockedBy(directory, owner);
   const flock = sockets.flock.take();
   // A flock that no living owner claims is another program's, as in `flock DIRECTORY raft-kv …`.
-  // Only the guard proves that here, since /proc may show another namespace's view.
-  if (flock === "busy" && owner?.hasFlock && !hasLeftGuard(owner, self)) {
+  if (flock === "busy" && owner?.hasFlock && !hasEnded(owner, self)) {
     const holder = `${describe(owner)}, or another program holds its flock`;
     throw new DirectoryLockedError(`${directory} is in use by ${holder}`);
   }

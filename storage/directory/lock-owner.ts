@@ -129,20 +129,22 @@ export function isKnownToLive(owner: Owner | undefined, self: Owner): boolean {
   return isVisible && startTimeOf(owner.pid) === owner.startTime;
 }
 
-/** Only one process at a time listens on a guard, and now it is this one. */
-export function hasLeftGuard(owner: Owner, self: Owner): boolean {
-  return owner.boot === self.boot && owner.guard !== "" && owner.guard === self.guard;
+/** Whether the kernel proves it. /proc does not: it may hide a process, or shift its start time. */
+export function hasEnded(owner: Owner, self: Owner): boolean {
+  if (owner.host !== self.host || owner.boot !== self.boot) return false;
+  // Only one process at a time listens on a guard, and now it is this one.
+  if (owner.guard !== "" && owner.guard === self.guard) return true;
+  return owner.pidNamespace === self.pidNamespace && !processExists(owner.pid);
 }
 
 export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" | "unknown" {
   if (owner === undefined) return "unknown";
+  if (hasEnded(owner, self)) return "dead";
   if (owner.host !== self.host || owner.boot !== self.boot) return "unknown";
-  if (hasLeftGuard(owner, self)) return "dead";
-  if (owner.pidNamespace !== self.pidNamespace) return "unknown";
-  const startTime = self.boot === "" ? undefined : startTimeOf(owner.pid);
-  if (startTime !== undefined) return startTime === owner.startTime ? "alive" : "dead";
-  // /proc may be missing, or hide the process, as with hidepid. Only its existence can be checked.
-  return processExists(owner.pid) ? "unknown" : "dead";
+  const isVisible = self.boot !== "" && owner.pidNamespace === self.pidNamespace;
+  const startTime = isVisible ? startTimeOf(owner.pid) : undefined;
+  if (startTime === undefined) return "unknown";
+  return startTime === owner.startTime ? "alive" : "dead";
 }
 
 function bootId(): string {
@@ -176,6 +178,6 @@ function processExists(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return Object(error).code === "EPERM";
+    return Object(error).code !== "ESRCH";
   }
 }
