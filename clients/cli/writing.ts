@@ -77,9 +77,7 @@ export async function del(context: Context, [typed]: readonly string[], values: 
       : `${deleted} deleted, revision ${revision}`;
     await write(io.stdout, `${text}\n`);
     if (revisions !== undefined && !isJson) {
-      const command = undoCommand(typed ?? "", revisions, placeOf(context, values));
-      const took = `the deletion took the revisions ${revisions.join(" ")}`;
-      await say(io, `${took}; to undo all of it: ${command}`);
+      await say(io, undoAdvice(typed ?? "", revisions, placeOf(context, values)));
     }
     await tellOfCollections(context, typed === undefined ? undefined : typedPrefix(typed));
     return deleted > 0 ? EXIT.ok : EXIT.absent;
@@ -95,15 +93,22 @@ export async function del(context: Context, [typed]: readonly string[], values: 
 }
 
 /**
- * `undo` would refuse a whole revision if one of its keys has been written again. The deletion has
- * spared collections, at which an export of an earlier revision would end.
+ * `undo` would refuse a whole revision if one of its keys has been written again. The export goes
+ * to a file first, because the import may push the deleted values out of the history. It skips the
+ * collections, which the deletion has spared and which an earlier revision does not have.
  */
-function undoCommand(prefix: string, [first = 1]: readonly number[], place: string): string {
-  const before = `raft-kv export ${quoted(prefix)} --strings-only --revision ${first - 1} ${place}`;
-  return `${before} | raft-kv import --existing skip ${place}`;
+function undoAdvice(prefix: string, revisions: readonly number[], place: string): string {
+  const [first = 1] = revisions;
+  const file = `deleted-${first}.ndjson`;
+  const before = `--strings-only --revision ${first - 1} ${place} -- ${quoted(prefix)}`;
+  return [
+    `the deletion took the revisions ${revisions.join(" ")}; to undo all of it: ` +
+      `raft-kv export ${before} > ${file} && raft-kv import --existing skip ${place} < ${file}`,
+    "that leaves out keys with a lease, and writes during the deletion; `undo` restores those, too",
+  ].join("\n");
 }
 
-/** The options that reach the same database, since the shell's variables may name another cluster. */
+/** The options that reach the same database. The shell's variables may name another cluster. */
 function placeOf({ client }: Context, values: Values): string {
   const given = (["db", "token-file", "tls-cert", "tls-key", "tls-ca"] as const).flatMap((name) => {
     const value = values[name];

@@ -242,8 +242,8 @@ test("Undo ends its watch only after it has read the old values", async () => {
 });
 
 /** More keys than one revision deletes. */
-const MANY = Array.from({ length: 2_001 }, (_, at) => `{"key":"k${at}","value":"v"}`).join("\n");
-const LIST = '{"key":"k-list","type":"list","elements":[{"value":"v"}]}';
+const MANY = Array.from({ length: 2_001 }, (_, at) => `{"key":"-k${at}","value":"v"}`).join("\n");
+const LIST = '{"key":"-k-list","type":"list","elements":[{"value":"v"}]}';
 
 test("A deletion in several revisions lists them as JSON", async () => {
   await run(["import", "--fast"], MANY);
@@ -252,31 +252,33 @@ test("A deletion in several revisions lists them as JSON", async () => {
   assert.deepEqual([rest, said], [{ deleted: 2_001, revisions: [revision - 1, revision] }, ""]);
 });
 
-for (const words of ["k --prefix --db 0", "--all --db 0", "k --prefix --db 1", "--all --db 1"]) {
+/** A pipe would let the import push the history out before the export has read it. */
+const THROUGH_FILE = /raft-kv (export .*) > (\S+) && raft-kv (import .*) < \2\n/u;
+
+for (const words of ["--db 0 --prefix -- -k", "--db 0 --all", "--db 1 --prefix -- -k"]) {
   test(`The advice of del ${words} brings all keys back, beside a later write`, async () => {
-    const db = words.split(" ").slice(-2);
+    const db = words.split(" ").slice(0, 2);
     await run(["import", "--fast", ...db], MANY);
     // The deletion spares a collection, which the history does not have.
     assert.equal((await run(["import", ...db], LIST))[0], 0);
     const [, text, advice] = await run(["del", ...words.split(" ")]);
     assert.match(text, /^2001 deleted, revision \d+\n$/u);
-    await run(["put", "k1", "later", ...db]);
-    const commands = /raft-kv (.*) \| raft-kv (.*)/u.exec(advice.replaceAll("'", ""));
-    const [, from = "", to = ""] = commands ?? assert.fail(advice);
+    await run(["put", ...db, "--", "-k1", "later"]);
+    const commands = THROUGH_FILE.exec(advice.replaceAll("'", ""));
+    const [, from = "", , to = ""] = commands ?? assert.fail(advice);
     await run(to.split(" "), (await run(from.split(" ")))[1]);
     assert.equal((await run(["list", "--count", ...db]))[1], "2001\n");
-    assert.match((await run(["get", "k1", ...db]))[1], /^later/u);
+    assert.match((await run(["get", ...db, "--", "-k1"]))[1], /^later/u);
   });
 }
 
-test("The advice of del names the cluster of the deletion in both commands", async () => {
+test("The advice of del names the cluster of the deletion, and what it leaves out", async () => {
   await run(["import", "--fast"], MANY);
   const env = { RAFT_KV_ENDPOINTS: "production:8001" };
   const [, , advice] = await run(["del", "--all", "-e", "staging:8001"], "", env);
-  assert.match(
-    advice,
-    /export .*--endpoint '\S*staging:8001'.* \| .*--endpoint '\S*staging:8001'/u,
-  );
+  const [, from = "", , to = ""] = THROUGH_FILE.exec(advice) ?? assert.fail(advice);
+  for (const command of [from, to]) assert.match(command, /--endpoint '\S*staging:8001'/u);
+  assert.match(advice, /leaves out keys with a lease, and writes during the deletion/u);
 });
 
 test("what changed since a revision is shown, and one revision can be taken back", async () => {
