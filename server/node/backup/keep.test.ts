@@ -134,7 +134,7 @@ test("The latest state is not that of an empty cluster that has followed a resto
   const last = await backUp(PRESENT, 6, 2, 100_000_000_001);
   assert.equal((await latest()).cluster, PRESENT);
   const empty = await backUp(LOST, 9, 1);
-  await assert.rejects(latest(), new RegExp(`${last} .* name that backup`, "u"));
+  await assert.rejects(latest(), new RegExp(`${last} .* name that backup.* name ${empty}$`, "u"));
   assert.deepEqual([(await latest(last)).cluster, (await latest(empty)).cluster], [PRESENT, LOST]);
   const restored = "0123456789abcdef-f00000000003";
   await backUp(restored, 12, 2, 200_000_000_001);

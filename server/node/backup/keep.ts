@@ -66,7 +66,7 @@ export async function checkFounding(place: Place, backup: Founding, advice: stri
   }
 }
 
-/** A restore raises the revision, so a cluster that is behind an earlier one may have begun empty. */
+/** Rejects if the cluster is behind an earlier one, since it may then have begun empty. */
 export async function checkRevision(place: Place, newest: Archive, advice: string): Promise<void> {
   const backups = backupsIn(await place.list());
   const others = backups.filter((backup) => isNamedFor(backup, newest.cluster) === false);

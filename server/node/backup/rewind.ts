@@ -28,7 +28,7 @@ import { placeAt, readBackup } from "./source.ts";
 export type Moment = { readonly revision: number } | { readonly timeMs: number };
 
 const CHOOSE =
-  "For its data, name that backup instead of the directory. For the later cluster, restore its newest backup without rewind";
+  "For its data, name that backup instead of the directory. For the later cluster's data,";
 
 /** `from` is a place of backups, or one backup in it, with the journal next to it. */
 export async function rewind(from: string, moment: Moment, file: string): Promise<Written> {
@@ -36,17 +36,20 @@ export async function rewind(from: string, moment: Moment, file: string): Promis
   const place = placeAt(isOne ? dirname(from) : from);
   const names = await place.list();
   const base = isOne ? basename(from) : await lastBefore(place, names, moment);
+  const address = place.addressOf(base);
   const machine = new KvStateMachine();
   try {
-    const archive = await loadArchive(place.addressOf(base), machine);
+    const archive = await loadArchive(address, machine);
     if (!isBefore(archive, moment)) throw new Error(`${from} was made after that moment`);
     const replay = new Replay(machine, moment, archive);
     const pieces = piecesOf(archive.cluster, names);
     const isLatest = "timeMs" in moment && !Number.isFinite(moment.timeMs);
     // The newest backup may be of an empty cluster, which nodes have bootstrapped on new disks.
     const isNewest = isLatest && !isOne;
-    if (isNewest) await checkRevision(place, archive, CHOOSE);
-    if (isNewest || pieces.length > 0) await checkFounding(place, archive, CHOOSE);
+    if (isNewest) await checkRevision(place, archive, `${CHOOSE} name ${address}`);
+    if (isNewest || pieces.length > 0) {
+      await checkFounding(place, archive, `${CHOOSE} restore ${address} without rewind`);
+    }
     const first = pieces.findLastIndex(({ after }) => after <= archive.index);
     for (const { name } of pieces.slice(Math.max(0, first))) {
       if (replay.isDone) break;
