@@ -141,6 +141,14 @@ test("The latest state is not that of an empty cluster that has followed a resto
   assert.equal((await latest()).cluster, restored);
 });
 
+test("The latest state is not a later backup of a member that lagged", async () => {
+  const complete = await backUp(PRESENT, 5);
+  await backUp(PRESENT, 9, 2, 0, 2);
+  const latest = { timeMs: Number.POSITIVE_INFINITY };
+  const rewinding = backupFiles.rewind(directory, latest, join(directory, "then"));
+  await assert.rejects(rewinding, new RegExp(`${complete} has a higher revision`, "u"));
+});
+
 test("a single backup that is replaced remains under another name", async () => {
   const path = join(directory, "today.backup");
   const save = async (second: number) => {

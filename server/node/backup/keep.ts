@@ -66,15 +66,12 @@ export async function checkFounding(place: Place, backup: Founding, advice: stri
   }
 }
 
-/** Rejects if the cluster is behind an earlier one, since it may then have begun empty. */
+/** Rejects if the newest backup is behind another: that of an empty cluster, or a stale one. */
 export async function checkRevision(place: Place, newest: Archive, advice: string): Promise<void> {
-  const backups = backupsIn(await place.list());
-  const others = backups.filter((backup) => isNamedFor(backup, newest.cluster) === false);
-  const lastOfEach = new Map(others.map(({ mark, name }) => [mark, name]));
-  for (const name of [...lastOfEach.values()].toReversed()) {
+  for (const { name } of backupsIn(await place.list()).toReversed()) {
     if (((await descriptionOf(place, name))?.revision ?? 0) <= newest.revision) continue;
-    const why = "belongs to an earlier cluster that had a higher revision";
-    throw new Error(`${place.addressOf(name)} ${why}. ${advice}`);
+    const found = `${place.addressOf(name)} has a higher revision than the newest backup`;
+    throw new Error(`${found}. ${advice}`);
   }
 }
 

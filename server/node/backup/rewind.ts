@@ -27,8 +27,7 @@ import { placeAt, readBackup } from "./source.ts";
 /** A revision, or a time on the leader's wall clock; infinite for the journal's end. */
 export type Moment = { readonly revision: number } | { readonly timeMs: number };
 
-const CHOOSE =
-  "For its data, name that backup instead of the directory. For the later cluster's data,";
+const CHOOSE = "For its data, name that backup instead of the directory. Otherwise";
 
 /** `from` is a place of backups, or one backup in it, with the journal next to it. */
 export async function rewind(from: string, moment: Moment, file: string): Promise<Written> {
@@ -46,10 +45,10 @@ export async function rewind(from: string, moment: Moment, file: string): Promis
     const isLatest = "timeMs" in moment && !Number.isFinite(moment.timeMs);
     // The newest backup may be of an empty cluster, which nodes have bootstrapped on new disks.
     const isNewest = isLatest && !isOne;
-    if (isNewest) await checkRevision(place, archive, `${CHOOSE} name ${address}`);
     if (isNewest || pieces.length > 0) {
       await checkFounding(place, archive, `${CHOOSE} restore ${address} without rewind`);
     }
+    if (isNewest) await checkRevision(place, archive, `${CHOOSE} name ${address}`);
     const first = pieces.findLastIndex(({ after }) => after <= archive.index);
     for (const { name } of pieces.slice(Math.max(0, first))) {
       if (replay.isDone) break;
