@@ -212,7 +212,10 @@ for (const engine of ["memory", "disk"]) {
     // The signal moves the wall clock, as a suspension does, so that the lock must be checked.
     const suspension = `data:text/javascript,process.on("SIGURG", () => {
       const { now } = Date; Date.now = () => now() + 60_000; console.log("suspended"); })`;
-    const node = start(context, [process.execPath, "--import", suspension], [...words, ...flags]);
+    const nfs = `data:text/javascript,import fs from "node:fs"; const { statfsSync } = fs;
+      fs.statfsSync = (path) => ({ ...statfsSync(path), type: 0x6969 })`;
+    const launcher = [process.execPath, "--import", suspension, "--import", nfs];
+    const node = start(context, launcher, [...words, ...flags]);
     const statusOf = async (path: string, init: RequestInit = {}): Promise<number> =>
       (await fetch(`${url}${path}`, { ...init, signal: AbortSignal.timeout(PATIENCE_MS) })).status;
     const put = (key: string) => statusOf(`/v1/kv/${key}`, { method: "PUT", body: "x" });
