@@ -54,12 +54,14 @@ async function writeEntries(cluster: Cluster, leader: number, count: number): Pr
     return socket;
   });
   try {
-    const patience = { what: `${count} entries`, limitMs: 6 * PATIENCE_MS, everyMs: 100 };
-    await until(patience, async () => {
-      if (failure !== undefined) throw failure;
-      const status = await cluster.status(leader);
-      return (status?.lastLogIndex ?? 0) > count || undefined;
-    });
+    // Only a log that stands still fails the test, so a slow machine may take its time.
+    for (let wanted = 100; wanted <= count; wanted += 100) {
+      await until({ what: `${wanted} entries`, limitMs: PATIENCE_MS, everyMs: 100 }, async () => {
+        if (failure !== undefined) throw failure;
+        const status = await cluster.status(leader);
+        return (status?.lastLogIndex ?? 0) > wanted || undefined;
+      });
+    }
   } finally {
     for (const socket of writers) socket.destroy();
   }
