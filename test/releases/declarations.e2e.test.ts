@@ -13,16 +13,11 @@ import { DECLARATIONS_FILE, loadDeclarations } from "../meta/declarations/shapes
 import { ROOT, serverScript } from "../real/support/cluster-process.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
-/** A parameter may accept more. An exported type may not, because programs read it. */
-const OPT_OUT = "raft-kv KvClient.collection(options).serializer: new member false";
-
 /**
  * The intended changes since a release, by its version, as the test prints them. Only what
  * docs/stability.md permits belongs here, such as a new error code.
  */
-const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
-  "0.8.0": ['raft-kv KvClient(options).edition: new member "2027b"', OPT_OUT],
-};
+const ACCEPTED: Readonly<Record<string, readonly string[]>> = {};
 
 test("The published declarations have not changed since the last two releases", async (context) => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");
