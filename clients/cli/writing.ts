@@ -94,16 +94,17 @@ export async function del(context: Context, [typed]: readonly string[], values: 
 
 /**
  * `undo` would refuse a whole revision if one of its keys has been written again. The export goes
- * to a file first, because the import may push the deleted values out of the history. It skips the
- * collections, which the deletion has spared and which an earlier revision does not have.
+ * to a file first, because the import may push the deleted values out of the history. The file may
+ * then be their only copy, so a second attempt gets a new one. The export skips the collections,
+ * which the deletion has spared and which an earlier revision does not have.
  */
 function undoAdvice(prefix: string, revisions: readonly number[], place: string): string {
   const [first = 1] = revisions;
-  const file = `deleted-${first}.ndjson`;
   const before = `--strings-only --revision ${first - 1} ${place} -- ${quoted(prefix)}`;
   return [
     `the deletion took the revisions ${revisions.join(" ")}; to undo all of it: ` +
-      `raft-kv export ${before} > ${file} && raft-kv import --existing skip ${place} < ${file}`,
+      `copy=$(mktemp deleted-${first}.XXXXXX) && raft-kv export ${before} > "$copy" && ` +
+      `raft-kv import --existing skip ${place} < "$copy"`,
     "that leaves out keys with a lease, and writes during the deletion; `undo` restores those, too",
   ].join("\n");
 }

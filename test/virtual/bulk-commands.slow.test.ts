@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmdirSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, test } from "node:test";
@@ -279,6 +280,24 @@ test("The advice of del names the cluster of the deletion, and what it leaves ou
   const [, from = "", , to = ""] = THROUGH_FILE.exec(advice) ?? assert.fail(advice);
   for (const command of [from, to]) assert.match(command, /--endpoint '\S*staging:8001'/u);
   assert.match(advice, /leaves out keys with a lease, and writes during the deletion/u);
+});
+
+test("The advice of del keeps its private copy when a second export fails", async (context) => {
+  await run(["import", "--fast"], MANY);
+  const [, , advice] = await run(["del", "--all"]);
+  const [line] = /(?<=to undo all of it: ).*/u.exec(advice) ?? assert.fail(advice);
+  const cwd = mkdtempSync(join(tmpdir(), "raft-kv-undo-"));
+  context.after(() => rmSync(cwd, { recursive: true }));
+  const paste = (commands: string): number | null =>
+    spawnSync("bash", ["-c", `umask 022; raft-kv() { ${commands}; }; ${line}`], { cwd }).status;
+
+  // The import is interrupted, and the history has moved on before the next attempt.
+  assert.equal(paste('[ "$1" = export ] && echo keys || return 3'), 3);
+  assert.equal(paste('[ "$1" = import ] || return 3'), 3);
+  const files = readdirSync(cwd).map((name) => join(cwd, name));
+  const copies = files.filter((file) => readFileSync(file, "utf8") === "keys\n");
+  const modes = copies.map((file) => statSync(file).mode & 0o777);
+  assert.deepEqual(modes, [0o600]);
 });
 
 test("what changed since a revision is shown, and one revision can be taken back", async () => {
