@@ -103,7 +103,7 @@ function undoAdvice(prefix: string, revisions: readonly number[], place: string)
   const before = `--strings-only --revision ${first - 1} ${place} -- ${quoted(prefix)}`;
   return [
     `the deletion took the revisions ${revisions.join(" ")}; to undo all of it: ` +
-      `copy=$(mktemp deleted-${first}.XXXXXX) && raft-kv export ${before} > "$copy" && ` +
+      `copy=$(mktemp deleted-${first}.XXXXXX) && raft-kv export ${before} >> "$copy" && ` +
       `raft-kv import --existing skip ${place} < "$copy"`,
     "that leaves out keys with a lease, and writes during the deletion; `undo` restores those, too",
   ].join("\n");

@@ -254,7 +254,7 @@ test("A deletion in several revisions lists them as JSON", async () => {
 });
 
 /** A pipe would let the import push the history out before the export has read it. */
-const THROUGH_FILE = /raft-kv (export .*) > (\S+) && raft-kv (import .*) < \2\n/u;
+const THROUGH_FILE = /raft-kv (export .*) >> (\S+) && raft-kv (import .*) < \2\n/u;
 
 for (const words of ["--db 0 --prefix -- -k", "--db 0 --all", "--db 1 --prefix -- -k"]) {
   test(`The advice of del ${words} brings all keys back, beside a later write`, async () => {
@@ -288,8 +288,9 @@ test("The advice of del keeps its private copy when a second export fails", asyn
   const [line] = /(?<=to undo all of it: ).*/u.exec(advice) ?? assert.fail(advice);
   const cwd = mkdtempSync(join(tmpdir(), "raft-kv-undo-"));
   context.after(() => rmSync(cwd, { recursive: true }));
+  // With -C, the shell refuses `>` to a file that exists.
   const paste = (commands: string): number | null =>
-    spawnSync("bash", ["-c", `umask 022; raft-kv() { ${commands}; }; ${line}`], { cwd }).status;
+    spawnSync("bash", ["-Cc", `umask 022; raft-kv() { ${commands}; }; ${line}`], { cwd }).status;
 
   // The import is interrupted, and the history has moved on before the next attempt.
   assert.equal(paste('[ "$1" = export ] && echo keys || return 3'), 3);
