@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { budgetText } from "../../../../server/kv/3-execution/limits/budget.ts";
 import type { Outcome } from "./attempt.ts";
 import { isExpected } from "./expected.ts";
 
@@ -14,6 +15,14 @@ test("A refusal is a fault unless the attempt is listed with that reason", () =>
   assert.equal(isExpected("values", { title: "mget {k}" }, [TOO_LARGE]), true);
   assert.equal(isExpected("values", { title: "mget {k}" }, [MISTYPED]), false);
 });
+
+for (const limit of ["elements", "bytes", "examined", "memory", "reply"] as const) {
+  test(`A refusal for the limit "${limit}" is expected only of an attempt that is listed`, () => {
+    const refusal: Outcome = { kind: "refused", text: `ERR ${budgetText({ limit, most: 1 })}` };
+    assert.equal(isExpected("huge-set", { title: "smembers k x1" }, [refusal]), true);
+    assert.equal(isExpected("set", { title: "smembers k x1" }, [refusal]), false);
+  });
+}
 
 test("A busy node may refuse a part of a crowd, but not all of it", () => {
   assert.equal(isExpected("values", { title: "get k" }, [BUSY, ANSWERED]), true);

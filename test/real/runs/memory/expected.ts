@@ -9,7 +9,7 @@ import type { Attempt, Outcome } from "./attempt.ts";
 type Refusal = readonly [reason: RegExp, ...titles: string[]];
 
 const SIZE =
-  /too large|too much(?: memory| data|;)|too many keys|more than \d+ MiB|budget|raise the limit|not enough memory|takes too long for a script/u;
+  /too large|too much(?: memory| data|;)|too many keys|more than \d+ MiB|Ask for less|budget|raise the limit|not enough memory|takes too long for a script/u;
 const FULL = /^OOM |QUOTA_EXCEEDED/u;
 /** The other clients of a crowd have filled the node's account, or grown the value. */
 const CROWDED =
