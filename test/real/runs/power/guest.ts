@@ -104,8 +104,8 @@ export async function outputAtEnd(job: Job, name: string): Promise<string> {
 function qemuArguments({ shellPort, guestPort }: Rig, { init, disks }: Machine): readonly string[] {
   const forwards = `hostfwd=tcp:127.0.0.1:${shellPort}-:7,hostfwd=tcp:127.0.0.1:${guestPort}-:8001`;
   const options = [
-    // qemu takes the first accelerator that works.
-    "-accel kvm -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none -no-reboot",
+    // In some virtual machines KVM starts, but then halts the guest, and qemu does not end.
+    "-accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none -no-reboot",
     "-serial stdio -kernel root/vmlinuz -device virtio-rng-pci",
     `-nic user,model=virtio-net-pci,restrict=on,${forwards}`,
     `-drive if=none,id=root,cache=unsafe,file=${init}.qcow2 -device nvme,drive=root,serial=root`,
