@@ -20,6 +20,7 @@ const SLOW_SCRIPT = /the script runs too long/u;
 const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
   values: [
     [/too long to compare/u, "lcs"],
+    [/cannot be part of a transaction/u, "lcs k ballast0 x"],
     [SIZE, "get k x31", "mget {31:k}", "mget {k}", "mset {7:", "bitop and"],
     // These read more than the reply of a write may have.
     [SIZE, "mget {7:ballast#} x7", "bitop xor d {15:k} x1"],
