@@ -184,8 +184,11 @@ function secretsOf({ world, namespace }: Operator): Promise<unknown> {
 
 async function monitor(operator: Operator): Promise<void> {
   await operator.type("monitoring.rules=true");
-  const areReady = (await scrape(operator)).map((text) => /^raft_kv_ready 1$/mu.test(text));
-  assert.deepEqual(areReady, [true, true, true]);
+  // A single scrape may fall into an election.
+  await operator.until("the monitor scrapes three ready nodes", async () => {
+    const texts = await scrape(operator);
+    return texts.length === 3 && texts.every((text) => /^raft_kv_ready 1$/mu.test(text));
+  });
   await assertRulesAndBoard(operator);
   await operator.run(`helm template other docs/deploy/helm \\
     --set existingSecret=own,tls.issuerRef.name=own,spread.machines=preferred,spread.zones=required |
