@@ -133,7 +133,7 @@ async function clearLock(
   const path = join(directory, LOCK);
   const ownerPath = join(directory, OWNER);
   const position = positionOf(path);
-  const owner = readOwner(ownerPath);
+  let owner = readOwner(ownerPath);
   const state = position === undefined ? "dead" : judge(owner, self);
   if (state === "alive" || isKnownToLive(owner, self)) throw lockedBy(directory, owner);
   if (state === "unknown") {
@@ -143,6 +143,8 @@ async function clearLock(
   // The kernel is asked after the wait, during which an owner that was stopping has ended.
   if (await sockets.findsListener()) throw lockedBy(directory, owner);
   const flock = sockets.flock.take();
+  // The winner of two simultaneous starts may have written its name only during the wait.
+  owner = readOwner(ownerPath) ?? owner;
   // A flock that no living owner claims is another program's, as in `flock DIRECTORY raft-kv …`.
   if (flock === "busy" && owner?.hasFlock && !hasEnded(owner, self)) {
     const holder = `${describe(owner)}, or another program holds its flock`;

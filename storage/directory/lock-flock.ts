@@ -42,14 +42,19 @@ export class Flock {
 }
 
 function flock(descriptor: number): Outcome {
-  const { status, stderr } = spawnSync("flock", ["-xn", "3"], {
-    stdio: ["ignore", "ignore", "pipe", descriptor],
-    // The loader would complain of a missing LD_PRELOAD on standard error.
-    env: { PATH: process.env["PATH"] },
-    timeout: TIMEOUT_MS,
-    killSignal: "SIGKILL",
-  });
-  if (status === 0) return "held";
-  // BusyBox exits with 1 after any error, but is silent only about a conflict.
-  return status === 1 && stderr.length === 0 ? "busy" : "unavailable";
+  try {
+    const { status, stderr } = spawnSync("flock", ["-xn", "3"], {
+      stdio: ["ignore", "ignore", "pipe", descriptor],
+      // The loader would complain of a missing LD_PRELOAD on standard error.
+      env: { PATH: process.env["PATH"] },
+      timeout: TIMEOUT_MS,
+      killSignal: "SIGKILL",
+    });
+    if (status === 0) return "held";
+    // BusyBox exits with 1 after any error, but is silent only about a conflict.
+    return status === 1 && stderr.length === 0 ? "busy" : "unavailable";
+  } catch {
+    // The permission model of Node.js throws, whereas other failures to start have no status.
+    return "unavailable";
+  }
 }
