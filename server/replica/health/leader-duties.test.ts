@@ -157,6 +157,14 @@ describe("a leader whose disk is full", () => {
     assert.deepEqual([bench.offers, bench.timesAsked], [[3, 3], 5]);
   });
 
+  test("stays if its own report shows room, since the reports then miss the cause", () => {
+    const bench = new Bench();
+    bench.tick("leader", false);
+    bench.withRoom = [SELF, 2, 3];
+    bench.tick("leader", false, 3);
+    assert.deepEqual([bench.offers, bench.timesAsked], [[3], 1]);
+  });
+
   test("writes no time entries", () => {
     const bench = new Bench();
     bench.tick("leader", false);

@@ -121,13 +121,17 @@ export class LeaderDuties<Result> {
     }
   }
 
-  /** Without room at a majority, a successor would accept writes that cannot commit. */
+  /**
+   * Without room at a majority, a successor would accept writes that cannot commit. If this node's
+   * own report shows room, the reports miss the cause, such as a lack of file descriptors, and so
+   * say nothing about the others.
+   */
   #handOverToRoom(withRoom: ReadonlySet<NodeId>): void {
     const { node, clock } = this.#deps;
     const { progress, id: self } = node.status();
     const others = progress.filter(({ id, role }) => id !== self && role === "voter");
     const isMajority = 2 * others.filter(({ id }) => withRoom.has(id)).length > others.length + 1;
-    if (isMajority && !this.hasRoom) this.handOver(clock.now(), withRoom);
+    if (isMajority && !this.hasRoom && !withRoom.has(self)) this.handOver(clock.now(), withRoom);
   }
 
   /** Asks the most up-to-date reachable voter among these to take over (3.10). */
