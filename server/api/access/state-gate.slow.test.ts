@@ -89,6 +89,17 @@ test("etcd's Authenticate does not say that tokens are off before the node knows
   assert.match(await answer, RETRYABLE.etcd);
 });
 
+for (const login of [["AUTH"], ["HELLO", "3", "AUTH"]]) {
+  test(`${login[0]} accepts nobody before the node knows whether tokens are needed`, async (context) => {
+    const gateway = emptyNode();
+    const { ask, held } = await portsOf(context, gateway);
+    const answer = ask("redis", encode([...login, "default", ""]));
+    await held();
+    gateway.clock.advance(3_010);
+    assert.match(await answer, RETRYABLE.redis);
+  });
+}
+
 test("A body above the oldest release's limit gets no final refusal without a state", async (context) => {
   const gateway = emptyNode();
   gateway.statusOverrides = { state: "repairing" };

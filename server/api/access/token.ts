@@ -21,6 +21,11 @@ export function isToken(text: string): boolean {
   return TOKEN.test(text);
 }
 
+/** Also true for a token that was cut short or mistyped. */
+export function beginsLikeToken(text: string): boolean {
+  return text.startsWith(BEGINNING);
+}
+
 export function hashOf(token: string): string {
   return createHash("sha256").update(token).digest("hex");
 }

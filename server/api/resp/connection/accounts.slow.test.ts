@@ -381,6 +381,37 @@ test("connections that have subscribed count as watches until they end", async (
   assert.match(await other.command("SUBSCRIBE", channel), /subscribe/u);
 });
 
+for (const login of [["AUTH"], ["HELLO", "2", "AUTH"]]) {
+  test(`${login[0]} accepts the user default with any password while no token is needed`, async () => {
+    const talker = new Talker(gateway);
+    assert.equal(await talker.command(...login, "default", ""), WRONG);
+    await change(requireTokens(false));
+    for (const password of ["", "old-password"]) {
+      assert.match(await talker.command(...login, "default", password), /^\+OK|^\*14/u);
+    }
+    assert.equal(await talker.command("SET", "bank:a", "1"), "+OK\r\n");
+    assert.equal(await talker.command(...login, "ann", "secret"), WRONG);
+    for (const token of [newToken(), shop.slice(0, -1)]) {
+      assert.equal(await talker.command(...login, "default", token), WRONG);
+    }
+    assert.match(await talker.command("AUTH", "old-password"), /^-ERR AUTH <password> called/u);
+  });
+}
+
+test("A login without a token gives up the earlier token, and ends when tokens are needed", async () => {
+  await change(requireTokens(false));
+  const talker = new Talker(gateway);
+  await talker.command("AUTH", "default", shop);
+  assert.equal(await talker.command("GET", "bank:a"), NO_KEYS);
+  await talker.command("AUTH", "default", "");
+  assert.equal(await talker.command("ACL", "WHOAMI"), "$7\r\ndefault\r\n");
+  await talker.say("HELLO 3\r\nSUBSCRIBE bank:news\r\n");
+  assert.equal(await talker.command("AUTH", "default", ""), "+OK\r\n");
+  await change(requireTokens(true));
+  gateway.clock.advance(1_000);
+  assert.equal(talker.isEnded, true);
+});
+
 test("a revoked token does nothing more on a connection that is open", async () => {
   const talker = new Talker(gateway);
   await talker.command("AUTH", shop);

@@ -16,7 +16,7 @@ import type { LongCalls } from "../../access/long-calls.ts";
 import { ofStep, writtenBy } from "../../access/needs.ts";
 import { may, type Need, type Principal } from "../../access/principal.ts";
 import type { StateGate } from "../../access/state-gate.ts";
-import { isToken } from "../../access/token.ts";
+import { beginsLikeToken, isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
@@ -266,15 +266,19 @@ export class Account {
     return TOO_MANY_GUESSES;
   }
 
-  /** Whether the token is valid, and the optional user name matches its name. */
+  /**
+   * Whether the token is valid, and the optional user name matches its name. While no token is
+   * needed, the user `default` may have any other password, as at a Redis without a password.
+   */
   authenticate(token: ByteString, user: ByteString | undefined): boolean {
     const principal = this.#accounts.parts.keyring.find(token);
     const isSame =
       user === undefined || user === "default" || user === bytesOf(principal?.name ?? "");
-    if (principal === undefined || !isSame) return false;
+    const isEverybody = this.needsNoPassword && user === "default" && !beginsLikeToken(token);
+    if (!isEverybody && (principal === undefined || !isSame)) return false;
     this.leave();
     this.#principal = principal;
-    this.#bindToRights(principal);
+    this.#bindToRights(principal ?? EVERYBODY);
     return true;
   }
 

@@ -50,6 +50,12 @@ test("the port takes no data commands, and shares no messages with the Redis por
   assert.equal(await client.say(), "");
 });
 
+test("The port accepts the user default while no token is needed", async () => {
+  const client = new Cluster([1]).node(1).atSentinel();
+  assert.equal(await client.command("AUTH", "default", "old-password"), "+OK\r\n");
+  assert.match(await client.command("HELLO", "3", "AUTH", "default", ""), /sentinel/u);
+});
+
 test("the port needs a token, and any token may subscribe there", async () => {
   const node = new Cluster([1]).node(1);
   const change = (decide: Decide<TokenRefusal>) =>
