@@ -136,6 +136,18 @@ export function rangeOf<Options extends object>(
   return all;
 }
 
+/** The parts of a deletion that were answered before a later part failed. */
+export interface DeletedParts {
+  readonly deleted: number;
+  readonly revisions: readonly number[];
+}
+
+/**
+ * For the command line, by the error of `deleteRange`. It is not a field of the error, because
+ * concurrent calls of a program can share one error.
+ */
+export const deletedBefore = new WeakMap<object, DeletedParts>();
+
 export async function deleteRange(
   caller: ClusterCaller,
   range: Key | RangeToDelete,
@@ -146,13 +158,19 @@ export async function deleteRange(
   DELETE_RANGE.check({ all, ...keys }, "deleteRange", caller);
   const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
   const revisions: number[] = [];
-  for (let deleted = 0; ; ) {
-    const { body } = await caller.write({ method: "DELETE", path, headers: {} }, options);
-    const answer = decode(deleteResponseSchema, body, "unknown");
-    deleted += answer.deleted;
-    const { revision } = answer;
-    if (answer.deleted > 0) revisions.push(revision);
-    if (answer.more) continue;
-    return deleted === answer.deleted ? { deleted, revision } : { deleted, revision, revisions };
+  let deleted = 0;
+  try {
+    for (;;) {
+      const { body } = await caller.write({ method: "DELETE", path, headers: {} }, options);
+      const answer = decode(deleteResponseSchema, body, "unknown");
+      deleted += answer.deleted;
+      const { revision } = answer;
+      if (answer.deleted > 0) revisions.push(revision);
+      if (answer.more) continue;
+      return deleted === answer.deleted ? { deleted, revision } : { deleted, revision, revisions };
+    }
+  } catch (error) {
+    if (deleted > 0) deletedBefore.set(Object(error), { deleted, revisions });
+    throw error;
   }
 }

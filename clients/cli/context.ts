@@ -49,9 +49,10 @@ export interface ClientIo {
   readonly backupFiles?: () => Promise<BackupFiles>;
   /**
    * Returns a signal that fires when this process is asked to end. The process must then end
-   * itself.
+   * itself. With `endsBySignal`, its parent sees that signal in place of the exit code, so that a
+   * shell also ends the script around the command.
    */
-  readonly interrupted?: () => AbortSignal;
+  readonly interrupted?: (options?: { readonly endsBySignal: boolean }) => AbortSignal;
   /** Replaces the global functions in tests. */
   readonly ports?: Pick<KvClientOptions, "fetch" | "clock" | "random">;
 }

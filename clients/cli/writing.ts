@@ -1,5 +1,6 @@
 /** The commands that write: put, del, txn and lock. */
 import { existsSync } from "node:fs";
+import { deletedBefore } from "../calls/listing.ts";
 import { whereabouts } from "../calls/whereabouts.ts";
 import { durationText } from "../contract/duration.ts";
 import type { Key } from "../encoding/key.ts";
@@ -70,17 +71,7 @@ export async function del(context: Context, [typed]: readonly string[], values: 
     if (typed === "") {
       throw new UsageError("an empty prefix would delete all keys; if you mean that: del --all");
     }
-    const range = typed === undefined ? { all: true } : typedPrefix(typed);
-    const { deleted, revision, revisions } = await client.deleteRange(range, { lock, signal });
-    const text = isJson
-      ? jsonLine({ deleted, revision, revisions })
-      : `${deleted} deleted, revision ${revision}`;
-    await write(io.stdout, `${text}\n`);
-    if (revisions !== undefined && !isJson) {
-      await say(io, undoAdvice(typed ?? "", revisions, placeOf(context, values)));
-    }
-    await tellOfCollections(context, typed === undefined ? undefined : typedPrefix(typed));
-    return deleted > 0 ? EXIT.ok : EXIT.absent;
+    return await delRange(context, typed, values);
   }
   const key = typedKey(typed);
   const result = await client.delete(key, { ...conditionOf(values), lock, signal });
@@ -90,6 +81,37 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   if (!deleted) return isJson ? EXIT.absent : await absent(key, context);
   if (!isJson) await write(io.stdout, `deleted, revision ${revision}\n`);
   return EXIT.ok;
+}
+
+/** Without a prefix, all keys are deleted. */
+async function delRange(context: Context, typed: string | undefined, values: Values) {
+  const { client, io, isJson } = context;
+  const prefix = typed === undefined ? undefined : typedPrefix(typed);
+  const signal = context.signal ?? io.interrupted?.({ endsBySignal: true });
+  const options = { lock: lockOf(values, io.env), signal };
+  const undo = (revisions: readonly number[]): string =>
+    undoAdvice(typed ?? "", revisions, placeOf(context, values));
+  try {
+    const { deleted, revision, revisions } = await client.deleteRange(
+      prefix ?? { all: true },
+      options,
+    );
+    const text = isJson
+      ? jsonLine({ deleted, revision, revisions })
+      : `${deleted} deleted, revision ${revision}`;
+    await write(io.stdout, `${text}\n`);
+    if (revisions !== undefined && !isJson) await say(io, undo(revisions));
+    await tellOfCollections(context, prefix);
+    return deleted > 0 ? EXIT.ok : EXIT.absent;
+  } catch (error) {
+    const parts = deletedBefore.get(Object(error));
+    if (parts === undefined || !(error instanceof KvClientError)) throw error;
+    const gone = `the deletion is only partly done: at least ${parts.deleted} keys are gone`;
+    const advice = [`${gone}; repeat the command to finish it`, undo(parts.revisions)];
+    const message = `raft-kv: ${error.message}`;
+    await complain(context, { code: error.code, message, outcome: "unknown", advice });
+    return EXIT.unknown;
+  }
 }
 
 /**

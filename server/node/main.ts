@@ -147,11 +147,12 @@ function clientIo(): ClientIo {
   return { env, ...streams, devEndpoints, containerPorts: () => containerPorts(env), ...ports };
 }
 
-function interrupted(): AbortSignal {
+function interrupted({ endsBySignal } = { endsBySignal: false }): AbortSignal {
   const controller = new AbortController();
-  const ignore = onStopSignal(() => {
+  const ignore = onStopSignal((signal) => {
     // The next one ends it at once.
     ignore();
+    if (endsBySignal) process.once("exit", () => process.kill(process.pid, signal));
     controller.abort();
   });
   return controller.signal;

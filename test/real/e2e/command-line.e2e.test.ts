@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer as createHttpServer, request as send } from "node:http";
 import { createServer, type Server as TcpServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
-import { PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
+import { clientOf, PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
 
 interface Answer {
   readonly code: number;
@@ -87,6 +89,38 @@ test("a file is checked to its end before its first record is imported", async (
       [imported.code, imported.complaints],
       [0, "300 keys written up to line 300\n"],
     );
+  });
+});
+
+test("A deletion that a signal ends says what is gone, and still ends by that signal", async (t) => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const kv = clientOf(cluster);
+    for (let from = 0; from < 4_500; from += 100) {
+      await kv.batch(Array.from({ length: 100 }, (_, at) => [`a/${from + at}`, "v"] as const));
+    }
+    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+      const revision = (await cluster.leader()).revision + 1;
+      let deletions = 0;
+      const relay = createHttpServer((request, response) => {
+        const { method, url, headers } = request;
+        if (url?.includes("prefix")) deletions += 1;
+        if (deletions === 2 && url?.includes("prefix")) return void child.kill(signal);
+        const passed = send(`${cluster.urlOf(1)}${url}`, { method, headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+        );
+        request.pipe(passed);
+      });
+      t.after(() => relay.close());
+      const words = ["del", "a/", "--prefix", "-e", await listen(relay)];
+      const child = spawn(process.execPath, [serverScript(), ...words]);
+      const [complaint, end] = await Promise.all([text(child.stderr), once(child, "exit")]);
+      assert.match(complaint, /at least 2000 keys/u);
+      assert.ok(complaint.includes(`revisions ${revision}; to undo all of it: `), complaint);
+      // A shell ends its script only if the command has ended by the signal.
+      assert.deepEqual(end, [null, signal]);
+    }
+    assert.equal(await kv.count("a/"), 500);
+    await kv.close();
   });
 });
 
