@@ -12,12 +12,16 @@ groups:
           summary: "No node leads: writes wait."
           runbook: docs/troubleshooting.md#raftkvnoleader
       - alert: RaftKvNoWrites
-        # Only a leader has this metric; RaftKvNoLeader covers the rest.
-        expr: max by (namespace, job) (raft_kv_cluster_writable) == 0
+        # Both parts need a leader; RaftKvNoLeader covers the rest. A leader that cannot commit, as
+        # when the followers' disks hang, is not ready.
+        expr: >-
+          max by (namespace, job) (raft_kv_cluster_writable) == 0
+          or max by (namespace, job)
+          (raft_kv_ready and on (namespace, job, instance) raft_kv_role{role="leader"} == 1) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Writes fail: the leader or too many voters lack room or their data."
+          summary: "Writes fail: the leader cannot commit, or too many voters lack room or their data."
           runbook: docs/troubleshooting.md#raftkvnowrites
       - alert: RaftKvAllDown
         # The last hour counts, because service discovery drops the targets that are gone.

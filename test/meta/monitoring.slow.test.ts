@@ -239,6 +239,29 @@ test("each alert keeps the namespace of its targets", { skip }, (context) => {
   promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "1m", tests });
 });
 
+test("A leader that is not ready for a minute is critical, but a follower is not", {
+  skip,
+}, (context) => {
+  const expr = 'count(ALERTS{alertname="RaftKvNoWrites",alertstate="firing"}) or vector(0)';
+  const scenes = [
+    { leads: "1x40", ready: "1x20 0x19", alerts: 1 },
+    { leads: "1x40", ready: "1x37 0x2", alerts: 0 },
+    { leads: "0x40", ready: "0x40", alerts: 0 },
+  ];
+  const tests = scenes.map(({ leads, ready, alerts: value }) => ({
+    interval: "15s",
+    input_series: [
+      { series: `raft_kv_cluster_writable{${AT}}`, values: "1x40" },
+      { series: `raft_kv_role{${AT},role="leader"}`, values: leads },
+      { series: `raft_kv_ready{${AT}}`, values: ready },
+      { series: 'raft_kv_role{job="raft-kv",instance="b:1",role="leader"}', values: "0x40" },
+      { series: 'raft_kv_ready{job="raft-kv",instance="b:1"}', values: "1x40" },
+    ],
+    promql_expr_test: [{ expr, eval_time: "10m", exp_samples: [{ labels: "{}", value }] }],
+  }));
+  promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "15s", tests });
+});
+
 test("an outage is critical, also if the targets have vanished", { skip }, (context) => {
   const expr = 'count by (job) (ALERTS{severity="critical",alertstate="firing"})';
   const tests = ["1x10 0x20", "1x10 stale"].map((values) => ({
