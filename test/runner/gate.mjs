@@ -29,6 +29,11 @@ export const IN_GATE = [
 
   // What each caller may do at each port.
   "test/real/e2e/doors.e2e.test.ts",
+  "test/real/e2e/secured-ports.e2e.test.ts",
+  "test/real/e2e/tokens.e2e.test.ts",
+
+  // A restore, and the clock that counts its outage.
+  "test/real/e2e/wall-clock.e2e.test.ts",
 
   // Real clients: curl, the command line, a Redis library, etcdctl and a browser.
   "test/real/e2e/readme.e2e.test.ts",

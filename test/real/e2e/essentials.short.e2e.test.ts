@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
+import { constants, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -64,12 +65,38 @@ async function redis(id: number, lines: readonly string[], replies: string): Pro
   assert.equal(answer, replies);
 }
 
+/** Returns the flags with which a process has opened the segments of its log. */
+function segmentFlagsOf(pid: number): readonly number[] {
+  return readdirSync(`/proc/${pid}/fd`).flatMap((fd) => {
+    try {
+      if (!/\/wal-\d+\.log$/u.test(readlinkSync(`/proc/${pid}/fd/${fd}`))) return [];
+      const info = readFileSync(`/proc/${pid}/fdinfo/${fd}`, "utf8");
+      return [Number.parseInt(/^flags:\s+(\d+)/mu.exec(info)?.[1] ?? "", 8)];
+    } catch (error) {
+      // The descriptor was closed meanwhile.
+      if (Object(error).code === "ENOENT") return [];
+      throw error;
+    }
+  });
+}
+
 test("what one node takes by HTTP, all nodes answer", async () => {
   const put = { method: "PUT", body: "hello", headers: { "if-none-match": "*" } };
   assert.equal((await ask(cluster, 1, "/v1/kv/greeting", put)).status, 200);
   assert.equal((await ask(cluster, 2, "/v1/kv/greeting", put)).status, 412);
   for (const { id } of cluster.nodes) {
     assert.equal((await ask(cluster, id, "/v1/kv/greeting?raw")).body, "hello");
+  }
+});
+
+test("Each node writes its log through descriptors with O_DSYNC", {
+  skip: process.platform !== "linux" && "needs /proc",
+}, () => {
+  for (const { id } of cluster.nodes) {
+    const { pid } = cluster.process(id);
+    const writers = segmentFlagsOf(pid).filter((flags) => (flags & constants.O_RDWR) !== 0);
+    assert.ok(writers.length > 0, "a segment is open");
+    for (const flags of writers) assert.equal(flags & constants.O_DSYNC, constants.O_DSYNC);
   }
 });
 
