@@ -7,10 +7,11 @@
 #   chmod 700 secrets && chmod 644 secrets/*
 #
 # The nodes run as another user, who must read the files; the folder keeps this machine's users out.
-# The image is the one that `docker build -t raft-kv .` makes. Then:
+# The image is the one that `docker build -t raft-kv .` makes. Then run these lines, but `found` only once,
+# since it founds the cluster:
 #
 #   docker compose up --detach
-#   docker compose run --rm node1 found --nodes 3     # only once: it founds the cluster
+#   docker compose run --rm node1 found --nodes 3
 #   export RAFT_KV_ENDPOINTS=https://127.0.0.1:8001,https://127.0.0.1:8002,https://127.0.0.1:8003
 #   export NODE_EXTRA_CA_CERTS=secrets/node.pem RAFT_KV_TOKEN=$(cat secrets/admin-token)
 #   raft-kv status
