@@ -65,6 +65,20 @@ test("links between documents lead to existing files and headings", () => {
   assert.deepEqual(dead, []);
 });
 
+// The site has only pages and their images. It sends links that leave docs/ to the source.
+test("A page of the site links to any other kind of file by a path that leaves docs/", () => {
+  const files = execFileSync("git", ["ls-files", "docs/*.md"], { cwd: ROOT, encoding: "utf8" });
+  const pages = files.trim().split("\n");
+  const lacking = pages.flatMap((page) => {
+    const out = "../".repeat(page.split("/").length - 1);
+    const text = textOf(join(ROOT, page)).replaceAll(/!\[[^\]]*\]\([^)]*\)/gu, "");
+    return Array.from(text.matchAll(LINK), ([, link = ""]) => link)
+      .filter((link) => !link.startsWith(out) && !/^(?:[^#]*\.md)?(?:#|$)/u.test(link))
+      .map((link) => `${page}: ${link}`);
+  });
+  assert.deepEqual(lacking, []);
+});
+
 /** The pages that released messages, charts and configuration files name. Never remove one. */
 const RELEASED_PAGES =
   "design/disk kubernetes limits operations proxies settings troubleshooting".split(" ");
