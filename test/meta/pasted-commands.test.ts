@@ -27,3 +27,18 @@ test("No shell block has a comment", () => {
   );
   assert.deepEqual(commented, []);
 });
+
+// The next command would use a file that an earlier rewind has left.
+test("No command runs after a rewind that has failed", () => {
+  const unguarded = SHELL_LINES.filter(
+    ({ line, isLast }) => /raft-kv rewind /u.test(line) && !isLast && !/^[^|;]* &&$/u.test(line),
+  );
+  assert.deepEqual(unguarded, []);
+});
+
+test("The backups that the pages for production advise have a journal", () => {
+  for (const page of ["docs/three-machines.md", "docs/production.md"]) {
+    const text = readFileSync(join(ROOT, page), "utf8");
+    assert.match(/raft-kv backup\b.*--every.*/u.exec(text)?.[0] ?? "", /--journal/u, page);
+  }
+});
