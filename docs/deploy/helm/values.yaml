@@ -9,6 +9,9 @@ restoreClockOff: false
 
 # 1 to 7. Remove the members with `raft-kv member remove` before you lower it.
 replicas: 3
+# How long a new pod must be ready before an upgrade replaces the next one. Set it to the time for which DNS is
+# cached, such as 30, if clients know the pods by name.
+minReadySeconds: 0
 
 # What `docker build` makes of the repository.
 image: raft-kv

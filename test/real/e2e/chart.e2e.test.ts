@@ -86,6 +86,18 @@ test("A node's command does not depend on the pod's memory limit", { skip }, () 
   }
 });
 
+test("An upgrade waits between two pods only if minReadySeconds is set", { skip }, () => {
+  const waitWith = (values: string) => {
+    const { stdout, stderr } = render(`${OWN_SECRETS},${values}`);
+    assert.match(stdout, /kind: StatefulSet/u, stderr);
+    return /^ {2}minReadySeconds: (.*)$/mu.exec(stdout)?.[1];
+  };
+  assert.equal(waitWith("minReadySeconds=30"), "30");
+  assert.equal(waitWith("replicas=3"), undefined);
+  // The reused values of an older chart lack it.
+  assert.equal(waitWith("minReadySeconds=null"), undefined);
+});
+
 /** Returns the thresholds for the start, liveness and readiness. */
 function thresholdsWith(values: string): readonly number[] {
   const { stdout, stderr } = render(`${OWN_SECRETS},${values}`, "--is-upgrade");

@@ -51,6 +51,9 @@ metadata:
 spec:
   serviceName: {{ $name }}-members
   replicas: {{ .Values.replicas }}
+  {{- with .Values.minReadySeconds }}
+  minReadySeconds: {{ int . }}
+  {{- end }}
   # No node is ready without a majority, so none may wait for another one to be ready.
   podManagementPolicy: Parallel
   selector:
