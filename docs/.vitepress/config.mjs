@@ -13,7 +13,7 @@ const sourceUrl = process.env.SOURCE_URL;
 
 /** The parts of the manual, in the order of the sidebar. */
 const PARTS = {
-  Start: ["index"],
+  Start: ["index", "install"],
   Use: [
     "client",
     "recipes",

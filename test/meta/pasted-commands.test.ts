@@ -42,3 +42,28 @@ test("The backups that the pages for production advise have a journal", () => {
     assert.match(/raft-kv backup\b.*--every.*/u.exec(text)?.[0] ?? "", /--journal/u, page);
   }
 });
+
+/** npx installs a package that it does not find. */
+const INSTALLS =
+  /\bnpm pack\b[^`\n]|\b(?:npx|bunx|dlx|install|add|npm i|pull)(?: -\S+)* (?:npm:)?raft-kv(?![\w/-]| docs\/)|git\+/u;
+
+test("Only docs/install.md has the commands that install raft-kv", () => {
+  const found = PAGES.filter(({ path }) => /^(?:README|docs\/(?!install\.md))/u.test(path)).flatMap(
+    ({ path, text }) => INSTALLS.exec(text)?.map((words) => `${path}: ${words}`) ?? [],
+  );
+  assert.deepEqual(found, []);
+});
+
+// Kubernetes would ask a public registry for the default image.
+test("Each installation in Kubernetes names the reader's image", () => {
+  const commands = SHELL_LINES.map(({ line }) => line)
+    .join("\n")
+    .replaceAll(/[\\|]\n/gu, "")
+    .split("\n")
+    .filter((command) => /helm install|kubernetes\.yaml/u.test(command));
+  assert.ok(commands.length >= 4);
+  assert.deepEqual(
+    commands.filter((command) => !/registry\.example\.com|--values/u.test(command)),
+    [],
+  );
+});

@@ -13,7 +13,7 @@ replicas: 3
 # cached, such as 30, if clients know the pods by name.
 minReadySeconds: 0
 
-# What `docker build` makes of the repository.
+# Set this to your own image (docs/install.md). The default is only for one that is already on the machines.
 image: raft-kv
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []

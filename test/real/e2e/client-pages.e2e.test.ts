@@ -54,8 +54,7 @@ test("client.md: each program has the effect that the page describes", { skip },
     `curl -s -X PUT -d blue ${reader.url}/v1/kv/config/a; cat changes`,
     /'blue'/u,
   );
-  const install = /^npm install "\$\(npm pack --allow-git=all git\+\S+ \| tail -n 1\)"\n$/u;
-  assert.match(untyped().join(""), install, "only this line needs a network");
+  assert.deepEqual(untyped(), []);
 });
 
 test("client-reference.md: a file is imported", { skip }, async () => {

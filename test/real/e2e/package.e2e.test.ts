@@ -113,14 +113,17 @@ describe("the package", () => {
     await assert.rejects(fetch(`${url}/livez`));
   });
 
-  test("the first commands of docs/queues.md make a project whose worker retries", async (t) => {
+  test("docs/install.md makes a project in which the worker of queues.md retries", async (t) => {
     const { block } = pageOf("docs/queues.md");
     const mailer = join(home, "mailer");
     const type = (text: string, cwd: string, more = {}): string => {
       const env = { ...process.env, npm_config_offline: "true", ...more };
       return execFileSync("sh", ["-ec", text], { cwd, env, encoding: "utf8", stdio: "pipe" });
     };
-    type(block("npm install").replaceAll("../mailer", mailer), ROOT);
+    const install = pageOf("docs/install.md");
+    mkdirSync(mailer);
+    type(install.inline("npm init"), mailer);
+    type(install.block("../app").replaceAll("../app", mailer), ROOT);
     const { text, answer } =
       snippetsOf("docs/queues.md").find(({ language }) => language === "js") ?? assert.fail();
     await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
@@ -145,7 +148,8 @@ describe("the package", () => {
       const mails = kv.queue("mails", { maxDeliveries: 1 });
       await mails.add({ to: "bob" });
       await (await mails.work(() => Promise.reject(new Error("no such user")))).stop();
-      const shown = type(block("--redrive"), mailer, { RAFT_KV_ENDPOINTS: cluster.urlOf(1) });
+      const redrive = block("--redrive").replaceAll("raft-kv", install.inline(".bin/"));
+      const shown = type(redrive, mailer, { RAFT_KV_ENDPOINTS: cluster.urlOf(1) });
       assert.match(shown, /no such user.*"bob".*\nmoved\t1\n$/u);
       await kv.close();
     });

@@ -124,7 +124,7 @@ test("a node that moves its data to the systemd unit keeps that data", OPTIONS, 
   await typeUntil(block("member list"), /5 voters, all up/u);
 });
 
-test("only the installation by npm and the remedies of the drills are left", OPTIONS, () => {
+test("only the remedies of the drills are left", OPTIONS, () => {
   const remedies = ["member replace", "raft-kv verify", "restore.backup", "/^RAFT_KV_RESTORE"];
-  assert.deepEqual(untyped(), ["npm ci", ...remedies].map(block));
+  assert.deepEqual(untyped(), remedies.map(block));
 });

@@ -12,6 +12,8 @@ import { S3 } from "./world.ts";
 const UPGRADE = "helm upgrade raft-kv docs/deploy/helm --reset-then-reuse-values";
 const ROLLOUT = "kubectl rollout status statefulset/raft-kv";
 const APPLY = "kubectl apply --filename docs/deploy/kubernetes.yaml";
+/** The machines have an image with the manifest's own name. */
+const LOCAL_IMAGE = { "registry.example.com/raft-kv:1": "raft-kv" };
 const DELETE_VOLUMES = "kubectl delete pvc --selector app=raft-kv";
 
 export async function withChart(
@@ -98,7 +100,7 @@ export async function withManifest(
   await repairWrongImage(operator);
 
   images.set("raft-kv", old);
-  await operator.type(APPLY, { "docs/": `'${checkout}'/docs/` });
+  await operator.type("kubectl apply", { ...LOCAL_IMAGE, "docs/": `'${checkout}'/docs/` });
   await podsRun(operator);
   await operator.type("found --nodes 3\n");
   await operator.run(ROLLOUT);
@@ -128,7 +130,8 @@ export async function withManifest(
 
   const nodes = nodesOf(operator);
   const isHelm3 = (await operator.run("helm version --short")).startsWith("v3.");
-  await operator.type("--take-ownership", isHelm3 ? { "--server-side=false": "" } : {});
+  const forHelm = isHelm3 ? { "--server-side=false": "" } : {};
+  await operator.type("--take-ownership", { ...LOCAL_IMAGE, ...forHelm });
   await operator.run(`kubectl exec raft-kv-0 -- raft-kv token create backups --backup > token
     kubectl create secret generic raft-kv-backup --from-file token
     ${UPGRADE} --wait --set backup.enabled=true,backup.journal=1s,replicas=4`);
@@ -147,7 +150,7 @@ async function repairWrongImage(operator: Operator): Promise<void> {
   await operator.run(`helm install raft-kv docs/deploy/helm \\
     --set found=true,image=wrong,existingSecret=raft-kv,tls.existingSecret=raft-kv-tls,shortNames=true
     kubectl wait --for create pod/raft-kv-0 pod/raft-kv-1 pod/raft-kv-2`);
-  const said = await operator.type("delete pods", { "registry.example.com/raft-kv:1": "raft-kv" });
+  const said = await operator.type("delete pods", LOCAL_IMAGE);
   assert.match(said, /No pod was ready before this upgrade/u);
   await podsRun(operator);
   await operator.type("found --nodes 3\n");
