@@ -1,7 +1,7 @@
 /**
  * Runs the quick start, whose first steps README.md repeats, as a new user would: every command in
  * order on a new cluster must give the output that the page shows. Only the ports differ, and the
- * first command is checked but not run.
+ * first command is checked but not run. The program of README.md is also compiled and run.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../support/cluster-process.ts";
 import { newcomer, START, skip } from "../support/newcomer.ts";
-import { snippetsOf } from "../support/snippets.ts";
+import { pageOf, snippetsOf } from "../support/snippets.ts";
 
 /**
  * Replaces the values that differ between runs: durations, times and process ids. Writes before all
@@ -29,7 +29,22 @@ const JOB_ID = /\d{13}-\d+(?:\.\d+)?/gu;
 const QUICK_START = snippetsOf("docs/index.md");
 
 test("README.md repeats the first steps of the quick start", () => {
-  assert.deepEqual(snippetsOf("README.md"), QUICK_START.slice(0, 2));
+  assert.deepEqual(snippetsOf("README.md").slice(0, 2), QUICK_START.slice(0, 2));
+});
+
+test("The program of README.md compiles, and prints what the page shows", async (context) => {
+  const [program, ...others] = snippetsOf("README.md").slice(2);
+  assert.ok(program?.language === "ts" && others.length === 0);
+  const [, runner = "", file = ""] = pageOf("README.md").inline("npx ").split(" ");
+  const { cluster, directory, moved, type } = await newcomer(context);
+  const path = asProgram(moved(program.text), directory, file);
+  const tool = (name: string): string => join(ROOT, "node_modules", ".bin", name);
+  assert.equal(await type(tool(runner), path), program.answer);
+  // The compiler would keep the nodes from their work on a busy machine.
+  cluster.kill("SIGINT");
+  await once(cluster, "close");
+  const options = "--ignoreConfig --noEmit --strict --module nodenext --types node".split(" ");
+  assert.equal(await type(tool("tsc"), ...options, path), "\n");
 });
 
 test("whoever types docs/index.md line by line gets the answers that it prints", {
@@ -64,12 +79,14 @@ test("whoever types docs/index.md line by line gets the answers that it prints",
   assert.deepEqual(await once(cluster, "close"), [0, null]);
 });
 
-/** Creates a project with the package installed, and writes the program into it. */
-function asProgram(text: string, directory: string): string {
+/** Creates a project with the packages of the checkout, and writes the program into it. */
+function asProgram(text: string, directory: string, name = "example.mjs"): string {
   const packages = join(directory, "node_modules");
   mkdirSync(packages);
   symlinkSync(ROOT, join(packages, "raft-kv"));
-  const path = join(directory, "example.mjs");
+  symlinkSync(join(ROOT, "node_modules", "zod"), join(packages, "zod"));
+  writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
+  const path = join(directory, name);
   writeFileSync(path, text);
   return path;
 }
