@@ -154,7 +154,7 @@ function interrupted({ endsBySignal } = { endsBySignal: false }): AbortSignal {
     ignore();
     if (endsBySignal) process.once("exit", () => process.kill(process.pid, signal));
     controller.abort();
-  });
+  }, endsBySignal);
   return controller.signal;
 }
 

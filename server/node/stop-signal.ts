@@ -5,11 +5,14 @@
  */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Calls `run` for each of them until the function it returns is called. */
-export function onStopSignal(run: (signal: string) => void): () => void {
-  const isOnTerminal = process.stdout.isTTY === true;
+/**
+ * Calls `run` for each of them until the function it returns is called. With `alwaysHangsUp`,
+ * SIGHUP also counts without a terminal.
+ */
+export function onStopSignal(run: (signal: string) => void, alwaysHangsUp = false): () => void {
+  const hangsUp = alwaysHangsUp || process.stdout.isTTY === true;
   const heard = (signal: string): void => {
-    if (signal !== "SIGHUP" || isOnTerminal) run(signal);
+    if (signal !== "SIGHUP" || hangsUp) run(signal);
   };
   for (const signal of SIGNALS) process.on(signal, heard);
   return () => {

@@ -95,10 +95,10 @@ test("a file is checked to its end before its first record is imported", async (
 test("A deletion that a signal ends says what is gone, and still ends by that signal", async (t) => {
   await withCluster({ nodes: 1 }, async (cluster) => {
     const kv = clientOf(cluster);
-    for (let from = 0; from < 4_500; from += 100) {
+    for (let from = 0; from < 6_500; from += 100) {
       await kv.batch(Array.from({ length: 100 }, (_, at) => [`a/${from + at}`, "v"] as const));
     }
-    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       const revision = (await cluster.leader()).revision + 1;
       let deletions = 0;
       const relay = createHttpServer((request, response) => {
