@@ -54,6 +54,8 @@ test("a value of 1 MiB is shown in part, then whole, and changed byte for byte",
   skip,
 }, async () => {
   await withPage({ nodes: 1 }, async (page, cluster) => {
+    // The browser needs many seconds of CPU time to lay out an editor with 87,000 lines.
+    page.setDefaultTimeout(4 * PATIENCE_MS);
     const kv = clientOf(cluster);
     const text = "<b>& a line\n".repeat(MIB / 12).padEnd(MIB, "x");
     await kv.put("big/text", text);
