@@ -495,25 +495,21 @@ test("An owner keeps a socket file if it may not start programs", LINUX, async (
 
 for (const flock of ["with", "without"]) {
   for (const before of ["none", "an earlier one"]) {
-    test(
-      `A start ${flock} flock sees an owner that replaces ${before} late`,
-      FLOCK,
-      async (t) => {
-        const directory = temporaryDirectory();
-        const first = await lockDirectory(options(directory));
-        const container = { pidNamespace: "pid:[1]", host: "container" };
-        const winner = JSON.stringify({ ...ownerIn(directory), ...container });
-        await first.release();
-        // The winner of two simultaneous starts has made the lock, but not yet written its name.
-        const path = leaveLock(directory, before === "none" ? {} : ELSEWHERE, PAST);
-        holdFlock(t, directory);
-        if (flock === "without") replaceFlock(t);
-        const writeName = (): void => fs.writeFileSync(join(directory, "lock-owner"), winner);
-        const start = lockDirectory(options(directory, writeName));
-        await assert.rejects(start, /in use by process \d+ on container/u);
-        assert.ok(fs.existsSync(path));
-      },
-    );
+    test(`A start ${flock} flock sees an owner that replaces ${before} late`, FLOCK, async (t) => {
+      const directory = temporaryDirectory();
+      const first = await lockDirectory(options(directory));
+      const container = { pidNamespace: "pid:[1]", host: "container" };
+      const winner = JSON.stringify({ ...ownerIn(directory), ...container });
+      await first.release();
+      // The winner of two simultaneous starts has made the lock, but not yet written its name.
+      const path = leaveLock(directory, before === "none" ? {} : ELSEWHERE, PAST);
+      holdFlock(t, directory);
+      if (flock === "without") replaceFlock(t);
+      const writeName = (): void => fs.writeFileSync(join(directory, "lock-owner"), winner);
+      const start = lockDirectory(options(directory, writeName));
+      await assert.rejects(start, /in use by process \d+ on container/u);
+      assert.ok(fs.existsSync(path));
+    });
   }
 }
 
