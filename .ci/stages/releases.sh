@@ -1,8 +1,8 @@
 # This build beside earlier releases.
 
-# The commits of the releases 0.9.0 and 0.8.0, and of 0.7.0 down to 0.3.0.
-LAST_RELEASE=6e22dba0
-SECOND_LAST_RELEASE=c37f10f6
+# The commits of the release 1.0.0, of 0.9.0 and 0.8.0, and of 0.7.0 down to 0.3.0.
+LAST_RELEASE=ae8efa20
+SAME_LEVEL_RELEASES=(6e22dba0 c37f10f6)
 EARLIER_RELEASES=(0eff49d8 d76f16b7 e063208e 78ae7040 51669621)
 
 # upgrade_from COMMIT [options]
@@ -17,7 +17,7 @@ stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
 # Upgrades that skip releases, and one that begins before the previous one is finished.
 stage_skipping() {
   local release
-  upgrade_from $SECOND_LAST_RELEASE --same-level
+  for release in "${SAME_LEVEL_RELEASES[@]}"; do upgrade_from "$release" --same-level; done
   for release in "${EARLIER_RELEASES[@]}"; do upgrade_from "$release"; done
   need_release $LAST_RELEASE
   long upgrade --seed 1 --roll-back \

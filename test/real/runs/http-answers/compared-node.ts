@@ -15,7 +15,7 @@ const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
 const ONLY_FIELDS = /^GET \/(?:v1\/(?:status|cluster|clients|events|leases|watch)|openapi\.json)$/u;
 /** The fields of such answers that the last release lacks. A release may add fields. */
-const NEW_FIELDS = ["GET /v1/cluster verdict"];
+const NEW_FIELDS: readonly string[] = [];
 const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.(?:js|css))$/u;
 
 export function byAdmin(method: string, path: string, body = ""): Generated {
