@@ -1,5 +1,5 @@
 /** Bugs that make locks unsafe. */
-import { type PlantedBug, testFile } from "./planted-bug.ts";
+import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 const OUTAGES = testFile("test/virtual/locks/outages.slow.test.ts");
 
@@ -117,5 +117,13 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [testFile("test/real/e2e/lost-lock.e2e.test.ts")],
+  },
+  {
+    number: 227,
+    title: "the cluster time never stops in an outage",
+    edits: [
+      { file: "raft/cluster-time.ts", find: "role.isTimeStopped ? reading.time : ", replace: "" },
+    ],
+    finders: [simulation("lost-majority")],
   },
 ];

@@ -20,6 +20,8 @@ export class EarlyExpiry {
   rateMax = 1;
   /** How much earlier the settings of the cluster let a deadline end. */
   allowedMs = 0;
+  /** Whether the disks let nothing commit. Only the check that causes such an outage can know. */
+  isDiskOutage = false;
   readonly #scheduler: Pick<Scheduler, "nowMs">;
   readonly #sentMs = new Map<number, number>();
   /** The request whose stamp was furthest behind the time at which it was sent. */

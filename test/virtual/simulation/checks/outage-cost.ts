@@ -1,39 +1,77 @@
 /**
- * Causes the outage that costs a lease the most: the leader is idle, and its followers have taught
- * it to wait. early-expiry.ts judges the stamps of the writes before and after that outage.
+ * Causes the outages that cost a lease the most. early-expiry.ts judges the stamps of the writes
+ * before and after each outage.
+ *
+ * A leader whose followers are silent soon resigns, and the time stops with the resignation. A
+ * leader stays in office while disks hang, so only that outage shows whether a leader stops the
+ * time.
  */
+import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { between, fork } from "../environment/chance.ts";
 import { growingSteps } from "../faults/sickness.ts";
+import type { SimulatedNode } from "../node/node.ts";
 import { writeOnce } from "../workload/steady-writer.ts";
 import { promised } from "./violation.ts";
 
 const STALLS_MS = 12_000;
 const BETWEEN_STALLS_MS = 150;
+const OUTAGE_MS_MIN = 3_000;
+const OUTAGE_MS_MAX = 8_000;
 const WRITE_MS_MAX = 20_000;
 const WRITE_EVERY_MS = 100;
 
 export async function loseMajority(cluster: Cluster): Promise<void> {
-  const { seed, scheduler, tally } = cluster;
-  const random = fork(seed, "lost majority");
-  const stallFollowers = async (durationMs: number): Promise<void> => {
-    const { leader, members } = cluster;
-    for (const node of members) if (node !== leader) node.stall(durationMs);
-    await scheduler.playFor(durationMs + BETWEEN_STALLS_MS);
-  };
-  const write = async (): Promise<void> => {
-    let isApplied = false;
-    for (let ms = 0; !isApplied; ms += WRITE_EVERY_MS) {
-      promised("not-live", ms < WRITE_MS_MAX, () => "no write beside an outage");
-      writeOnce(cluster, cluster.leader, random, () => {
-        isApplied = true;
-      });
-      await scheduler.playFor(WRITE_EVERY_MS);
-    }
-  };
-  tally.count("lost-majority");
-  for (const stallMs of growingSteps(random, STALLS_MS)) await stallFollowers(stallMs);
-  await write();
-  await stallFollowers(between(random, 3_000, 8_000));
-  await write();
+  const random = fork(cluster.seed, "lost majority");
+  cluster.tally.count("lost-majority");
+  // The followers teach the leader to wait.
+  for (const stallMs of growingSteps(random, STALLS_MS)) await stallFollowers(cluster, stallMs);
+  await write(cluster, random);
+  for (const outage of [stallFollowers, hangDisks]) {
+    await outage(cluster, between(random, OUTAGE_MS_MIN, OUTAGE_MS_MAX), random);
+    await write(cluster, random);
+  }
+}
+
+async function stallFollowers(cluster: Cluster, durationMs: number): Promise<void> {
+  for (const node of followersOf(cluster)) node.stall(durationMs);
+  await cluster.scheduler.playFor(durationMs + BETWEEN_STALLS_MS);
+}
+
+/** The followers still answer heartbeats, so only a write that waits shows the outage. */
+async function hangDisks(
+  cluster: Cluster,
+  durationMs: number,
+  random: SeededRandom,
+): Promise<void> {
+  const { leader, members, scheduler, tally } = cluster;
+  const voters = leader?.process?.replica.members.filter(({ role }) => role === "voter") ?? [];
+  const victims = voters.length > 1 ? followersOf(cluster) : members;
+  for (const { drive } of victims) drive.hungUntilMs = scheduler.nowMs + durationMs;
+  writeOnce(cluster, leader, random, () => {});
+  tally.count("outage of hanging disks");
+  await playDiskOutage(cluster, durationMs);
+}
+
+async function playDiskOutage(cluster: Cluster, durationMs: number): Promise<void> {
+  cluster.trace.note(`the disks let nothing commit for ${Math.round(durationMs)} ms`);
+  cluster.earlyExpiry.isDiskOutage = true;
+  await cluster.scheduler.playFor(durationMs);
+  cluster.earlyExpiry.isDiskOutage = false;
+}
+
+/** Writes until a write is acknowledged. */
+async function write(cluster: Cluster, random: SeededRandom): Promise<void> {
+  let isApplied = false;
+  for (let ms = 0; !isApplied; ms += WRITE_EVERY_MS) {
+    promised("not-live", ms < WRITE_MS_MAX, () => "no write beside an outage");
+    writeOnce(cluster, cluster.leader, random, () => {
+      isApplied = true;
+    });
+    await cluster.scheduler.playFor(WRITE_EVERY_MS);
+  }
+}
+
+function followersOf({ leader, members }: Cluster): readonly SimulatedNode[] {
+  return members.filter((node) => node !== leader);
 }

@@ -6,13 +6,14 @@ import { ELECTION_TIMEOUT_MS } from "../shape.ts";
 /** Nodes with shorter stalls are only slow, even if they never run at the same moment. */
 const SLOW_MS_MAX = 1_000;
 
-/** Whether no node can hear a majority, and none of the manual's exceptions applies. */
+/** Whether the network or the disks let nothing commit, and no exception of the manual applies. */
 export function isUncountedOutage(cluster: Cluster): boolean {
   const { nodes, network, longSteps, earlyExpiry } = cluster;
   const mayCountOutages = earlyExpiry.allowedMs > 0;
   // Late messages and copies make a leader hear members that are gone.
   const hasLateMessages = network.faults.delay > 0 || network.faults.duplicate > 0;
   if (mayCountOutages || hasLateMessages || longSteps.workMs > 0) return false;
+  if (earlyExpiry.isDiskOutage) return true;
   const running = nodes.filter(({ process }) => (process?.clock.stallMs ?? Infinity) < SLOW_MS_MAX);
   const hearsMajority = ({ id, process }: SimulatedNode): boolean => {
     const voters = process?.replica.members.filter(({ role }) => role === "voter") ?? [];

@@ -118,6 +118,7 @@ export const FAULT_EFFECTS = [
   "large command over budget",
   "staging interrupted",
   "long work interrupted",
+  "outage of hanging disks",
 ] as const;
 
 /** Applies a fault to one node immediately. */
