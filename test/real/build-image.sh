@@ -18,7 +18,8 @@ make_base() {
   local root="$home/base" name container
   add_program node /usr/local/bin
   add_program sh /bin
-  for name in env cp ln mkdir sed; do add_program "$name" /usr/bin; done
+  # The real base image has flock, without which a node would lock its directory in another way.
+  for name in env cp flock ln mkdir sed; do add_program "$name" /usr/bin; done
   mkdir -p "$root/etc" "$root/usr/local/lib/node_modules"
   mkdir -m 1777 "$root/tmp"
   cp -rL "$(dirname "$(readlink -f "$(command -v npm)")")/.." "$root/usr/local/lib/node_modules/npm"

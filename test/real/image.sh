@@ -27,6 +27,13 @@ curl --silent --show-error --fail --output /dev/null --retry 60 --retry-delay 1 
 [ "$(curl --silent --show-error "http://127.0.0.1:$port/v1/kv/greeting?raw")" = hello ]
 echo "ok: the image runs a node with the disk engine, and has raft-kv on its PATH"
 
+# The check runs inside, since buildah may mount a folder of its own for the image's VOLUME. The code
+# 75 tells a lock that is held from any other failure of flock.
+"${BUILDAH[@]}" run --volume "$home/data:/data" "$container" -- sh -c '
+  flock --nonblock --conflict-exit-code 75 /data sh -c :
+  [ $? -eq 75 ] && for file in /data/*; do [ ! -S "$file" ] || exit 1; done' </dev/null
+echo "ok: the node holds the flock of its directory, and keeps no socket there"
+
 "${BUILDAH[@]}" run "$container" -- sh -c \
   'cd /raft-kv && [ -s LICENSE ] && [ -s dist/bin/LICENSES.txt ] && [ -s dist/bin/raft-kv.cdx.json ]' </dev/null
 echo "ok: the image has the licenses, and lists its components"
