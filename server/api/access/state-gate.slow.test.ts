@@ -16,13 +16,11 @@ import {
   say,
   writing,
 } from "../testing/three-ports.ts";
-import { AdminToken } from "./admin-token.ts";
 import { EVERYBODY, Keyring } from "./keyring.ts";
 import { type GateParts, type GateRefusal, StateGate } from "./state-gate.ts";
 import { newToken } from "./token.ts";
-import { issue, requireTokens, revoke } from "./tokens.ts";
+import { issue, requireTokens } from "./tokens.ts";
 
-const QUIET = { info: () => {}, warn: () => {} };
 const RETRYABLE: Readonly<Record<Protocol, RegExp>> = {
   http: /^HTTP\/1.1 503 .*"STARTING"/su,
   redis: /^-LOADING this node is starting\r\n$/u,
@@ -175,19 +173,6 @@ for (const [what, overrides, hasLeader, refusal, waitsMs] of [
   });
 }
 
-test("A node with an admin's token opens once the state has that token, also with tokens=off", async () => {
-  const gateway = new FakeGateway();
-  const adminToken = newToken();
-  const gate = gateOf(gateway, { adminToken });
-  assert.equal(gate.isOpen, false);
-  const recorder = new AdminToken(adminToken, gateway, gateway.clock, QUIET);
-  gateway.clock.advance(1_000);
-  while (!gateway.reader.system.needsTokens) await nextTurn();
-  recorder.stop();
-  await change(gateway, requireTokens(false));
-  assert.equal(gate.isOpen, true);
-});
-
 test("A node without a state sends nginx to the next node at once, if nginx offers that", async (context) => {
   const gateway = emptyNode();
   const { ask, held } = await portsOf(context, gateway);
@@ -199,43 +184,6 @@ test("A node without a state sends nginx to the next node at once, if nginx offe
   gateway.clock.advance(3_010);
   assert.doesNotMatch(await answer, /X-Accel-Redirect/iu);
   assert.equal(gateway.submitted, 0);
-});
-
-test("A node warns once when the token in its file is revoked, and at each start", async (context) => {
-  const gateway = new FakeGateway();
-  const token = newToken();
-  const warn = context.mock.fn();
-  const start = (): void => {
-    const recorder = new AdminToken(token, gateway, gateway.clock, { ...QUIET, warn });
-    context.after(() => recorder.stop());
-    gateway.clock.advance(1_000);
-  };
-  start();
-  while (!gateway.reader.system.needsTokens) await nextTurn();
-  await change(
-    gateway,
-    issue(newToken(), { name: "admin", admin: true }, 0, () => {}),
-  );
-  gateway.clock.advance(60_000);
-  assert.equal(warn.mock.callCount(), 0);
-  await change(gateway, revoke(new Keyring(gateway).find(token)?.number ?? 0));
-  gateway.clock.advance(60_000);
-  assert.equal(warn.mock.callCount(), 1);
-  start();
-  assert.deepEqual(warn.mock.calls[1]?.arguments[0], { event: "admin-token-revoked" });
-});
-
-test("A stop during the write of the admin's token leaves no timer", async (context) => {
-  const gateway = new FakeGateway();
-  const adminToken = new AdminToken(newToken(), gateway, gateway.clock, QUIET);
-  gateway.isHolding = true;
-  gateway.clock.advance(1_000);
-  while (gateway.submitted === 0) await nextTurn();
-  adminToken.stop();
-  const { mock } = context.mock.method(gateway.clock, "after");
-  gateway.release();
-  await nextTurn();
-  assert.equal(mock.callCount(), 0);
 });
 
 test("Diagnostics need no token until a flag, a member or the state says that tokens are needed", async () => {

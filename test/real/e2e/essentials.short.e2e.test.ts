@@ -5,14 +5,16 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { constants, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { constants, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { KvClient } from "../../../clients/index.ts";
+import { newToken } from "../../../server/api/access/token.ts";
 import {
   ask,
   type Cluster,
+  type ClusterNode,
   clientOf,
   everybodyReady,
   PATIENCE_MS,
@@ -26,6 +28,8 @@ import {
 
 /** The number of acknowledged writes before the leader is killed, and again after it. */
 const WRITES = 50;
+/** A busy cluster may have used so many revisions after its last backup. */
+const LOST_REVISIONS = 1_000_000_000;
 
 let cluster: Cluster;
 let kv: KvClient;
@@ -52,13 +56,13 @@ function raftKv(...words: readonly string[]): Promise<readonly [code: number, ou
 }
 
 /** Checks a node's replies to commands that a Redis client sends together. */
-async function redis(id: number, lines: readonly string[], replies: string): Promise<void> {
-  const [host = "", port] = cluster.node(id).redis.split(":");
+async function redis(node: ClusterNode, lines: readonly string[], replies: string): Promise<void> {
+  const [host = "", port] = node.redis.split(":");
   const socket = connect(Number(port), host);
   let answer = "";
   socket.on("data", (bytes) => {
     answer += bytes.toString("latin1");
-    if (answer.length >= replies.length) socket.end();
+    if (answer.length >= replies.length || !replies.startsWith(answer)) socket.end();
   });
   socket.write(lines.map((line) => `${line}\r\n`).join(""));
   await once(socket, "close");
@@ -101,7 +105,11 @@ test("Each node writes its log through descriptors with O_DSYNC", {
 });
 
 test("Redis clients and HTTP share the keys", async () => {
-  await redis(1, ["SET stock 41", "INCR stock", "GET stock"], "+OK\r\n:42\r\n$2\r\n42\r\n");
+  await redis(
+    cluster.node(1),
+    ["SET stock 41", "INCR stock", "GET stock"],
+    "+OK\r\n:42\r\n$2\r\n42\r\n",
+  );
   assert.equal((await kv.get("stock"))?.value, "42");
 });
 
@@ -156,11 +164,31 @@ test("each node shows its dashboard, its API and its figures", async () => {
   assert.match((await ask(cluster, 3, "/metrics")).body, /^raft_kv_\w+/mu);
 });
 
-test("a new cluster begins with a backup of this one", async () => {
+test("a new cluster begins with a backup of this one, and repeats no revision", async () => {
   const file = join(cluster.node(1).directory, "..", "all.backup");
   assert.equal((await raftKv("backup", file))[0], 0);
+  const lost = await kv.put("after the backup", "x");
   await withCluster({ nodes: 1, flags: ["--restore", file] }, async (restored) => {
     assert.equal((await ask(restored, 1, "/v1/kv/greeting?raw")).body, "hello");
+    const written = await ask(restored, 1, "/v1/kv/next", { method: "PUT", body: "x" });
+    const { revision } = JSON.parse(written.body);
+    assert.ok(
+      revision > lost.revision + LOST_REVISIONS,
+      `${revision} is beyond all lost revisions`,
+    );
+  });
+});
+
+test("a node with an admin's token asks every caller for a token", async () => {
+  const token = newToken();
+  const file = join(cluster.node(1).directory, "..", "admin-token");
+  writeFileSync(file, token, { mode: 0o600 });
+  await withCluster({ nodes: 1, token, flags: ["--admin-token-file", file] }, async (guarded) => {
+    const put = { method: "PUT", body: "x" };
+    const asAdmin = { ...put, headers: { authorization: `Bearer ${token}` } };
+    assert.equal((await ask(guarded, 1, "/v1/kv/a", asAdmin)).status, 200);
+    assert.equal((await ask(guarded, 1, "/v1/kv/a", put)).status, 401);
+    await redis(guarded.node(1), ["GET a"], "-NOAUTH Authentication required.\r\n");
   });
 });
 

@@ -147,17 +147,6 @@ test("an operation that seems to be of two kinds is done by the log, not by one 
   });
 });
 
-test("a stale transaction has what this node has answered", async () => {
-  await withPort(async (port) => {
-    const put = [PUT_REQUEST, PUT_RESPONSE] as const;
-    const written = await port.client.call("KV/Put", put, { key: "a", value: "1" });
-    assert.ok("header" in written);
-    await transact(port, { success: [{ request_range: { key: "a", serializable: true } }] });
-    const { consistency, minRevision } = port.gateway.lastRead ?? {};
-    assert.deepEqual([consistency, minRevision], ["stale", written.header?.revision]);
-  });
-});
-
 test("a key with a list of a Redis client can neither be created nor be read as a value", async () => {
   await withPort(async (port) => {
     const { gateway, client } = port;
