@@ -7,6 +7,7 @@
  *   node test/run.mjs --slow          all that `npm test` leaves out
  *   node test/run.mjs --gate          those slow tests that the gate runs; --extended: the others
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
+ *   node test/run.mjs --shard=2/4     the second of four equally long parts of the chosen tests
  *   node test/run.mjs --record        also stores how long each file took (runner/durations.mjs)
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
@@ -17,9 +18,10 @@ import { join } from "node:path";
 import { run } from "node:test";
 import { serverScript } from "./real/support/compiled.mjs";
 import { bundle } from "./runner/bundle.mjs";
-import { chosenTests, nameOf, ROOT } from "./runner/choice.mjs";
+import { nameOf, ROOT } from "./runner/choice.mjs";
 import { longestFirst, record, secondsByFile } from "./runner/durations.mjs";
 import { Report } from "./runner/report.mjs";
+import { chosenShard } from "./runner/shards.mjs";
 import { V8_FLAGS } from "./runner/v8-flags.mjs";
 
 /** The limit for tests that hang. On two slow cores, the longest process takes a third of it. */
@@ -62,7 +64,7 @@ function shareCompiledCode(directory) {
 }
 
 async function main() {
-  const chosen = chosenTests(process.argv.slice(2));
+  const chosen = chosenShard(process.argv.slice(2));
   const groups = [chosen.heavy, chosen.endToEnd, chosen.others].flatMap(longestFirst);
   // The tests run in separate processes, which get the arguments of this one.
   process.execArgv.push("--enable-source-maps", ...V8_FLAGS);

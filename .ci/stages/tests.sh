@@ -32,7 +32,7 @@ stage_tests() {
   run_tests npm test -- --gate
 }
 
-# All tests that the stages terminal and tests leave out.
+# All tests that the stages terminal and tests leave out, or one shard of them.
 stage_extended_tests() {
   need_libraries &
   local libraries=$!
@@ -43,7 +43,7 @@ stage_extended_tests() {
   if has go; then need_etcd; fi
   need_browser
   wait "$libraries"
-  run_tests npm test -- --extended
+  run_tests npm test -- --extended ${SHARD:+"--shard=$SHARD"}
 }
 
 # The tests of which the gate runs fewer seeds or rounds.

@@ -1,4 +1,4 @@
-# The gate: the same checks for every commit.
+# The gate: the same checks for every commit. A pull request also gets the extended tests.
 name: ci
 on:
   push:
@@ -17,3 +17,9 @@ jobs:
     with:
       command: gate
       node: ${{ matrix.node }}
+
+  extended:
+    if: github.event_name == 'pull_request'
+    uses: ./.github/workflows/parts.yml
+    with:
+      command: extended

@@ -90,6 +90,27 @@ test("The parts that the workflows get are the whole command", OPTIONS, () => {
   assert.deepEqual(new Set(stages), new Set(run([]).stages));
 });
 
+test(
+  "The workflows run each shard of the extended tests, and a person runs them whole",
+  OPTIONS,
+  () => {
+    // The real stage runs, but installs nothing, and only prints the arguments of its tests.
+    const stubs = 'need_libraries() { :; }; has() { false; }; run_tests() { echo "tests: $*"; }';
+    const bodies = {
+      extended_tests: `source '${CI}/stages/tests.sh'; ${stubs}; stage_extended_tests`,
+    };
+    const testsOf = (...args: readonly string[]): readonly string[] =>
+      found(run(args, bodies).output, /^tests: npm test -- (.*)$/gmu);
+    const parts: readonly string[] = JSON.parse(run(["parts", "extended"]).output);
+    assert.deepEqual(
+      parts.flatMap((part) => testsOf("extended", part)),
+      [1, 2, 3, 4].map((number) => `--extended --shard=${number}/4`),
+    );
+    for (const command of ["extended", "release"])
+      assert.deepEqual(testsOf(command), ["--extended"]);
+  },
+);
+
 test("Each long run that can fail has a stage", () => {
   const list = readFileSync(new URL("../long/runs.ts", import.meta.url), "utf8");
   const runs = found(list, /^ {2}"?([\w-]+)"?: \(\) => import/gmu);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chosenTests } from "./choice.mjs";
 import { IN_GATE } from "./gate.mjs";
+import { chosenShard } from "./shards.mjs";
 
 function filesOf(...args: readonly string[]): readonly string[] {
-  const { heavy, endToEnd, others } = chosenTests(args);
+  const { heavy, endToEnd, others } = chosenShard(args);
   return [...heavy, ...endToEnd, ...others].flat();
 }
 
@@ -30,4 +30,17 @@ test("The gate runs all tests of raft/ and storage/", () => {
     EXTENDED.filter((file) => /^(?:raft|storage)\//u.test(file)),
     [],
   );
+});
+
+test("Each extended test is in exactly one shard, and no shard is empty", () => {
+  const shards = [1, 2, 3].map((number) => filesOf("--extended", `--shard=${number}/3`));
+  assert.deepEqual(new Set(shards.flat()), new Set(EXTENDED));
+  assert.equal(shards.flat().length, EXTENDED.length);
+  assert.ok(shards.every((files) => files.length > 0));
+});
+
+test("A shard that does not exist is refused, so that no run passes without tests", () => {
+  for (const shard of ["0/3", "4/3", "2", ""]) {
+    assert.throws(() => filesOf("--extended", `--shard=${shard}`), /is no shard/u);
+  }
 });

@@ -1,6 +1,7 @@
 /**
  * How many seconds each test file took on two slow cores. The longest processes start first, so that
- * no core is idle at the end of a run. The numbers only decide the order; `--record` renews them.
+ * no core is idle at the end of a run. The numbers only decide the order and the shards;
+ * `--record` renews them.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,10 +14,12 @@ const SECONDS_UNKNOWN = 0.2;
 
 const STORED = JSON.parse(readFileSync(FILE, "utf8"));
 
+export function secondsOf(files) {
+  return files.reduce((sum, file) => sum + (STORED[file] ?? SECONDS_UNKNOWN), 0);
+}
+
 /** Sorts groups of test files, each of which is one process. */
 export function longestFirst(groups) {
-  const secondsOf = (files) =>
-    files.reduce((sum, file) => sum + (STORED[file] ?? SECONDS_UNKNOWN), 0);
   return groups.toSorted((one, other) => secondsOf(other) - secondsOf(one));
 }
 

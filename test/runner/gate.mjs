@@ -1,7 +1,7 @@
 /**
  * The end-to-end and heavy tests that the gate runs. All others of these two kinds are the extended
- * tests, which run before a release and every night. The gate takes about 17 minutes on two slow
- * cores, so look at durations.json before you add a file.
+ * tests, which run for each pull request, before a release and every night. The gate takes about 17
+ * minutes on two slow cores, so look at durations.json before you add a file.
  */
 export const IN_GATE = [
   // The core and the simulator.

@@ -1,0 +1,3 @@
+import type { chosenTests } from "./choice.mjs";
+
+export const chosenShard: typeof chosenTests;
