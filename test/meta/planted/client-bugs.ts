@@ -110,4 +110,16 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("clients/transport/connections/pool.test.ts")],
   },
+  {
+    number: 229,
+    title: "a worker renews its claim only once",
+    edits: [
+      {
+        file: "clients/calls/queue-worker.ts",
+        find: "if (!isOver) cancelRenewal = later();",
+        replace: "",
+      },
+    ],
+    finders: [testFile("test/conformance/queue-workers.test.ts")],
+  },
 ];

@@ -67,4 +67,16 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
     ],
     finders: [simulation("wiped-disk", "add-learner")],
   },
+  {
+    number: 228,
+    title: "--admin-token-file leaves tokens off",
+    edits: [
+      {
+        file: "server/api/access/admin-token.ts",
+        find: "needsTokens(true), ",
+        replace: "",
+      },
+    ],
+    finders: [testFile("server/api/access/admin-token.test.ts")],
+  },
 ];

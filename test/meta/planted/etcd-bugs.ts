@@ -39,4 +39,16 @@ export const ETCD_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/api/etcd/services/transaction.slow.test.ts")],
   },
+  {
+    number: 230,
+    title: "a transaction that only reads is stale",
+    edits: [
+      {
+        file: "server/api/etcd/services/transaction.ts",
+        find: 'isSerializable(request) ? "stale" : "linearizable"',
+        replace: '"stale"',
+      },
+    ],
+    finders: [testFile("server/api/etcd/services/reading-transaction.test.ts")],
+  },
 ];
