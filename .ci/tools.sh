@@ -75,7 +75,7 @@ need_programs() {
     redis-cli:redis-tools redis-server:redis-server sidekiq:ruby-sidekiq nutcracker:nutcracker
     etcdctl:etcd-client promtool:prometheus systemd-analyze:systemd age:age fish:fish zsh:zsh
     nginx:nginx nginx:libnginx-mod-stream haproxy:haproxy mkfs.btrfs:btrfs-progs
-    mkfs.xfs:xfsprogs mkfs.ext4:e2fsprogs)
+    mkfs.xfs:xfsprogs mkfs.ext4:e2fsprogs strace:strace)
   # Ubuntu's package of the browser only installs a snap.
   if grep -qs '^ID=debian' /etc/os-release; then programs+=(chromium:chromium); fi
   from_debian "${programs[@]}"

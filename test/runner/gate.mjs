@@ -23,6 +23,7 @@ export const IN_GATE = [
   "test/real/e2e/cluster.e2e.test.ts",
   "test/real/e2e/disk-full.e2e.test.ts",
   "test/real/e2e/faults.e2e.test.ts",
+  "test/real/e2e/flushes.e2e.test.ts",
   "test/real/e2e/lost-disks.e2e.test.ts",
   "test/real/e2e/members.e2e.test.ts",
   "test/real/e2e/repair.e2e.test.ts",
