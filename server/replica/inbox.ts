@@ -132,6 +132,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const untilMs = Math.min(nowMs, this.#restEndsMs);
     while (this.#tickedAtMs + heartbeatMs <= untilMs) {
       this.#passTime(this.#tickedAtMs + heartbeatMs);
+      this.#parts.leaderDuties.holdTime(this.#tickedAtMs);
     }
     // The time beyond the rest was a pause, and stays one when a message begins the next rest.
     if (untilMs < nowMs) this.#tickedAtMs = nowMs;

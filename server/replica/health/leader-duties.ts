@@ -77,15 +77,21 @@ export class LeaderDuties<Result> {
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, isServing, knowsDate } = this.#deps;
+    const { node, knowsDate } = this.#deps;
     const { hasRoom } = this;
     if (hasRoom) this.#transferredIn = 0;
     if (node.role !== "leader") return;
-    if (!hasRoom || !isServing()) node.stopTime(nowMs);
+    this.holdTime(nowMs);
     if (hasRoom) {
       if (knowsDate()) this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
     } else this.#leaveFullDisk(nowMs);
+  }
+
+  /** Stops the time while this leader refuses writes. Each tick of the core starts it again. */
+  holdTime(nowMs: MonotonicMs): void {
+    const { node, isServing } = this.#deps;
+    if (node.role === "leader" && (!this.hasRoom || !isServing())) node.stopTime(nowMs);
   }
 
   /** Returns the time until something expires. */

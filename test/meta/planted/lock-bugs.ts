@@ -126,4 +126,16 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     ],
     finders: [simulation("lost-majority")],
   },
+  {
+    number: 231,
+    title: "the cluster time runs while an idle leader's disk is full",
+    edits: [
+      {
+        file: "server/replica/inbox.ts",
+        find: "this.#parts.leaderDuties.holdTime(this.#tickedAtMs);",
+        replace: "",
+      },
+    ],
+    finders: [simulation("lost-majority")],
+  },
 ];

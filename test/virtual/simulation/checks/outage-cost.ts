@@ -3,8 +3,8 @@
  * before and after each outage.
  *
  * A leader whose followers are silent soon resigns, and the time stops with the resignation. A
- * leader stays in office while disks hang, so only that outage shows whether a leader stops the
- * time.
+ * leader stays in office while disks hang or are full, so only those outages show whether a leader
+ * stops the time.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Cluster } from "../cluster.ts";
@@ -20,6 +20,9 @@ const OUTAGE_MS_MIN = 3_000;
 const OUTAGE_MS_MAX = 8_000;
 const WRITE_MS_MAX = 20_000;
 const WRITE_EVERY_MS = 100;
+/** A full disk still has the segments that were prepared, and this many writes fill one. */
+const WRITES_PER_SEGMENT = 8;
+const FILLING_WRITES_MAX = 8 * WRITES_PER_SEGMENT;
 
 export async function loseMajority(cluster: Cluster): Promise<void> {
   const random = fork(cluster.seed, "lost majority");
@@ -27,7 +30,7 @@ export async function loseMajority(cluster: Cluster): Promise<void> {
   // The followers teach the leader to wait.
   for (const stallMs of growingSteps(random, STALLS_MS)) await stallFollowers(cluster, stallMs);
   await write(cluster, random);
-  for (const outage of [stallFollowers, hangDisks]) {
+  for (const outage of [stallFollowers, hangDisks, fillDisks]) {
     await outage(cluster, between(random, OUTAGE_MS_MIN, OUTAGE_MS_MAX), random);
     await write(cluster, random);
   }
@@ -51,6 +54,28 @@ async function hangDisks(
   writeOnce(cluster, leader, random, () => {});
   tally.count("outage of hanging disks");
   await playDiskOutage(cluster, durationMs);
+}
+
+/** The leader refuses all writes, so no write waits. */
+async function fillDisks(
+  cluster: Cluster,
+  durationMs: number,
+  random: SeededRandom,
+): Promise<void> {
+  const { members, scheduler, shape, tally } = cluster;
+  const valueBytes = Math.max(...shape.storage.segmentBytes) / WRITES_PER_SEGMENT;
+  const hasRoom = (): boolean => members.some(({ process }) => process?.storage.hasRoom(0));
+  for (const { drive } of members) drive.isFull = true;
+  for (let writes = 0; writes < FILLING_WRITES_MAX && hasRoom(); writes += 1) {
+    writeOnce(cluster, cluster.leader, random, () => {}, valueBytes);
+    await scheduler.playFor(WRITE_EVERY_MS);
+  }
+  // A minority may keep some room, and one of its members may then lead and accept writes.
+  if (!hasRoom()) {
+    tally.count("outage of full disks");
+    await playDiskOutage(cluster, durationMs);
+  }
+  for (const { drive } of members) drive.isFull = false;
 }
 
 async function playDiskOutage(cluster: Cluster, durationMs: number): Promise<void> {

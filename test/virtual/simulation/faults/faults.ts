@@ -119,6 +119,7 @@ export const FAULT_EFFECTS = [
   "staging interrupted",
   "long work interrupted",
   "outage of hanging disks",
+  "outage of full disks",
 ] as const;
 
 /** Applies a fault to one node immediately. */
