@@ -12,9 +12,10 @@ export const RELEASES = readdirSync(RELEASES_FOLDER, { withFileTypes: true })
   .map(({ name }) => name);
 
 /** The token and the peer address name a stored cluster. Its node listens at free ports. */
+export const STORED = { token: "stored", peerAddress: "127.0.0.1:11711" } as const;
 export const STORED_NAME = {
-  flags: ["--token", "stored"],
-  standBefore: async () => "127.0.0.1:11711",
+  flags: ["--token", STORED.token],
+  standBefore: async () => STORED.peerAddress,
 };
 
 /** The node is not started yet, and ends with the test. */
@@ -34,7 +35,11 @@ export async function storedCluster(context: TestContext): Promise<Cluster> {
 
 /** Gives the node the data directory that is packed in this folder of a release. */
 export function unpack(cluster: Cluster, folder: string): void {
+  unpackInto(dirname(cluster.node(1).directory), folder);
+}
+
+/** The data directory becomes `node1` in `home`. */
+export function unpackInto(home: string, folder: string): void {
   const archive = join(RELEASES_FOLDER, folder, "node1.tar.gz");
-  const home = dirname(cluster.node(1).directory);
   execFileSync("tar", ["-xzf", archive, "--no-same-owner", "-C", home]);
 }
