@@ -42,4 +42,7 @@ export const IN_GATE = [
   "test/real/e2e/redis-failover.e2e.test.ts",
   "test/real/e2e/etcd-page.e2e.test.ts",
   "test/real/e2e/dashboard.e2e.test.ts",
+
+  // An effect of each option and each setting on real nodes.
+  "test/real/options/options.e2e.test.ts",
 ];
