@@ -67,3 +67,6 @@ run_tests() {
 
 # Fails for each planted bug that no test finds.
 stage_planted() { long planted; }
+
+# Fails for each row of test/real/options that passes although the node ignores its option.
+stage_options() { long options; }
