@@ -42,6 +42,17 @@ test("a list has all pages, whatever the service's tokens look like", async () =
   assert.deepEqual(await storeIn(bucket).list(), names);
 });
 
+test("Each call of a store stays below the folder of its address", async () => {
+  const bucket = new FakeBucket();
+  bucket.objects.set(NAME, anObject);
+  const store = storeIn(bucket);
+  await save(store, Buffer.from("own"));
+  assert.deepEqual([...bucket.objects.keys()], [NAME, `of/raft-kv/${NAME}`]);
+  assert.deepEqual([await store.list(), String(await load(store))], [[NAME], "own"]);
+  await store.remove(NAME);
+  assert.deepEqual([...bucket.objects.keys()], [NAME]);
+});
+
 const anObject = { bytes: Buffer.from("x"), metadata: {} };
 
 for (const [fault, what] of [

@@ -369,6 +369,14 @@ test("an address beyond this machine needs --insecure, and the refusal says why"
   }
 });
 
+test("Only the peer port decides whether members encrypt by default", () => {
+  const open = (flag: string) => load({ args: ["--id", "1", "--insecure", flag, "0.0.0.0:7001"] });
+  assert.equal(open("--peer-listen").peerEncryption, "on");
+  for (const flag of ["--listen", "--redis-listen", "--etcd-listen"]) {
+    assert.equal(open(flag).peerEncryption, "off", flag);
+  }
+});
+
 test("with certificates for clients and encryption between members, nothing is insecure", () => {
   const certificate = ["--tls-cert", "node.pem", "--tls-key", "node-key.pem"];
   const args = ["--id", "1", "--listen", "0.0.0.0:8001", "--peer-listen", "0.0.0.0:9001"];

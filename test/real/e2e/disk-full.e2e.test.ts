@@ -15,6 +15,7 @@ import {
   startCluster,
   until,
 } from "../support/cluster-process.ts";
+import { BTRFS, mounted, tryShortage } from "../support/shortages.ts";
 
 const NODES = [1, 2, 3];
 const DISK_MEBIBYTES = 16;
@@ -149,4 +150,11 @@ test("while a minority's disks are full, the leader's among them, writes go on",
     await assertAllEqual(cluster, revision);
     await kv.close();
   });
+});
+
+// A tmpfs overwrites in place, so the tests above never need the reserve for overwrites.
+test("A node restarts and heals on a full disk that copies on write", async (context) => {
+  const shortage = { name: "a full btrfs", mount: `${BTRFS}; mount -o loop image disk` };
+  const place = mounted(context, shortage.mount);
+  if (place !== undefined) await tryShortage(place, shortage, "memory");
 });

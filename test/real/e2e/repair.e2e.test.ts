@@ -83,7 +83,7 @@ describe("three nodes, whose log has several segments", () => {
   let keys = 0;
 
   before(async () => {
-    cluster = await startCluster({ nodes: 3, flags: SMALL_SEGMENTS });
+    cluster = await startCluster({ nodes: 3, flags: SMALL_SEGMENTS, etcd: true, sentinel: true });
     await cluster.settled(PATIENCE_MS);
     kv = clientOf(cluster);
   });
@@ -130,6 +130,20 @@ describe("three nodes, whose log has several segments", () => {
     const [seconds] = await redis.time();
     const minutesBehind = Math.round(Math.abs(Date.now() / 1_000 - Number(seconds)) / 60);
     assert.deepEqual({ minutesLeft, minutesBehind }, { minutesLeft: 10, minutesBehind: 0 });
+  });
+
+  // A repaired node builds its protocols again, while its ports stay open.
+  test("the Sentinel and etcd ports of the repaired node serve again", async (context) => {
+    const { sentinel: address, etcd } = cluster.node(2);
+    const sentinel = new Redis(address, { enableReadyCheck: false, maxRetriesPerRequest: 0 });
+    context.after(() => sentinel.disconnect());
+    await until({ what: "the Sentinel names a Redis port", limitMs: PATIENCE_MS }, async () => {
+      const master = await sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster");
+      return cluster.nodes.find(({ redis }) => Array.isArray(master) && redis === master.join(":"));
+    });
+    const range = { method: "POST", body: JSON.stringify({ key: btoa("a/0040") }) };
+    const answer = await (await fetch(`http://${etcd}/v3/kv/range`, range)).text();
+    assert.ok(answer.includes(btoa(textOf("a/0040"))), answer);
   });
 
   test("a deleted segment in the middle of the leader's log", async () => {

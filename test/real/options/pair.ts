@@ -1,5 +1,6 @@
 /** Clusters of two nodes, the cheapest ones in which members need each other. */
 import assert from "node:assert/strict";
+import * as z from "zod";
 import { statusResponseSchema } from "../../../clients/contract.ts";
 import { formatHostPort } from "../../../server/platform/address.ts";
 import { PATIENCE_MS, until } from "../support/cluster-process.ts";
@@ -42,6 +43,17 @@ export async function startPair(
     [first, second].map((node) => node.start({ ...together, ...optionsOf(node.id) })),
   );
   return pair;
+}
+
+/** Adds a node that does not run yet to the cluster of `member`. Resolves with its `--join`. */
+export async function addMember(member: TestNode, { id, peer, doors }: TestNode): Promise<string> {
+  const addresses = {
+    peerAddress: formatHostPort(peer),
+    clientAddress: formatHostPort(doors.http),
+  };
+  const body = JSON.stringify({ id, ...addresses });
+  const added = await http(member.doors.http, "POST /v1/members", { body });
+  return z.object({ join: z.string() }).parse(JSON.parse(added.body)).join;
 }
 
 export async function statusOf(node: TestNode) {

@@ -7,6 +7,7 @@ import { ADDRESSES } from "./rows/addresses.ts";
 import { BACKUPS } from "./rows/backups.ts";
 import { CONNECTIONS } from "./rows/connections.ts";
 import { DISK } from "./rows/disk.ts";
+import { EMPTY_NODES } from "./rows/empty-nodes.ts";
 import { LOGS } from "./rows/logs.ts";
 import { MEMBERS } from "./rows/members.ts";
 import { REQUESTS } from "./rows/requests.ts";
@@ -18,6 +19,7 @@ export const TABLE: readonly Group[] = [
   TIMING,
   SETTINGS,
   SECURITY,
+  EMPTY_NODES,
   MEMBERS,
   REQUESTS,
   BACKUPS,

@@ -1,14 +1,20 @@
 /** How nodes find each other, and whom they accept as a member. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import * as z from "zod";
 import { formatHostPort } from "../../../../server/platform/address.ts";
 import { OTHER_SECRET } from "../../../../server/replica/peer/index.ts";
 import type { Options, TestNode } from "../bench.ts";
 import { http, redis, tryHttp } from "../doors.ts";
 import { assertEach, eventually } from "../expectations.ts";
 import { found } from "../found.ts";
-import { assertOnlyEncrypted, memberOf, planPair, startPair, statusOf } from "../pair.ts";
+import {
+  addMember,
+  assertOnlyEncrypted,
+  memberOf,
+  planPair,
+  startPair,
+  statusOf,
+} from "../pair.ts";
 import { type Group, shared } from "../row.ts";
 import { writeSecret } from "../secrets.ts";
 import { tapPeerPort } from "../tap.ts";
@@ -128,11 +134,7 @@ export const MEMBERS: Group = {
         const peerSecretFile = writeSecret(bench);
         const first = await bench.single({ peerSecretFile });
         const second = await bench.node(2);
-        const peerAddress = formatHostPort(second.peer);
-        const clientAddress = formatHostPort(second.doors.http);
-        const body = JSON.stringify({ id: second.id, peerAddress, clientAddress });
-        const added = await http(first.doors.http, "POST /v1/members", { body });
-        const { join } = z.object({ join: z.string() }).parse(JSON.parse(added.body));
+        const join = await addMember(first, second);
         await launchAll([second], { join, peerSecretFile });
         await assertReplicates(second, first, "from the new member");
       },
