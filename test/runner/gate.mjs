@@ -33,7 +33,8 @@ export const IN_GATE = [
   "test/real/e2e/secured-ports.e2e.test.ts",
   "test/real/e2e/tokens.e2e.test.ts",
 
-  // A restore, and the clock that counts its outage.
+  // The keys for backups in a bucket, a restore, and the clock that counts its outage.
+  "test/real/e2e/object-keys.e2e.test.ts",
   "test/real/e2e/wall-clock.e2e.test.ts",
 
   // Real clients: curl, the command line, a Redis library, etcdctl and a browser.

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, test } from "node:test";
 import { encodePut, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
 import { backupFiles } from "./backup-files.ts";
+import { journalName } from "./journal.ts";
 import { archiveBytes } from "./testing/archives.ts";
 
 const LOST = "0123456789abcdef-f00000000001";
@@ -163,4 +164,30 @@ test("a single backup that is replaced remains under another name", async () => 
   await save(3);
   assert.equal((await backupFiles.verify(`${path}.previous`)).revision, 2);
   assert.equal(paths().size, 2);
+});
+
+test("Several backups are kept, with all of the journal since the oldest of them", async () => {
+  const backups: string[] = [];
+  for (const second of [2, 4, 6, 8]) backups.push(await backUp(PRESENT, second));
+  const piece = (cluster: string, after: number): string => {
+    const path = join(directory, journalName(cluster, after));
+    writeFileSync(path, "");
+    return path;
+  };
+  const foreign = [1, 2].map((after) => piece(LOST, after));
+  const pieces = [2, 3, 5, 7, 8].map((after) => piece(PRESENT, after));
+  assert.deepEqual(await keep(5, PRESENT, 8), []);
+  assert.deepEqual(await keep(3, PRESENT, 8), backups.slice(0, 1));
+  // The piece after entry 3 has entry 5, with which the oldest backup continues.
+  assert.deepEqual(paths(), new Set([...backups.slice(1), ...pieces.slice(1), ...foreign]));
+});
+
+test("A backup that arrives without its end gets no name, and replaces nothing", async () => {
+  const path = await backUp(LOST, 1);
+  const writer = backupFiles.file(path).begin();
+  await writer.write(archive(LOST, 2).subarray(0, -1));
+  await assert.rejects(writer.finish(), /ends too early/u);
+  await writer.abandon();
+  assert.deepEqual(paths(), new Set([path]));
+  assert.equal((await backupFiles.verify(path)).revision, 1);
 });

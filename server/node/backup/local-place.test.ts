@@ -40,3 +40,30 @@ test("a backup is flushed, and then its directory", async (context) => {
 test("no directory is flushed on Windows, which refuses that", async (context) => {
   assert.deepEqual(await flushesOn(context, "win32"), ["file"]);
 });
+
+function temporaryFolder(context: TestContext): string {
+  const directory = fs.mkdtempSync(join(tmpdir(), "raft-kv-place-"));
+  context.after(() => fs.rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+test("Only its owner may read a backup, or the folder that was made for it", async (context) => {
+  const place = new LocalPlace(join(temporaryFolder(context), "new", "backups"));
+  await (await place.create("today.backup")).publish();
+  const modes = ["", "today.backup"].map((name) => fs.statSync(place.addressOf(name)).mode & 0o777);
+  assert.deepEqual(modes, [0o700, 0o600]);
+});
+
+test("A backup removes what killed ones have left, and nothing else", async (context) => {
+  const place = new LocalPlace(temporaryFolder(context));
+  const left = ["raft-kv-a.backup.0badc0de.partial", "today.backup.0badc0de.partial"];
+  const others = ["film.0badc0de.partial", "raft-kv-a.backup", "today.backup.previous"];
+  const running = "raft-kv-b.backup.0badc0de.partial";
+  for (const name of [...left, ...others, running]) {
+    const changedS = Date.now() / 1_000 - (name === running ? 60 : 3_600);
+    fs.writeFileSync(place.addressOf(name), "");
+    fs.utimesSync(place.addressOf(name), changedS, changedS);
+  }
+  await (await place.create("today.backup")).abandon();
+  assert.deepEqual(new Set(await place.list()), new Set([...others, running]));
+});

@@ -220,7 +220,7 @@ describe("A backup", OPTIONS, () => {
   let repeated: DiskHistory;
 
   before(async () => {
-    await withCluster({ nodes: 1 }, async (cluster) => {
+    await withCluster({ nodes: 1, directory: join(home, "source") }, async (cluster) => {
       const endpoint = ["--endpoint", cluster.urlOf(1), `--timeout=${PATIENCE_MS}ms`];
       single = await traceCommand("backup", "backup", file, ...endpoint);
       const args = ["backup", "--to", place, "--every=6h", "--journal=1s", ...endpoint];
@@ -257,5 +257,12 @@ describe("A backup", OPTIONS, () => {
     const [disk] = await traceCluster("restored", { nodes: 1, flags }, async () => {});
     assertFlushedBeforeNamed(disk, [SNAPSHOT]);
     assertRestoreInOrder(disk, join(home, "restored", "node1"));
+  });
+
+  test("from recover is flushed with its name before the command reports success", async () => {
+    const rescued = join(home, "rescued.backup");
+    const disk = await traceCommand("recover", "recover", join(home, "source", "node1"), rescued);
+    assertFlushedBeforeNamed(disk, [/\.backup$/u]);
+    disk.assertDurable(disk.some("rename", rescued)[0], disk.firstSaid(rescued));
   });
 });

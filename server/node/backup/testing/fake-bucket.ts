@@ -3,7 +3,9 @@
  * returns lists in small pages, and can fail like a network or a service.
  */
 import { createHash } from "node:crypto";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import type { S3ClientConfig } from "@aws-sdk/client-s3";
 import type { ServiceSettings } from "../objects/object-service.ts";
 
@@ -86,6 +88,22 @@ export class FakeBucket {
   leaveParts(key: string, daysAgo: number): void {
     const began = new Date(Date.now() - daysAgo * MS_PER_DAY);
     this.uploads.set(`left ${key}`, { key, metadata: {}, bytes: new Map(), began });
+  }
+
+  /** Answers over HTTP, for code that takes its settings from the environment. It has no faults. */
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { protocol, hostname, pathname, searchParams } = new URL(request.url ?? "", "http://s3");
+    const headers = Object.entries(request.headers).map(([name, value]) => [name, `${value}`]);
+    const answered = this.#answer({
+      method: request.method ?? "",
+      protocol,
+      hostname,
+      path: pathname,
+      query: Object.fromEntries(searchParams),
+      headers: Object.fromEntries(headers),
+      body: await buffer(request),
+    });
+    answered.body.pipe(response.writeHead(answered.statusCode, answered.headers));
   }
 
   async #handle(request: Request): Promise<{ response: Response }> {

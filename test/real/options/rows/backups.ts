@@ -48,6 +48,7 @@ export const BACKUPS: Group = {
         assert.ok((await put(door, "later", "after the restore")) > lastRevision + 1e9);
         await assertOutageCounts(door, dueMs);
         await assertTokensNeeded(node.doors);
+        assert.match(node.process.lines.join("\n"), /"event":"tokens-restored"/u);
 
         await node.stop("SIGKILL");
         await node.start(options);
