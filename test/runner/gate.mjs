@@ -29,6 +29,7 @@ export const IN_GATE = [
   "test/real/e2e/repair.e2e.test.ts",
 
   // What each caller may do at each port.
+  "test/real/e2e/directory-lock.e2e.test.ts",
   "test/real/e2e/doors.e2e.test.ts",
   "test/real/e2e/secured-ports.e2e.test.ts",
   "test/real/e2e/tokens.e2e.test.ts",

@@ -316,6 +316,9 @@ const BAD_VALUES: readonly (readonly [readonly string[], RegExp])[] = [
     ["--id", "1", "--redis-listen", "127.0.0.1:6379", "--sentinel-listen", "0.0.0.0:26379"],
     /^--sentinel-listen 0\.0\.0\.0:26379 can be reached from other machines/u,
   ],
+  [["--id", "1", "--tls-key", "node-key.pem"], /^--tls-cert and --tls-key must be used together/u],
+  [["--id", "1", "--tls-client-ca", "ca.pem"], /^--tls-client-ca needs --tls-cert/u],
+  [["--id", "1", "--survivor", "--restore", "backup"], /^--survivor cannot be combined/u],
   [["--id", "1", "--insecure=maybe"], /must be true or false/u],
   [["--id", "1", "--config", "none.json"], /^cannot read none\.json: ENOENT/u],
 ];
@@ -375,6 +378,21 @@ test("Only the peer port decides whether members encrypt by default", () => {
   for (const flag of ["--listen", "--redis-listen", "--etcd-listen"]) {
     assert.equal(open(flag).peerEncryption, "off", flag);
   }
+});
+
+test("Only a node alone on loopback is sure that no other member knows its address", () => {
+  const isKnown = (...args: readonly string[]) =>
+    load({ args: ["--id", "1", ...args] }).isKnownToOthers;
+  assert.equal(isKnown(), false);
+  assert.equal(isKnown("--insecure", "--listen", "10.0.0.7:8001"), false);
+  assert.equal(isKnown("--peer-listen", "10.0.0.7:9001"), true);
+  assert.equal(isKnown("--cluster", THREE), true);
+});
+
+test("A chosen size of the log between snapshots also holds for large entries", () => {
+  const policyOf = (...args: readonly string[]) => load({ args: ["--id", "1", ...args] }).snapshots;
+  assert.notEqual(policyOf().everyLargeBytes, undefined);
+  assert.equal(policyOf("--snapshot-every-bytes", "1MiB").everyLargeBytes, undefined);
 });
 
 test("with certificates for clients and encryption between members, nothing is insecure", () => {

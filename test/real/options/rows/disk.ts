@@ -103,6 +103,8 @@ export const DISK: Group = {
         assert.ok(existsSync(join(owner.data, FIRST_SEGMENT)), "the log is elsewhere");
         const other = await bench.node();
         assert.match(await other.outcomeOf({ data: owner.data }), /locked|in use/u);
+        assert.equal((await other.process.ended).code, 1);
+        assert.match(other.process.lines.join(), /"help":"If that process runs/u);
         const config = writeConfig(other, { data: owner.data });
         assert.match(await other.outcomeOf({ config }), /overridden-data/u);
       },

@@ -180,6 +180,7 @@ export const SECURITY: Group = {
           for (const port of ["", "redis-", "sentinel-", "etcd-", "peer-"]) {
             assert.match(refusal, new RegExp(`--${port}listen 0\\.0\\.0\\.0.*--insecure`, "u"));
           }
+          assert.equal((await node.process.ended).code, 2);
         }
         assert.equal(await node.outcomeOf({ ...withTokens, insecure: true }), "serves");
         await node.ready();
