@@ -79,6 +79,17 @@ test("a node without a past says so", TIMEOUT, async () => {
   ]);
 });
 
+test("A node remembers that one member has said that tokens are needed", TIMEOUT, async () => {
+  const [first, second, empty] = await Promise.all([single(1), single(2), single(3)]);
+  second.needsTokens = true;
+  assert.equal(first.transport.peerNeedsTokens, false);
+  first.transport.setMembers([first.member, second.member]);
+  await first.untilUp(2);
+  first.transport.setMembers([first.member, second.member, empty.member]);
+  await first.untilUp(3);
+  assert.equal(first.transport.peerNeedsTokens, true);
+});
+
 test("envelopes of three nodes reach whom they are for", TIMEOUT, async () => {
   const nodes = await connected(3);
   for (const node of nodes) {

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { createServer } from "node:net";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { AuditLog } from "../../../server/api/insight/audit-log.ts";
@@ -16,6 +17,7 @@ import { shareFiles } from "../../../server/node/open-files.ts";
 import { formatHostPort } from "../../../server/platform/address.ts";
 import { MemoryAccount } from "../../../server/platform/memory-account.ts";
 import { OwnFiles, pem } from "../../../server/platform/tls/testing/files.ts";
+import { NodeFileSystem, recallDirectory } from "../../../storage/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Bench, Options, TestNode } from "./bench.ts";
 import { beginHttp, type Door, EtcdCall, http, isOpen, Line, redis } from "./doors.ts";
@@ -31,6 +33,9 @@ const KNOWN = {
   key: pem("client-key.pem"),
   servername: "localhost",
 };
+const HAS_IPV6 = Object.values(networkInterfaces())
+  .flat()
+  .some((each) => each?.address === "::1");
 const MASTER = ["SENTINEL", "get-master-addr-by-name", "mymaster"];
 
 /** The certificate covers localhost and 127.0.0.1. */
@@ -109,6 +114,31 @@ test("Ports are announced with the node's host for clients", async (context) => 
   assert.ok(body.includes(`"clientURLs":["https://own.example:${doors.etcd.port}"]`), body);
   assert.ok(body.includes(`"peerURLs":["http://${formatHostPort(peer)}"]`), body);
   assert.doesNotMatch(body, /"isLearner":true/u);
+});
+
+test("A Redis port on all IPv6 addresses is announced with the host for clients", {
+  skip: !HAS_IPV6 && "needs IPv6",
+}, async (context) => {
+  const bench = new InnerBench(context);
+  const place = await bench.node(1, { tls: KNOWN });
+  const { port } = place.doors.redis;
+  const redisListen = `[::]:${port}`;
+  await bench.serve(place, { ...withTls(bench), ...namedAs("own.example", place), redisListen });
+  await eventually("the Sentinel names the host", async () => {
+    return (await redis(place.doors.sentinel, MASTER)) === `* $own.example $${port}`;
+  });
+});
+
+test("A recalled node waits for its cluster, and ignores its --restore", async (context) => {
+  const bench = new InnerBench(context);
+  const place = await bench.node();
+  const options = { restore: join(place.home, "gone.backup") };
+  const { clusterId } = configOf(place, options);
+  const directory = { fileSystem: new NodeFileSystem(), directory: place.data };
+  fs.mkdirSync(place.data);
+  recallDirectory(directory, { clusterId, disk: 1, foundedWith: [] });
+  await bench.open(place, options);
+  await assertShows(place.doors.http, "/readyz", /another disk/u);
 });
 
 test("A node tells when certificates end, and that an authority is damaged", async (context) => {

@@ -113,6 +113,19 @@ test("AWS_S3_FORCE_PATH_STYLE=false puts the bucket into the host name", async (
   assert.equal(await ask(), "bucket.s3.invalid/key mine");
 });
 
+test("The region comes from either variable, else from the profile", async (context) => {
+  const { ask, reconnect, write } = bucketFor(context, { AWS_ENDPOINT_URL: "" });
+  write("credentials", profileWith("mine"));
+  write("config", "[default]\nregion = eu-west-1\n");
+  assert.equal(await ask(), "bucket.s3.eu-west-1.amazonaws.com/key mine");
+  const regions = { AWS_DEFAULT_REGION: "eu-west-2", AWS_REGION: "eu-west-3" };
+  for (const [variable, region] of Object.entries(regions)) {
+    process.env[variable] = region;
+    reconnect();
+    assert.equal(await ask(), `bucket.s3.${region}.amazonaws.com/key mine`);
+  }
+});
+
 test("A key that is renewed in a file named with ~ signs the next request", async (context) => {
   const { ask, reconnect, write } = bucketFor(context, { HOME: homedir() });
   const variable = "AWS_SHARED_CREDENTIALS_FILE";

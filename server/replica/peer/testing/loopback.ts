@@ -73,6 +73,7 @@ export class LoopbackNode {
   membership: (caller: Caller) => Membership = () => "member";
   claimed: (claim: Claim) => void = () => {};
   isFresh = false;
+  needsTokens = false;
   configurationIndex = 0;
   /** The node's report about itself. */
   report = "";
@@ -96,6 +97,7 @@ export class LoopbackNode {
         clusterId,
         peerAddress: listenAddress,
         featureLevel,
+        needsTokens: () => this.needsTokens,
         secrets,
       },
       network: this.network,
