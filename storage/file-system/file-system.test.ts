@@ -94,13 +94,21 @@ test("a link that leads nowhere is no directory", POSIX, () => {
   assert.throws(() => new NodeFileSystem().makeDirectorySync(link), { errno: "EEXIST" });
 });
 
-test("files and directories are for their owner only", POSIX, () => {
+test("files and directories are for their owner only", POSIX, async () => {
   const directory = join(temporaryDirectory(), "data");
   const fileSystem = new NodeFileSystem();
   fileSystem.makeDirectorySync(directory);
   fileSystem.openSync(`${directory}/a`, { access: "create" }).closeSync();
   assert.equal(fs.statSync(directory).mode & 0o777, 0o700);
-  assert.equal(fs.statSync(`${directory}/a`).mode & 0o777, 0o600);
+  await new Promise<void>((resolve) => {
+    fileSystem.open(`${directory}/b`, { access: "create" }, (_error, file) => {
+      file?.closeSync();
+      resolve();
+    });
+  });
+  for (const name of ["a", "b"]) {
+    assert.equal(fs.statSync(`${directory}/${name}`).mode & 0o777, 0o600, name);
+  }
 });
 
 test("the twin forgets what was not flushed, and names that were not", () => {

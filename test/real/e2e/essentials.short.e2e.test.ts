@@ -9,6 +9,7 @@ import { constants, readdirSync, readFileSync, readlinkSync, writeFileSync } fro
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { Redis } from "ioredis";
 import type { KvClient } from "../../../clients/index.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import {
@@ -111,6 +112,23 @@ test("Redis clients and HTTP share the keys", async () => {
     "+OK\r\n:42\r\n$2\r\n42\r\n",
   );
   assert.equal((await kv.get("stock"))?.value, "42");
+});
+
+test("A Redis message reaches the subscribers of another node", async (context) => {
+  const subscriber = new Redis(cluster.node(2).redis);
+  const publisher = new Redis(cluster.node(1).redis);
+  context.after(() => {
+    for (const client of [subscriber, publisher]) client.disconnect();
+  });
+  const messages: string[] = [];
+  subscriber.on("message", (_channel, message) => messages.push(message));
+  await subscriber.subscribe("news");
+  // The other nodes hear of a subscription a little later.
+  const first = await until({ what: "a message arrives", limitMs: PATIENCE_MS }, async () => {
+    await publisher.publish("news", "hello");
+    return messages[0];
+  });
+  assert.equal(first, "hello");
 });
 
 test("a transaction does all that it says, or nothing", async () => {

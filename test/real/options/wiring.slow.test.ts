@@ -129,6 +129,16 @@ test("A Redis port on all IPv6 addresses is announced with the host for clients"
   });
 });
 
+test("Each port judges the name in a request by its own address", async (context) => {
+  const bench = new InnerBench(context);
+  const place = await bench.node(1, { tls: KNOWN });
+  const { doors } = place;
+  await bench.serve(place, { ...withTls(bench), etcdListen: `0.0.0.0:${doors.etcd.port}` });
+  const call = { headers: { host: "other.example" } };
+  assert.match((await http(doors.http, "GET /metrics", call)).body, /--allowed-hosts/u);
+  assert.equal((await http(doors.etcd, "GET /metrics", call)).status, 200);
+});
+
 test("A recalled node waits for its cluster, and ignores its --restore", async (context) => {
   const bench = new InnerBench(context);
   const place = await bench.node();

@@ -203,6 +203,7 @@ export const SECURITY: Group = {
           await eventually(`the ${port} port is renewed`, isRenewed, RENEWAL_MS + PATIENCE_MS);
         }
         await assertEachPortRefuses(STRANGER, node.doors);
+        assertEach(await writeEachWay(await securedDoors(bench)), OK);
       },
     },
   ],
