@@ -7,7 +7,6 @@
  * up to a ceiling. Its voters wait only as long as their own votes suggest (election-timing.ts).
  */
 import { unreachable } from "./assert.ts";
-import { isYielding, noteBacklog } from "./backlog.ts";
 import { type Search, searchOf } from "./lost-voters.ts";
 import type { Envelope, RequestVoteResponse } from "./message.ts";
 import {
@@ -21,6 +20,7 @@ import {
 } from "./node-state.ts";
 import { countVotes } from "./quorum.ts";
 import { ballotOf, mayStandWhileRecovering } from "./recovering.ts";
+import { isYielding, noteBacklog } from "./step-down.ts";
 import {
   becomeCandidate,
   becomeFollower,

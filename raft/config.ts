@@ -17,7 +17,7 @@ export interface RaftConfig {
   readonly heartbeatMs: number;
   /** Timeouts are random numbers from [electionTimeoutMs, 2 * electionTimeoutMs) (section 5.2). */
   readonly electionTimeoutMs: number;
-  /** How long the host's writes wait. Without it, no backlog ends a leadership (backlog.ts). */
+  /** How long the host's writes wait. Without it, no backlog ends a leadership (step-down.ts). */
   readonly requestTimeoutMs?: number;
   /**
    * Enables the leader lease (thesis 6.4.1): no two clocks of the group drift apart by more than

@@ -3,7 +3,6 @@
  * message of another term, except request-vote, whose rule decides about terms itself.
  */
 import { unreachable } from "./assert.ts";
-import { isYielding, letOthersWin } from "./backlog.ts";
 import { handleVoteResponse } from "./candidate.ts";
 import {
   followLeader,
@@ -23,6 +22,7 @@ import {
 import type { Envelope } from "./message.ts";
 import { type NodeState, send, sendAfterSync } from "./node-state.ts";
 import { peerOf } from "./replication.ts";
+import { isYielding, letOthersWin } from "./step-down.ts";
 import { becomeFollower } from "./transitions.ts";
 import { handleRequestVote } from "./voting.ts";
 

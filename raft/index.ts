@@ -7,8 +7,9 @@
  * in voting, candidate and transitions; replication (5.3) in replication, progress and follower;
  * commit (5.4.2) in leader; snapshots (section 7) in log and follower; linearizable reads (thesis
  * 6.4) in read-index; membership (thesis 4) in membership, configuration-history and proposing;
- * leadership transfer (thesis 3.10) in leader. Recovering and lost-voters handle a case that the
- * paper leaves out: a member whose disk lost a part of its log.
+ * leadership transfer (thesis 3.10) in leader; CheckQuorum (thesis 6.2) in step-down. Recovering
+ * and lost-voters handle a case that the paper leaves out: a member whose disk lost a part of its
+ * log.
  *
  * For programs that import `raft-kv/raft`: `RaftNode`, its configuration, and all types that it
  * takes and returns stay compatible in later releases. The functions and limits beside them are

@@ -3,11 +3,9 @@
  * and transfers leadership.
  *
  * Invariants: it commits only by counting an entry of its own term (section 5.4.2). It counts
- * itself only up to its last durable entry. It steps down if it was awake for long without hearing
- * a quorum, or if its disk or its links have become far slower than the others may be.
+ * itself only up to its last durable entry. step-down.ts says when it gives up its leadership.
  */
 import { assert } from "./assert.ts";
-import { letOthersWin, tickBacklog } from "./backlog.ts";
 import { tickTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type {
@@ -28,17 +26,14 @@ import { ownCountedIndex } from "./recovering.ts";
 import {
   broadcastHeartbeat,
   confirmReads,
-  isQuorumActive,
   lacksQuorumWithout,
   peerOf,
   quorumOf,
   tellCommit,
 } from "./replication.ts";
+import { letOthersWin, reasonToStepDown } from "./step-down.ts";
 import { becomeFollower } from "./transitions.ts";
 import type { LogIndex, NodeId } from "./types.ts";
-
-/** 1 Mbit/s, as for the smallest send window. */
-const THIN_LINK_BYTES_PER_MS = 125;
 
 export type TransferStarted =
   | "started"
@@ -50,15 +45,10 @@ export type TransferStarted =
 export function tickLeader(state: NodeState, leader: LeaderRole): void {
   const { config, nowMs, timing } = state;
   leader.flushWatch.tick(nowMs, state.log, followerIndex(leader), timing.voteTimeoutMs / 2);
-  const hasBacklog = tickBacklog(state, leader);
-  if (
-    hasBacklog ||
-    !isQuorumActive(state, leader) ||
-    areLinksSlow(state, leader) ||
-    isDiskStalled(state, leader)
-  ) {
-    becomeFollower(state, state.term, 0);
-    if (hasBacklog) letOthersWin(state);
+  const reason = reasonToStepDown(state, leader);
+  if (reason !== undefined) {
+    becomeFollower(state, state.term, 0, reason);
+    if (reason === "backlog") letOthersWin(state);
     return;
   }
   tickTime(
@@ -122,14 +112,6 @@ export function handleHeartbeatResponse(
   assert(readRound <= leader.reads.newestRound, "only rounds that were sent are acknowledged");
   peer.ackedRound = readRound;
   confirmReads(state, leader);
-}
-
-/** The bandwidth is unknown, so the writes count with the time that a thin link needs for them. */
-export function noteForwarded({ role, time, timing }: NodeState, bytes: number): void {
-  if (role.kind !== "leader") return;
-  const awakeMs = time.heard();
-  const untilMs = Math.max(role.linkFullUntilMs, awakeMs) + bytes / THIN_LINK_BYTES_PER_MS;
-  role.linkFullUntilMs = Math.min(untilMs, awakeMs + timing.followerSilenceMs);
 }
 
 /** Figure 2, "Rules for Servers, Leaders"; section 5.4.2. */
@@ -247,7 +229,7 @@ function stepDownAfterRemoval(state: NodeState, leader: LeaderRole): void {
     if (best === undefined || peer.countedIndex > best.countedIndex) best = peer;
   }
   if (best !== undefined) send(state, best.id, { kind: "timeout-now" });
-  becomeFollower(state, state.term, 0);
+  becomeFollower(state, state.term, 0, "removed");
 }
 
 /**
@@ -263,33 +245,9 @@ function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
   return lacksQuorumWithout(state, leader, (peer) => peer.roundTripMs > roundTripMsMax);
 }
 
-/**
- * Whether the leader should step down because its links have become slow. If all links have, the
- * next election shows that, and the next leader stays. A delay that the leader's own entries may
- * have caused does not count here, because a successor would inherit that load (backlog.ts).
- */
-function areLinksSlow(state: NodeState, leader: LeaderRole): boolean {
-  const { roundTripMsMax } = state.timing;
-  const isSlow = (peer: Progress): boolean =>
-    peer.roundTripMs > roundTripMsMax && !peer.window.isLoaded;
-  return lacksQuorumWithout(state, leader, isSlow);
-}
-
 /** Returns the last entry that is durable on any other voter. */
 function followerIndex({ peers }: LeaderRole): LogIndex {
   let index = 0;
   for (const peer of peers) if (peer.isVoter) index = Math.max(index, peer.matchIndex);
   return index;
-}
-
-/**
- * Whether the leader should step down because its disk hangs (flush-watch.ts). The disk continues
- * to work while this process is paused, so pauses count, but only up to the time at which this node
- * would have read that the flush has ended.
- */
-function isDiskStalled(state: NodeState, leader: LeaderRole): boolean {
-  const { flushSinceMs, time } = state;
-  if (flushSinceMs === undefined || isSoleVoter(state)) return false;
-  const allowedMs = leader.flushWatch.allowedMs(leader.uncommittedBytes);
-  return time.readThroughMs - flushSinceMs >= allowedMs;
 }

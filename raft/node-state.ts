@@ -31,6 +31,7 @@ import type {
   Role,
   SnapshotMetadata,
   SoftState,
+  StepDownReason,
   Term,
   VoterChange,
 } from "./types.ts";
@@ -122,6 +123,8 @@ export interface NodeState {
   term: Term;
   vote: NodeId;
   role: RoleState;
+  /** Why the last leadership of this node has ended. */
+  stepDownReason: StepDownReason | undefined;
   /** The newest clock reading from the host. */
   nowMs: MonotonicMs;
   /** Undefined until this process has heard a leader, or led. */
@@ -148,7 +151,7 @@ export interface NodeState {
   leaderHeardTerm: Term;
   /** The connection suggests that the leader's process has ended. */
   isLeaderCutOff: boolean;
-  /** Until then, in `time.awakeMs`, this node gives up no leadership for a backlog (backlog.ts). */
+  /** Until then, in `time.awakeMs`, no backlog ends a leadership here (step-down.ts). */
   staysUntilMs: number;
   /** Until then, a node that has given up its leadership for a backlog does not campaign. */
   yieldsUntilMs: number;
@@ -189,6 +192,7 @@ export function createNodeState(
     term: hardState.term,
     vote: hardState.vote,
     role: { kind: "follower", leaderId: 0 },
+    stepDownReason: undefined,
     nowMs: now,
     timeReading: undefined,
     canVote: config.canVote,

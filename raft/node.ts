@@ -15,7 +15,6 @@ import { tickFollower } from "./follower.ts";
 import {
   advanceCommit,
   canReadNow,
-  noteForwarded,
   startTransfer,
   type TransferStarted,
   tickLeader,
@@ -44,6 +43,7 @@ import type { Ready } from "./ready.ts";
 import { collectReady, hasReady } from "./ready-collector.ts";
 import { broadcastHeartbeat, neededFrom, peerOf, tellCommit } from "./replication.ts";
 import { type RaftStatus, statusOf } from "./status.ts";
+import { noteForwarded } from "./step-down.ts";
 import type {
   ClusterTime,
   Configuration,

@@ -99,8 +99,10 @@ function isSoftStateNew(state: NodeState): boolean {
 
 function takeSoftState(state: NodeState): SoftState | undefined {
   if (!isSoftStateNew(state)) return undefined;
-  state.emittedSoftState = softStateOf(state);
-  return state.emittedSoftState;
+  const { emittedSoftState: before, stepDownReason } = state;
+  const softState = softStateOf(state);
+  state.emittedSoftState = softState;
+  return before.role === "leader" ? { ...softState, stepDownReason } : softState;
 }
 
 function takeSnapshot(state: NodeState): SnapshotMetadata | undefined {

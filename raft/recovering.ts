@@ -5,7 +5,7 @@
  * (`Envelope.isRecovering`), and none counts in a quorum: no vote (with the exception below), no
  * acknowledgement, no answer to a heartbeat. Its acknowledgements only drive replication to it,
  * like those of a learner (thesis 4.2.1). Its answers only keep a leader from stepping down
- * (`isQuorumActive` in replication.ts explains why they may).
+ * (`isQuorumActive` in step-down.ts explains why they may).
  *
  * **The host guarantees** that two facts are durable before the shortened log is installed: the
  * mark that makes the node start as recovering, and a term above every term in which the node took

@@ -8,16 +8,12 @@ import { clusterTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type { LogReads } from "./log-reads.ts";
 import { hasCommittedInOwnTerm, type LeaderRole, type NodeState, send } from "./node-state.ts";
-import { CEILING_TIMEOUTS } from "./patience.ts";
 import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
-import { WINDOW_BYTES_MIN } from "./send-window.ts";
 import type { Entry, LogIndex, NodeId } from "./types.ts";
 
 /** New entries can fill an append in each Ready, and a peer with a backlog must gain on them. */
 const BACKLOG_APPENDS = 4;
-/** The wait for a quorum behind forwarded writes: the slowest round trip that is allowed for. */
-const FULL_LINK_TIMEOUTS = 8;
 
 export function peerOf(leader: LeaderRole, id: NodeId): Progress | undefined {
   return leader.peers.find((peer) => peer.id === id);
@@ -66,52 +62,6 @@ export function lacksQuorumWithout(
   isLeftOut: (peer: Progress) => boolean,
 ): boolean {
   return quorumOf(state, leader, 1, (peer) => (isLeftOut(peer) ? 0 : 1)) === 0;
-}
-
-/**
- * CheckQuorum: a quorum was heard within the election timeout (thesis 6.2), or within the longer
- * time that slow followers have needed. During a pause of this process, the others had nothing to
- * answer, so their silence is measured only while this node is awake (timekeeping.ts).
- *
- * Here, and only here, voters count that are recovering. They become whole by the entries of this
- * leader, which may take much longer than an election timeout; were they not counted, the leader
- * that all voters elected would step down before any of them is whole, and so would the next one.
- *
- * That is safe, because CheckQuorum promises nothing: it only ends leaderships that are of no use.
- * What others rest on is proven by itself, with voters that are whole (`countedIndex`):
- * - commits need their acknowledgements;
- * - reads need a round that they answered, and so does a lease (`ackedRound`);
- * - leadership is handed to none but them (`sendTimeoutNow`).
- * A leader that hears a quorum refuses its vote to others (voting.ts). So it may keep one vote from
- * a candidate for longer, which can delay an election and never decide one. Should its followers
- * never become whole, then it leads without committing anything, as one does whose followers have
- * full disks.
- */
-export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
-  const { config, time, timing } = state;
-  const silentMs =
-    time.awakeMs - quorumOf(state, leader, time.awakeMs, (peer) => peer.aliveAwakeMs);
-  if (silentMs < timing.followerSilenceMs) return true;
-  if (silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs && isLinkFull(state, leader)) {
-    return true;
-  }
-  if (isSendingBacklog(state, leader)) return true;
-  return !hasCommittedInOwnTerm(state) && silentMs < timing.voteTimeoutMs;
-}
-
-/**
- * Whether the answers may be waiting behind forwarded writes, which any successor would get, too.
- * One quick answer shows that the silence of the others has another cause.
- */
-function isLinkFull({ config, time }: NodeState, leader: LeaderRole): boolean {
-  if (time.awakeMs >= leader.linkFullUntilMs) return false;
-  return leader.peers.every((peer) => peer.isSlowerThan(config.heartbeatMs, time.awakeMs));
-}
-
-/** The writes that the last leader has left behind reach a new one in one burst (backlog.ts). */
-function isSendingBacklog({ config, time, staysUntilMs }: NodeState, leader: LeaderRole): boolean {
-  const isNew = time.awakeMs - leader.electedMs < CEILING_TIMEOUTS * config.electionTimeoutMs;
-  return isNew && time.awakeMs < staysUntilMs && leader.uncommittedBytes >= WINDOW_BYTES_MIN;
 }
 
 /**

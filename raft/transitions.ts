@@ -23,15 +23,26 @@ import type { Election } from "./quorum.ts";
 import { LeaderReads } from "./read-index.ts";
 import { ballotOf } from "./recovering.ts";
 import { followConfiguration } from "./replication.ts";
-import type { NodeId, Term } from "./types.ts";
+import type { NodeId, StepDownReason, Term } from "./types.ts";
 
-/** `leaderId` 0 means that the leader of `term` is not known. */
-export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): void {
+/**
+ * `leaderId` 0 means that the leader of `term` is not known. A leader needs a `reason` to step down
+ * within its term.
+ */
+export function becomeFollower(
+  state: NodeState,
+  term: Term,
+  leaderId: NodeId,
+  reason?: StepDownReason,
+): void {
   const { role, config } = state;
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
-  if (role.kind === "leader") state.timing.steppedDown();
+  if (role.kind === "leader") {
+    state.stepDownReason = reason ?? (role.transfer === undefined ? "later-term" : "transfer");
+    state.timing.steppedDown();
+  }
   if (leaderId !== 0) state.timing.forgetElection();
   restartElectionTimer(state);
   if (leaderId !== 0 || role.kind !== "leader" || role.transfer === undefined) return;

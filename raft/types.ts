@@ -118,7 +118,24 @@ export interface HardState {
 export interface SoftState {
   readonly role: Role;
   readonly leaderId: NodeId;
+  /** Set if the node led until this change. */
+  readonly stepDownReason?: StepDownReason | undefined;
 }
+
+/**
+ * Why a leadership has ended. A leader decides on the first four by itself (step-down.ts). A later
+ * release may add reasons.
+ */
+export type StepDownReason =
+  | "backlog"
+  | "no-quorum"
+  | "slow-links"
+  | "slow-disk"
+  /** The leader's own removal is committed. */
+  | "removed"
+  /** Another node has begun a later term, during a transfer or without one. */
+  | "transfer"
+  | "later-term";
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader" | "learner";
 

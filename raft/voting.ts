@@ -2,7 +2,7 @@
 import { knowsVoters } from "./lost-voters.ts";
 import type { Envelope, RequestVote } from "./message.ts";
 import { leaderIdOf, leaderSilenceMs, type NodeState, sendAfterSync } from "./node-state.ts";
-import { isQuorumActive } from "./replication.ts";
+import { isQuorumActive } from "./step-down.ts";
 import { becomeFollower, castVote } from "./transitions.ts";
 import type { NodeId } from "./types.ts";
 

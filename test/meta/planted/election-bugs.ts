@@ -116,7 +116,7 @@ export const ELECTION_BUGS: readonly PlantedBug[] = [
     title: "a leader whose disk hangs keeps its heartbeats (hashicorp/raft 503)",
     edits: [
       {
-        file: "raft/leader.ts",
+        file: "raft/step-down.ts",
         find: "return time.readThroughMs - flushSinceMs >= allowedMs;",
         replace: "return false;",
       },
