@@ -69,7 +69,7 @@ export class Ending<Result> {
     const isHandingOver = (): boolean => {
       const nowMs = clock.now();
       if (this.#loop.isClosed || nowMs >= endsMs) return false;
-      leaderDuties.handOver(nowMs);
+      leaderDuties.handOver("stopping", nowMs);
       this.#loop.askTurn();
       return node.isLeaderChanging;
     };
@@ -96,7 +96,7 @@ export class Ending<Result> {
     const endsMs = now() + graceMs;
     const wait = clock.every(timing.tickMs, () => {
       if (this.#isBusy && stateGuard.trust !== "fenced" && now() < endsMs) {
-        leaderDuties.handOver(clock.now());
+        leaderDuties.handOver("stopping", clock.now());
         this.#loop.askTurn();
         return;
       }

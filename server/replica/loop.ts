@@ -283,8 +283,8 @@ export class Loop<Result> {
    * Handles the fields of a Ready in their order, which is part of its contract (raft/ready.ts).
    */
   #handle(ready: Ready): void {
-    const { node, requests } = this.#parts;
-    if (ready.softState !== undefined) logRole(this.#options.log, node, ready.softState);
+    const { requests } = this.#parts;
+    if (ready.softState !== undefined) logRole(this.#options.log, this.#parts, ready.softState);
     this.#parts.chain.append(ready.entries);
     this.#send(ready.messages);
     // The followers begin first, since their way to the disk is longer than this node's.

@@ -363,7 +363,7 @@ function buildGuard<Result>(
     log,
     hash: () => machine.hash,
     tell,
-    handOver: (atMs, candidates) => leaderDuties.handOver(atMs, candidates),
+    handOver: (atMs, candidates) => leaderDuties.handOver("outvoted", atMs, candidates),
     trustChanged: (trust) => requests.trustChanged(trust),
     fence,
   });

@@ -1,15 +1,23 @@
-/** Logs changes of a node's role or leader. */
-import type { RaftNode, SoftState } from "../../raft/index.ts";
+/** Logs changes of a node's role or leader, and why its leadership has ended. */
+import type { SoftState } from "../../raft/index.ts";
 import type { EventCode } from "../platform/event-code.ts";
+import { STEP_DOWNS } from "../platform/step-downs.ts";
 import type { ReplicaLog } from "./options.ts";
+import type { Parts } from "./parts.ts";
 
 const RECOVERED_TOGETHER =
   "too many members are recovering for a majority; once all are up, the one with the best log leads";
 
-export function logRole(log: ReplicaLog, node: RaftNode, { role, leaderId }: SoftState): void {
+export function logRole<Result>(
+  log: ReplicaLog,
+  { node, leaderDuties }: Parts<Result>,
+  { role, leaderId, stepDownReason }: SoftState,
+): void {
   const leader = leaderId === 0 ? null : leaderId;
   const [event, message] = describeRole(role, leaderId);
-  log.info({ event, term: node.term, role, leader }, message);
+  const reason = stepDownReason === "transfer" ? leaderDuties.transferReason : stepDownReason;
+  const why = reason && { reason, cause: STEP_DOWNS[reason] };
+  log.info({ event, term: node.term, role, leader, ...why }, message);
   if (role !== "leader" || node.status().election !== "all-voters") return;
   // No majority had a log that is proven complete, so missing entries are lost.
   log.error(

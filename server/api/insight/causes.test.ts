@@ -4,7 +4,7 @@ import { Causes } from "./causes.ts";
 
 /** Checks the causes for events of node 1, which follow each other after one second. */
 function told(...lines: readonly (readonly [string | undefined, Record<string, unknown>])[]): void {
-  const causes = new Causes(1);
+  const causes = new Causes();
   const follows = { role: "follower", leader: 2 };
   assert.equal(causes.of({ role: "pre-candidate", leader: null }, 0), undefined);
   assert.equal(causes.of(follows, 0), "this is the first leader since the node started");
@@ -27,16 +27,15 @@ test("a change of leaders has the cause that was said before it", () => {
   told([undefined, { stallMs: 900 }], [stood, ASKS], [stood, { role: "follower", leader: 2 }]);
 });
 
-test("a leader that gives up says why, if it was its disk", () => {
-  const nobody = { role: "follower", leader: null };
+test("The cause that a leader names outranks all signs, and is repeated for its successor", () => {
   const silent = "node 2 sent nothing";
-  const slow = "the disk of this node was slow";
-  told([silent, ASKS], [silent, LEADS], [undefined, { flushMs: 900 }], [slow, nobody]);
-  const unknown = "this node transferred leadership, or lost its majority";
+  const cause = "the disk of this node was slow";
   told(
     [silent, ASKS],
     [silent, LEADS],
-    [unknown, nobody],
-    [unknown, { role: "follower", leader: 3 }],
+    [undefined, { stallMs: 900 }],
+    [cause, { role: "follower", leader: null, cause }],
+    [cause, { role: "follower", leader: 3 }],
+    ["this process was not scheduled", ASKS],
   );
 });

@@ -1,6 +1,6 @@
 /**
- * Finds the cause of a change of leadership, as far as one node can know it, from its earlier log
- * messages. It does not guess.
+ * Gives each change of the leader a cause. A leader that steps down names its own. Any other node
+ * sees only signs of it, which are in its earlier log messages.
  */
 import type { LogFields } from "../../platform/logger.ts";
 
@@ -8,30 +8,28 @@ import type { LogFields } from "../../platform/logger.ts";
 const NEAR_MS = 5_000;
 
 export class Causes {
-  readonly #self: number;
+  /** How often a leadership of this node has ended, by reason. */
+  readonly stepDowns = new Map<string, number>();
   /** When this node lost the connection to other nodes, by their ids. */
   readonly #lostLinks = new Map<unknown, number>();
   #stoodStillMs = Number.NEGATIVE_INFINITY;
-  #slowDiskMs = Number.NEGATIVE_INFINITY;
   #leader: unknown;
   #role: unknown;
   #cause: string | undefined;
 
-  constructor(self: number) {
-    this.#self = self;
-  }
-
   /** Returns the cause of a message with these fields; undefined if it needs none. */
   of(fields: LogFields, nowMs: number): string | undefined {
     if (fields["stallMs"] !== undefined) this.#stoodStillMs = nowMs;
-    if (fields["flushMs"] !== undefined) this.#slowDiskMs = nowMs;
     if (fields["peer"] !== undefined) this.#lostLinks.set(fields["peer"], nowMs);
-    const { role, leader } = fields;
+    const { role, leader, reason, cause: named } = fields;
     if (typeof role !== "string") return undefined;
     const before = this.#role;
     const last = this.#leader;
     this.#role = role;
     if (last === undefined && leader === null) return undefined;
+    if (typeof reason === "string")
+      this.stepDowns.set(reason, (this.stepDowns.get(reason) ?? 0) + 1);
+    if (typeof named === "string") this.#cause = named;
     // The cause is reported when the old leader is given up, and again when there is a new one.
     this.#cause ??= leader === last ? undefined : this.#lossOf(last, role, before, nowMs);
     const cause = this.#cause;
@@ -46,11 +44,6 @@ export class Causes {
     const isNear = (atMs = Number.NEGATIVE_INFINITY): boolean => nowMs - atMs < NEAR_MS;
     if (last === undefined) return "this is the first leader since the node started";
     if (isNear(this.#stoodStillMs)) return "this process was not scheduled";
-    if (last === this.#self) {
-      return isNear(this.#slowDiskMs)
-        ? "the disk of this node was slow"
-        : "this node transferred leadership, or lost its majority";
-    }
     if (isNear(this.#lostLinks.get(last))) return `the connection to node ${last} was lost`;
     if (role === "pre-candidate") return `node ${last} sent nothing`;
     return role === "candidate" && before === "follower"

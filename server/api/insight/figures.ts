@@ -7,6 +7,7 @@
 
 import { isWarned } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
+import { STEP_DOWNS } from "../../platform/step-downs.ts";
 import { OVERLOADS } from "../../replica/outcome.ts";
 import { CACHE_FIGURES } from "./cache.ts";
 import type { Meter } from "./meters.ts";
@@ -164,6 +165,13 @@ const CONSENSUS: readonly Figure[] = [
     type: "gauge",
     help: "The term; it increases with each election.",
     read: (_sources, { term }) => term,
+  },
+  {
+    name: "raft_kv_step_downs_total",
+    type: "counter",
+    help: "How often a leadership of this node has ended, by reason.",
+    read: ({ stepDowns }) =>
+      Object.keys(STEP_DOWNS).map((reason) => [{ reason }, stepDowns.get(reason) ?? 0]),
   },
   {
     name: "raft_kv_has_leader",

@@ -82,6 +82,7 @@ export class Insight {
   readonly #surroundings: Surroundings;
   readonly #runway = new Runway();
   readonly #advisers: Adviser[] = [(nodeId) => adviceOnCpu(nodeId, this.#pulse.pausedMs)];
+  readonly #causes = new Causes();
   #lookedMs = Number.NEGATIVE_INFINITY;
   #lastWork = { endedMs: Number.NEGATIVE_INFINITY, durationMs: 0 };
   #served: Served | undefined;
@@ -96,8 +97,7 @@ export class Insight {
   constructor(options: InsightOptions) {
     const { clock, log, dataDirectory } = options;
     this.#options = options;
-    const causes = new Causes(options.nodeId);
-    this.log = recordingLogger(log, this.#recorder, (said) => causes.of(said, clock.now()));
+    this.log = recordingLogger(log, this.#recorder, (said) => this.#causes.of(said, clock.now()));
     const { slowMs, auditLog } = options;
     this.audit = auditLog === undefined ? undefined : new AuditLog(auditLog, clock, this.log);
     this.activity = new Activity(clock, { slowMs, audit: this.audit });
@@ -353,6 +353,7 @@ export class Insight {
       audit: this.audit,
       refusals: this.refusals.counts,
       flushes: this.#flushes,
+      stepDowns: this.#causes.stepDowns,
       pulse: this.#pulse,
       surroundings: this.#surroundings,
       watches: () => this.#watches() + etcdWatches(),

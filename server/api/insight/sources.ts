@@ -20,6 +20,7 @@ export interface Sources {
   readonly audit: { readonly dropped: number } | undefined;
   readonly refusals: Readonly<Record<Protocol, number>>;
   readonly flushes: Histogram;
+  readonly stepDowns: ReadonlyMap<string, number>;
   readonly pulse: Pulse;
   readonly surroundings: Surroundings;
   readonly openFilesMax: number | undefined;

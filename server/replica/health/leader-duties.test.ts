@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Role, wallClockOf } from "../../../raft/index.ts";
+import { type Role, type TransferStarted, wallClockOf } from "../../../raft/index.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 
 const SELF = 1;
@@ -17,6 +17,7 @@ class Bench {
   timesStopped = 0;
   /** The members to which leadership was to be transferred, once for each attempt. */
   readonly offers: number[] = [];
+  transferResult: TransferStarted = "started";
   timesProposed = 0;
   /** Wall clocks of empty lists of commands. */
   readonly told: number[] = [];
@@ -56,7 +57,7 @@ class Bench {
         },
         transferLeadership: (to) => {
           this.offers.push(to);
-          return "started";
+          return this.transferResult;
         },
       },
       grace: { leasesEndBy: undefined },
@@ -82,6 +83,10 @@ class Bench {
         done(new Set(this.withRoom));
       },
     });
+  }
+
+  get duties(): LeaderDuties<string> {
+    return this.#duties;
   }
 
   /** Settles one more command. */
@@ -172,6 +177,17 @@ describe("a leader whose disk is full", () => {
     bench.tick("leader", true);
     assert.equal(bench.timesProposed, 1);
   });
+});
+
+test("A transfer that is under way keeps the reason with which it began", () => {
+  const bench = new Bench();
+  bench.tick("leader", false);
+  bench.transferResult = "in-progress";
+  bench.duties.handOver("stopping", bench.nowMs);
+  assert.equal(bench.duties.transferReason, "no-room");
+  bench.transferResult = "started";
+  bench.duties.handOver("stopping", bench.nowMs);
+  assert.equal(bench.duties.transferReason, "stopping");
 });
 
 test("what is due is told its time by the wall clock once all members can read that", () => {

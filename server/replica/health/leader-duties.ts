@@ -30,6 +30,9 @@ const UNLOGGED_MS = 5_000;
 const UNLOGGED_PART = 0.01;
 const ASK_FOR_ROOM_MS = 1_000;
 
+/** Why the replica transfers its leadership. */
+export type TransferReason = "requested" | "member-change" | "stopping" | "no-room" | "outvoted";
+
 type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transferLeadership"> &
   Pick<RaftNode, "clusterTime" | "lastTime" | "proposeTime" | "stopTime"> & {
     status(): Pick<RaftStatus, "id" | "progress">;
@@ -61,6 +64,7 @@ export class LeaderDuties<Result> {
   #timeIndex: LogIndex = 0;
   /** The term in which it transferred leadership because of a full disk; 0 while there is space. */
   #transferredIn: Term = 0;
+  #transferReason: TransferReason = "requested";
   #asksForRoomAtMs: MonotonicMs = 0;
   /** The number of running commands that the state machine requested. */
   #submitting = 0;
@@ -74,6 +78,11 @@ export class LeaderDuties<Result> {
   get hasRoom(): boolean {
     const { storage, checkpoints } = this.#deps;
     return storage.hasRoom(0) && checkpoints?.isFull !== true;
+  }
+
+  /** The reason for the last transfer that has begun. */
+  get transferReason(): TransferReason {
+    return this.#transferReason;
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
@@ -120,7 +129,7 @@ export class LeaderDuties<Result> {
   #leaveFullDisk(nowMs: MonotonicMs): void {
     const { term } = this.#deps.node;
     if (this.#transferredIn === 0) this.#transferredIn = term;
-    if (this.#transferredIn === term) this.handOver(nowMs);
+    if (this.#transferredIn === term) this.handOver("no-room", nowMs);
     else if (nowMs >= this.#asksForRoomAtMs) {
       this.#asksForRoomAtMs = nowMs + ASK_FOR_ROOM_MS;
       this.#deps.askForRoom?.((ids) => this.#handOverToRoom(ids));
@@ -137,13 +146,19 @@ export class LeaderDuties<Result> {
     const { progress, id: self } = node.status();
     const others = progress.filter(({ id, role }) => id !== self && role === "voter");
     const isMajority = 2 * others.filter(({ id }) => withRoom.has(id)).length > others.length + 1;
-    if (isMajority && !this.hasRoom && !withRoom.has(self)) this.handOver(clock.now(), withRoom);
+    if (!isMajority || this.hasRoom || withRoom.has(self)) return;
+    this.handOver("no-room", clock.now(), withRoom);
   }
 
   /** Asks the most up-to-date reachable voter among these to take over (3.10). */
-  handOver(nowMs: MonotonicMs, candidates?: ReadonlySet<NodeId>): void {
+  handOver(reason: TransferReason, nowMs: MonotonicMs, candidates?: ReadonlySet<NodeId>): void {
     const successor = this.successor(candidates);
-    if (successor !== undefined) this.#deps.node.transferLeadership(successor, nowMs);
+    if (successor !== undefined) this.transfer(reason, successor, nowMs);
+  }
+
+  /** Every transfer of the replica begins here. One that is under way keeps its reason. */
+  transfer(reason: TransferReason, to: NodeId, nowMs: MonotonicMs): void {
+    if (this.#deps.node.transferLeadership(to, nowMs) === "started") this.#transferReason = reason;
   }
 
   /** Returns undefined if there is none, or if this node does not lead. */

@@ -24,10 +24,10 @@ import type { MemberQuestion, MemberRefusal, MemberVerdict, MemberWish } from ".
 interface Deps {
   readonly node: Pick<
     RaftNode,
-    "role" | "term" | "configuration" | "transferLeadership" | "status" | "hasGivenUpTransfer"
+    "role" | "term" | "configuration" | "status" | "hasGivenUpTransfer"
   >;
   readonly changes: Pick<MembershipChanges, "propose" | "refusalOf">;
-  readonly leaderDuties: Pick<LeaderDuties<unknown>, "successor">;
+  readonly leaderDuties: Pick<LeaderDuties<unknown>, "successor" | "transfer">;
   readonly featureLevels: Pick<FeatureLevels<unknown>, "finish">;
   readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
   readonly askTurn: () => void;
@@ -117,9 +117,10 @@ export class MembersAtLeader {
 
   /** The caller then asks the next leader. */
   #handOver(wish: MemberWish, to: NodeId, nowMs: MonotonicMs, hasBegun: boolean): MemberVerdict {
-    const { node, askTurn } = this.#deps;
+    const { node, leaderDuties, askTurn } = this.#deps;
+    const reason = wish.kind === "transfer" ? "requested" : "member-change";
     // Each try holds all writes, so these get a tick before the next one.
-    if (!node.hasGivenUpTransfer) node.transferLeadership(to, nowMs);
+    if (!node.hasGivenUpTransfer) leaderDuties.transfer(reason, to, nowMs);
     askTurn();
     return again(wish, "change-pending", hasBegun);
   }

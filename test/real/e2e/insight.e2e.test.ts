@@ -10,6 +10,7 @@ import {
   PATIENCE_MS,
   STEADY_LEADER,
   until,
+  untilLogged,
   withCluster,
 } from "../support/cluster-process.ts";
 
@@ -84,5 +85,32 @@ test("a node shows its figures, and the others with what is wrong", async (conte
     cluster.start(2);
     cluster.start(3);
     await cluster.settled(PATIENCE_MS);
+  });
+});
+
+test("A former leader names its reason in the log, the events and the metrics", async () => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
+    const client = clientOf(cluster);
+    const stepsDown = async (reason: string, act: (id: number) => Promise<unknown>) => {
+      const { nodeId } = await cluster.settled(PATIENCE_MS);
+      await act(nodeId);
+      await untilLogged(cluster, nodeId, `"reason":"${reason}","cause":"this node `);
+      return nodeId;
+    };
+    const first = await stepsDown("requested", () => client.members.transfer());
+    const address = cluster.node(first).client;
+    const counts = (await textOf(`${address}/metrics`)).match(/^raft_kv_step_downs_total.*/gmu);
+    assert.deepEqual(
+      counts?.filter((line) => !line.endsWith(" 0")),
+      ['raft_kv_step_downs_total{reason="requested"} 1'],
+    );
+    assert.match(await textOf(`${address}/v1/events`), /"reason":"requested"/u);
+    await client.close();
+
+    cluster.start(await stepsDown("stopping", (id) => cluster.end(id, "SIGTERM")));
+    await stepsDown("no-quorum", (leader) => {
+      const followers = cluster.nodes.filter(({ id }) => id !== leader);
+      return Promise.all(followers.map(({ id }) => cluster.end(id, "SIGKILL")));
+    });
   });
 });
