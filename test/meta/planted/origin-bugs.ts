@@ -67,4 +67,14 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     },
     PAIR,
   ),
+  bug(
+    232,
+    "a returned write is sent again while a later one may still be executed",
+    {
+      file: `${REQUESTS}forwarder.ts`,
+      find: "if (this.#awaitsLaterWrite()) return [];",
+      replace: "",
+    },
+    testFile(`${REQUESTS}forwarder.test.ts`),
+  ),
 ];

@@ -15,6 +15,7 @@ import { commitBesideSickNodes } from "./checks/healthy-majority.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
 import { converge, healAndAgree } from "./checks/liveness.ts";
 import { loseMajority } from "./checks/outage-cost.ts";
+import { changeLeader } from "./checks/planned-change.ts";
 import { commitWhileSlow } from "./checks/slow-liveness.ts";
 import { replaceThinLeader } from "./checks/thin-leader.ts";
 import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
@@ -111,6 +112,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
     violation ??= await writeBesideLoad(cluster).then(() => undefined, failed);
   if (faults.includes("load") && chance(fork(seed, "uneven links"), 0.25))
     violation ??= await replaceThinLeader(seed).then(() => undefined, failed);
+  if (faults.includes("stop") && chance(fork(seed, "planned"), 0.5))
+    violation ??= await changeLeader(seed).then(() => undefined, failed);
   // A caller of the core may have caught the error as one of its own.
   if (traces.broken !== undefined) violation ??= new Violation(traces.broken);
   const { tally, trace, scheduler, ledger } = cluster;

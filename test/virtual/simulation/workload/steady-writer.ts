@@ -3,6 +3,7 @@ import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { fork } from "../environment/chance.ts";
 import type { SimulatedNode } from "../node/node.ts";
+import type { Attempt } from "./operation.ts";
 import { encode } from "./translation.ts";
 import { NO_CONDITION } from "./wishes.ts";
 
@@ -26,7 +27,7 @@ export function writeOnce(
   cluster: Cluster,
   node: SimulatedNode | undefined,
   random: SeededRandom,
-  applied: () => void,
+  applied: (attempt: Attempt) => void,
   valueBytes = 0,
 ): void {
   if (node === undefined) return;
@@ -37,6 +38,6 @@ export function writeOnce(
   const attempt = ledger.begin(intent, ledger.seen);
   cluster.submit(node, encode(intent, attempt.id, random), true, (outcome) => {
     ledger.told(attempt, outcome);
-    if (outcome.kind === "applied") applied();
+    if (outcome.kind === "applied") applied(attempt);
   });
 }
