@@ -26,7 +26,7 @@ export const devSchema = z.strictObject({
   }),
   basePort: integer(1, BASE_PORT_MAX).optional().meta({
     title: "N",
-    description: "Serve clients at ports N+1, N+2 and so on, and peers at N+101, N+102 and so on.",
+    description: "Node 1 serves HTTP at N+1, peers at N+101, Redis at N+201 and etcd at N+301.",
   }),
   data: text()
     .default("data")

@@ -93,7 +93,7 @@ async function runCluster(sources: OptionSources, script: string): Promise<numbe
     );
     throw new ConfigError("dev", [problem, ...advice]);
   }
-  const busy = await portProblems(plan.nodes.flatMap(({ client, peer }) => [client, peer]));
+  const busy = await portProblems(plan);
   const advice = busy.length > 0 ? ["--base-port 7000 would use ports from 7001 on"] : [];
   const problems = [...dataProblems(plan), ...(await restoreProblems(plan)), ...busy, ...advice];
   if (problems.length > 0) throw new ConfigError("dev", problems);

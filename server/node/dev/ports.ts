@@ -7,11 +7,17 @@ import { type DevPlan, type PlannedNode, withoutSentinel } from "./plan.ts";
 const ATTEMPTS = 4;
 const PAUSE_MS = 400;
 
+/** A node ends if it cannot listen on one of these addresses. */
+function neededAddresses({ nodes }: DevPlan): readonly HostPort[] {
+  const addresses = nodes.flatMap(({ client, peer, redis, etcd }) => [client, peer, redis, etcd]);
+  return addresses.filter((address) => address !== undefined);
+}
+
 /** Returns one sentence for each address that cannot be used. */
-export async function portProblems(addresses: readonly HostPort[]): Promise<readonly string[]> {
+export async function portProblems(plan: DevPlan): Promise<readonly string[]> {
   let problems: readonly string[] = [];
   for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
-    const found = await Promise.all(addresses.map(problemOf));
+    const found = await Promise.all(neededAddresses(plan).map(problemOf));
     problems = found.filter((problem) => problem !== undefined);
     if (problems.length === 0) return problems;
     if (attempt < ATTEMPTS) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
@@ -24,16 +30,10 @@ export async function withFreeSentinels(
   plan: DevPlan,
   warn: (text: string) => void,
 ): Promise<DevPlan> {
-  const planned = plan.nodes.flatMap(({ client, peer, redis, etcd }) => [
-    client,
-    peer,
-    redis,
-    etcd,
-  ]);
   const check = async (node: PlannedNode): Promise<PlannedNode> => {
     const { name, sentinel } = node;
     if (sentinel === undefined || sentinel.port === 0) return node;
-    const problem = planned.some((address) => address?.port === sentinel.port)
+    const problem = neededAddresses(plan).some(({ port }) => port === sentinel.port)
       ? `port ${sentinel.port} has another use in this cluster`
       : await problemOf(sentinel);
     if (problem === undefined) return node;

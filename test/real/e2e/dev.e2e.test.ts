@@ -214,6 +214,20 @@ test("a busy port is named before any node starts", async () => {
   assert.doesNotMatch(dev.output, /stub/u);
 });
 
+for (const option of ["--redis-listen", "--etcd-listen"]) {
+  test(`A taken port of ${option} ends dev before any node starts`, async () => {
+    const one = await cluster(1);
+    const [busy = 0] = await freePorts(1);
+    const server = await listen(busy);
+    cleanups.push(() => server.close());
+    const dev = new Dev([...one.args, "--", option, `127.0.0.1:${busy}`]);
+    await dev.says(/is busy|stub/u);
+    assert.doesNotMatch(dev.output, /stub/u);
+    assert.equal(await dev.exit, 2);
+    assert.match(dev.output, new RegExp(`port ${busy} is busy.*--base-port`, "su"));
+  });
+}
+
 test("a second cluster on the same data directory is refused", async () => {
   const three = await cluster(3);
   const dev = new Dev(three.args);
