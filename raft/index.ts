@@ -35,7 +35,7 @@ export { RaftNode, type ReadRequested } from "./node.ts";
 export { Patience } from "./patience.ts";
 export type * from "./ports.ts";
 export type { ConfChangeProposed, ConfChangeRefusal, Proposed } from "./proposing.ts";
-export type { Election } from "./quorum.ts";
+export { type Election, majorityOf } from "./quorum.ts";
 export { type Random, SeededRandom } from "./random.ts";
 export type { ReadState, Ready } from "./ready.ts";
 export type { ProgressStatus, RaftStatus } from "./status.ts";

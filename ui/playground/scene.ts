@@ -1,5 +1,5 @@
 /** The data that the page shows for one moment, from a simulation or a script. */
-import type { LogIndex, NodeId, Term } from "../../raft/index.ts";
+import { type LogIndex, majorityOf, type NodeId, type Term } from "../../raft/index.ts";
 import type { Host, Packet } from "../../raft/testing/host.ts";
 
 export interface NodeView {
@@ -113,7 +113,7 @@ export function verdictOf(nodes: readonly NodeView[]): readonly [string, string]
   const [leader, ...old] = leaders;
   const awake = nodes.filter(({ role }) => role !== "down" && role !== "paused").length;
   if (leader === undefined) {
-    const majority = Math.floor(nodes.length / 2) + 1;
+    const majority = majorityOf(nodes.length);
     return awake < majority
       ? ["Nobody can lead.", `${awake} of ${nodes.length} nodes are awake; ${majority} are needed.`]
       : ["Nobody leads.", electionText(nodes, majority)];

@@ -2,7 +2,7 @@
  * The picture: nodes in a ring, their links, and messages on the way. Nodes and links are buttons
  * that stay in place, so that the keyboard does not lose them; what moves is drawn anew each time.
  */
-import type { NodeId, Term } from "../../raft/index.ts";
+import { majorityOf, type NodeId, type Term } from "../../raft/index.ts";
 import type { Flight, LinkFault, NodeView, Scene } from "./scene.ts";
 
 const CENTRE = { x: 320, y: 222 };
@@ -194,7 +194,7 @@ interface Votes {
 /** As they are on disk: the answer may still be on its way. */
 function votesFor({ id, term }: NodeView, nodes: readonly NodeView[]): Votes {
   const votes = nodes.filter((node) => node.vote === id && node.term === term).length;
-  return { votes, needed: Math.floor(nodes.length / 2) + 1, voters: nodes.length };
+  return { votes, needed: majorityOf(nodes.length), voters: nodes.length };
 }
 
 /** A part of the ring for each voter, filled for each vote. */

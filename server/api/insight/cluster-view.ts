@@ -7,7 +7,7 @@
  * while Raft's messages reach it.
  */
 import type { ClusterResponse, MemberView, Report, Verdict } from "../../../clients/contract.ts";
-import type { Clock, Member } from "../../../raft/index.ts";
+import { type Clock, type Member, majorityOf } from "../../../raft/index.ts";
 import type { LimitUse } from "../../kv/index.ts";
 import type { PeerTransport, Reported } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
@@ -174,7 +174,7 @@ export class ClusterWatch {
       term,
       leaderId: leaderId === 0 ? null : leaderId,
       voters: voters.length,
-      needed: Math.floor(voters.length / 2) + 1,
+      needed: majorityOf(voters.length),
       votersHeard: voters.filter(({ isHeard }) => isHeard).length,
       members: shown,
       upgrade,

@@ -2,7 +2,7 @@
  * What all Redis connections to one state share: commands, scripts and waiting clients.
  * A connection is a socket of the Redis or Sentinel port (resp-server.ts), or an HTTP request.
  */
-import type { Clock } from "../../../raft/index.ts";
+import { type Clock, majorityOf } from "../../../raft/index.ts";
 import { WALL_OFFSET } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
 import { threadCpuMs } from "../../platform/cpu-time.ts";
@@ -327,6 +327,6 @@ function hostOf({ address }: ClientInfo): string {
 function replicasOf(gateway: Gateway): number {
   const { role, progress, commitIndex, members } = gateway.status();
   const voters = members.filter((member) => member.role === "voter").length;
-  if (role !== "leader") return Math.floor(voters / 2);
+  if (role !== "leader") return majorityOf(voters) - 1;
   return progress.filter(({ matchIndex }) => matchIndex >= commitIndex).length;
 }

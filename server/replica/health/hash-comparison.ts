@@ -7,7 +7,7 @@
  *   a majority, it is unknown which one is right.
  * - Hashes of another version are ignored.
  */
-import type { LogIndex, NodeId } from "../../../raft/index.ts";
+import { type LogIndex, majorityOf, type NodeId } from "../../../raft/index.ts";
 import type { StateHash } from "../../kv/index.ts";
 
 /** The hash of a replica's state after applying `index`. */
@@ -64,7 +64,7 @@ export class HashComparison {
       if (value !== undefined) supporters.set(value, (supporters.get(value) ?? 0) + 1);
     }
     for (const [value, count] of supporters) {
-      if (count * 2 <= voters.length) continue;
+      if (count < majorityOf(voters.length)) continue;
       const minority = [...reports].filter(([, other]) => other !== value).map(([id]) => id);
       return { kind: "settled", value, minority };
     }

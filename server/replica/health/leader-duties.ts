@@ -10,6 +10,7 @@ import {
   encodeCommands,
   type LogIndex,
   type MonotonicMs,
+  majorityOf,
   type NodeId,
   type Proposed,
   type RaftNode,
@@ -145,8 +146,8 @@ export class LeaderDuties<Result> {
     const { node, clock } = this.#deps;
     const { progress, id: self } = node.status();
     const others = progress.filter(({ id, role }) => id !== self && role === "voter");
-    const isMajority = 2 * others.filter(({ id }) => withRoom.has(id)).length > others.length + 1;
-    if (!isMajority || this.hasRoom || withRoom.has(self)) return;
+    const able = others.filter(({ id }) => withRoom.has(id)).length;
+    if (able < majorityOf(others.length + 1) || this.hasRoom || withRoom.has(self)) return;
     this.handOver("no-room", clock.now(), withRoom);
   }
 

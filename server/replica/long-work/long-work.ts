@@ -12,13 +12,14 @@
  * Invariant: a vouch only moves timers (raft/busy.ts). One that is lost, late or wrong costs time
  * or an election, and never safety.
  */
-import type {
-  Clock,
-  ClusterTime,
-  LogIndex,
-  MonotonicMs,
-  NodeId,
-  RaftNode,
+import {
+  type Clock,
+  type ClusterTime,
+  type LogIndex,
+  type MonotonicMs,
+  majorityOf,
+  type NodeId,
+  type RaftNode,
 } from "../../../raft/index.ts";
 import type { ReplicaTiming, ReplicatedMachine } from "../options.ts";
 import {
@@ -316,7 +317,7 @@ export class LongWork {
     );
     const isStuck =
       this.#peers.has(node.leaderId) ||
-      (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
+      (voters.some(({ id }) => working.has(id)) && answering.length < majorityOf(voters.length));
     const hasWaiting = this.#peers.hasWaiting && node.leaderId !== 0;
     const isAwaited = (working.size > 0 || hasWaiting) && this.#isPatient(nowMs);
     if (isAwaited && working.size > 0 && node.role === "leader") this.#rest(nowMs);

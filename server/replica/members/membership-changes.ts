@@ -7,18 +7,19 @@
  * change, or one of a later term after it (Log Matching, section 5.3). If no such entry arrives in
  * time, the outcome is unknown.
  */
-import type {
-  ConfChange,
-  ConfChangeRefusal,
-  Configuration,
-  Entry,
-  LogIndex,
-  Member,
-  MonotonicMs,
-  NodeId,
-  RaftNode,
-  RaftStatus,
-  Term,
+import {
+  type ConfChange,
+  type ConfChangeRefusal,
+  type Configuration,
+  type Entry,
+  type LogIndex,
+  type Member,
+  type MonotonicMs,
+  majorityOf,
+  type NodeId,
+  type RaftNode,
+  type RaftStatus,
+  type Term,
 } from "../../../raft/index.ts";
 
 export type ChangeRefusal =
@@ -233,7 +234,7 @@ function leavesMajority(
     if (isRaised(id)) return isUp || peer?.active !== true;
     return isUp && !uncounted.includes(id);
   });
-  return voters.length === 0 || 2 * able.length > voters.length;
+  return voters.length === 0 || able.length >= majorityOf(voters.length);
 }
 
 function mayCostMajority({ members }: Configuration, change: ConfChange): boolean {

@@ -6,7 +6,7 @@
  * same time. If they no longer exist, it never detects its removal; it disturbs nobody, and its log
  * names the members that refuse it. Raft's safety does not depend on this.
  */
-import type { LogIndex, NodeId, RaftNode } from "../../../raft/index.ts";
+import { type LogIndex, majorityOf, type NodeId, type RaftNode } from "../../../raft/index.ts";
 
 interface Deps {
   readonly node: Pick<RaftNode, "committedConfiguration" | "lastIndex">;
@@ -40,7 +40,7 @@ export class OwnRemoval {
     if (this.#isKnown || !members.some((member) => member.id === self)) return;
     const others = members.filter((member) => member.id !== self && member.role === "voter");
     const refusing = others.filter((member) => this.#refusing.has(member.id));
-    if (2 * refusing.length <= others.length) return;
+    if (refusing.length < majorityOf(others.length)) return;
     this.#isKnown = true;
     removed();
   }

@@ -8,6 +8,7 @@ import {
   type Configuration,
   changeMembership,
   type Member,
+  majorityOf,
   type NodeId,
   type RaftStatus,
 } from "../../../raft/index.ts";
@@ -93,7 +94,7 @@ type Heard = Pick<RaftStatus, "id" | "progress" | "lastIndex">;
 /** `awaited` is a new member that will become a voter by itself. */
 export function quorumOf({ members }: Configuration, heard: Heard, awaited?: NodeId): Quorum {
   const voters = members.filter(({ id, role }) => role === "voter" || id === awaited);
-  const majority = Math.floor(voters.length / 2) + 1;
+  const majority = majorityOf(voters.length);
   const reachable = voters.filter(({ id }) => id === awaited || isReachable(id, heard)).length;
   const mayFail = Math.max(0, reachable - majority);
   return { voters: voters.length, majority, reachable, mayFail };

@@ -6,6 +6,7 @@
  * is wrong, the result therefore contains the true time, however long the messages took.
  */
 import type { Clock, MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";
+import { majorityOf } from "../../../raft/index.ts";
 import type { ClockAnswer, ClockQuestion } from "../peer/index.ts";
 
 /** Clocks agree if they are at most this far apart. */
@@ -54,7 +55,7 @@ export class ClockPoll {
       for (const { id } of voters) this.#ask(id, Math.floor(nowMs));
     }
     const readings = voters.flatMap(({ id }) => this.#readings.get(id) ?? []);
-    const majority = Math.floor(voters.length / 2) + 1;
+    const majority = majorityOf(voters.length);
     if (readings.length < majority) return undefined;
     const agreed = agreementOf(readings, majority);
     if (agreed !== undefined) {

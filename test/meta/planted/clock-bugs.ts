@@ -10,7 +10,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/wall-clock/clock-poll.ts",
-        find: "Math.floor(voters.length / 2) + 1",
+        find: "majorityOf(voters.length)",
         replace: "1",
       },
     ],
