@@ -116,8 +116,8 @@ test("an address that belongs to another cluster is named", async () => {
 
 test("After a lost disk, the first advice is to replace the member", async () => {
   const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n3:8003,n1:8001" } });
-  const advice = "raft-kv member replace 3 3=n3:9003/n3:8003";
-  const lost = { ...FINDING, code: "not-heard", text: "Node 3 has another disk.", advice };
+  const advice = "Any words may say to replace node 3.";
+  const lost = { ...FINDING, code: "not-heard", advice, adviceKind: "lost-disk" };
   for (const third of ["refused", failure("STARTING")] as const) {
     cluster.fault = ({ endpoint }) =>
       endpoint.endsWith("n1:8001") ? said(1, [FINDING, lost]) : third;
@@ -172,7 +172,7 @@ test("An empty node that the cluster does not miss is still a wrong address", as
 
 test("Without a majority, the first advice is not a command that needs one", async () => {
   const { run, cluster } = commandLine();
-  const lost = { ...FINDING, code: "not-heard", advice: "raft-kv member replace 3 3=…" };
+  const lost = { ...FINDING, code: "not-heard", adviceKind: "lost-disk" };
   const known = [{ ...FINDING, level: "error", code: "no-quorum" }, lost];
   cluster.fault = () => said(1, known);
   assert.deepEqual(JSON.parse((await run("doctor -o json"))[1]).findings, known);

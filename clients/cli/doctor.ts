@@ -124,8 +124,8 @@ function dataOf(status: StatusResponse, findings: readonly Finding[]): Place["da
 type Told = Pick<Finding, "code" | "text" | "advice">;
 
 /** A lost disk explains the other findings about its node, but its remedy needs a majority. */
-function urgencyOf({ code, advice }: Finding): number {
-  return code === "no-quorum" ? 2 : Number(advice.includes("raft-kv member replace"));
+function urgencyOf({ code, adviceKind }: Finding): number {
+  return code === "no-quorum" ? 2 : Number(adviceKind === "lost-disk");
 }
 
 async function explain(

@@ -24,6 +24,8 @@ const findingFields = {
   text,
   /** A command that solves the problem, or an instruction. */
   advice: text,
+  /** For programs, since the words may change. lost-disk: the member may have lost its disk. */
+  adviceKind: optional(wordLike("lost-disk")),
 } as const;
 export interface Finding extends Infer<typeof findingFields> {}
 export const findingSchema: Schema<Finding> = object(findingFields);

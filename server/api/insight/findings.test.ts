@@ -178,7 +178,7 @@ test("A node that has lost its disk does not blame the network for the others' s
   const members = [member(1), member(2, silent), member(3, silent)];
   const cluster = { nodeId: 1, clusterId: "c", term: 0, leaderId: null, needed: 2, voters: 3 };
   const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
-  const startDoubt = { text: "this disk is empty", advice: "Run: raft-kv member replace 1 1=…" };
+  const startDoubt = { text: "empty", advice: "Any words.", adviceKind: "lost-disk" } as const;
   const found = findingsOf(
     { ...cluster, votersHeard: 1, members, upgrade: null },
     { ...known, wallMs: 1e12, startDoubt },

@@ -226,10 +226,11 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
     const { id, isHeard, reason, report } = member;
     if (!isHeard) {
       // The others refuse a node that has lost its disk, which is no fault of theirs.
-      if (known.startDoubt?.advice.includes("member replace") === true) return [];
+      if (known.startDoubt?.adviceKind === "lost-disk") return [];
       const text = `Node ${id} does not answer: ${reason}.`;
       const advice = adviceForSilent(member, cluster);
-      return [{ level: "warning", code: "not-heard", nodeId: id, text, advice }];
+      const adviceKind = hasLostDisk(member) || reason === OTHER_SECRET ? "lost-disk" : undefined;
+      return [{ level: "warning", code: "not-heard", nodeId: id, text, advice, adviceKind }];
     }
     if (reason === LATE_REPORT) return [ofLateReport(member)];
     if (report === null) return [];
@@ -272,9 +273,9 @@ export function lagText(lagMs: number): string {
 }
 
 /** A node that has not started completely knows nothing useful about the others. */
-function ofStart({ nodeId }: Judged, { text, advice }: StartDoubt): readonly Finding[] {
+function ofStart({ nodeId }: Judged, { text, ...remedy }: StartDoubt): readonly Finding[] {
   const told = `Node ${nodeId} does not serve requests yet: ${text}.`;
-  return [{ level: "error", code: "not-begun", nodeId, text: told, advice }];
+  return [{ level: "error", code: "not-begun", nodeId, text: told, ...remedy }];
 }
 
 function ofLateReport({ id, clientAddress }: MemberView): Finding {

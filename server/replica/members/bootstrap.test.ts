@@ -194,6 +194,7 @@ test("a joined member that lost its disk names its addresses, though it knows no
   const advice = "member replace 1 1=10.0.0.1:9001/10.0.0.1:8001";
   assert.ok(lines.join().endsWith(advice), lines.join());
   assert.ok(bootstrap.startDoubt?.advice.endsWith(advice));
+  assert.equal(bootstrap.startDoubt?.adviceKind, "lost-disk");
 });
 
 test("who was brought up by a leader votes, whomever it met", () => {

@@ -8,10 +8,11 @@ export interface Doubt {
   readonly members: readonly NodeId[];
 }
 
-/** A text for people. */
+/** The texts are for people, so code tests only `adviceKind`. */
 export interface StartDoubt {
   readonly text: string;
   readonly advice: string;
+  readonly adviceKind?: "lost-disk";
 }
 
 /** A node without data cannot know whether the others still have the majority that changes need. */
@@ -29,7 +30,7 @@ const WORDS = {
   "other-id": {
     event: "disk-empty",
     text: "this disk was wiped, and these members know this node in a cluster with another id, as after a restore",
-    advice: `${UNLESS_LOST} stop this node, and start it with the raft-kv join line that this command prints: raft-kv member replace`,
+    advice: `${UNLESS_LOST} stop this node, and start it with the raft-kv join line that this command prints:`,
   },
   past: {
     event: "disk-empty",
@@ -54,7 +55,7 @@ const WORDS = {
     text:
       "this disk is empty, but these members know this node with another disk: the disk was wiped, and the node " +
       "cannot take part under its old id",
-    advice: `${UNLESS_LOST} make this node a new member: raft-kv member replace`,
+    advice: `${UNLESS_LOST} make this node a new member:`,
   },
   /** Members that know this node would call it now. */
   listening: {
@@ -70,25 +71,26 @@ const WORDS = {
       "expect this node as one of theirs: it does not found a cluster",
     advice:
       "If the node lost its disk, copy their secret to its --peer-secret-file, start it again, and " +
-      "run at one of them: raft-kv member replace",
+      "run at one of them:",
   },
   recalled: {
     event: "recalled",
     text:
       "this disk was empty, but members of this node's cluster know it with another disk: it " +
       "does not serve requests until it is a member again",
-    advice: "Run at one of them: raft-kv member replace",
+    advice: "Run at one of them:",
   },
 } as const;
+
+/** The advice for these doubts ends with the command that replaces this member. */
+const LOST_DISK: readonly Doubt["kind"][] = ["other-id", "wiped", "claimed", "recalled"];
 
 /** `own` is the argument of `member replace`: the id, and the same id with its addresses. */
 export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt {
   const { text, advice } = WORDS[kind];
-  const who = members.length === 0 ? "" : ` (${members.join(", ")})`;
-  return {
-    text: `${text}${who}`,
-    advice: advice.endsWith("replace") ? `${advice} ${own}` : advice,
-  };
+  const told = members.length === 0 ? text : `${text} (${members.join(", ")})`;
+  if (!LOST_DISK.includes(kind)) return { text: told, advice };
+  return { text: told, advice: `${advice} raft-kv member replace ${own}`, adviceKind: "lost-disk" };
 }
 
 export function eventOfDoubt({ kind }: Doubt): EventCode {
