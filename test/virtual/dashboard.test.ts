@@ -12,6 +12,7 @@ import { proxyError } from "../../ui/dashboard/proxy.ts";
 import { keysHash, routeOf } from "../../ui/dashboard/route.ts";
 import { momentText, nearest, tableRows } from "../../ui/dashboard/trend-figures.ts";
 import { ifItFails, verdictOf } from "../../ui/dashboard/verdict.ts";
+import { kindOf } from "../../ui/dashboard/words.ts";
 
 test("a star in a search stands for any bytes, and its parts do not overlap", () => {
   const keys = ["a:b", "a::b", "a:1:b", "a:1:b:b", "a:1:bc", "a:*:b", "xa:1:b"];
@@ -222,6 +223,15 @@ test("the verdict says who may fail, and never guesses", () => {
   assert.match(fails(2, clusterOf(3, 2, 1)), /Writes wait/u);
   assert.equal(fails(3, clusterOf(3, 2, 1)), "Not heard already");
   assert.match(fails(1, clusterOf(1, 1, 1)), /Everything stops/u);
+});
+
+test("The timeline sorts an event by its code, whatever the words of its message", () => {
+  const event = { id: 1, time: 0, level: "info", message: "", times: 1, lastTime: 0 } as const;
+  const codes = ["link-lost", "dial-failed", "snapshot-saved", "other"];
+  assert.deepEqual(
+    codes.map((code) => kindOf({ ...event, code, fields: { peer: 2 } })),
+    ["link", "link", "snapshot", "other"],
+  );
 });
 
 test("The page promises nothing while most disks are full or lost", () => {

@@ -63,14 +63,14 @@ export type EventKind =
   | "trouble"
   | "other";
 
-export function kindOf({ message, fields, level }: NodeEvent): EventKind {
+export function kindOf({ code, fields, level }: NodeEvent): EventKind {
   if (typeof fields["role"] === "string") {
     return typeof fields["leader"] === "number" ? "leader" : "election";
   }
   if (fields["flushMs"] !== undefined || fields["stallMs"] !== undefined) return "slow";
-  if (fields["peer"] !== undefined && message.includes("link")) return "link";
+  if (code === "link-lost" || code === "dial-failed") return "link";
   if (fields["members"] !== undefined && fields["before"] !== undefined) return "members";
-  if (message.includes("snapshot")) return "snapshot";
+  if (code.startsWith("snapshot-")) return "snapshot";
   return level === "info" ? "other" : "trouble";
 }
 
