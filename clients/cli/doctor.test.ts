@@ -178,10 +178,13 @@ test("Without a majority, the first advice is not a command that needs one", asy
   assert.deepEqual(JSON.parse((await run("doctor -o json"))[1]).findings, known);
 });
 
-test("A node of an older release does not hide that writes fail for lack of room", async () => {
+test("A node of an older release does not hide a full or a hanging disk", async () => {
   const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
-  const known = [{ ...FINDING, code: "no-room" }, FINDING];
-  cluster.fault = ({ endpoint }) => (endpoint.endsWith("1") ? said(1, [FINDING]) : said(2, known));
-  const [, json] = await run("doctor -o json");
-  assert.deepEqual(JSON.parse(json).findings, known);
+  for (const code of ["no-room", "no-commit", "hanging-disk"]) {
+    const known = [{ ...FINDING, code }, FINDING];
+    cluster.fault = ({ endpoint }) =>
+      endpoint.endsWith("1") ? said(1, [FINDING]) : said(2, known);
+    const [, json] = await run("doctor -o json");
+    assert.deepEqual(JSON.parse(json).findings, known, code);
+  }
 });

@@ -71,8 +71,8 @@ function byKnowledge(one: Answer, other: Answer): number {
   return (
     more((code) => code === "no-quorum") ||
     more((code) => code === "no-leader") ||
-    // Nodes up to 0.9.0 lack this finding.
-    -more((code) => code === "no-room") ||
+    // Older nodes lack these findings.
+    -more((code) => ["no-room", "no-commit", "hanging-disk"].includes(code)) ||
     more((code) => code === "late-report") ||
     more(() => true)
   );

@@ -43,6 +43,8 @@ const reportFields = {
   reaches: listOf(amount),
   /** How far it is behind the others, only while that makes it unready. */
   lagMs: optional(amount),
+  /** How long it has waited in vain for any commit, and for any flush; only after some seconds. */
+  standstill: optional(object({ commitMs: optional(amount), flushMs: optional(amount) })),
   /** Set while it receives a snapshot from the leader. */
   snapshotProgress: optional(object({ from: amount, receivedBytes: amount, fileBytes: amount })),
   keys: optional(amount),
@@ -131,7 +133,7 @@ export const sampleSchema: Schema<Sample> = object(sampleFields);
 const verdictFields = {
   /** null while the cluster takes writes. */
   obstacle: nullable(obstacleSchema),
-  /** The number of voters that are up, have their data, and have room. */
+  /** The number of voters that are up, have their data and room, and whose flushes return. */
   usableVoters: whole,
   mayFail: whole,
 } as const;

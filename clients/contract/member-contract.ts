@@ -5,14 +5,14 @@ import {
   listOf,
   object,
   optional,
-  type Schema,
+  Schema,
   text,
   whole,
   wordLike,
 } from "./schema.ts";
 
 /** Why a member does not count towards the majority that a write needs. */
-export const lackSchema = wordLike("contact", "data", "room");
+export const lackSchema = wordLike("contact", "data", "room", "flushes");
 /** Why a cluster takes no write. */
 export const obstacleSchema = wordLike(
   "no-leader",
@@ -20,8 +20,14 @@ export const obstacleSchema = wordLike(
   "majority-lost",
   "no-room",
   "disputed",
+  "no-commit",
   "not-begun",
 );
+
+/** Programs may list all words of a published type, so only the schema gains the newer words. */
+function published<Word extends string>({ shape }: Schema<Word>) {
+  return new Schema<Exclude<Word, "flushes" | "no-commit">>(shape);
+}
 
 const quorumFields = {
   voters: whole,
@@ -29,7 +35,7 @@ const quorumFields = {
   majority: whole,
   /** The number of voters that answer the leader. */
   reachable: whole,
-  /** How many more voters may fail. Only those count that are up, and have their data and room. */
+  /** How many more voters may fail. Only those count that are up, and lack nothing. */
   mayFail: whole,
 } as const;
 /** The number of voters, and how many are needed. */
@@ -43,8 +49,8 @@ const memberFields = {
   peerAddress: text,
   clientAddress: text,
   reachable: flag,
-  /** Set if the member answers the leader, but lacks its data or room. */
-  lacks: optional(lackSchema),
+  /** Set if the member answers the leader, but does not count. Newer nodes add values. */
+  lacks: optional(published(lackSchema)),
   /** The number of log entries that it lacks. */
   behind: whole,
 } as const;
@@ -55,8 +61,8 @@ const membersFields = {
   clusterId: text,
   leaderId: whole,
   quorum: quorumSchema,
-  /** Set if writes fail although there is a leader. */
-  obstacle: optional(obstacleSchema),
+  /** Set if writes fail although there is a leader. Newer nodes add values. */
+  obstacle: optional(published(obstacleSchema)),
   members: listOf(clusterMemberSchema),
 } as const;
 export interface MembersResponse extends Infer<typeof membersFields> {}

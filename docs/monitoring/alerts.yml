@@ -12,8 +12,8 @@ groups:
           summary: "No node leads: writes wait."
           runbook: docs/troubleshooting.md#raftkvnoleader
       - alert: RaftKvNoWrites
-        # Both parts need a leader; RaftKvNoLeader covers the rest. A leader that cannot commit, as
-        # when the followers' disks hang, is not ready.
+        # Both parts need a leader; RaftKvNoLeader covers the rest. The second part is for older
+        # nodes, whose verdict misses hanging disks: a leader that cannot commit is not ready.
         expr: >-
           max by (namespace, job) (raft_kv_cluster_writable) == 0
           or max by (namespace, job)

@@ -114,6 +114,8 @@ export interface ReplicaStatus {
   readonly isLagging?: boolean | undefined;
   /** Whether the node is unready because it could not measure its lag for a while. */
   readonly isLagUnknown?: boolean | undefined;
+  /** How long the node has waited for any commit, and for any flush; only after some seconds. */
+  readonly standstill?: Readonly<Record<"commitMs" | "flushMs", number | undefined>>;
   /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
   readonly checkpointTrouble?: "failing" | "full" | undefined;
   /** A file that the start has skipped is damaged, and no snapshot has replaced it yet. */

@@ -3,6 +3,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
+import { canLead } from "../api/insight/index.ts";
 import { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX, historyLimits, type KvResult, KvStateMachine } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
@@ -139,7 +140,7 @@ export function serveMachine(
 /** A member with a `reason` has no current report. */
 async function membersWithRoom({ insight }: NodeContext): Promise<ReadonlySet<number>> {
   const members = (await insight.cluster())?.members.filter(
-    ({ reason, report }) => reason === null && !report?.diskLacks && !report?.checkpointsFail,
+    ({ reason, report }) => reason === null && report !== null && canLead(report),
   );
   return new Set(members?.map(({ id }) => id));
 }

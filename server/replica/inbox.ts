@@ -54,7 +54,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const { node, requests, changes, bootstrap, leaderDuties, stateGuard } = this.#parts;
     const { acceptedCallers, commits, featureLevels, snapshotter, members, longWork } = this.#parts;
     const nowMs = this.#clock.now();
-    const { appliedIndex, isResting } = this.#loop;
+    const { appliedIndex, isResting, isStalled, flushes } = this.#loop;
     if (isResting) this.rested();
     this.#passTime(nowMs);
     if (this.#leadsAlone) this.#heardAtMs = nowMs;
@@ -71,7 +71,10 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     leaderDuties.tick(nowMs, appliedIndex);
     featureLevels.tick(nowMs, appliedIndex);
     stateGuard.tick(nowMs, appliedIndex);
-    commits.tick(requestMs, node.commitIndex, node.lastIndex);
+    commits.tick(requestMs, node.commitIndex, node.commitIndex !== node.lastIndex);
+    // A snapshot may take long to install on a good disk, and the log's writes wait behind it.
+    const awaitsDisk = isStalled || (flushes > 0 && !snapshotter.isInstalling);
+    this.#parts.flushes.tick(requestMs, node.status().stableIndex, awaitsDisk);
     snapshotter.tick();
     this.#parts.nextStart.tick(this.#loop, requests.reads.isCaughtUp && stateGuard.trustsState);
     const isDue = this.#parts.checkpoints?.tick() === true || this.#loop.isApplyPostponed;

@@ -5,6 +5,7 @@ export type { Divergence, Trust } from "./health/state-guard.ts";
 export { AcceptedCallers } from "./members/accepted-callers.ts";
 export { formatInvitation } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
+export { mayFailOf } from "./members/plan.ts";
 export type { CalledBack } from "./members/recall.ts";
 export { progressText, type StartDoubt, withProgress } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";

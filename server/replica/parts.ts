@@ -8,9 +8,9 @@ import {
   type RestoredState,
 } from "../../raft/index.ts";
 import { foundingIndexOf } from "../../storage/index.ts";
-import { CommitWatch } from "./health/commit-watch.ts";
 import { LagWatch } from "./health/lag-watch.ts";
 import { LeaderDuties } from "./health/leader-duties.ts";
+import { StandstillWatch } from "./health/standstill-watch.ts";
 import { type Divergence, StateGuard } from "./health/state-guard.ts";
 import { LongWork } from "./long-work/long-work.ts";
 import { AcceptedCallers } from "./members/accepted-callers.ts";
@@ -51,7 +51,8 @@ export interface Parts<Result> {
   readonly members: Members<Result>;
   readonly lender: Lender<Result>;
   readonly stateGuard: StateGuard;
-  readonly commits: CommitWatch;
+  readonly commits: StandstillWatch;
+  readonly flushes: StandstillWatch;
   readonly wallTime: WallTime | undefined;
   readonly lag: LagWatch;
   readonly catchUp: { readonly requests: CatchUpRequests; readonly offers: CatchUpOffers };
@@ -112,7 +113,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = buildLevels(options, node, requests);
-  const commits = new CommitWatch();
+  const commits = new StandstillWatch();
   const wallTime: WallTime | undefined = buildWallTime(options, owner, {
     node,
     leaderDuties,
@@ -135,6 +136,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     lender: new Lender({ node, storage, self: storage.identity.nodeId, log, trustsState }),
     stateGuard,
     commits,
+    flushes: new StandstillWatch(),
     wallTime,
     checkpoints,
     chain: new EntryChain(state),

@@ -197,6 +197,7 @@ export class Replica<Result> implements MembershipView {
       lagMs: Math.round(lag.lagMs),
       isLagging: lag.isLagging,
       isLagUnknown: lag.isInDoubt,
+      standstill: { commitMs: this.#parts.commits.longMs, flushMs: this.#parts.flushes.longMs },
       checkpointTrouble: checkpoints?.isFailing === true ? trouble : undefined,
       waitingWrites: requests.throttle.size,
       saturatedMs: Math.round(requests.throttle.saturatedMs),

@@ -234,10 +234,12 @@ test("The timeline sorts an event by its code, whatever the words of its message
   );
 });
 
-test("The page promises nothing while most disks are full or lost", () => {
+test("The page promises nothing while most disks are full, hang or are lost", () => {
   const world = { trend: [], events: [], heardMs: 0, isLost: false, refusal: undefined };
   for (const [obstacle, leaderId, expected] of [
     ["no-room", 1, /^No room/u],
+    ["no-commit", 1, /cannot commit/u],
+    ["no-commit", null, /cannot commit/u],
     ["majority-lost", null, /may be missing/u],
     ["not-begun", null, /another node/u],
   ] as const) {

@@ -53,6 +53,7 @@ const STOPS = {
     "Keep the remaining disks. The last acknowledged writes may be missing from them.",
   ],
   "no-room": ["No room", "No room on disk. Writes fail.", "Free some space: nothing is lost."],
+  "no-commit": ["Stalled", "The cluster cannot commit. Writes fail.", "Check the voters' disks."],
   disputed: ["Disputed", "The members' states differ. Writes are refused.", "See their logs."],
 } as const;
 
@@ -68,7 +69,7 @@ function judge(cluster: ClusterResponse): Verdict {
     const detail = "It cannot judge the cluster: open another node, or run raft-kv doctor.";
     return { tone: "bad", word: "Waiting", headline: `Node ${nodeId} does not serve yet.`, detail };
   }
-  const heard = `Writes need ${needed} of ${voters} voters; ${usableVoters} ${usableVoters === 1 ? "is" : "are"} up with data and room.`;
+  const heard = `Writes need ${needed} of ${voters} voters; ${usableVoters} can store them.`;
   if (obstacle !== null && obstacle !== "no-leader") {
     const [word, headline, detail] = STOPS[obstacle];
     return { tone: "bad", word, headline, detail: `${heard} ${detail}` };
@@ -96,7 +97,7 @@ function judge(cluster: ClusterResponse): Verdict {
 /** Describes the effects if this node fails now. */
 export function ifItFails(member: MemberView, cluster: ClusterResponse): string {
   const { verdict, leaderId, voters } = cluster;
-  if (member.lacks === "data" || member.lacks === "room") return `Lacks ${member.lacks} already`;
+  if (member.lacks && member.lacks !== "contact") return `Lacks ${member.lacks} already`;
   if (!member.isHeard) return "Not heard already";
   if (verdict === undefined || verdict.obstacle === "not-begun") return "–";
   if (member.role !== "voter") return "Nothing stops";

@@ -3,11 +3,18 @@ import { test } from "node:test";
 import { clusterResponseSchema, type Report } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
-import { EMPTY_DISK, OTHER_DISK, type Reported } from "../../replica/peer/index.ts";
+import {
+  EMPTY_DISK,
+  OTHER_CLUSTER,
+  OTHER_DISK,
+  OTHER_SECRET,
+  type Reported,
+} from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
 import { cluster } from "../http/openapi/insight-answers.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { type ClusterView, ClusterWatch, type Patience } from "./cluster-view.ts";
+import { canAppend, canLead } from "./verdict.ts";
 
 const REPORT: Report = {
   version: "1.0.0",
@@ -294,6 +301,75 @@ test("A voter counts only if it is up, has its data, and has room", () => {
   }
 });
 
+const HANGS = { standstill: { flushMs: 7_000 } } as const;
+const STALLED = { standstill: { commitMs: 7_000 }, ready: false } as const;
+
+test("A voter whose disk hangs does not count, and a leader must be able to commit", () => {
+  const cases: readonly (readonly [Partial<Report>, Answer, Answer, string])[] = [
+    [{}, {}, HANGS, "null, 2 usable, 0 may fail"],
+    [STALLED, HANGS, HANGS, "no-commit, 1 usable, 0 may fail"],
+    [STALLED, HANGS, DOWN, "no-commit, 1 usable, 0 may fail"],
+    // The leader applies only what its own disk has, even if the followers commit.
+    [HANGS, {}, {}, "no-commit, 2 usable, 0 may fail"],
+    // The cause may be unknown, or the followers may run an older version.
+    [STALLED, {}, {}, "no-commit, 3 usable, 0 may fail"],
+    [STALLED, undefined, undefined, "no-commit, 3 usable, 0 may fail"],
+    // The flushes of a full disk wait, too, but the remedy is another.
+    [STALLED, { ...FULL, ...HANGS }, DOWN, "no-room, 1 usable, 0 may fail"],
+    // A leader is not ready for a moment when it stops, or after its election.
+    [{ ready: false }, {}, {}, "null, 3 usable, 1 may fail"],
+    // This follower catches up.
+    [{}, {}, { ...STALLED, lagMs: 9_000 }, "null, 3 usable, 1 may fail"],
+  ];
+  for (const [own, second, third, expected] of cases) {
+    const watched = new Watched();
+    watched.own = { ...REPORT, role: "leader", ...own };
+    leading(watched, third === DOWN ? [2] : [2, 3]);
+    const view = viewAfter(watched, second, third);
+    assert.equal(summaryOf(view), expected, JSON.stringify([own, second, third]));
+    const errors = view.findings.filter(({ level }) => level === "error").map(({ code }) => code);
+    assert.deepEqual(errors, view.verdict.obstacle === null ? [] : [view.verdict.obstacle]);
+  }
+});
+
+test("A follower sees that its leader cannot commit, but only in a current report", () => {
+  const watched = new Watched();
+  following(watched, 2, [2, 3]);
+  assert.equal(viewAfter(watched, STALLED, {}).verdict.obstacle, "no-commit");
+  assert.equal(viewAfter(watched, undefined, {}).verdict.obstacle, null);
+});
+
+test("The advice names the hanging disks, also under an older leader or without a leader", () => {
+  for (const leaderId of [2, 0]) {
+    const watched = new Watched();
+    watched.own = { ...REPORT, ...HANGS };
+    following(watched, leaderId, [2, 3]);
+    const { findings } = viewAfter(watched, {}, HANGS);
+    assert.equal(findings[0]?.code, "no-commit");
+    assert.match(findings[0]?.advice ?? "", /node 1 and node 3 do not return/u);
+    const named = findings.filter(({ code }) => code === "hanging-disk");
+    assert.deepEqual(
+      named.map(({ nodeId }) => nodeId),
+      [1, 3],
+    );
+    assert.doesNotMatch(JSON.stringify(findings), /recover/u, "no disk is lost");
+  }
+});
+
+test("A hanging disk explains the lag of its node, which is not said to vote", () => {
+  const { findings } = viewAfter(new Watched(), {}, { ...HANGS, lagMs: 7_000 });
+  assert.deepEqual(
+    findings.map(({ code }) => code),
+    ["hanging-disk"],
+  );
+});
+
+test("A node whose checkpoints fail can append, but cannot lead", () => {
+  const reports = [{}, { checkpointsFail: true }, FULL].map((said) => ({ ...REPORT, ...said }));
+  assert.deepEqual(reports.map(canAppend), [true, true, false]);
+  assert.deepEqual(reports.map(canLead), [true, false, false]);
+});
+
 test("A member that the leader reaches counts while its report is late or missing", () => {
   const watched = new Watched();
   leading(watched, [2, 3]);
@@ -335,6 +411,13 @@ test("An empty node that has computed another cluster id is led to raft-kv join"
     `raft-kv join 3=h:3/h:3@${clusterId}`,
     "raft-kv member replace 3 3=h:3/h:3",
   ]);
+});
+
+test("The advice for a member that may have lost its disk has a kind", () => {
+  for (const reason of [OTHER_DISK, EMPTY_DISK, OTHER_CLUSTER, OTHER_SECRET, DOWN]) {
+    const [found] = viewAfter(new Watched(), {}, reason).findings;
+    assert.equal(found?.adviceKind, reason === DOWN ? undefined : "lost-disk", reason);
+  }
 });
 
 test("A wrong clock is not reported as a late backup, and hides no failed one", () => {

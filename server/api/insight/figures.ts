@@ -235,7 +235,7 @@ const CONSENSUS: readonly Figure[] = [
   {
     name: "raft_kv_cluster_writable",
     type: "gauge",
-    help: "1 while the leader and a majority of the voters have their data and room; only on the leader.",
+    help: "1 while the leader can commit, and a majority of the voters are usable; only on the leader.",
     read: (sources) => {
       const view = leadersView(sources);
       return view && Number(view.verdict.obstacle === null);

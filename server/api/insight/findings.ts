@@ -69,6 +69,13 @@ const RULES: readonly Rule[] = [
       text: `The folder from which node ${id} was started is gone, so its scripts, metrics and dashboard may fail.`,
       advice: "Restart the node from the installed version.",
     },
+  ({ id, lacks }, { standstill }) =>
+    lacks === "flushes" && {
+      level: "warning",
+      code: "hanging-disk",
+      text: `The disk of node ${id} hangs: no flush has returned for ${Math.round((standstill?.flushMs ?? 0) / 1_000)} s.`,
+      advice: "Check that disk, and `dmesg` there. Do not restart the other nodes meanwhile.",
+    },
   ({ id }, { flushP99Ms, electionTimeoutMs, advice }) =>
     hasSlowDisk({ flushP99Ms, electionTimeoutMs, advice }) && {
       level: "warning",
@@ -85,8 +92,9 @@ const RULES: readonly Rule[] = [
       advice:
         "Wait. If the transfer is slow, check the node's disk and the network to it. Do not restart the other nodes meanwhile.",
     },
-  ({ id }, { lagMs, snapshotProgress }) =>
+  ({ id, lacks }, { lagMs, snapshotProgress }) =>
     lagMs !== undefined &&
+    lacks !== "flushes" &&
     snapshotProgress === undefined && {
       level: "warning",
       code: "lagging",
@@ -312,12 +320,20 @@ function lacksQuorum({ obstacle }: Verdict): boolean {
 function ofCluster(cluster: Judged): readonly Finding[] {
   const { nodeId, leaderId, voters, verdict, needed, members, upgrade } = cluster;
   const found: Omit<Finding, "nodeId">[] = [];
+  const lacking = (what: MemberView["lacks"]): string =>
+    members.flatMap(({ id, lacks }) => (lacks === what ? `node ${id}` : [])).join(" and ");
   if (verdict.obstacle === "no-room") {
-    const full = members.filter(({ lacks }) => lacks === "room").map(({ id }) => `node ${id}`);
-    const text = `Writes fail, because there is no room at ${full.join(" and ")}. The leader and a majority of the voters need room.`;
+    const text = `Writes fail, because there is no room at ${lacking("room")}. The leader and a majority of the voters need room.`;
     const advice =
       "Enlarge those disks, or remove other programs' files; never delete a node's own files. Start any member that is down.";
     found.push({ level: "error", code: "no-room", text, advice });
+  }
+  if (verdict.obstacle === "no-commit") {
+    const text = "Writes fail, because the cluster cannot commit them.";
+    const advice = lacking("flushes")
+      ? `The flushes of ${lacking("flushes")} do not return: check the disks there. Nothing is lost. Start any member that is down.`
+      : "Check the disks of all voters, and the network between them.";
+    found.push({ level: "error", code: "no-commit", text, advice });
   }
   if (lacksQuorum(verdict)) {
     const text = `There is no majority, so writes wait: node ${nodeId} hears ${verdict.usableVoters} of ${voters} voters with their data and room, and ${needed} are needed.`;
@@ -327,14 +343,10 @@ function ofCluster(cluster: Judged): readonly Finding[] {
         : `Start the members that are down; then no acknowledged write is lost. If they run, ask them, too: only node ${nodeId} may be cut off. If they are lost for good, ${RECOVER}`;
     found.push({ level: "error", code: "no-quorum", text, advice });
   } else if (leaderId === null) {
+    const text = "There is no leader, so writes wait.";
     const advice =
       "An election takes less than a second. If it does not end, check the network between the nodes.";
-    found.push({
-      level: "error",
-      code: "no-leader",
-      text: "There is no leader, so writes wait.",
-      advice,
-    });
+    found.push({ level: "error", code: "no-leader", text, advice });
   }
   const versions = new Set(members.flatMap(({ report }) => report?.version ?? []));
   if (versions.size > 1) {

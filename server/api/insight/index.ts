@@ -7,3 +7,4 @@ export type { ClusterView } from "./cluster-view.ts";
 export { Insight } from "./insight.ts";
 export { LEASE_LIMIT_REACHED } from "./limits.ts";
 export type { Effect, Failure, Meter } from "./meters.ts";
+export { canLead } from "./verdict.ts";

@@ -310,6 +310,7 @@ export class Insight {
       flushP99Ms: Math.max(0, ...flushes),
       reaches: others.map(({ id }) => id).filter((id) => this.#transport?.reaches(id) === true),
       lagMs: status.isLagging === true ? status.lagMs : undefined,
+      standstill: status.standstill,
       snapshotProgress: status.snapshotProgress,
       keys: holdings?.keys,
       stateBytes: holdings?.stateBytes,

@@ -96,8 +96,12 @@ export function quorumOf({ members }: Configuration, heard: Heard, awaited?: Nod
   const voters = members.filter(({ id, role }) => role === "voter" || id === awaited);
   const majority = majorityOf(voters.length);
   const reachable = voters.filter(({ id }) => id === awaited || isReachable(id, heard)).length;
-  const mayFail = Math.max(0, reachable - majority);
-  return { voters: voters.length, majority, reachable, mayFail };
+  return { voters: voters.length, majority, reachable, mayFail: mayFailOf(reachable, majority) };
+}
+
+/** Returns how many of the usable voters may fail. None may while an obstacle stops writes. */
+export function mayFailOf(usable: number, majority: number, obstacle?: string | null): number {
+  return obstacle ? 0 : Math.max(0, usable - majority);
 }
 
 export function viewOf(members: readonly Member[], heard: Heard): readonly MemberView[] {

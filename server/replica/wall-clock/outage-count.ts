@@ -17,8 +17,8 @@ import {
   type RaftNode,
   type Term,
 } from "../../../raft/index.ts";
-import type { CommitWatch } from "../health/commit-watch.ts";
 import type { LeaderDuties } from "../health/leader-duties.ts";
+import type { StandstillWatch } from "../health/standstill-watch.ts";
 import type { ReplicaLog } from "../options.ts";
 import { type Interval, SKEW_MS_MAX } from "./clock-poll.ts";
 import { Removal } from "./removal.ts";
@@ -39,7 +39,7 @@ export interface OutageDeps {
   readonly clock: Pick<Clock, "now">;
   readonly wallClock: () => number;
   readonly duties: Pick<LeaderDuties<unknown>, "hasRoom" | "proposeAtOnce">;
-  readonly commits: Pick<CommitWatch, "isStandingStill">;
+  readonly commits: Pick<StandstillWatch, "isStandingStill">;
   readonly log: ReplicaLog;
   /** How long a leader with a full disk waits for a successor. */
   readonly patienceMs: number;

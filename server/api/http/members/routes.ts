@@ -3,7 +3,8 @@
  * repeated: if a change is already in effect, that is an answer, not an error.
  */
 import type { ErrorCode, Quorum } from "../../../../clients/contract.ts";
-import { formatInvitation, type MemberAnswer, type MemberWish } from "../../../replica/index.ts";
+import type { MemberAnswer, MemberWish } from "../../../replica/index.ts";
+import { formatInvitation, mayFailOf } from "../../../replica/index.ts";
 import type { ClusterView } from "../../insight/index.ts";
 import { nothing } from "../coordination/bodies.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -175,7 +176,7 @@ const UNKNOWN =
 
 type Done = Extract<MemberAnswer, { readonly kind: "done" }>;
 
-/** The leader knows only who answers it. The verdict also knows who lacks data or room. */
+/** The leader knows only who answers it. The verdict also knows who lacks data, room or flushes. */
 function withVerdict(answer: Done, view: ClusterView | undefined) {
   const isDown = (id: number) => answer.members.some((each) => each.id === id && !each.isReachable);
   const unusable = (view?.members ?? []).filter(
@@ -186,13 +187,13 @@ function withVerdict(answer: Done, view: ClusterView | undefined) {
     return { ...member, reachable: isReachable, lacks };
   });
   // The leader's answer refutes all other obstacles.
-  const obstacle = ["no-room", "disputed"].find((each) => each === view?.verdict.obstacle);
-  const corrected = (quorum: Quorum, among: typeof members | typeof unusable): Quorum => {
+  const obstacle = ["no-room", "disputed", "no-commit"].find((it) => it === view?.verdict.obstacle);
+  const judged = (quorum: Quorum, among: typeof members | typeof unusable): Quorum => {
     const { length } = among.filter(({ role, lacks }) => role === "voter" && lacks !== undefined);
-    return { ...quorum, mayFail: obstacle ? 0 : Math.max(0, quorum.mayFail - length) };
+    return { ...quorum, mayFail: mayFailOf(quorum.reachable - length, quorum.majority, obstacle) };
   };
-  const before = corrected(answer.before, unusable);
-  return { ...answer, members, obstacle, before, after: corrected(answer.after, members) };
+  const before = judged(answer.before, unusable);
+  return { ...answer, members, obstacle, before, after: judged(answer.after, members) };
 }
 
 function bodyOf(

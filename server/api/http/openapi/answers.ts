@@ -287,7 +287,7 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
 described(quorumSchema, "The number of voters, and how many are needed.", {
   majority: "The number of voters that a write needs.",
   reachable: "The number of voters that answer the leader.",
-  mayFail: "How many more voters may fail. Only those count that have their data and room.",
+  mayFail: "How many more voters may fail. Only those count that are up, and lack nothing.",
 });
 described(clusterMemberSchema, undefined, {
   reachable: "Whether the member answers the leader.",
