@@ -26,6 +26,8 @@ stage_skipping() {
 
 stage_drills() {
   unshare --mount mount -t tmpfs tmpfs "$WORK" || skip "no disk can be filled without a tmpfs"
+  losetup --find >/dev/null || skip "no disk can hang without a loop device"
+  from_debian prometheus:prometheus mkfs.ext4:e2fsprogs
   need_release $LAST_RELEASE
   long drills --release "$(script_of $LAST_RELEASE)"
 }

@@ -29,6 +29,7 @@ import { writeByRedis } from "../../../loadtest/loads/redis-writes.ts";
 import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
+import { FreezableDisk } from "../runs/drills/freezable-disk.ts";
 import { flipBit, flipBitIn } from "../runs/repair/damage.ts";
 import {
   ask,
@@ -212,6 +213,34 @@ test("The disks of both followers are full, and then have room again", async (co
     });
   } finally {
     for (const disk of disks) disk?.unmount();
+  }
+});
+
+test("The disk of a cluster of one hangs, and then works again", async (context) => {
+  const directory = directoryFor(context);
+  const disk = FreezableDisk.mount(join(directory, "node1"));
+  if (disk === undefined) return context.skip("this machine does not permit mounting ext4");
+  try {
+    await withCluster({ nodes: 1, directory }, async (cluster) => {
+      const put = () => ask(cluster, 1, "/v1/kv/key", { method: "PUT", body: "v" });
+      const calm = await scrapeAll(cluster);
+      disk.freeze();
+      try {
+        assert.ok((await put()).status >= 500);
+        await complains(cluster.endpoints, "no-commit");
+        await complains(cluster.endpoints, "hanging-disk");
+        await alerts(cluster, calm, "RaftKvNoWrites");
+      } finally {
+        // A node that waits for its disk cannot end.
+        disk.thaw();
+      }
+      assert.ok((await put()).status < 300);
+      await until({ what: "the verdict allows writes", limitMs: PATIENCE_MS }, async () => {
+        return /^raft_kv_cluster_writable 1$/mu.exec((await scrapeAll(cluster)).join())?.[0];
+      });
+    });
+  } finally {
+    disk.unmount();
   }
 });
 

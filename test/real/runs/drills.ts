@@ -1,11 +1,13 @@
 /**
  * Follows the remedies of the manual as written. Each drill has a cluster of its own, causes an
- * incident, checks the verdict, and types the commands that `doctor` prints or the page has.
+ * incident, checks the verdict and the alerts, and types the commands that `doctor` prints or the
+ * page has.
  */
 import { list, oneOf, path, program, UsageError } from "../../../loadtest/options.ts";
 import { Machines } from "../support/walk/machines.ts";
 import { FIRST } from "../support/walk/nodes.ts";
 import { allLost, fullDisks, lostDisk, lostMajority } from "./drills/disks.ts";
+import { hangingDisks, oneHangingDisk } from "./drills/hanging-disks.ts";
 import { deletedPrefix, expiredCertificates, lostAdminToken, rollback } from "./drills/mistakes.ts";
 import { Site } from "./drills/site.ts";
 
@@ -22,6 +24,9 @@ const DRILLS: Readonly<Record<string, readonly Step[]>> = {
   "restored-lost-majority": [found, allLost, lostMajority],
   "two-full-disks": [(site) => fullDisks(site, "followers")],
   "all-full-disks": [(site) => fullDisks(site, "all")],
+  "one-hanging-disk": [oneHangingDisk],
+  "two-hanging-disks": [(site) => hangingDisks(site, "followers")],
+  "all-hanging-disks": [(site) => hangingDisks(site, "all")],
   "deleted-prefix": [found, deletedPrefix],
   "lost-admin-token": [found, lostAdminToken],
   "expired-certificates": [found, expiredCertificates],
@@ -30,7 +35,7 @@ const DRILLS: Readonly<Record<string, readonly Step[]>> = {
 const NAMES = Object.keys(DRILLS);
 
 export const RUN = program({
-  details: `Needs root, curl and OpenSSL 3. The drills are ${NAMES.join(", ")}.`,
+  details: `Needs root, loop devices, curl, OpenSSL 3 and Prometheus. The drills are ${NAMES.join(", ")}.`,
   options: {
     only: list("only these drills", oneOf(NAMES)),
     release: path("FILE", "dist/bin/raft-kv.cjs of the last release, for the drill rollback"),
@@ -57,6 +62,7 @@ async function passes(name: string, steps: readonly Step[], release: string): Pr
     }
     const writes = await site.writer.audit();
     for (const id of FIRST) await site.nodes.assertServes(id);
+    await site.prometheus.audit();
     console.log(`${name}: ${Math.round((performance.now() - startedAtMs) / 1_000)} s, ${writes}`);
     return true;
   } catch (error) {

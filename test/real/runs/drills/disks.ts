@@ -44,6 +44,7 @@ export async function lostDisk(site: Site): Promise<void> {
   const advice = await site.doctorFinds(/Node 3 does not answer.*raft-kv member replace/u);
   assert.doesNotMatch(advice, AGAINST_THE_DATA);
   await site.verdict(null, 0);
+  await site.prometheus.warns("RaftKvMemberMissing");
   await site.writer.progress();
 
   // Only a restored cluster needs another start command.
@@ -66,6 +67,7 @@ export async function lostMajority(site: Site): Promise<void> {
   assert.doesNotMatch(advice, /member replace/u, "that command needs a majority");
   assert.match(advice, /Writes that only the lost disks had are lost/u);
   await site.verdict("majority-lost", 0);
+  await site.prometheus.pages("RaftKvNoLeader");
 
   for (const id of FIRST) await site.nodes.stop(id);
   const recover = partOf(advice, /raft-kv recover [^`]+/u);
@@ -87,6 +89,7 @@ export async function allLost(site: Site): Promise<void> {
   await site.rewindTo(safe);
   await site.loseDisks(FIRST);
   await site.doctorFinds(/(?:8001 does not answer.*without --restore.*){3}/u);
+  await site.prometheus.pages("RaftKvAllDown");
 
   assert.ok(job.kill("SIGTERM"), "the backup job runs");
   await once(job, "exit");
@@ -99,8 +102,8 @@ export async function allLost(site: Site): Promise<void> {
 export async function fullDisks(site: Site, which: "followers" | "all"): Promise<void> {
   const disks = FIRST.map((id) => ({ id, disk: site.mountDisk(id) }));
   const ofFollowers = async () => {
-    const leader = partOf(await site.typeUntil(block("member list"), /leads/u), /^\d(?=.*leads)/mu);
-    return disks.filter(({ id }) => id !== Number(leader));
+    const leader = await site.leader();
+    return disks.filter(({ id }) => id !== leader);
   };
   await site.found();
   const full = which === "all" ? disks : await ofFollowers();
@@ -113,6 +116,7 @@ export async function fullDisks(site: Site, which: "followers" | "all"): Promise
   const advice = await site.doctorFinds(/^Writes fail, because there is no room/u);
   assert.match(advice, /remove other programs' files.*Nothing is lost/su);
   await site.verdict("no-room", 0);
+  await site.prometheus.pages("RaftKvNoWrites");
   await site.typeUntil("raft-kv get shop/first", /^by HTTP\n$/u);
 
   const df = TROUBLESHOOTING.inline("df -h").replace("DATA", DATA);

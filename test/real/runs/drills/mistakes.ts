@@ -72,6 +72,8 @@ export async function expiredCertificates(site: Site): Promise<void> {
   await site.doctorFinds(/(?:has expired: renew the file in --tls-cert.*){3}/u);
   const look = TROUBLESHOOTING.inline("-enddate").replace("FILE", "secrets/node1.pem");
   assert.ok(Date.parse(partOf(await site.type(look), /(?<=notAfter=).*/u)) <= Date.now());
+  // Prometheus can scrape only as long as its old connections last.
+  await site.prometheus.pages("RaftKvCertificateExpires", "RaftKvAllDown");
 
   await site.type(CERTIFICATES);
   await installCertificates(site);

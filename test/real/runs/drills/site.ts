@@ -4,8 +4,10 @@ import type { ChildProcess } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { pageOf } from "../../support/snippets.ts";
 import type { Machines } from "../../support/walk/machines.ts";
-import { block, DATA, FIRST, Nodes, VARIABLES } from "../../support/walk/nodes.ts";
+import { block, DATA, FIRST, Nodes, partOf, VARIABLES } from "../../support/walk/nodes.ts";
 import { RamDisk } from "../chaos/ram-disk.ts";
+import { FreezableDisk } from "./freezable-disk.ts";
+import { Prometheus } from "./prometheus.ts";
 import { Writer } from "./writer.ts";
 
 export const BACKUP = pageOf("docs/backup.md");
@@ -18,18 +20,21 @@ export class Site {
   readonly machines: Machines;
   readonly nodes: Nodes;
   readonly writer: Writer;
-  readonly #disks: RamDisk[] = [];
+  readonly prometheus: Prometheus;
+  readonly #disks: (RamDisk | FreezableDisk)[] = [];
 
   constructor(machines: Machines) {
     this.machines = machines;
     this.nodes = new Nodes(machines);
     this.writer = new Writer(machines);
+    this.prometheus = new Prometheus(machines);
   }
 
   async found(): Promise<void> {
     await this.nodes.found();
     for (const id of FIRST) await this.ready(id);
     await this.type(block("token create shop") + block("token create backups") + block("curl"));
+    await this.prometheus.start();
     this.writer.start();
     await this.writer.progress();
   }
@@ -54,11 +59,15 @@ export class Site {
     return this.typeUntil("raft-kv doctor || echo exit $?", withCode);
   }
 
-  /** Waits for this verdict of the first node. */
-  async verdict(obstacle: string | null, mayFail: number): Promise<void> {
+  async leader(): Promise<number> {
+    return Number(partOf(await this.typeUntil(block("member list"), /leads/u), /^\d(?=.*leads)/mu));
+  }
+
+  /** Waits for this verdict of a node. */
+  async verdict(obstacle: string | null, mayFail: number, id = 1): Promise<void> {
     const fields = [`"obstacle":${JSON.stringify(obstacle)}`, `"mayFail":${mayFail}`];
     const wanted = `"verdict":${fields.map((field) => `(?=[^}]*${field})`).join("")}`;
-    await this.typeUntil(`${CURL} https://10.0.0.1:8001/v1/cluster`, new RegExp(wanted, "u"));
+    await this.typeUntil(`${CURL} https://10.0.0.${id}:8001/v1/cluster`, new RegExp(wanted, "u"));
   }
 
   async ready(id: number): Promise<void> {
@@ -79,6 +88,14 @@ export class Site {
   mountDisk(id: number): RamDisk {
     const disk = RamDisk.mount(this.#dataOf(id), DISK_MEBIBYTES);
     assert.ok(disk, "this machine does not permit mounting a tmpfs");
+    this.#disks.push(disk);
+    return disk;
+  }
+
+  /** Gives a node a disk that can hang, before the node's first start. */
+  mountFreezableDisk(id: number): FreezableDisk {
+    const disk = FreezableDisk.mount(this.#dataOf(id));
+    assert.ok(disk, "this machine does not permit mounting ext4 on a loop device");
     this.#disks.push(disk);
     return disk;
   }
