@@ -282,6 +282,14 @@ test("locks and leases are seen, and can be taken away", { skip }, async () => {
   });
 });
 
+async function assertSignOutInFirstRow(page: Page): Promise<void> {
+  const topOf = async (name: string) => (await page.getByRole("button", { name }).boundingBox())?.y;
+  for (const width of [900, 1_200, 1_280, 1_300, 1_360]) {
+    await page.setViewportSize({ width, height: 900 });
+    assert.equal(await topOf("Sign out"), await topOf("Light or dark"), `at ${width} pixels`);
+  }
+}
+
 test("where tokens are wanted the page asks for one, and keeps it for its tab alone", {
   skip,
 }, async (context) => {
@@ -305,6 +313,7 @@ test("where tokens are wanted the page asks for one, and keeps it for its tab al
       await headline(page, /leads/u);
       await page.reload();
       await headline(page, /leads/u);
+      await assertSignOutInFirstRow(page);
       await page.getByRole("link", { name: "Keys" }).click();
       await page.getByText("No keys here.").waitFor();
       assert.ok(!page.url().includes(token));
