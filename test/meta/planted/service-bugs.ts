@@ -35,8 +35,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/forwarder.ts",
-        find: "if (first === undefined || first.place > this.#newestSent) return waiting;",
-        replace: "if (first !== undefined || this.#newestSent < 0) return waiting;",
+        find: "write.isOrdered && write.place <= this.#newestDone",
+        replace: "false",
       },
       {
         file: "server/replica/requests/forwarder.ts",
