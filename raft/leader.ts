@@ -32,7 +32,7 @@ import {
   tellCommit,
 } from "./replication.ts";
 import { letOthersWin, reasonToStepDown } from "./step-down.ts";
-import { becomeFollower } from "./transitions.ts";
+import { stepDown } from "./transitions.ts";
 import type { LogIndex, NodeId } from "./types.ts";
 
 export type TransferStarted =
@@ -47,7 +47,7 @@ export function tickLeader(state: NodeState, leader: LeaderRole): void {
   leader.flushWatch.tick(nowMs, state.log, followerIndex(leader), timing.voteTimeoutMs / 2);
   const reason = reasonToStepDown(state, leader);
   if (reason !== undefined) {
-    becomeFollower(state, state.term, 0, reason);
+    stepDown(state, reason);
     if (reason === "backlog") letOthersWin(state);
     return;
   }
@@ -229,7 +229,7 @@ function stepDownAfterRemoval(state: NodeState, leader: LeaderRole): void {
     if (best === undefined || peer.countedIndex > best.countedIndex) best = peer;
   }
   if (best !== undefined) send(state, best.id, { kind: "timeout-now" });
-  becomeFollower(state, state.term, 0, "removed");
+  stepDown(state, "removed");
 }
 
 /**

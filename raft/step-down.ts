@@ -13,18 +13,13 @@
  *
  * Invariant: these rules affect only timers. No commit and no read is safe because of them.
  */
-import {
-  hasCommittedInOwnTerm,
-  isSoleVoter,
-  type LeaderRole,
-  NEVER_HEARD,
-  type NodeState,
-} from "./node-state.ts";
+import type { LeaderRole, NodeState } from "./node-state.ts";
+import { hasCommittedInOwnTerm, isSoleVoter, NEVER_HEARD } from "./node-state.ts";
 import { CEILING_TIMEOUTS, FIRST_STEP_TIMEOUTS } from "./patience.ts";
 import type { Progress } from "./progress.ts";
 import { isActive, lacksQuorumWithout, quorumOf } from "./replication.ts";
 import { WINDOW_BYTES_MIN } from "./send-window.ts";
-import type { StepDownReason } from "./types.ts";
+import type { LeaderTrouble } from "./types.ts";
 
 /** A successor whose links the backlog does not fill within this time has fared better. */
 const BURST_MS = 10_000;
@@ -38,7 +33,7 @@ const FULL_LINK_TIMEOUTS = 8;
 const THIN_LINK_BYTES_PER_MS = 125;
 
 /** Must be called at each tick, since it also keeps the times of a backlog. */
-export function reasonToStepDown(state: NodeState, leader: LeaderRole): StepDownReason | undefined {
+export function reasonToStepDown(state: NodeState, leader: LeaderRole): LeaderTrouble | undefined {
   if (tickBacklog(state, leader)) return "backlog";
   if (!isQuorumActive(state, leader)) return "no-quorum";
   if (areLinksSlow(state, leader)) return "slow-links";

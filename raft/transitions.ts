@@ -25,22 +25,14 @@ import { ballotOf } from "./recovering.ts";
 import { followConfiguration } from "./replication.ts";
 import type { NodeId, StepDownReason, Term } from "./types.ts";
 
-/**
- * `leaderId` 0 means that the leader of `term` is not known. A leader needs a `reason` to step down
- * within its term.
- */
-export function becomeFollower(
-  state: NodeState,
-  term: Term,
-  leaderId: NodeId,
-  reason?: StepDownReason,
-): void {
+/** `leaderId` 0 means that the leader of `term` is not known. */
+export function becomeFollower(state: NodeState, term: Term, leaderId: NodeId): void {
   const { role, config } = state;
   if (leaderIdOf(state) !== leaderId || state.term !== term) abandonReads(state);
   raiseTerm(state, term);
   state.role = { kind: "follower", leaderId };
   if (role.kind === "leader") {
-    state.stepDownReason = reason ?? (role.transfer === undefined ? "later-term" : "transfer");
+    state.stepDownReason = role.transfer === undefined ? "later-term" : "transfer";
     state.timing.steppedDown();
   }
   if (leaderId !== 0) state.timing.forgetElection();
@@ -48,6 +40,12 @@ export function becomeFollower(
   if (leaderId !== 0 || role.kind !== "leader" || role.transfer === undefined) return;
   // The target of the transfer asks for votes only after a flush.
   state.electionTimeoutMs += role.flushWatch.acknowledgementMs - config.electionTimeoutMs;
+}
+
+/** A leader gives up its leadership within its term. */
+export function stepDown(state: NodeState, reason: StepDownReason): void {
+  becomeFollower(state, state.term, 0);
+  state.stepDownReason = reason;
 }
 
 /**

@@ -122,20 +122,15 @@ export interface SoftState {
   readonly stepDownReason?: StepDownReason | undefined;
 }
 
+/** The conditions on which a leader steps down by itself (step-down.ts). */
+export type LeaderTrouble = "backlog" | "no-quorum" | "slow-links" | "slow-disk";
+
 /**
- * Why a leadership has ended. A leader decides on the first four by itself (step-down.ts). A later
+ * Why a leadership has ended. `removed`: the leader's own removal is committed. `transfer` and
+ * `later-term`: another node has begun a later term, during a transfer or without one. A later
  * release may add reasons.
  */
-export type StepDownReason =
-  | "backlog"
-  | "no-quorum"
-  | "slow-links"
-  | "slow-disk"
-  /** The leader's own removal is committed. */
-  | "removed"
-  /** Another node has begun a later term, during a transfer or without one. */
-  | "transfer"
-  | "later-term";
+export type StepDownReason = LeaderTrouble | "removed" | "transfer" | "later-term";
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader" | "learner";
 

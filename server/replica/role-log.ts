@@ -8,11 +8,9 @@ import type { Parts } from "./parts.ts";
 const RECOVERED_TOGETHER =
   "too many members are recovering for a majority; once all are up, the one with the best log leads";
 
-export function logRole<Result>(
-  log: ReplicaLog,
-  { node, leaderDuties }: Parts<Result>,
-  { role, leaderId, stepDownReason }: SoftState,
-): void {
+export function logRole<Result>(log: ReplicaLog, parts: Parts<Result>, state: SoftState): void {
+  const { node, leaderDuties } = parts;
+  const { role, leaderId, stepDownReason } = state;
   const leader = leaderId === 0 ? null : leaderId;
   const [event, message] = describeRole(role, leaderId);
   const reason = stepDownReason === "transfer" ? leaderDuties.transferReason : stepDownReason;

@@ -14,7 +14,6 @@ export class Causes {
   readonly #lostLinks = new Map<unknown, number>();
   #stoodStillMs = Number.NEGATIVE_INFINITY;
   #leader: unknown;
-  #role: unknown;
   #cause: string | undefined;
 
   /** Returns the cause of a message with these fields; undefined if it needs none. */
@@ -23,15 +22,13 @@ export class Causes {
     if (fields["peer"] !== undefined) this.#lostLinks.set(fields["peer"], nowMs);
     const { role, leader, reason, cause: named } = fields;
     if (typeof role !== "string") return undefined;
-    const before = this.#role;
     const last = this.#leader;
-    this.#role = role;
     if (last === undefined && leader === null) return undefined;
     if (typeof reason === "string")
       this.stepDowns.set(reason, (this.stepDowns.get(reason) ?? 0) + 1);
     if (typeof named === "string") this.#cause = named;
     // The cause is reported when the old leader is given up, and again when there is a new one.
-    this.#cause ??= leader === last ? undefined : this.#lossOf(last, role, before, nowMs);
+    this.#cause ??= leader === last ? undefined : this.#lossOf(last, role, nowMs);
     const cause = this.#cause;
     if (leader !== null) {
       this.#leader = leader;
@@ -40,14 +37,14 @@ export class Causes {
     return cause;
   }
 
-  #lossOf(last: unknown, role: string, before: unknown, nowMs: number): string {
+  #lossOf(last: unknown, role: string, nowMs: number): string {
     const isNear = (atMs = Number.NEGATIVE_INFINITY): boolean => nowMs - atMs < NEAR_MS;
     if (last === undefined) return "this is the first leader since the node started";
     if (isNear(this.#stoodStillMs)) return "this process was not scheduled";
     if (isNear(this.#lostLinks.get(last))) return `the connection to node ${last} was lost`;
     if (role === "pre-candidate") return `node ${last} sent nothing`;
-    return role === "candidate" && before === "follower"
-      ? `node ${last} transferred leadership`
-      : "another node started an election";
+    // Only the target of a transfer campaigns without asking for pre-votes.
+    if (role === "candidate") return `node ${last} transferred leadership`;
+    return "another node started an election";
   }
 }

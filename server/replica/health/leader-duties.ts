@@ -61,11 +61,12 @@ interface Deps<Result> extends Pick<ReplicaOptions<Result>, "askForRoom"> {
 }
 
 export class LeaderDuties<Result> {
+  /** The reason for the last transfer that has begun. */
+  transferReason: TransferReason = "requested";
   readonly #deps: Deps<Result>;
   #timeIndex: LogIndex = 0;
   /** The term in which it transferred leadership because of a full disk; 0 while there is space. */
   #transferredIn: Term = 0;
-  #transferReason: TransferReason = "requested";
   #asksForRoomAtMs: MonotonicMs = 0;
   /** The number of running commands that the state machine requested. */
   #submitting = 0;
@@ -79,11 +80,6 @@ export class LeaderDuties<Result> {
   get hasRoom(): boolean {
     const { storage, checkpoints } = this.#deps;
     return storage.hasRoom(0) && checkpoints?.isFull !== true;
-  }
-
-  /** The reason for the last transfer that has begun. */
-  get transferReason(): TransferReason {
-    return this.#transferReason;
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
@@ -159,7 +155,7 @@ export class LeaderDuties<Result> {
 
   /** Every transfer of the replica begins here. One that is under way keeps its reason. */
   transfer(reason: TransferReason, to: NodeId, nowMs: MonotonicMs): void {
-    if (this.#deps.node.transferLeadership(to, nowMs) === "started") this.#transferReason = reason;
+    if (this.#deps.node.transferLeadership(to, nowMs) === "started") this.transferReason = reason;
   }
 
   /** Returns undefined if there is none, or if this node does not lead. */

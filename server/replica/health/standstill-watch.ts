@@ -23,9 +23,8 @@ export class StandstillWatch {
 
   /** The length of a standstill that is long enough to tell the operator; otherwise undefined. */
   get longMs(): number | undefined {
-    return this.isStandingStill && this.#waitedMs >= LONG_MS
-      ? Math.round(this.#waitedMs)
-      : undefined;
+    const isLong = this.isStandingStill && this.#waitedMs >= LONG_MS;
+    return isLong ? Math.round(this.#waitedMs) : undefined;
   }
 
   tick(nowMs: MonotonicMs, count: number, isWaiting: boolean): void {
