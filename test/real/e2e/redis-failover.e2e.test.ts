@@ -105,14 +105,19 @@ async function stopRefusesNothing(cluster: Cluster): Promise<void> {
   };
   const flow = async (): Promise<void> => {
     const enough = written + 100;
-    await until({ what: "writes succeed", limitMs: PATIENCE_MS }, () => written > enough || undefined);
+    await until(
+      { what: "writes succeed", limitMs: PATIENCE_MS },
+      () => written > enough || undefined,
+    );
   };
   const stop = async (): Promise<void> => {
     await flow();
     await cluster.end(leader, "SIGTERM");
     await flow();
   };
-  const writers = NODES.flatMap((id) => (id === leader ? [] : Array.from({ length: 16 }, () => id)));
+  const writers = NODES.flatMap((id) =>
+    id === leader ? [] : Array.from({ length: 16 }, () => id),
+  );
   const stopping = stop().finally(() => {
     isOver = true;
   });

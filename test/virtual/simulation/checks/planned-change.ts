@@ -7,9 +7,9 @@ import { FEATURE_LEVEL_MAX } from "../../../../server/kv/index.ts";
 import { CLIENT_LATENCY_MS_MAX, Cluster } from "../cluster.ts";
 import { between, fork, pick, pickAny } from "../environment/chance.ts";
 import type { SimulatedNode } from "../node/node.ts";
+import type { Attempt } from "../workload/operation.ts";
 import { writeOnce, writeSteadily } from "../workload/steady-writer.ts";
 import { loadShapeOf } from "./bystanders.ts";
-import type { Attempt } from "../workload/operation.ts";
 import { promised, require } from "./violation.ts";
 
 export const WAYS = ["transfer", "stop"] as const;
@@ -74,6 +74,10 @@ export async function changeLeader(seed: number, way?: Way, delayMs?: number): P
     const attempts = writes.flatMap((write) => (write.node === node && write.applied) || []);
     const logged = attempts.toSorted((a, b) => a.index - b.index || a.ordinal - b.ordinal);
     const isInOrder = logged.every((attempt, at) => attempt === attempts[at]);
-    promised("not-linearizable", isInOrder, () => `${scene} reordered the writes of node ${node.id}`);
+    promised(
+      "not-linearizable",
+      isInOrder,
+      () => `${scene} reordered the writes of node ${node.id}`,
+    );
   }
 }
