@@ -20,6 +20,8 @@ export interface ClockSettings {
 }
 
 const PROGRESS_MS = 20;
+/** The rate of a clock that all but stands still. */
+export const FROZEN_RATE = 0.01;
 
 export class SimulatedClock implements Clock {
   readonly #scheduler: Scheduler;
@@ -42,6 +44,10 @@ export class SimulatedClock implements Clock {
     this.#rate = rate;
     this.#ownMs = originMs + scheduler.nowMs * rate;
     this.#sinceMs = scheduler.nowMs;
+  }
+
+  get isFrozen(): boolean {
+    return this.#rate === FROZEN_RATE;
   }
 
   get isStalled(): boolean {

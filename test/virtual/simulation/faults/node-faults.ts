@@ -6,6 +6,7 @@ import type { SeededRandom } from "../../../../raft/index.ts";
 import type { CrashKeeps } from "../../../../storage/testing/simulated-disk.ts";
 import { promised } from "../checks/violation.ts";
 import { between, chance, exponential, pick, pickAny } from "../environment/chance.ts";
+import { FROZEN_RATE } from "../environment/simulated-clock.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { ELECTION_TIMEOUT_MS, ELECTION_TIMEOUT_MS_MAX } from "../shape.ts";
 import type { FaultKind, Strike, Striking } from "./faults.ts";
@@ -62,7 +63,7 @@ export function nodeStrikes(striking: Striking): readonly (readonly [FaultKind, 
     [
       "frozen-clock",
       (random, victim) => {
-        victim.setClockRate(0.01);
+        victim.setClockRate(FROZEN_RATE);
         later(between(random, 100, DOWN_MS_MAX), () => victim.setClockRate(1));
       },
     ],

@@ -526,7 +526,9 @@ export class SimulatedNode {
     speakFor(this.#clusterId);
     try {
       run();
-      if (isServing && clock.workMs > STEP_MS_MAX) this.#failLongStep(clock.workMs);
+      // A step ends its work by the clock, so a frozen clock lets it go on to its limit of bytes.
+      const isTimed = isServing && !clock.isFrozen;
+      if (isTimed && clock.workMs > STEP_MS_MAX) this.#failLongStep(clock.workMs);
     } catch (error) {
       if (!(error instanceof Error) || !this.#endsByItself(start, clock, error)) throw error;
     }
