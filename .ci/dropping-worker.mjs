@@ -6,7 +6,7 @@ let kv;
 // biome-ignore lint/style/noDefaultExport: a Worker is the default export of its module.
 export default {
   async fetch({ url }, env) {
-    kv ??= new KvClient({ edition: "2027b", endpoints: env.KV_ENDPOINTS });
+    kv ??= new KvClient({ endpoints: env.KV_ENDPOINTS });
     if (url.endsWith("/drop")) {
       // These are more calls than the client has slots.
       for (let call = 0; call < 60; call += 1) void kv.counter("dropped").add(1);

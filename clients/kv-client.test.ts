@@ -206,12 +206,12 @@ test("options are refused by name, before anything is sent", async () => {
     [client.get("a", untyped({ timeoutMs: "5s" })), "timeoutMs must be a number of milliseconds"],
     [client.get("a", untyped({ consistency: "strong" })), 'consistency must be "linearizable" or'],
     [client.get("a", untyped(5)), "options must be an object, not 5"],
-    [client.put("a", "x", untyped({ ifRevison: 7 })), "there is no option ifRevison here"],
+    [client.put("a", "x", untyped({ ifRevison: 7 })), "put cannot use the option ifRevison"],
     [client.put("a", "x", untyped({ signal: {} })), "signal must be an AbortSignal, not Object"],
     [client.put("a", "x", untyped({ type: "yaml" })), 'type must be "text" or "json" or "binary"'],
     [client.delete("a", untyped({ ifRevision: "7" })), "ifRevision must be a whole number from 0"],
     [client.list(untyped({ prefix: 5 })), "prefix must be a string or a Uint8Array, not 5"],
-    [client.entries(untyped({ pagelimit: 5 })).next(), "there is no option pagelimit here"],
+    [client.entries(untyped({ pagelimit: 5 })).next(), "entries cannot use the option pagelimit"],
     [client.status(untyped({ endpoint: 1 })), "endpoint must be a string, not 1"],
     [client.status(untyped({ endpoint: hostname })), "endpoint must be a string, not a function"],
   ] as const;
@@ -223,23 +223,25 @@ test("options are refused by name, before anything is sent", async () => {
   assert.equal(cluster.seen.length, 0);
 });
 
-test("one object of options serves all calls", async () => {
+test("an option of another call, or of the program itself, is refused", async () => {
   const { client, cluster } = harness();
-  const common = { timeoutMs: 3_000, consistency: "linearizable", previous: true } as const;
-  await client.put("a", "1", common);
-  await client.get("a", common);
-  await client.delete("a", common);
-  await client.update("a", () => "2", common);
-  const queries = cluster.seen.map(({ path }) => path.split("?")[1]?.replace("forward=false", ""));
-  const read = "consistency=linearizable&";
-  assert.deepEqual(queries, ["", "prev=true&", read, "prev=true&", "", "prev=true&"]);
+  const calls = [
+    client.put("a", "1", untyped({ consistency: "linearizable" })),
+    client.put("a", "1", untyped({ requestId: 5 })),
+    client.get("a", untyped({ previous: true })),
+    client.get("a", untyped({ ifRevision: 3 })),
+    client.update("a", () => "2", untyped({ minRevision: 1 })),
+  ];
+  for (const error of await Promise.all(calls.map(rejection)))
+    assert.match(String(error), /^InvalidArgumentError.* cannot use the option /u);
+  assert.equal(cluster.seen.length, 0);
 });
 
 test("what plain JavaScript hands in is taken for the only thing that it can mean", async () => {
   const { client, cluster } = harness();
-  const own = { requestId: 5, timeoutMs: "500", previous: null, consistency: undefined };
+  const own = { timeoutMs: "500", previous: null, consistency: undefined };
   await client.put("a", "1", untyped({ ...own, previous: 1 }));
-  await client.get("a", untyped({ ...own, ifRevision: 3 }));
+  await client.get("a", untyped(own));
   assert.deepEqual(
     cluster.seen.slice(1).map(({ path }) => path),
     ["/v1/kv/a?prev=true&forward=false", "/v1/kv/a?forward=false"],
@@ -251,7 +253,6 @@ test("a record or a page may be handed in as options", async () => {
   await client.put("a", "1");
   const entry = { ...(await client.get("a")), type: "text", time: 5, principal: "me" } as const;
   await client.put("b", "2", entry);
-  await client.get("b", untyped(entry));
   const page = { items: [entry], prefixes: [], revision: 1, cursor: undefined };
   await client.list({ ...page, prefix: "b" }).catch(() => {});
   assert.deepEqual(
@@ -298,7 +299,7 @@ test("what sounds like a condition is never passed over", async () => {
 test("what Redis calls otherwise is refused with its name here, and a lock needs its work", async () => {
   const { client, cluster } = harness();
   const refused = await rejection(client.put("a", "1", untyped({ nx: true })));
-  assert.match(String(refused), /no option nx here; use ifAbsent/u);
+  assert.match(String(refused), /cannot use the option nx; use ifAbsent/u);
   const idle = await rejection(client.lock("a", untyped(undefined)));
   assert.match(String(idle), /takes a function to run; elect gives the lock/u);
   assert.equal(cluster.seen.length, 0);
@@ -312,7 +313,7 @@ test("what would write less than it seems to is refused", async () => {
   }
   for (const name of ["prefix", "recurse", "recursive"]) {
     const error = await rejection(client.delete("a/", untyped({ [name]: true })));
-    assert.match(String(error), /there is no option \w+ here; use deleteRange$/u);
+    assert.match(String(error), /cannot use the option \w+; use deleteRange$/u);
   }
   for (const entries of [{ a: "1" }, [{ key: "a", value: "1" }], "ab", undefined]) {
     const error = await rejection(client.batch(untyped(entries)));
@@ -328,7 +329,7 @@ test("a client's own options are checked when it is made", () => {
     [{ endpoints: undefined }, /^at least one endpoint is needed/],
     [{ timeoutMs: Number.NaN }, /^timeoutMs must be/],
     [{ retry: { tryTimeoutMs: -1 } }, /^tryTimeoutMs must be/],
-    [{ retry: { tryTimeout: 5 } }, /^there is no option tryTimeout here/],
+    [{ retry: { tryTimeout: 5 } }, /^retry cannot use the option tryTimeout;/],
     [{ session: "no" }, /^session must be true or false/],
     [{ endpoints: 8001 }, /^endpoints must be a string or a list of strings, not 8001/],
   ] as const;

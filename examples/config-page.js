@@ -34,7 +34,7 @@ const PAGE = `<!doctype html>
 </html>`;
 
 const port = process.argv[2];
-const node = createNode({ id: 1, data: "data/config-page", client: { edition: "2027b" } });
+const node = createNode({ id: 1, data: "data/config-page" });
 const app = new Hono();
 app.route("/kv", node.app);
 app.get("/", (c) => c.html(PAGE));

@@ -5,7 +5,7 @@
 import { openKv } from "raft-kv/memory";
 
 // `stall` lets time pass while this process stands still, as a long collection of garbage does.
-const kv = openKv(":memory:", { edition: "2027b" });
+const kv = openKv(":memory:");
 
 await kv.put("balance", "100");
 await kv

@@ -6,7 +6,7 @@ import { Hono } from "hono";
 import { getCookie, setCookie } from "hono/cookie";
 import { openKv } from "raft-kv/memory";
 
-const kv = openKv(process.argv[2] ?? ":memory:", { edition: "2027b" });
+const kv = openKv(process.argv[2] ?? ":memory:");
 const LIFE_MS = 30 * 60_000;
 
 /**

@@ -4,7 +4,7 @@
  */
 import { openKv } from "raft-kv/memory";
 
-const kv = openKv(process.argv[2] ?? ":memory:", { edition: "2027b" });
+const kv = openKv(process.argv[2] ?? ":memory:");
 
 async function take(user, item) {
   for (;;) {

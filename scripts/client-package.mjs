@@ -19,7 +19,7 @@ The TypeScript client of raft-kv, a replicated key-value store, without the serv
 \`\`\`js
 import { KvClient } from "raft-kv-client";
 
-const kv = new KvClient({ edition: "2027b", endpoints: "127.0.0.1:8001" });
+const kv = new KvClient({ endpoints: "127.0.0.1:8001" });
 await kv.put("greeting", "hello");
 console.log((await kv.get("greeting"))?.value);
 await kv.close();

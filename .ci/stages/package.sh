@@ -190,26 +190,24 @@ stage_runtimes() {
   cat >"$home/program.mjs" <<'EOP'
 import { KvClient } from "raft-kv/client";
 const { fetch: original } = globalThis;
-for (const edition of [undefined, "2027b"]) {
-  let transport = "sockets";
-  globalThis.fetch = (url, init) => ((transport = "fetch"), original(url, init));
-  const kv = new KvClient({ edition, endpoints: process.argv[2] });
-  await kv.put("packed", "here");
-  for await (const { kind } of kv.watch({ keys: ["packed"], snapshot: true })) if (kind === "synced") break;
-  await kv.lock("door", (lock) => kv.put("packed", "there", { lock }));
-  console.log((await kv.get("packed")).value, "by", transport);
-  await kv.close();
-}
+let transport = "sockets";
+globalThis.fetch = (url, init) => ((transport = "fetch"), original(url, init));
+const kv = new KvClient({ endpoints: process.argv[2] });
+await kv.put("packed", "here");
+for await (const { kind } of kv.watch({ keys: ["packed"], snapshot: true })) if (kind === "synced") break;
+await kv.lock("door", (lock) => kv.put("packed", "there", { lock }));
+console.log((await kv.get("packed")).value, "by", transport);
+await kv.close();
 EOP
   start_cluster node 1 27000
   for program in deno bun; do
     node=$(find "$home/node_modules" -path "*linux*" -name "$program" -type f | head -n 1)
     [ -n "$node" ] || fail "there is no $program in its package"
     value=$(cd "$home" && "$node" run $([ "$program" = deno ] && echo --allow-net) program.mjs 127.0.0.1:27001)
-    expect "the client works in $("$node" --version | head -n 1)" $'there by fetch\nthere by fetch' "$value"
+    expect "the client works in $("$node" --version | head -n 1)" "there by fetch" "$value"
   done
   value=$(cd "$home" && node program.mjs 127.0.0.1:27001)
-  expect "the client works in Node.js" $'there by fetch\nthere by sockets' "$value"
+  expect "the client works in Node.js" "there by sockets" "$value"
   ESBUILD="$PWD/node_modules/.bin/esbuild" KV_ENDPOINTS=127.0.0.1:27001
   cd "$home"
   try_serverless 27050

@@ -2,7 +2,7 @@
  * Commands and options of etcd, Consul and Redis, with the equivalent ones of raft-kv. Error
  * messages suggest them; they are never executed.
  */
-import { isMisspelled } from "../encoding/passed-over.ts";
+
 import {
   COMMANDS,
   COMMON_OPTIONS,
@@ -10,6 +10,7 @@ import {
   isClientCommand,
   namesOf,
 } from "./commands.ts";
+import { isMisspelled } from "./misspelling.ts";
 
 const ADD = `txn '{"then":[{"op":"add","key":"KEY","by":1}]}'`;
 
@@ -196,7 +197,7 @@ export function commandMeant(
   const name = (words[0] ?? "").toLowerCase();
   if (isClientCommand(name) || others.includes(name)) return name;
   if (Object.hasOwn(COMMAND_HABITS, name)) return COMMAND_HABITS[name];
-  return [...Object.keys(COMMANDS), ...others].find((each) => isMisspelled(name, [each]));
+  return [...Object.keys(COMMANDS), ...others].find((each) => isMisspelled(name, each));
 }
 
 /** The same if there are more arguments than `max`. */
@@ -226,7 +227,7 @@ export function optionMeant(command: CommandName, typed: string): string | undef
   if (Object.hasOwn(OPTION_HABITS, lower)) return OPTION_HABITS[lower];
   const known = namesOf({ ...COMMON_OPTIONS, ...COMMANDS[command].options });
   const near =
-    known.find((each) => each === lower) ?? known.find((each) => isMisspelled(lower, [each]));
+    known.find((each) => each === lower) ?? known.find((each) => isMisspelled(lower, each));
   if (near !== undefined) return `--${near}`;
   // It is one of the program's.
   return command === "lock" ? "lock NAME -- PROGRAM" : undefined;

@@ -1,6 +1,6 @@
 /**
- * Warns of mistakes that a release has accepted, so that refusing them would break programs. Each
- * warning appears once in a process, on the console, which all runtimes have.
+ * Warns of problems that fail no call. Each warning appears once in a process, on the console,
+ * which all runtimes have.
  */
 
 /** Names can come from data, so the memory and the output need a limit. */
@@ -23,7 +23,7 @@ export function forgetWarnings(): void {
   warned.clear();
 }
 
-/** Programs of earlier releases give a long download a short `AbortSignal.timeout`, and finish. */
+/** A short `AbortSignal.timeout` is meant for the start, and must not cut off a long download. */
 export async function* warningOfSignal<Part>(
   download: AsyncIterable<Part>,
   signal: AbortSignal | undefined,

@@ -1,6 +1,6 @@
 /** A client in virtual time, with a simulated cluster of three nodes, `n1` to `n3`. */
 import { KvClient } from "../kv-client.ts";
-import type { KvClientSettings } from "../options.ts";
+import type { KvClientOptions } from "../options.ts";
 import type { Fetch } from "../transport/http-try.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeCluster } from "./fake-cluster.ts";
@@ -17,7 +17,7 @@ export interface Harness {
 }
 
 /** By default, n1 is the leader and every random delay is half its maximum. */
-export function harness(options: Partial<KvClientSettings> = {}): Harness {
+export function harness(options: Partial<KvClientOptions> = {}): Harness {
   const clock = new FakeClock();
   const cluster = new FakeCluster(NODES[0]);
   const fetch = transport.wrap(options.fetch ?? cluster.fetch);
@@ -26,7 +26,7 @@ export function harness(options: Partial<KvClientSettings> = {}): Harness {
 }
 
 /** The same with a cluster whose faults also hit the survey of the endpoints. */
-export function surveyedHarness(options: Partial<KvClientSettings> = {}): Harness {
+export function surveyedHarness(options: Partial<KvClientOptions> = {}): Harness {
   const created = harness(options);
   created.cluster.showsSurvey = true;
   return created;

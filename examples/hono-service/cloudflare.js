@@ -8,7 +8,7 @@ import { createApp, LIMIT_KEY, limitIn } from "./app.js";
 let app;
 
 function start(env) {
-  const kv = new KvClient({ edition: "2027b", endpoints: env.KV_ENDPOINTS, token: env.KV_TOKEN });
+  const kv = new KvClient({ endpoints: env.KV_ENDPOINTS, token: env.KV_TOKEN });
   return createApp(kv, {
     addressOf: (c) => c.req.header("cf-connecting-ip"),
     limit: async () => limitIn(await kv.get(LIMIT_KEY, { consistency: "stale" })),

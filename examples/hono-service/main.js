@@ -11,7 +11,7 @@ import { getConnInfo } from "@hono/node-server/conninfo";
 import { KvClient } from "raft-kv/client";
 import { startService } from "./service.js";
 
-const kv = new KvClient({ edition: "2027b", endpoints: process.argv[2] ?? "127.0.0.1:8001" });
+const kv = new KvClient({ endpoints: process.argv[2] ?? "127.0.0.1:8001" });
 // Behind a proxy, take the address from the header that the proxy sets.
 const addressOf = (c) => getConnInfo(c).remote.address;
 const service = await startService(kv, { addressOf, onError: console.error });

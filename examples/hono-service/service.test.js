@@ -7,7 +7,7 @@ import { startService } from "./service.js";
 const MINUTE_MS = 60_000;
 
 async function start(t) {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const clients = [kv, kv.another()];
   const errors = [];
   const options = {

@@ -10,7 +10,7 @@ export type Adding = "backlog" | "live" | "bulk";
 
 /** Returns the milliseconds until two workers have done the jobs. Adding a backlog is not timed. */
 export async function timeWork(endpoints: string, jobs: number, adding: Adding): Promise<number> {
-  const kv = new KvClient({ edition: "2027b", endpoints });
+  const kv = new KvClient({ endpoints });
   const queue = kv.queue("jobs");
   let added = 0;
   let done = 0;

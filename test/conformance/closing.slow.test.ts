@@ -25,8 +25,8 @@ async function holdAll({ kv }: ObservedClient) {
   return { lock, lease, reasons: () => signals.map(({ reason }) => codeOf(reason)) };
 }
 
-test("With the edition, close fires the signals at once, and stops the renewals", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("Close fires the signals at once, and stops the renewals", async () => {
+  const client = new ObservedClient();
   const { kv, clock } = client;
   const { reasons } = await holdAll(client);
   const closed = kv.close();
@@ -35,42 +35,8 @@ test("With the edition, close fires the signals at once, and stops the renewals"
   assert.deepEqual([clock.timerCount, client.open.size], [0, 0]);
 });
 
-test("Without an edition, close releases nothing, and holders learn of it at their next renewal", async () => {
+test("Close ends the waits for locks and jobs, and lets a read finish", async () => {
   const client = new ObservedClient();
-  const { kv, store, clock } = client;
-  const { lock, lease, reasons } = await holdAll(client);
-  client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
-  const write = kv.put("slow", "1");
-  await clock.settle(kv.close());
-  assert.equal((await write).ok, true);
-  assert.deepEqual([clock.now(), ...reasons()], [500, undefined, undefined, "CLIENT_CLOSED"]);
-  await client.pass(3_000);
-  assert.deepEqual(reasons(), ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"]);
-  assert.deepEqual([clock.timerCount, client.open.size], [0, 0]);
-  await lock.release();
-  await lease.revoke();
-  assert.equal(await client.isLocked("l"), true);
-  assert.equal((await store.get("leased"))?.value, "1");
-  assert.equal((await store.queue("q").counts()).claimed, 1);
-});
-
-test("Without an edition, a wait does not fail while its program stops, and gets no lock", async () => {
-  const client = new ObservedClient();
-  const { kv, store, clock } = client;
-  const theirs = await store.elect("l");
-  const elected = kv.elect("l");
-  const jobs = kv.queue("q").receive({ wait: "1m" });
-  while (![...client.open].some(({ url }) => url.includes("/ready"))) await clock.idle();
-  const stopped = kv.close().then(() => client.sleep(1_000).then(() => "stopped"));
-  assert.equal(await clock.settle(Promise.race([elected, jobs, stopped])), "stopped");
-  await theirs.release();
-  await assert.rejects(elected, CLOSED);
-  await store.queue("q").add(1);
-  assert.deepEqual(await clock.settle(jobs), []);
-});
-
-test("With the edition, close ends the waits for locks and jobs, and lets a read finish", async () => {
-  const client = new ObservedClient({ edition: 2027 });
   const { kv, store, clock } = client;
   const theirs = await store.elect("l");
   client.beforeAnswer = (url) => (url.includes("slow") ? client.sleep(500) : undefined);
@@ -94,12 +60,13 @@ test("A lock or a lease whose answer meets the close is not handed out", async (
     const { kv, clock } = client;
     client.beforeAnswer = (url) => (url.includes(path) ? void kv.close() : undefined);
     await assert.rejects(path === "locks" ? kv.elect("l") : kv.lease(), CLOSED);
-    assert.equal(clock.timerCount, 0);
+    await clock.settle(kv.close());
+    assert.deepEqual([clock.timerCount, await client.isLocked("l")], [0, false]);
   }
 });
 
 test("A listener of a signal may close the client again", async () => {
-  const { kv, clock } = new ObservedClient({ edition: 2027 });
+  const { kv, clock } = new ObservedClient();
   const closings: Promise<void>[] = [];
   (await kv.elect("l")).signal.addEventListener("abort", () => closings.push(kv.close()));
   await clock.settle(Promise.all([kv.put("a", "1"), kv.close(), ...closings]));
@@ -172,12 +139,12 @@ test("A handler that returns because of the close has not done its job", async (
   await kv.close();
   await worker.stop();
   assert.deepEqual(errors, ["CLIENT_CLOSED"]);
-  assert.equal((await store.queue("q").counts()).claimed, 1);
+  assert.equal((await store.queue("q").counts()).waiting, 1);
 });
 
 /** Closes the client while the answer to its first claim is under way. */
-async function closedDuringClaim(edition: 2027 | undefined, handler: JobHandler<unknown>) {
-  const client = new ObservedClient({ edition });
+async function closedDuringClaim(handler: JobHandler<unknown>) {
+  const client = new ObservedClient();
   const { kv, store } = client;
   await store.queue("q").addMany([1, 2]);
   client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
@@ -189,39 +156,35 @@ async function closedDuringClaim(edition: 2027 | undefined, handler: JobHandler<
   return { client, worker, left };
 }
 
-for (const edition of [undefined, 2027] as const) {
-  test(`The jobs of a claim that meets the close run and end, with edition ${edition}`, async () => {
-    const started: unknown[] = [];
-    const { client, worker, left } = await closedDuringClaim(edition, ({ value }, signal) =>
-      started.push([value, signal.aborted]),
-    );
-    await client.clock.settle(Promise.all([client.kv.close(), worker.stop()]));
-    assert.deepEqual(started.flat(), [1, false, 2, false]);
-    assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [0, 0, 0]);
-  });
+test("The jobs of a claim that meets the close run and end", async () => {
+  const started: unknown[] = [];
+  const { client, worker, left } = await closedDuringClaim(({ value }, signal) =>
+    started.push([value, signal.aborted]),
+  );
+  await client.clock.settle(Promise.all([client.kv.close(), worker.stop()]));
+  assert.deepEqual(started.flat(), [1, false, 2, false]);
+  assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [0, 0, 0]);
+});
 
-  test(`Such a job does not prolong the close, and has 5 seconds, with edition ${edition}`, async () => {
-    const { client, worker, left } = await closedDuringClaim(edition, (_, signal) =>
-      aborted(signal),
-    );
-    await client.clock.settle(client.kv.close());
-    assert.equal(client.clock.now(), edition === undefined ? 0 : 5_000);
-    await client.clock.settle(worker.stop());
-    assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [2, 5_000, 0]);
-  });
-}
+test("Such a job has 5 seconds", async () => {
+  const { client, worker, left } = await closedDuringClaim((_, signal) => aborted(signal));
+  await client.clock.settle(client.kv.close());
+  assert.equal(client.clock.now(), 5_000);
+  await client.clock.settle(worker.stop());
+  assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [2, 5_000, 0]);
+});
 
-test("With the edition, close waits for such a job, and acknowledges it", async () => {
+test("Close waits for such a job, and acknowledges it", async () => {
   let finish = (): void => {};
   const finished = new Promise<void>((resolve) => (finish = resolve));
-  const { client, left } = await closedDuringClaim(2027, () => finished);
+  const { client, left } = await closedDuringClaim(() => finished);
   client.clock.after(4_000, finish);
   await client.clock.settle(client.kv.close());
   assert.deepEqual([await left(), client.clock.now()], [0, 4_000]);
 });
 
-test("With the edition, receive hands out a job that meets the close in its last delivery", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("Receive hands out a job that meets the close in its last delivery", async () => {
+  const client = new ObservedClient();
   const { kv, store } = client;
   await store.queue("q").add(1);
   client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
@@ -230,7 +193,7 @@ test("With the edition, receive hands out a job that meets the close in its last
 
 for (const maxDeliveries of [undefined, 2]) {
   test(`A job that meets the close before its last delivery of ${maxDeliveries} is released`, async () => {
-    const client = new ObservedClient({ edition: 2027 });
+    const client = new ObservedClient();
     const { kv, store, clock } = client;
     await store.queue("q").add(1);
     client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
@@ -259,7 +222,7 @@ const REFUSED_CALLS: Readonly<Record<string, (clients: Clients) => Promise<unkno
 
 for (const [name, call] of Object.entries(REFUSED_CALLS)) {
   test(`A job whose handler swallows a refused ${name} becomes a dead letter`, async () => {
-    const client = new ObservedClient({ edition: 2027 });
+    const client = new ObservedClient();
     const { kv, store, clock } = client;
     const clients = { kv, database: kv.database(1), second: new ObservedClient().kv };
     await clients.second.close();
@@ -279,7 +242,7 @@ for (const [name, call] of Object.entries(REFUSED_CALLS)) {
 }
 
 test("A handler that uses only txn is acknowledged, whatever else the close has ended", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+  const client = new ObservedClient();
   const { kv, store, clock } = client;
   await holdAll(client);
   await kv.queue("idle").work(() => {});
@@ -298,8 +261,8 @@ test("A handler that uses only txn is acknowledged, whatever else the close has 
   assert.equal((await store.get("done"))?.value, "yes");
 });
 
-test("With the edition, close frees a lock whose answer is under way", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("Close frees a lock whose answer is under way", async () => {
+  const client = new ObservedClient();
   const { kv, clock } = client;
   client.beforeAnswer = () => client.sleep(100);
   const elected = assert.rejects(kv.elect("l", { ttl: "5m" }), CLOSED);
@@ -310,7 +273,7 @@ test("With the edition, close frees a lock whose answer is under way", async () 
 });
 
 test("The close of a wait leaves the lock with another client of the same owner", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+  const client = new ObservedClient();
   const { kv, store, clock } = client;
   await store.elect("l", { owner: "host-1", ttl: "5m" });
   client.beforeAnswer = () => client.sleep(100);
@@ -320,8 +283,8 @@ test("The close of a wait leaves the lock with another client of the same owner"
   assert.equal(await client.isLocked("l"), true);
 });
 
-test("With the edition, close frees a lock whose wait a signal has just ended", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("Close frees a lock whose wait a signal has just ended", async () => {
+  const client = new ObservedClient();
   const { kv, clock } = client;
   const stopping = new AbortController();
   client.beforeAnswer = () => client.sleep(100);
@@ -333,8 +296,8 @@ test("With the edition, close frees a lock whose wait a signal has just ended", 
   assert.equal(await client.isLocked("l"), false);
 });
 
-test("With the edition, close does not hand a lock to another wait of the same client", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("Close does not hand a lock to another wait of the same client", async () => {
+  const client = new ObservedClient();
   const { kv, clock } = client;
   await kv.elect("l", { ttl: "5m" });
   const waits = [1, 2].map(() => assert.rejects(kv.elect("l", { ttl: "5m" }), CLOSED));
@@ -343,8 +306,8 @@ test("With the edition, close does not hand a lock to another wait of the same c
   assert.equal(await client.isLocked("l"), false);
 });
 
-test("With the edition, a second wait of an owner does not free the lock under its callback", async () => {
-  const client = new ObservedClient({ edition: 2027 });
+test("A second wait of an owner does not free the lock under its callback", async () => {
+  const client = new ObservedClient();
   const { kv, clock } = client;
   const locked = kv.lock("l", () => client.sleep(2_000), { owner: "host-1" });
   await clock.idle();
@@ -363,13 +326,14 @@ test("After the close, stop still waits for a handler, up to its time limit", as
   const { kv, store, clock } = client;
   await store.queue("slow").add(1);
   await store.queue("hung").add(1);
-  const slow = await kv.queue("slow").work(() => client.sleep(3_000));
-  const hung = await kv.queue("hung").work(never, { timeLimit: "5s" });
-  await kv.close();
-  await clock.settle(slow.stop());
-  assert.equal(clock.now(), 3_000);
-  await clock.settle(hung.stop());
+  const slow = await kv.queue("slow").work(() => client.sleep(7_000));
+  const hung = await kv.queue("hung").work(never, { timeLimit: "9s" });
+  await clock.settle(kv.close());
   assert.equal(clock.now(), 5_000);
+  await clock.settle(slow.stop());
+  assert.equal(clock.now(), 7_000);
+  await clock.settle(hung.stop());
+  assert.equal(clock.now(), 9_000);
 });
 
 const BROKEN: Readonly<Record<string, () => never | Promise<never>>> = {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { after, test } from "node:test";
-import type { ClientClock, Fetch, KvClientSettings } from "../../clients/index.ts";
+import type { ClientClock, Fetch, KvClientOptions } from "../../clients/index.ts";
 import { FakeClock } from "../../clients/testing/fake-clock.ts";
 import { FakeCluster } from "../../clients/testing/fake-cluster.ts";
 import { harness, NODES } from "../../clients/testing/harness.ts";
@@ -14,7 +14,7 @@ const dropped = new AsyncLocalStorage<{ hasEnded: boolean }>();
 after(() => dropped.disable());
 
 /** `drop` makes calls in a request that ends at once. */
-function serverless(options: Partial<KvClientSettings> = {}) {
+function serverless(options: Partial<KvClientOptions> = {}) {
   const time = new FakeClock();
   const cluster = new FakeCluster(NODES[0]);
   const clock: ClientClock = {
@@ -41,7 +41,7 @@ function serverless(options: Partial<KvClientSettings> = {}) {
   return { kv: client, time, cluster, link, drop };
 }
 
-const CLIENTS: Readonly<Record<string, Partial<KvClientSettings>>> = {
+const CLIENTS: Readonly<Record<string, Partial<KvClientOptions>>> = {
   "a client": {},
   "a client with one endpoint": { endpoints: NODES[0] },
   "a client without a session": { session: false, endpoints: NODES[0] },

@@ -38,7 +38,7 @@ test("Wrong arguments are refused by name", async () => {
     [[numbers(1_001)], /at most 1000 keys, not 1001/u],
     [["abc"], /takes a list, not "abc"/u],
     [[new Set(["a"])], /takes a list, not Set/u],
-    [[["a"], { revision: 1 }], /no option revision/u],
+    [[["a"], { revision: 1 }], /cannot use the option revision/u],
     [[["a"], { consistency: "any" }], /consistency must be/u],
   ] as const) {
     for (const owner of [kv, kv.collection("c")]) {
@@ -96,7 +96,7 @@ test("The database, JSON as text and the rights of a reader apply as for get", a
 
 test("A collection checks its items, whose expiry a transaction then keeps", async () => {
   const paths: string[] = [];
-  const { kv, store } = new ObservedClient({ edition: "2027b" }, (fetch) => (url, init) => {
+  const { kv, store } = new ObservedClient({}, (fetch) => (url, init) => {
     paths.push(new URL(url).pathname);
     return fetch(url, init);
   });
@@ -112,7 +112,7 @@ test("A collection checks its items, whose expiry a transaction then keeps", asy
 });
 
 test("A concurrent writer of all keys is never seen halfway", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const reader = kv.another();
   const keys = Array.from({ length: 200 }, (_, at) => `key/${at}`);
   const seen = new Set<unknown>();

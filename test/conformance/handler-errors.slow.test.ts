@@ -8,7 +8,7 @@ import {
   DelayedError,
   type Job,
   KvClient,
-  type KvClientSettings,
+  type KvClientOptions,
   type Queue,
   type Transaction,
   UnrecoverableError,
@@ -22,7 +22,7 @@ let kv: MemoryKv;
 let token: string;
 beforeEach(() => {
   token = "";
-  kv = openKv(":memory:", { edition: "2027b", client: { token: () => token } });
+  kv = openKv(":memory:", { client: { token: () => token } });
 });
 afterEach(() => kv.close());
 
@@ -116,12 +116,12 @@ describe("a DelayedError", () => {
 /** The handler throws once its signal has fired. Returns what `onError` got. */
 async function throwAtClose(
   error: Error,
-  nodes: Pick<KvClientSettings, "endpoints" | "fetch"> = {
+  nodes: Pick<KvClientOptions, "endpoints" | "fetch"> = {
     endpoints: kv.endpoints,
     fetch: kv.fetch,
   },
 ): Promise<readonly unknown[]> {
-  const client = new KvClient({ edition: "2027b", ...nodes });
+  const client = new KvClient({ ...nodes });
   const reported: unknown[] = [];
   await client.queue("q").add("job");
   const worker = await client.queue("q", { maxDeliveries: 3 }).work(

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { Transaction } from "../../clients/calls/transaction.ts";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import { type AnyEdition, KvClient, KvClientError } from "../../clients/index.ts";
+import { KvClient, KvClientError } from "../../clients/index.ts";
 import { methodsOf } from "../../clients/testing/methods.ts";
 import { tlsFetch } from "../../clients/tls.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
@@ -84,15 +84,12 @@ const WITHOUT_OPTIONS = /^kv\.(close|database)$|^txn\.(if\w*|else|range|acknowle
 const OF_QUEUES = /queue/u;
 
 /** A client that can read one key. All other requests are refused, so nothing changes. */
-async function observedClient(
-  edition?: AnyEdition,
-): Promise<{ kv: KvClient; requests: unknown[] }> {
+async function observedClient(): Promise<{ kv: KvClient; requests: unknown[] }> {
   const store = openKv(":memory:");
-  await store.putJson("c/k", 1);
+  await store.putJson("c/k", 1, { ttl: "1h" });
   const requests: unknown[] = [];
   const kv = new KvClient({
     endpoints: store.endpoints,
-    edition,
     session: false,
     random: () => 0,
     fetch: async (url, { method, headers, body }) => {
@@ -118,89 +115,62 @@ async function outcomeOf(call: () => unknown): Promise<string> {
   }
 }
 
-test("Each option of each method changes the request, is refused, or causes a warning", async () => {
+test("Each option of each method changes the request, or is refused", async () => {
   const { kv, requests } = await observedClient();
   const silent: string[] = [];
   for (const [method, call] of methodsOf(kv)) {
     if (WITHOUT_OPTIONS.test(method) || OF_QUEUES.test(method)) continue;
     const [, ...args] = ARGUMENTS.find(([names]) => names.test(method)) ?? [];
     const observe = async (options: object) => {
-      let outcome = "";
-      const warnings = await warningsOf(async () => {
-        outcome = await outcomeOf(() => call(...args, { ...REQUIRED[method], ...options }));
-      });
-      return { warnings, effect: JSON.stringify([outcome, requests.splice(0)]) };
+      const outcome = await outcomeOf(() => call(...args, { ...REQUIRED[method], ...options }));
+      return JSON.stringify([outcome, requests.splice(0)]);
     };
     requests.length = 0;
     const plain = await observe({});
-    assert.doesNotMatch(plain.effect, /INVALID_ARGUMENT/u, method);
-    assert.deepEqual(await observe({}), { ...plain, warnings: [] }, method);
+    assert.doesNotMatch(plain, /INVALID_ARGUMENT/u, method);
+    assert.equal(await observe({}), plain, method);
     for (const [name, value] of Object.entries(OPTIONS)) {
-      const { warnings, effect } = await observe({ [name]: value });
-      if (effect === plain.effect && warnings.length === 0) silent.push(`${method} ${name}`);
-      assert.ok(warnings.length <= 1, warnings.join("\n"));
-      for (const text of warnings) assert.ok(text.includes(`ignores the option ${name};`), text);
+      // One of the two values of a flag is its default.
+      const isSame = async (given: unknown) => (await observe({ [name]: given })) === plain;
+      if ((await isSame(value)) && (value !== true || (await isSame(false))))
+        silent.push(`${method} ${name}`);
     }
   }
   // That limit changes only the result, which rate-limit.test.ts checks.
   assert.deepEqual(silent, ["kv.rateLimit limit"]);
 });
 
-test("The edition refuses exactly the options of which a client without it warns", async () => {
-  const old = methodsOf((await observedClient()).kv);
-  const wrong: string[] = [];
-  for (const [method, call] of methodsOf((await observedClient(2027)).kv)) {
-    if (WITHOUT_OPTIONS.test(method) || OF_QUEUES.test(method)) continue;
-    const [, ...args] = ARGUMENTS.find(([names]) => names.test(method)) ?? [];
-    for (const [name, value] of Object.entries(OPTIONS)) {
-      const outcomes: string[] = [];
-      const warningsWith = (called: typeof call | undefined): Promise<readonly string[]> =>
-        warningsOf(async () =>
-          outcomes.push(
-            await outcomeOf(() => called?.(...args, { ...REQUIRED[method], [name]: value })),
-          ),
-        );
-      const warned = await warningsWith(old.get(method));
-      assert.deepEqual(await warningsWith(call), []);
-      const expected = warned.length > 0 ? "INVALID_ARGUMENT" : outcomes[0];
-      if (outcomes[1] !== expected) wrong.push(`${method} ${name}`);
-    }
-  }
-  assert.deepEqual(wrong, []);
-});
-
-test("A warning appears once, and says what to use", async () => {
+test("The refusal of an option says what to use", async () => {
   const kv = openKv(":memory:");
   const loose = (options: object): Record<never, never> => options;
   const put = (options: object) => kv.txn().put("k", "v", options).commit();
   const cases: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => put({ ifAbsent: true }), /txn\(\).put ignores .* use txn\(\).ifAbsent\(key\)$/u],
+    [() => put({ ifAbsent: true }), /txn\(\).put cannot .* use txn\(\).ifAbsent\(key\)$/u],
+    [() => put({ nx: true }), /nx; use txn\(\).ifAbsent\(key\)$/u],
+    [() => kv.get("k", loose(RANGE)), /prefix; it takes signal/u],
     [() => put({ keepExpiry: true }), /keepExpiry; use kv.put/u],
     [() => put({ ttl: "1m", lease: { id: 1 } }), /lease beside a ttl; use only one/u],
     [() => put({ lease: 1 }), /lease without an id/u],
     [() => put({ type: "JSON" }), /type; use "text", "json"/u],
     [() => kv.put("k", "v", loose({ lease: Promise.resolve() })), /await kv.lease/u],
     [() => kv.put("k", "v", { ttl: "1m", ttlMs: 9_000 }), /use either ttl or ttlMs/u],
-    [() => kv.keys(loose({ limit: 1 })).next(), /keys ignores the option limit; use list/u],
-    [() => kv.count({ delimiter: "/" }), /count ignores the option delimiter/u],
-    [() => kv.count({ reverse: true }), /count ignores the option reverse/u],
+    [() => kv.keys(loose({ limit: 1 })).next(), /keys cannot use the option limit; use list/u],
+    [() => kv.count({ delimiter: "/" }), /count cannot use the option delimiter/u],
+    [() => kv.count({ reverse: true }), /count cannot use the option reverse/u],
     [() => kv.count("a", { prefix: "b" }), /prefix of its second argument/u],
     [() => kv.describeKeys(loose({ whenCompacted: "fail" })), /whenCompacted; use listKeys/u],
     [() => kv.txn().range(loose({ ...RANGE, limit: 1 })), /use range\(range, limit\)/u],
     [() => kv.txn().deleteRange(loose({ ...RANGE, limit: 1 })), /it takes prefix, start, end/u],
-    [() => kv.txn().ifUnchanged(loose({ ...RANGE, key: "k" }), 1), /ignores the option key/u],
+    [() => kv.txn().ifUnchanged(loose({ ...RANGE, key: "k" }), 1), /cannot use the option key/u],
     [() => openKv(":memory:", { client: loose({ password: "x" }) }), /password; it takes .*token/u],
-    [() => openKv(":memory:", { client: { retry: loose({ count: 3 }) } }), /retry ignores/u],
+    [() => openKv(":memory:", { client: { retry: loose({ count: 3 }) } }), /retry cannot use/u],
   ];
-  for (const [call, expected] of cases) {
-    const [first = "", ...more] = await warningsOf(() => Promise.all([call(), call()]));
-    assert.match(first, expected);
-    assert.deepEqual(more, []);
-  }
+  for (const [call, message] of cases)
+    await assert.rejects(async () => call(), { code: "INVALID_ARGUMENT", message });
 });
 
 test("Calls that are made of other calls do not refuse their own options", async () => {
-  const kv = openKv(":memory:", { edition: 2027, client: { timeout: "5s" } });
+  const kv = openKv(":memory:", { client: { timeout: "5s" } });
   const call = { timeout: "5s", signal: new AbortController().signal } as const;
   const guarded = { ...call, lock: await kv.elect("l") };
   const warnings = await warningsOf(async () => {
@@ -227,7 +197,7 @@ test("A record as the options of a transaction's put gives its type and expiry",
 });
 
 test("A transaction takes a record of JSON as the options of putJson and putItem", async () => {
-  const kv = openKv(":memory:", { edition: 2027 });
+  const kv = openKv(":memory:");
   await kv.putJson("draft", 1, { ttl: "1h" });
   const record = (await kv.get("draft")) ?? assert.fail();
   await kv.txn().putJson("post", 1, record).putItem(ITEMS, "post", 1, record).commit();

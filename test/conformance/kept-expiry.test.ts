@@ -18,7 +18,7 @@ test("an update keeps the deadline, and its ttl applies only to a new key", asyn
   await kv.advance(20_000);
   assert.equal(await update(true), 40_000);
   assert.equal(await update(false), 60_000);
-  await kv.update("hits", () => "endless");
+  await kv.update("hits", () => "endless", { keepExpiry: false });
   assert.equal((await kv.get("hits"))?.ttlMs, undefined);
   assert.equal(await update(true), undefined);
 });
@@ -35,6 +35,4 @@ test("an update keeps the lease, also in a collection of JSON values", async () 
 test("a put cannot both keep an expiry and set one", async () => {
   const refused = { code: "BAD_REQUEST", message: /keepExpiry/u };
   await assert.rejects(kv.put("k", "v", { keepExpiry: true, ttl: "1m" }), refused);
-  const unrelated = { previous: false, keep: 3 };
-  assert.ok((await kv.put("k", "v", unrelated)).ok);
 });

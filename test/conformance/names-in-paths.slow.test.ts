@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { posix } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
-import { KvClient, type KvClientSettings } from "../../clients/index.ts";
+import { KvClient, type KvClientOptions } from "../../clients/index.ts";
 import { ROUTES } from "../../server/api/http/app.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 
-type Fetch = NonNullable<KvClientSettings["fetch"]>;
+type Fetch = NonNullable<KvClientOptions["fetch"]>;
 
 const ACTIONS = ROUTES.flatMap(
   ({ path }) => /^\/v1\/(?:locks|queues)\/:name(\/\w+)$/u.exec(path)?.[1] ?? [],

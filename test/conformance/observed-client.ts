@@ -1,5 +1,5 @@
 /** A client of a store in memory whose timers and open requests a test can count. */
-import { type Fetch, KvClient, type KvClientSettings } from "../../clients/index.ts";
+import { type Fetch, KvClient, type KvClientOptions } from "../../clients/index.ts";
 import { FakeClock } from "../../clients/testing/fake-clock.ts";
 import { SeededRandom } from "../../raft/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
@@ -29,7 +29,7 @@ export class ObservedClient {
   beforeAnswer: (url: string) => Promise<unknown> | undefined = () => undefined;
   #onRequest = (): void => {};
 
-  constructor(options: Partial<KvClientSettings> = {}, wrap = (fetch: Fetch) => fetch) {
+  constructor(options: Partial<KvClientOptions> = {}, wrap = (fetch: Fetch) => fetch) {
     const { endpoints } = this.store;
     const { clock } = this;
     const seeded = new SeededRandom(1);

@@ -189,7 +189,7 @@ test("the wait of a claim begins with the call", async (context) => {
   assert.equal(await claimed, undefined);
 });
 
-test("a job is bytes if the value is, and other typed arrays are JSON", async (context) => {
+test("a job is bytes if the value is, and other typed arrays are refused", async (context) => {
   const { near } = connect(context);
   const bytes = Uint8Array.of(1, 2);
   for (const [value, stored] of [
@@ -197,10 +197,6 @@ test("a job is bytes if the value is, and other typed arrays are JSON", async (c
     [Buffer.from(bytes), bytes],
     [bytes.buffer, bytes],
     [new DataView(Uint8Array.of(0, 1, 2, 3).buffer, 1, 2), bytes],
-    [Float32Array.of(1.5, 2), { 0: 1.5, 1: 2 }],
-    [Int8Array.of(-1), { 0: -1 }],
-    [Uint8ClampedArray.of(7), { 0: 7 }],
-    [new Float64Array(), {}],
     [
       [1, 2],
       [1, 2],
@@ -209,4 +205,11 @@ test("a job is bytes if the value is, and other typed arrays are JSON", async (c
     await near.add(value);
     assert.deepEqual((await near.claim())?.value, stored);
   }
+  for (const value of [
+    Float32Array.of(1.5, 2),
+    Int8Array.of(-1),
+    Uint8ClampedArray.of(7),
+    new Float64Array(),
+  ])
+    await assert.rejects(near.add(value), { code: "INVALID_ARGUMENT", message: /serializer/u });
 });

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as devalue from "devalue";
 import superjson from "superjson";
-import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import { type Fetch, KvClient } from "../../clients/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 
@@ -113,9 +112,7 @@ test("addOnce and schedule need read and write for their keys, and add for the q
   assert.equal(await kv.another().queue("q").empty(), 2);
 });
 
-test("A queue method that accepts an option without using it warns once", async (t) => {
-  forgetWarnings();
-  const warn = t.mock.method(console, "warn", () => {});
+test("A queue method refuses an option that it cannot use", async () => {
   const queue = kv.queue("q");
   const id = (await queue.add(1)) ?? assert.fail();
   const locked = { timeoutMs: 5_000, lock: { name: "l", token: 1 } };
@@ -134,15 +131,11 @@ test("A queue method that accepts an option without using it warns once", async 
     () => queue.promote(id, locked),
     () => kv.queues("", locked),
   ];
-  for (const [at, call] of calls.entries()) {
-    await call();
-    await call();
-    assert.equal(warn.mock.callCount(), at + 1, String(call));
-    assert.match(
-      String(warn.mock.calls[at]?.arguments),
-      /ignores the option \w+; (?:use|it takes) /u,
-    );
-  }
+  const refusal = {
+    code: "INVALID_ARGUMENT",
+    message: /cannot use the option \w+; (?:use|it takes) /u,
+  };
+  for (const call of calls) await assert.rejects(call(), refusal, String(call));
 });
 
 test("The refusal of a job without bytes says that it is empty", async () => {

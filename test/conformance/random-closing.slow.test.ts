@@ -1,7 +1,7 @@
 /** Random calls are under way, and a close or a failure comes at a random moment. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { ClientClosedError, KvClientError, type KvClientSettings } from "../../clients/index.ts";
+import { ClientClosedError, KvClientError } from "../../clients/index.ts";
 import { connectionError } from "../../clients/testing/fake-cluster.ts";
 import { overSockets } from "../../clients/testing/fake-sockets.ts";
 import { SeededRandom } from "../../raft/index.ts";
@@ -28,13 +28,13 @@ class Program {
   readonly #unexpected: unknown[] = [];
   #isDown = false;
 
-  constructor(random: SeededRandom, options: Partial<KvClientSettings>) {
+  constructor(random: SeededRandom, hasSockets: boolean) {
     this.#random = random;
     // With a second endpoint, the client also surveys and probes the nodes.
     const all = this.#pick(["first:8001", "first:8001,second:8001"]);
     this.client = new ObservedClient(
-      { ...options, endpoints: all, session: random.below(4) > 0 },
-      options.edition === "2027b" ? overSockets : undefined,
+      { endpoints: all, session: random.below(4) > 0 },
+      hasSockets ? overSockets : undefined,
     );
     this.client.beforeAnswer = async () => {
       if (random.below(3) === 0) await this.#pause();
@@ -117,9 +117,7 @@ class Program {
 
 async function closeAtRandom(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const edition = ([undefined, 2027, "2027b"] as const)[seed % 3];
-  const hasEdition = edition !== undefined;
-  const program = new Program(random, { edition });
+  const program = new Program(random, seed % 2 === 0);
   const { client } = program;
   const steps = 1 + random.below(25);
   const failingStep = random.below(2 * steps);
@@ -130,10 +128,10 @@ async function closeAtRandom(seed: number): Promise<void> {
   }
   for (let ticks = random.below(60); ticks > 0; ticks -= 1) await Promise.resolve();
   const closed = client.kv.close();
-  if (hasEdition) assert.ok(program.signals.every(({ aborted }) => aborted));
+  assert.ok(program.signals.every(({ aborted }) => aborted));
   await client.clock.settle(closed);
-  // Reads under way may use their whole time limit. Without an edition, so may a wait of a minute.
-  await client.pass(hasEdition ? 11_000 : 71_000);
+  // Reads under way may use their whole time limit.
+  await client.pass(11_000);
   assert.deepEqual(program.leftovers, { timers: 0, sockets: [], calls: [], errors: [] });
   assert.ok(program.signals.every(({ aborted }) => aborted));
 }
@@ -148,7 +146,7 @@ const JOBS = Array.from({ length: 12 }, (_, job) => job);
 /** Each job sends a mail, which is an outside effect, and writes its key. */
 async function closeBusyWorker(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const client = new ObservedClient({ edition: ([undefined, 2027, "2027b"] as const)[seed % 3] });
+  const client = new ObservedClient();
   const { kv, store, clock } = client;
   const options = { maxDeliveries: [undefined, 1, 1, 2, 5][random.below(5)], visibilityMs: 9_000 };
   const queue = store.queue<number>("q", options);

@@ -3,12 +3,11 @@
  * `SEEDS=500` tries more values.
  */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import * as devalue from "devalue";
 import superjson from "superjson";
 import * as z from "zod";
-import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import type { Entry, KvClient } from "../../clients/index.ts";
 import { RandomValues } from "./random-values.ts";
 
@@ -17,7 +16,6 @@ interface Trip {
   /** A key that does not exist yet. */
   readonly key: string;
   readonly random: RandomValues;
-  readonly context: TestContext;
 }
 
 const PROPERTIES: Readonly<Record<string, (trip: Trip) => Promise<void>>> = {
@@ -32,11 +30,11 @@ const PROPERTIES: Readonly<Record<string, (trip: Trip) => Promise<void>>> = {
 
 export function roundTrips(client: () => KvClient, seeds: number): void {
   for (const [title, property] of Object.entries(PROPERTIES)) {
-    test(title, async (context) => {
+    test(title, async () => {
       for (let seed = 1; seed <= Number(process.env["SEEDS"] ?? seeds); seed += 1) {
         const random = new RandomValues(seed);
         const key = `${property.name}/${seed}/${random.text()}`;
-        await property({ kv: client(), key, random, context }).catch((cause: unknown) => {
+        await property({ kv: client(), key, random }).catch((cause: unknown) => {
           throw new Error(`seed ${seed}: ${cause}`, { cause });
         });
       }
@@ -118,7 +116,16 @@ async function serialized({ kv, key, random }: Trip): Promise<void> {
   }
 }
 
-async function unserialized({ kv, key, random, context }: Trip): Promise<void> {
+function viaJson(value: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(value));
+  } catch {
+    // JSON refuses a BigInt and a cycle.
+    return undefined;
+  }
+}
+
+async function unserialized({ kv, key, random }: Trip): Promise<void> {
   const value = { field: random.rich() };
   const isAccepted = (storeParsed: boolean): Promise<boolean> =>
     kv
@@ -131,13 +138,9 @@ async function unserialized({ kv, key, random, context }: Trip): Promise<void> {
           return false;
         },
       );
-  forgetWarnings();
-  const { mock } = context.mock.method(console, "warn", () => {});
-  const isWritten = await isAccepted(false);
-  const isSame = isDeepStrictEqual((await kv.collection(key).get("a"))?.value, value);
-  assert.equal(mock.callCount(), isWritten && !isSame ? 1 : 0);
-  context.mock.reset();
-  assert.equal(await isAccepted(true), isSame);
+  const isKept = isDeepStrictEqual(viaJson(value), value);
+  for (const storeParsed of [false, true]) assert.equal(await isAccepted(storeParsed), isKept);
+  assert.deepEqual((await kv.collection(key).get("a"))?.value, isKept ? value : undefined);
 }
 
 async function counters({ kv, key, random }: Trip): Promise<void> {

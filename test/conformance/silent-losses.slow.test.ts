@@ -1,22 +1,21 @@
-/** What the edition "2027b" keeps from being lost, and that other clients warn of a real loss. */
+/** A client without any option loses no job, no expiry and no part of a value. */
 import assert from "node:assert/strict";
 import { beforeEach, type TestContext, test } from "node:test";
 import superjson from "superjson";
 import * as z from "zod";
 import { forgetWarnings } from "../../clients/encoding/warnings.ts";
-import type { AnyEdition, QueueOptions, Transaction } from "../../clients/index.ts";
+import type { QueueOptions, Transaction } from "../../clients/index.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 import { ObservedClient } from "./observed-client.ts";
 
 const INVALID = { code: "INVALID_ARGUMENT" };
-const EARLIER = [undefined, 2027] as const;
 
 beforeEach(forgetWarnings);
 
-function open(context: TestContext, edition: AnyEdition | undefined) {
+function open(context: TestContext) {
   const warnings: string[] = [];
   context.mock.method(console, "warn", (text: string) => warnings.push(text));
-  const kv = openKv(":memory:", { edition });
+  const kv = openKv(":memory:");
   context.after(() => kv.close());
   return { kv, warnings, items: kv.collection<number>("items") };
 }
@@ -41,7 +40,7 @@ async function workOnce(
 const DONE = { errors: [], open: 0, dead: 0 };
 
 test("Each job of a worker takes effect although the jobs compete for an item", async (t) => {
-  const { kv, items } = open(t, "2027b");
+  const { kv, items } = open(t);
   const queue = kv.queue("q", { maxDeliveries: 2 });
   await queue.addMany(Array(40).fill(1));
   const errors: unknown[] = [];
@@ -57,8 +56,8 @@ test("Each job of a worker takes effect although the jobs compete for an item", 
 for (const hasOthers of [false, true]) {
   for (const wasAbsent of [false, true]) {
     const name = `${wasAbsent ? "an absent" : "a present"} item ${hasOthers ? "beside another condition" : "alone"}`;
-    const racing = async (t: TestContext, edition: AnyEdition | undefined) => {
-      const { kv, items, warnings } = open(t, edition);
+    test(`A handler runs again after a change of ${name}`, async (t) => {
+      const { kv, items, warnings } = open(t);
       if (!wasAbsent) await items.put("a", 1);
       const end = await workOnce(kv, async (txn, run) => {
         const item = await items.get("a");
@@ -66,17 +65,8 @@ for (const hasOthers of [false, true]) {
         if (hasOthers) txn.ifAbsent("done");
         txn.ifItem(items, "a", item).putItem(items, "a", (item?.value ?? 0) + 1);
       });
-      return { ...end, value: (await items.get("a"))?.value, warnings: warnings.length };
-    };
-
-    test(`A handler runs again after a change of ${name}`, async (t) => {
-      assert.deepEqual(await racing(t, "2027b"), { ...DONE, runs: 2, value: 11, warnings: 0 });
-    });
-
-    test(`An earlier edition drops the job after a change of ${name}`, async (t) => {
-      // The other condition may have failed, too, and then nothing is lost.
-      const warnings = hasOthers ? 0 : 1;
-      assert.deepEqual(await racing(t, 2027), { ...DONE, runs: 1, value: 10, warnings });
+      assert.deepEqual(end, { ...DONE, runs: 2 });
+      assert.deepEqual([(await items.get("a"))?.value, warnings], [11, []]);
     });
   }
 }
@@ -86,7 +76,7 @@ test("A job fails after 20 runs, or after one if it may be delivered only once",
     [undefined, { runs: 20, open: 1, dead: 0 }],
     [1, { runs: 1, open: 0, dead: 1 }],
   ] as const) {
-    const { kv, items } = open(t, "2027b");
+    const { kv, items } = open(t);
     await items.put("a", 1);
     const stale = (txn: Transaction) => txn.ifItem(items, "a", undefined).put("k", "v");
     const errors = ["CONDITION_FAILED"];
@@ -95,24 +85,22 @@ test("A job fails after 20 runs, or after one if it may be delivered only once",
 });
 
 test("Another failed condition or a named else ends a job without a warning", async (t) => {
-  for (const edition of [...EARLIER, "2027b"] as const) {
-    const { kv, items, warnings } = open(t, edition);
-    await items.put("a", 1);
-    const item = await items.get("a");
-    const handlers: readonly ((txn: Transaction) => unknown)[] = [
-      (txn) => txn.ifAbsent("items/a").put("k", "v"),
-      (txn) => txn.ifAbsent("items/a").ifItem(items, "a", item).put("k", "v"),
-      (txn) => txn.ifAbsent("items/a").ifItem(items, "b", undefined).put("k", "v"),
-      (txn) => txn.ifItem(items, "a", undefined).put("k", "v").else(),
-    ];
-    for (const handler of handlers)
-      assert.deepEqual(await workOnce(kv, handler), { ...DONE, runs: 1 }, String(handler));
-    assert.deepEqual([await kv.get("k"), warnings], [undefined, []]);
-  }
+  const { kv, items, warnings } = open(t);
+  await items.put("a", 1);
+  const item = await items.get("a");
+  const handlers: readonly ((txn: Transaction) => unknown)[] = [
+    (txn) => txn.ifAbsent("items/a").put("k", "v"),
+    (txn) => txn.ifAbsent("items/a").ifItem(items, "a", item).put("k", "v"),
+    (txn) => txn.ifAbsent("items/a").ifItem(items, "b", undefined).put("k", "v"),
+    (txn) => txn.ifItem(items, "a", undefined).put("k", "v").else(),
+  ];
+  for (const handler of handlers)
+    assert.deepEqual(await workOnce(kv, handler), { ...DONE, runs: 1 }, String(handler));
+  assert.deepEqual([await kv.get("k"), warnings], [undefined, []]);
 });
 
 test("A close between two runs of a handler releases the job", async () => {
-  const client = new ObservedClient({ edition: "2027b" });
+  const client = new ObservedClient();
   const { kv, store, clock } = client;
   await store.queue("q").add(1);
   await store.putJson("items/a", 1);
@@ -129,7 +117,7 @@ test("A close between two runs of a handler releases the job", async () => {
 });
 
 test("putItem keeps the expiry of an item, however the program has read the item", async (t) => {
-  const { kv, items } = open(t, "2027b");
+  const { kv, items } = open(t);
   const guards: readonly ((txn: Transaction) => Promise<unknown>)[] = [
     async (txn) => txn.ifItem(items, "a", await items.get("a")),
     async (txn) => txn.ifItem(items, "a", structuredClone(await items.get("a"))),
@@ -157,7 +145,7 @@ test("putItem keeps the expiry of an item, however the program has read the item
 
 test("A read that has waited does not shorten the expiry that putItem keeps", async () => {
   let stallMs = 2_000;
-  const client: ObservedClient = new ObservedClient({ edition: "2027b" }, (fetch) => {
+  const client: ObservedClient = new ObservedClient({}, (fetch) => {
     return (url, init) => client.sleep(stallMs).then(() => fetch(url, init));
   });
   const { kv, store, clock } = client;
@@ -172,7 +160,7 @@ test("A read that has waited does not shorten the expiry that putItem keeps", as
 });
 
 test("Only the transaction of a finished job reads an expiry after the close", async () => {
-  const client = new ObservedClient({ edition: "2027b" });
+  const client = new ObservedClient();
   const { kv, store } = client;
   const items = kv.collection("items");
   await store.putJson("items/a", 1, { ttl: "1m" });
@@ -192,31 +180,26 @@ test("Only the transaction of a finished job reads an expiry after the close", a
 });
 
 test("The options of putItem decide like those of an update", async (t) => {
-  for (const edition of [...EARLIER, "2027b"] as const) {
-    const { kv, items, warnings } = open(t, edition);
-    const ttlAfter = async (id: string, options: object) => {
-      await items.put("a", 1, { ttl: "1m" });
-      const txn = kv.txn().ifItem(items, id, await items.get(id));
-      await txn.putItem(items, id, 2, options).commit();
-      return (await kv.get(`items/${id}`))?.ttlMs;
-    };
-    assert.equal(await ttlAfter("a", { ttl: "5s" }), 5_000);
-    const withBothMs = edition === "2027b" ? 60_000 : 5_000;
-    assert.equal(await ttlAfter("a", { ttl: "5s", keepExpiry: true }), withBothMs);
-    assert.equal(await ttlAfter("a", { keepExpiry: true }), 60_000);
-    assert.equal(await ttlAfter("new", { ttl: "5s", keepExpiry: true }), 5_000);
-    assert.equal(await ttlAfter("a", { keepExpiry: false }), undefined);
-    assert.equal(await ttlAfter("lasting", {}), undefined);
-    assert.equal(await ttlAfter("lasting", {}), undefined);
-    assert.equal(warnings.length, 0);
-    assert.equal(await ttlAfter("a", {}), edition === "2027b" ? 60_000 : undefined);
-    assert.equal(warnings.length, edition === "2027b" ? 0 : 1);
-    forgetWarnings();
-  }
+  const { kv, items, warnings } = open(t);
+  const ttlAfter = async (id: string, options: object) => {
+    await items.put("a", 1, { ttl: "1m" });
+    const txn = kv.txn().ifItem(items, id, await items.get(id));
+    await txn.putItem(items, id, 2, options).commit();
+    return (await kv.get(`items/${id}`))?.ttlMs;
+  };
+  assert.equal(await ttlAfter("a", { ttl: "5s" }), 5_000);
+  assert.equal(await ttlAfter("a", { ttl: "5s", keepExpiry: true }), 60_000);
+  assert.equal(await ttlAfter("a", { keepExpiry: true }), 60_000);
+  assert.equal(await ttlAfter("new", { ttl: "5s", keepExpiry: true }), 5_000);
+  assert.equal(await ttlAfter("a", { keepExpiry: false }), undefined);
+  assert.equal(await ttlAfter("lasting", {}), undefined);
+  assert.equal(await ttlAfter("lasting", {}), undefined);
+  assert.equal(await ttlAfter("a", {}), 60_000);
+  assert.deepEqual(warnings, []);
 });
 
-test("A transaction refuses a collection of another database, or warns", async (t) => {
-  const { kv, items } = open(t, "2027b");
+test("A transaction refuses a collection of another database", async (t) => {
+  const { kv, items } = open(t);
   const staged = kv.database(1).collection<number>("items");
   assert.throws(() => kv.txn().putItem(staged, "a", 1), /use kv.database\(1\).txn/u);
   assert.throws(() => kv.txn().deleteItem(staged, "a"), INVALID);
@@ -224,12 +207,6 @@ test("A transaction refuses a collection of another database, or warns", async (
   await staged.put("a", 1, { ttl: "1m" });
   await kv.database(1).txn().putItem(staged, "a", 2).commit();
   assert.equal((await kv.database(1).get("items/a"))?.ttlMs, 60_000);
-  const earlier = open(t, 2027);
-  await earlier.kv.txn().putItem(earlier.items, "a", 1).commit();
-  assert.equal(earlier.warnings.length, 0);
-  await earlier.kv.database(1).txn().putItem(earlier.items, "a", 2).commit();
-  assert.equal((await earlier.kv.database(1).get("items/a"))?.value, 2);
-  assert.equal(earlier.warnings.length, 1);
 });
 
 const ADDS: readonly ((kv: MemoryKv, job: unknown) => Promise<unknown>)[] = [
@@ -241,7 +218,7 @@ const ADDS: readonly ((kv: MemoryKv, job: unknown) => Promise<unknown>)[] = [
 ];
 
 test("A job that JSON would change is refused, and the error names the serializer", async (t) => {
-  const { kv } = open(t, "2027b");
+  const { kv } = open(t);
   const jobs = [{ to: new Set([1]) }, [new Map([[1, 2]])], { at: new Date() }, new Set([1]), 1n];
   for (const add of ADDS) {
     for (const job of jobs)
@@ -251,28 +228,8 @@ test("A job that JSON would change is refused, and the error names the serialize
   await kv.queue("q", { serializer: superjson }).addMany(jobs);
 });
 
-test("An earlier edition warns of a job only if contents are lost", async (t) => {
-  const { kv, warnings } = open(t, 2027);
-  for (const add of ADDS) {
-    forgetWarnings();
-    await add(kv, { at: new Date(), to: new Set() });
-    assert.equal(warnings.length, 0);
-    await add(kv, { to: new Set([1]) });
-    assert.match(warnings.splice(0).join("|"), /^[^|]*serializer[^|]*$/u);
-  }
-});
-
-test("An earlier edition calls the toJSON of a job once", async (t) => {
-  const { kv, warnings } = open(t, 2027);
-  for (const add of ADDS) {
-    const toJSON = t.mock.fn(() => [1]);
-    await add(kv, { to: Object.assign(new Set([1]), { toJSON }) });
-    assert.deepEqual([toJSON.mock.callCount(), warnings], [1, []]);
-  }
-});
-
 test("The error that ends a watch of a collection names the key and the revision", async (t) => {
-  const { kv } = open(t, undefined);
+  const { kv } = open(t);
   const { revision } = await kv.putJson("c/a", "text");
   const throwing = z.unknown().transform(() => assert.fail("broken"));
   const message = RegExp(`^c/a: .*revision ${revision}`);
@@ -287,7 +244,7 @@ test("The error that ends a watch of a collection names the key and the revision
 });
 
 test("A refused transform names the option that allows it", async (t) => {
-  const { kv } = open(t, 2027);
+  const { kv } = open(t);
   for (const schema of [z.number().transform((n) => n * 100), z.number().transform(String)]) {
     await assert.rejects(kv.collection<unknown>("c", schema).put("a", 1), /storeParsed: false/u);
     await kv.collection<unknown>("c", schema, { storeParsed: false }).put("a", 1);

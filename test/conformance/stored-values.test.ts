@@ -1,24 +1,15 @@
-/** What collections and `updateJson` store, refuse and warn of. */
+/** What collections and `updateJson` store and refuse. */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, mock, test } from "node:test";
+import { afterEach, mock, test } from "node:test";
 import { runInNewContext } from "node:vm";
 import * as devalue from "devalue";
 import superjson from "superjson";
 import * as z from "zod";
-import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import type { StandardSchema } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 const kv = openKv(":memory:");
-const warnings: string[] = [];
-beforeEach(() => {
-  forgetWarnings();
-  mock.method(console, "warn", (text: string) => warnings.push(text));
-});
-afterEach(() => {
-  mock.reset();
-  assert.deepEqual(warnings.splice(0), []);
-});
+afterEach(() => mock.reset());
 
 const refusal = (message: RegExp) => ({ code: "INVALID_ARGUMENT", message });
 
@@ -35,20 +26,16 @@ const BEYOND_JSON: readonly (readonly [
 ];
 
 for (const [name, schema, value] of BEYOND_JSON) {
-  test(`A collection warns once of ${name}, refuses it, or serializes it`, async () => {
-    const plain = kv.collection(name, schema);
-    await plain.put("a", value);
-    await plain.update("b", () => value);
-    assert.match(warnings.shift() ?? "", /cannot read a value back; .*option serializer/u);
-    for (const options of [{ storeParsed: true }, { serializer: JSON }]) {
-      const strict = kv.collection(name, schema, options);
-      await assert.rejects(strict.put("c", value), refusal(/serializer/u));
+  test(`A collection refuses ${name}, or serializes it`, async () => {
+    for (const options of [{}, { storeParsed: false }, { serializer: JSON }]) {
+      const items = kv.collection(name, schema, options);
+      await assert.rejects(items.put("c", value), refusal(/serializer/u));
       await assert.rejects(
-        strict.update("c", () => value),
+        items.update("c", () => value),
         refusal(/serializer/u),
       );
     }
-    assert.equal(await kv.count(`${name}/`), 2);
+    assert.equal(await kv.count(`${name}/`), 0);
     for (const serializer of [superjson, devalue]) {
       const items = kv.collection(name, schema, { serializer });
       await items.put("d", value);
@@ -57,7 +44,7 @@ for (const [name, schema, value] of BEYOND_JSON) {
   });
 }
 
-test("Values that come back with the same data cause no warning and no refusal", async () => {
+test("Values that come back with the same data are not refused", async () => {
   class Point {
     readonly x = 1;
   }
@@ -75,37 +62,36 @@ test("A value that keeps its data but loses the class that its schema needs is r
   await assert.rejects(buffers.put("a", Buffer.alloc(1)), refusal(/keeps this type/u));
 });
 
-test("A Set as the whole value is refused by put, and causes a warning in update", async () => {
+test("A Set as the whole value is refused by put and update", async () => {
   const sets = kv.collection("sets");
   await assert.rejects(sets.put("a", new Set([1])), refusal(/option serializer/u));
-  await sets.update("a", () => new Set([1]));
-  assert.match(warnings.shift() ?? "", /option serializer/u);
+  await assert.rejects(
+    sets.update("a", () => new Set([1])),
+    refusal(/option serializer/u),
+  );
 });
 
-test("With storeParsed, a default is drawn once, and a stripped field is not stored", async () => {
+test("A default is drawn once, and a stripped field is stored only with storeParsed: false", async () => {
   let ids = 0;
   const user = z.object({ id: z.int().default(() => ++ids), name: z.string().trim() });
   const form = { name: " Ann ", password: "secret" };
-  const users = kv.collection("users", user, { storeParsed: true });
+  const users = kv.collection("users", user);
   await users.put("a", form);
   await users.update("b", () => form);
-  await kv.collection("users", user).put("c", form);
+  await kv.collection("users", user, { storeParsed: false }).put("c", form);
   const stored = (await kv.list({ prefix: "users/" })).items.map(({ value }) => value);
   assert.deepEqual(stored, [{ id: 1, name: "Ann" }, { id: 2, name: "Ann" }, form]);
   assert.deepEqual((await users.get("a"))?.value, stored[0]);
 });
 
-test("With storeParsed, a value that a second parse would change is refused", async () => {
+test("A value that a second parse would change is refused", async () => {
   for (const serializer of [undefined, superjson]) {
     for (const price of [z.int().transform((n) => n * 100), z.int().transform(String)]) {
-      const prices = kv.collection("prices", z.object({ price }), {
-        storeParsed: true,
-        serializer,
-      });
+      const prices = kv.collection("prices", z.object({ price }), { serializer });
       await assert.rejects(prices.put("a", { price: 1 }), refusal(/price.*storeParsed needs/u));
     }
     const later = z.coerce.date().transform((at) => new Date(at.getTime() + 1));
-    const dates = kv.collection("prices", later, { storeParsed: true, serializer });
+    const dates = kv.collection("prices", later, { serializer });
     await assert.rejects(dates.put("a", new Date(0)), refusal(/it would change/u));
   }
   assert.equal(await kv.count("prices/"), 0);
@@ -130,7 +116,10 @@ test("A serializer keeps cycles and earlier JSON, and refuses what it would lose
 test("Wrong, misspelled and misplaced options of a collection are refused", async () => {
   const open = (...args: unknown[]) => Reflect.apply(kv.collection, kv, ["c", ...args]);
   assert.throws(() => open(undefined, { serializer: {} }), refusal(/stringify and parse/u));
-  assert.throws(() => open(undefined, { serialiser: JSON }), refusal(/no option serialiser/u));
+  assert.throws(
+    () => open(undefined, { serialiser: JSON }),
+    refusal(/cannot use the option serialiser/u),
+  );
   await assert.rejects(open({ serializer: JSON }).put("a", 1), refusal(/a schema or undefined/u));
 });
 
@@ -140,8 +129,7 @@ test("A client that returns JSON as text says what collections and updates need"
     exact.updateJson("a", () => 1),
     refusal(/use update/u),
   );
-  await exact.collection("exact").put("a", 1);
-  assert.match(warnings.shift() ?? "", /json: "text"/u);
+  await assert.rejects(exact.collection("exact").put("a", 1), refusal(/json: "text"/u));
   const items = exact.collection("exact", z.bigint(), { serializer: superjson });
   await items.put("a", 1n);
   assert.equal((await items.get("a"))?.value, 1n);
@@ -165,23 +153,21 @@ test("update stores a string as text, which updateJson refuses to change", async
   );
 });
 
-test("A collection without options runs its schema once for a write of plain JSON", async () => {
+test("A collection that stores the input runs its schema once for a write of plain JSON", async () => {
   const isFree = mock.fn(() => true);
-  const names = kv.collection("names", z.unknown().refine(isFree));
+  const names = kv.collection("names", z.unknown().refine(isFree), { storeParsed: false });
   await names.put("a", { name: "Ann", tags: [1, null, { admin: true }] });
   await names.update("b", () => runInNewContext("({ tags: [] })"));
   assert.equal(isFree.mock.callCount(), 2);
   class Point {}
-  await kv.collection("points", z.array(z.instanceof(Point))).put("a", [new Point()]);
-  assert.match(warnings.shift() ?? "", /cannot read a value back/u);
+  const points = kv.collection("points", z.array(z.instanceof(Point)), { storeParsed: false });
+  await assert.rejects(points.put("a", [new Point()]), refusal(/cannot read a value back/u));
 });
 
-test("A replaced putJson and put get a collection's write with all its options", async () => {
-  const putJson = mock.method(kv, "putJson");
+test("A replaced put gets a collection's write with all its options", async () => {
   const put = mock.method(kv, "put", async () => ({ ok: true }));
   const options = { ttlMs: 5, tenant: "acme" };
   await kv.collection("spied").put("a", [1], options);
-  assert.deepEqual(putJson.mock.calls[0]?.arguments, ["spied/a", [1], options]);
   assert.deepEqual(put.mock.calls[0]?.arguments, ["spied/a", "[1]", { ...options, type: "json" }]);
 });
 
@@ -191,8 +177,8 @@ test("A collection writes plain JSON as text once, and does not parse that text"
   mock.method(kv, "put", async () => ({ ok: true }));
   const value = { list: [1, "a", null, { is: true }] };
   await kv.collection("cheap").put("a", { ...value, optional: undefined });
-  await kv.collection("cheap", z.any()).put("a", value);
-  await kv.collection("cheap", undefined, { storeParsed: true }).put("a", value);
+  await kv.collection("cheap", z.any(), { storeParsed: false }).put("a", value);
+  await kv.collection("cheap", undefined, { storeParsed: false }).put("a", value);
   assert.deepEqual([stringify.mock.callCount(), parse.mock.callCount()], [3, 0]);
 });
 
@@ -200,9 +186,8 @@ test("No value that JSON changes passes for plain JSON", async () => {
   const items = kv.collection("changed");
   const changed = [Number.NaN, Infinity, [undefined], Array(1), () => 1, Symbol(), Object(1)];
   for (const field of changed) {
-    forgetWarnings();
-    await items.put("a", { list: [{ field }] });
-    assert.match(warnings.shift() ?? "", /list\.0\.field.* would change/u, String(field));
+    const put = items.put("a", { list: [{ field }] });
+    await assert.rejects(put, refusal(/list\.0\.field.* would change/u), String(field));
   }
   const cycle: unknown[] = [];
   cycle.push(cycle, cycle);

@@ -62,7 +62,7 @@ async function countAllowed(apps: readonly Hono[], callsEach: number, ip = "ann"
 }
 
 test("a rate limit: concurrent callers get exactly the limit, for each user", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const limits = await Promise.all([1, 2, 3].map(() => rateLimitOf(kv.another())));
   assert.equal(await countAllowed(limits, 33), 99, "the callers race to create the counter");
   assert.equal(await countAllowed(limits, 10), 1, "the callers race for the last request");
@@ -71,7 +71,7 @@ test("a rate limit: concurrent callers get exactly the limit, for each user", as
 });
 
 test("a rate limit: later requests neither extend the window nor remove its end", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const limits = [await rateLimitOf(kv)];
   for (const _ of [1, 2]) {
     assert.equal(await countAllowed(limits, 60), 60);
@@ -98,7 +98,7 @@ async function jobsOf(kv: KvClient, queue: string): Promise<readonly unknown[]> 
 }
 
 test("a hold: one of two customers gets the seat, until the hold expires", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const { holdSeat, confirmSeat } = await bookingOf(kv);
   assert.deepEqual(await Promise.all([holdSeat("7", "ann"), holdSeat("7", "bob")]), [true, false]);
   await kv.advance(HOLD_MS - 1);
@@ -112,7 +112,7 @@ test("a hold: one of two customers gets the seat, until the hold expires", async
 test("a hold: a confirmed seat stays, but only because of keepExpiry: false", async () => {
   const program = programWith("holdSeat");
   const seatAfter = async (text: string) => {
-    const kv = openKv(":memory:", { edition: "2027b" });
+    const kv = openKv(":memory:");
     const { seats, holdSeat, confirmSeat } = await bookingOf(kv, text);
     assert.ok((await holdSeat("7", "ann")) && (await confirmSeat("7", "ann")));
     await kv.advance(2 * HOLD_MS);
@@ -125,7 +125,7 @@ test("a hold: a confirmed seat stays, but only because of keepExpiry: false", as
 });
 
 test("a hold: concurrent confirmations all succeed, and add one job", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const { holdSeat, confirmSeat } = await bookingOf(kv);
   await holdSeat("7", "ann");
   const confirmed = await Promise.all([1, 2, 3].map(() => confirmSeat("7", "ann")));
@@ -136,7 +136,7 @@ test("a hold: concurrent confirmations all succeed, and add one job", async () =
 
 for (const next of [undefined, "bob"]) {
   test(`a hold that expires during its confirmation goes to ${next ?? "nobody"}`, async (t) => {
-    const kv = openKv(":memory:", { edition: "2027b" });
+    const kv = openKv(":memory:");
     const { seats, holdSeat, confirmSeat } = await bookingOf(kv);
     await holdSeat("7", "ann");
     const get = seats.get.bind(seats);
@@ -155,7 +155,7 @@ for (const next of [undefined, "bob"]) {
 }
 
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const signals: AbortSignal[] = [];
   const fetch = async (_url: string, { signal }: { signal: AbortSignal }) => {
     signals.push(signal);
@@ -170,7 +170,7 @@ test("one at a time: what is written under the lock arrives, and the signal goes
 const LATE = new TimeoutError("no answer", { outcome: "not_applied" });
 
 test("a leader among workers: one that fails stands by again, and a dead one is followed", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const told: string[] = [];
   const work = async (name: string) => {
     const worker = kv.another();
@@ -208,7 +208,7 @@ function runWorker(kv: KvClient, send: Send): Promise<void> {
 }
 
 test("a queue: the job of a dead worker is done by another worker", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const dying = kv.another();
   await runWorker(dying, () => new Promise(() => {}));
   await kv.advance(1);
@@ -224,7 +224,7 @@ test("a queue: the job of a dead worker is done by another worker", async () => 
 });
 
 test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   await run("mails.addMany(", { kv });
   const tried: string[] = [];
   await runWorker(kv, ({ value }) => {
@@ -241,7 +241,7 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
 });
 
 test("deduplication: a key adds one job in a day", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const add = () => run<boolean>(".addOnce(", { kv, user: "ann" }, "added");
   assert.deepEqual([await add(), await add()], [true, false]);
   await kv.advance(24 * 60 * MINUTE_MS);
@@ -251,7 +251,7 @@ test("deduplication: a key adds one job in a day", async () => {
 });
 
 test("a serializer keeps the date in a job", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   await run("superjson", { kv, superjson });
   const [job] = await kv.queue("mails", { serializer: superjson }).receive();
   assert.ok(Object(job?.value).since instanceof Date);
@@ -259,7 +259,7 @@ test("a serializer keeps the date in a job", async () => {
 });
 
 test("a cron expression gives a job on each working day at nine in Berlin", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const hourMs = 60 * MINUTE_MS;
   const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   await run("new Cron(", { kv, Cron, SKIP, console: { warn: assert.fail } });
@@ -279,7 +279,7 @@ test("a cron expression gives a job on each working day at nine in Berlin", asyn
 });
 
 test("a job and its data: an order that is placed twice is billed once", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   for (const _ of [1, 2]) await run('.enqueue("billing"', { kv, id: 17, cents: 25 });
   await run('("billing").work(', { kv });
   await kv.advance(60_000);
@@ -289,7 +289,7 @@ test("a job and its data: an order that is placed twice is billed once", async (
 });
 
 test("an hourly job: many workers add one job for each hour, which is due then", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const hourMs = 3_600_000;
   const nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
   const firstMs = nowMs - (nowMs % hourMs) + hourMs;
@@ -304,7 +304,7 @@ test("an hourly job: many workers add one job for each hour, which is due then",
 });
 
 test("who is there: an entry outlives a cluster that is away, and goes with its process", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const process = kv.another();
   const seen: unknown[] = [];
   const look = async () => seen.push((await kv.get("services/mail/7"))?.value);
@@ -340,7 +340,7 @@ test("who is there: an entry outlives a cluster that is away, and goes with its 
 });
 
 test("who is there: the others hear of it", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   await kv.put("services/mail/7", "here");
   const seen: string[] = [];
   const log = ({ kind }: WatchEvent) => {
@@ -353,7 +353,7 @@ test("who is there: the others hear of it", async () => {
 });
 
 test("what expires: a session ends half an hour after it was written", async () => {
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   await run("session/", { kv, token: "t", user: "ana" });
   await kv.advance(30 * 60_000 - 1);
   assert.equal((await kv.get("session/t"))?.value, "ana");

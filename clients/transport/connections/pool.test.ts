@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { CLUSTER_HEADER } from "../../contract.ts";
 import { KvClient } from "../../kv-client.ts";
-import type { KvClientSettings } from "../../options.ts";
+import type { KvClientOptions } from "../../options.ts";
 import { Cancellation } from "../cancellation.ts";
 import { sharedSend } from "./pool.ts";
 import { nodeRuntime } from "./runtime.ts";
@@ -18,11 +18,7 @@ const ANSWER = `${HEAD}content-length: ${WRITTEN.length}\r\n\r\n${WRITTEN}`;
 type Script = (socket: Socket) => unknown;
 
 /** The client has no session, so a lost attempt shows as an error. */
-async function serve(
-  context: TestContext,
-  script: Script,
-  options: Partial<KvClientSettings> = {},
-) {
+async function serve(context: TestContext, script: Script, options: Partial<KvClientOptions> = {}) {
   const sockets: Socket[] = [];
   const requests: string[] = [];
   const server = createServer((socket) => {
@@ -39,7 +35,7 @@ async function serve(
     for (const socket of sockets) socket.destroy();
   });
   const endpoints = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const kv = new KvClient({ edition: "2027b", endpoints, session: false, ...options });
+  const kv = new KvClient({ endpoints, session: false, ...options });
   return { kv, server, sockets, requests, endpoints };
 }
 
@@ -55,9 +51,8 @@ test("Calls share a connection without the global fetch, unless they get a fetch
   assert.deepEqual([sockets.length, mock.callCount()], [1, 0]);
   assert.match(requests[0] ?? "", /Bearer secret\r\ncontent-length: 7\r\n\r\ngröße$/u);
   assert.match(requests[1] ?? "", /^PUT \S+db=1 /u);
-  await new KvClient({ edition: "2027b", endpoints, session: false, fetch }).put("k", "v");
-  await new KvClient({ edition: 2027, endpoints, session: false }).put("k", "v");
-  assert.equal(mock.callCount(), 2);
+  await new KvClient({ endpoints, session: false, fetch }).put("k", "v");
+  assert.equal(mock.callCount(), 1);
 });
 
 const IDLE_ENDS: Readonly<Record<string, Script>> = {

@@ -92,8 +92,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/transaction.ts",
-        find: "first === undefined || !repeatsHandlers",
-        replace: "true",
+        find: "if (first === undefined) txn.acknowledge(",
+        replace: "txn.acknowledge(",
       },
     ],
     finders: [testFile("test/conformance/silent-losses.slow.test.ts")],

@@ -15,7 +15,7 @@ test("BullMQ's DelayedError and UnrecoverableError are ordinary failures", { ski
     errors.map(({ name }) => name),
     ["DelayedError", "UnrecoverableError"],
   );
-  const kv = openKv(":memory:", { edition: "2027b" });
+  const kv = openKv(":memory:");
   const reported: unknown[] = [];
   const deliveries: number[] = [];
   await kv.queue("q").add("job");

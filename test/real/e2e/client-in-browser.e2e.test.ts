@@ -11,7 +11,7 @@ import { PATIENCE_MS, ROOT, withCluster } from "../support/cluster-process.ts";
 /** Writes a value, and then shows the latest value of a key in the page's title. */
 const PROGRAM = `
   import { KvClient } from "./clients/index.ts";
-  const kv = new KvClient({ edition: "2027b", endpoints: location.hash.slice(1).split(",") });
+  const kv = new KvClient({ endpoints: location.hash.slice(1).split(",") });
   await kv.put("from the page", "hello");
   for await (const event of kv.watch({ prefix: "title", snapshot: true })) {
     if (event.kind === "snapshot") document.title = event.entries[0].value;

@@ -43,7 +43,7 @@ test("A program with a worker runs by import and by require", async () => {
     const client = await load("raft-kv-client");
     const { tlsFetch } = await load("raft-kv-client/tls");
     const [endpoints, name] = process.argv.slice(2);
-    const kv = new client.KvClient({ edition: "2027b", endpoints });
+    const kv = new client.KvClient({ endpoints });
     const queue = kv.queue(name);
     await queue.add("job");
     const worker = await queue.work(() => Promise.reject(new client.UnrecoverableError("gone")));

@@ -20,7 +20,7 @@ afterEach(() => reader.close());
 const moved = (text: string): string => text.replaceAll(/127\.0\.0\.1:800\d/gu, reader.url);
 
 const withClient = (text: string): string =>
-  `${IMPORT_CLIENT}const kv = new KvClient({ edition: "2027b", endpoints: "${reader.url}" });
+  `${IMPORT_CLIENT}const kv = new KvClient({ endpoints: "${reader.url}" });
   ${text}`;
 
 test("client.md: each program has the effect that the page describes", { skip }, async () => {

@@ -4,7 +4,7 @@ import { request } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { type AnyEdition, KvClient } from "../../../clients/index.ts";
+import { type Fetch, KvClient } from "../../../clients/index.ts";
 import { type Cluster, PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
 
 /** More calls than a node accepts connections. */
@@ -14,17 +14,20 @@ const BYTES_PER_TICK = 16 * 1024;
 /** 256 KiB per second, which is two megabits. */
 const TICK_MS = 62;
 
-for (const edition of [undefined, "2027b"] as const) {
-  test(`a burst of calls uses a few dozen connections, and others get in, with edition ${edition}`, () =>
-    sendBurst(edition));
-  test(`a value of 1 MB gets through a line of 2 Mbit/s, and back, with edition ${edition}`, () =>
-    sendOnSlowLine(edition));
+for (const [way, given] of [
+  ["fetch", fetch],
+  ["its own connections", undefined],
+] as const) {
+  test(`a burst of calls uses a few dozen connections, and others get in, with ${way}`, () =>
+    sendBurst(given));
+  test(`a value of 1 MB gets through a line of 2 Mbit/s, and back, with ${way}`, () =>
+    sendOnSlowLine(given));
 }
 
-async function sendBurst(edition: AnyEdition | undefined): Promise<void> {
+async function sendBurst(fetch: Fetch | undefined): Promise<void> {
   await withCluster({ nodes: 3, flags: [] }, async (cluster) => {
     // The total time depends on the machine, because each call waits for all earlier ones.
-    const kv = new KvClient({ edition, endpoints: cluster.endpoints, timeoutMs: 3 * PATIENCE_MS });
+    const kv = new KvClient({ fetch, endpoints: cluster.endpoints, timeoutMs: 3 * PATIENCE_MS });
     const { signal } = new AbortController();
     const warnings: string[] = [];
     const warned = ({ message }: Error) => warnings.push(message);
@@ -46,13 +49,13 @@ async function sendBurst(edition: AnyEdition | undefined): Promise<void> {
   });
 }
 
-async function sendOnSlowLine(edition: AnyEdition | undefined): Promise<void> {
+async function sendOnSlowLine(fetch: Fetch | undefined): Promise<void> {
   await withCluster({ nodes: 3, flags: [] }, async (cluster) => {
     const leader = await cluster.leader(PATIENCE_MS);
     const line = slowLine(Number(leader.leader?.split(":")[1]));
     await new Promise<void>((resolve) => line.server.listen(0, "127.0.0.1", resolve));
     const { port } = line.server.address() as AddressInfo;
-    const kv = new KvClient({ edition, endpoints: `127.0.0.1:${port}`, timeoutMs: 60_000 });
+    const kv = new KvClient({ fetch, endpoints: `127.0.0.1:${port}`, timeoutMs: 60_000 });
     const value = "x".repeat(1_000_000);
     assert.equal((await kv.put("slow", value)).version, 1, "written by the first try");
     assert.equal((await kv.get("slow"))?.value, value);

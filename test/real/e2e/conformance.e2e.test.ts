@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { type AnyEdition, KvClient } from "../../../clients/index.ts";
+import { type Fetch, KvClient } from "../../../clients/index.ts";
 import { conformance } from "../../conformance/suite.ts";
 import { type Cluster, PATIENCE_MS, startCluster } from "../support/cluster-process.ts";
 
 for (const fastPath of ["on", "off"]) {
-  describe(`a real cluster with the fast path ${fastPath}`, () => onCluster(fastPath));
+  describe(`a real cluster with the fast path ${fastPath}`, () => onCluster(fastPath, fetch));
 }
-describe("a real cluster on the client's own connections", () => onCluster("on", "2027b"));
+describe("a real cluster on the client's own connections", () => onCluster("on"));
 
-function onCluster(fastPath: string, edition?: AnyEdition): void {
+function onCluster(fastPath: string, given?: Fetch): void {
   let cluster: Cluster;
   let kv: KvClient | undefined;
   let other: KvClient | undefined;
@@ -22,8 +22,8 @@ function onCluster(fastPath: string, edition?: AnyEdition): void {
   before(async () => {
     cluster = await startCluster({ nodes: 3, flags: ["--http-fast-path", fastPath] });
     await cluster.settled(PATIENCE_MS);
-    kv = new KvClient({ edition, endpoints: cluster.endpoints });
-    other = new KvClient({ edition, endpoints: cluster.endpoints });
+    kv = new KvClient({ fetch: given, endpoints: cluster.endpoints });
+    other = new KvClient({ fetch: given, endpoints: cluster.endpoints });
   });
 
   after(async () => {

@@ -23,7 +23,7 @@ const LIMIT_MS = 6 * PATIENCE_MS;
 
 /** Takes orders without a pause. A job adds each order to an item, which a watch follows. */
 async function startShop(name: string, endpoints: readonly string[]) {
-  const kv = new KvClient({ edition: "2027b", endpoints, timeoutMs: LIMIT_MS });
+  const kv = new KvClient({ endpoints, timeoutMs: LIMIT_MS });
   const totals = kv.collection<number>(name);
   const errors: unknown[] = [];
   const seen: number[] = [];
@@ -115,7 +115,7 @@ const PROGRAM = `
   import { KvClient } from "raft-kv/client";
   globalThis.fetch = undefined;
   const retry = { delayMsMin: 1e6, delayMsMax: 1e6 };
-  const options = { edition: "2027b", endpoints: process.argv[1], retry, random: () => 0.5 };
+  const options = { endpoints: process.argv[1], retry, random: () => 0.5 };
   const kv = new KvClient({ ...options, session: false, timeoutMs: Infinity });
   const large = "x".repeat(3_000_000);
   try {

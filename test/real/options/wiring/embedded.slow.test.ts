@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { MemberOptions } from "../../../../server/node/embed/member-options.ts";
-import { createNode, type NodeSettings } from "../../../../server/node/embed/node/create-node.ts";
+import { createNode, type NodeOptions } from "../../../../server/node/embed/node/create-node.ts";
 import { createReplica } from "../../../../server/node/embed/replica/create-replica.ts";
 import { StorageFailedError } from "../../../../storage/index.ts";
 import { Bench, type TestNode } from "../bench.ts";
@@ -27,7 +27,7 @@ class Program extends Bench {
     });
   }
 
-  embed(place: TestNode, options: Partial<NodeSettings> = {}) {
+  embed(place: TestNode, options: Partial<NodeOptions> = {}) {
     const node = createNode({ ...this.#optionsAt(place), ...options });
     this.#members.push(node);
     return node;
