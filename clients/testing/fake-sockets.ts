@@ -102,6 +102,8 @@ class FakeSocket extends EventEmitter implements Socket {
     // A test may delay `text` alone.
     const reader = /watch|raw=/u.test(target) ? response.body?.getReader() : undefined;
     this.#reader = reader;
+    // The client may have destroyed the socket while the response was on its way.
+    if (this.#destroyed.signal.aborted) await reader?.cancel();
     if (reader === undefined) this.#deliverChunk(Buffer.from(await response.text()));
     for (let next = await reader?.read(); next?.value; next = await reader?.read())
       this.#deliverChunk(next.value);
