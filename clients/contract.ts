@@ -311,7 +311,7 @@ const watchedFields = {
 } as const;
 export const watchedPutSchema = object({
   type: oneOf("put"),
-  cause: optional(wordLike("write")),
+  cause: wordLike("write"),
   ...watchedFields,
   value: anything,
   valueType: recordFields.type,

@@ -38,7 +38,7 @@ test("the doctor says what is wrong and what mends it, once, with an exit code",
 
 test("Advice for a healthy cluster is printed, but is no reason for a failure", async () => {
   const { run, cluster } = commandLine();
-  for (const advised of ["legacy-errors", "memory", "late-report"]) {
+  for (const advised of ["memory", "late-report"]) {
     cluster.fault = () => said(1, [{ ...FINDING, code: advised }]);
     const [code, output] = await run("doctor");
     assert.deepEqual([code, output.includes(FINDING.advice)], [EXIT.ok, true], advised);
@@ -176,15 +176,4 @@ test("Without a majority, the first advice is not a command that needs one", asy
   const known = [{ ...FINDING, level: "error", code: "no-quorum" }, lost];
   cluster.fault = () => said(1, known);
   assert.deepEqual(JSON.parse((await run("doctor -o json"))[1]).findings, known);
-});
-
-test("A node of an older release does not hide a full or a hanging disk", async () => {
-  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
-  for (const code of ["no-room", "no-commit", "hanging-disk"]) {
-    const known = [{ ...FINDING, code }, FINDING];
-    cluster.fault = ({ endpoint }) =>
-      endpoint.endsWith("1") ? said(1, [FINDING]) : said(2, known);
-    const [, json] = await run("doctor -o json");
-    assert.deepEqual(JSON.parse(json).findings, known, code);
-  }
 });

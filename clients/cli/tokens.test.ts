@@ -146,15 +146,13 @@ test("settings are shown and changed as people write them", async () => {
   const { run, cluster } = commandLine();
   const limits = { valueBytesMax: 2_097_152, sessionsMax: 70_000 };
   const now = { tokensRequired: true, historyMs: 5_400_000, answersKeptMs: 86_400_000, ...limits };
-  cluster.fault = () => ({ status: 200, body: { ...now, legacyErrors: true } });
+  cluster.fault = () => ({ status: 200, body: { ...now, legacyXinfo: true } });
   assert.equal(
     (await run("settings"))[1],
-    "tokens=on\nhistory=90m\nanswers=1d\nvalue=2MiB\nsessions=70000\nlegacy-errors=on\n",
+    "tokens=on\nhistory=90m\nanswers=1d\nvalue=2MiB\nsessions=70000\nlegacy-xinfo=on\n",
   );
   cluster.seen.length = 0;
-  await run(
-    "settings tokens=off history=2h answers=off value=64KiB sessions=off legacy-errors=off",
-  );
+  await run("settings tokens=off history=2h answers=off value=64KiB sessions=off legacy-xinfo=off");
   const [sent] = cluster.seen;
   assert.deepEqual(JSON.parse(String(sent?.body)), {
     tokensRequired: false,
@@ -162,9 +160,10 @@ test("settings are shown and changed as people write them", async () => {
     answersKeptMs: null,
     valueBytesMax: 65_536,
     sessionsMax: null,
-    legacyErrors: null,
+    legacyXinfo: null,
   });
   for (const word of [
+    "legacy-errors=on",
     "history=on",
     "history=2",
     "answers",

@@ -31,7 +31,7 @@ export interface Finding extends Infer<typeof findingFields> {}
 export const findingSchema: Schema<Finding> = object(findingFields);
 /** The part of a cluster's view that the client reads. */
 export const findingsSchema = object({ findings: listOf(findingSchema) });
-/** Nodes up to 0.6.0 send no advice. */
+/** `doctor` also examines a cluster before its upgrade, and the oldest nodes send no advice. */
 export const checkupSchema = object({
   findings: listOf(findingSchema),
   advice: optional(listOf(findingSchema)),

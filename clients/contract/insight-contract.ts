@@ -148,13 +148,12 @@ const clusterFields = {
   needed: whole,
   voters: whole,
   votersHeard: whole,
-  /** Nodes up to 0.9.0 send none. */
-  verdict: optional(object(verdictFields)),
+  verdict: object(verdictFields),
   members: listOf(memberViewSchema),
   /** null unless an upgrade must be finished. */
   upgrade: nullable(waitingUpgradeSchema),
   findings: listOf(findingSchema),
-  /** Unlike a finding, advice fails no health check. Nodes up to 0.6.0 send none. */
+  /** Unlike a finding, advice fails no health check. */
   advice: optional(listOf(findingSchema)),
   /** The id of this node's newest event. */
   lastEventId: whole,

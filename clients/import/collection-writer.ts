@@ -170,7 +170,7 @@ function randomEnding(random: number): string {
 /** It begins like the key, so that the same rights and quotas apply. */
 function temporaryKey(key: Key, random: number): Key {
   const ending = keyBytes(randomEnding(random));
-  return both(keyBytes(key).subarray(0, LIMITS.shortKeyBytesMax - ending.length), ending);
+  return both(keyBytes(key).subarray(0, LIMITS.keyBytesMax - ending.length), ending);
 }
 
 function changesOf({

@@ -59,12 +59,6 @@ test("a field keeps its date, and a hash of past fields is left out", async () =
   );
 });
 
-test("no record comes from a snapshot with deadlines that the cluster refuses", async () => {
-  const file = snapshot("\0\x01k\x01v\x16\x01h\x02\0\x01a\x01v\x09\x01b\x01v");
-  const records = readImport(Readable.from([file]), 1, { takesDeadlines: async () => false });
-  await assert.rejects(records.next(), /record 2: "h" is a hash with fields that expire/u);
-});
-
 test("a key that is empty, too long, too long-lived or in database 16 cannot be stored", async () => {
   const keys = [
     `\0\0\x01v`,

@@ -3,10 +3,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { ElementChange } from "../../clients/index.ts";
-import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
+import type { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
 import { request } from "../../server/api/http/testing/http-fixture.ts";
-import { isSupportedCommand } from "../../server/kv/index.ts";
-import { LEVEL_11 } from "../../server/kv/testing/levels.ts";
 import {
   closeAll,
   exported,
@@ -179,21 +177,5 @@ describe("an import of fields that expire", () => {
   test("refuses a wrong time, and names its line", async () => {
     const text = linesOf("h", [{ name: "a", value: "", ttlMs: -1 }]);
     await assert.rejects(imported(store, text), /line 1: the ttlMs of a field cannot be negative/u);
-  });
-
-  test("refuses or skips the whole hash before the upgrade is finished", async () => {
-    const gateway = FakeGateway.at(LEVEL_11);
-    const submit = gateway.submit.bind(gateway);
-    gateway.submit = (write, done) =>
-      isSupportedCommand(write.command, LEVEL_11)
-        ? submit(write, done)
-        : done({ kind: "not-applied", reason: "upgrading", leader: undefined });
-    const old = await open(gateway);
-    const text =
-      linesOf("h", many("a"), many("b", { ttlMs: 500 }), many("c")) + linesOf("plain", many("a"));
-    await assert.rejects(imported(old, text), /line 2: "h" is a hash with fields that expire/u);
-    assert.equal(await old.redis("DBSIZE"), ":0\r\n");
-    await imported(old, text, { skipUnsupported: true });
-    assert.equal(await old.redis("KEYS *"), "*1\r\n$5\r\nplain\r\n");
   });
 });

@@ -3,20 +3,16 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { forgetWarnings } from "../../clients/encoding/warnings.ts";
 import {
   DelayedError,
   type Job,
   KvClient,
-  type KvClientOptions,
   type Queue,
   type Transaction,
   UnrecoverableError,
 } from "../../clients/index.ts";
-import { LEVEL_11 } from "../../server/kv/testing/levels.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
 import { ObservedClient } from "./observed-client.ts";
-import { closeAll, openFirstAt, store } from "./two-protocols.ts";
 
 let kv: MemoryKv;
 let token: string;
@@ -114,14 +110,8 @@ describe("a DelayedError", () => {
 });
 
 /** The handler throws once its signal has fired. Returns what `onError` got. */
-async function throwAtClose(
-  error: Error,
-  nodes: Pick<KvClientOptions, "endpoints" | "fetch"> = {
-    endpoints: kv.endpoints,
-    fetch: kv.fetch,
-  },
-): Promise<readonly unknown[]> {
-  const client = new KvClient({ ...nodes });
+async function throwAtClose(error: Error): Promise<readonly unknown[]> {
+  const client = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch });
   const reported: unknown[] = [];
   await client.queue("q").add("job");
   const worker = await client.queue("q", { maxDeliveries: 3 }).work(
@@ -154,62 +144,6 @@ describe("while close waits for the handler,", () => {
     await throwAtClose(new Error("busy"));
     const { waiting, delayed, dead } = await kv.queue("q").counts();
     assert.deepEqual([waiting, delayed, dead], [1, 0, 0]);
-  });
-});
-
-describe("where the cluster refuses an uncounted release, a DelayedError", () => {
-  const WHY = /^a DelayedError counts as a failure, since the cluster lacks feature level 12$/u;
-  beforeEach(forgetWarnings);
-  afterEach(closeAll);
-
-  test("is a failure with that delay below level 12, and warns once", async (t) => {
-    const warn = t.mock.method(console, "warn", () => {});
-    await openFirstAt(LEVEL_11);
-    const queue = store.kv.queue("q", { maxDeliveries: 2 });
-    await queue.add("job");
-    await (await throwing(queue, [new DelayedError("30s")])).worker.stop();
-    const [delayed] = await queue.list("delayed");
-    assert.deepEqual([delayed?.deliveries, delayed?.dueInMs], [1, 30_000]);
-    store.gateway.clocks.clusterTime += 30_000;
-    await (await throwing(queue, [new DelayedError("30s")])).worker.stop();
-    assert.match((await deadErrors(queue)).join(), WHY);
-    assert.equal(warn.mock.callCount(), 1);
-  });
-
-  test("keeps its delay during a close below level 12", async (t) => {
-    const warn = t.mock.method(console, "warn", () => {});
-    await openFirstAt(LEVEL_11);
-    await throwAtClose(new DelayedError("1h"), { endpoints: `127.0.0.1:${store.port}` });
-    const [delayed] = await store.kv.queue("q").list("delayed");
-    assert.deepEqual([delayed?.deliveries, delayed?.dueInMs], [1, 3_600_000]);
-    assert.equal(warn.mock.callCount(), 1);
-  });
-
-  test("keeps its delay during a close at a node without the parameter", async (t) => {
-    const warn = t.mock.method(console, "warn", () => {});
-    await throwAtClose(new DelayedError("1h"), {
-      endpoints: kv.endpoints,
-      fetch: (url, init) => kv.fetch(url.replace("uncounted", "unknown"), init),
-    });
-    const [delayed] = await kv.queue("q").list("delayed");
-    assert.deepEqual([delayed?.deliveries, delayed?.dueInMs], [1, 3_600_000]);
-    assert.equal(warn.mock.callCount(), 1);
-  });
-
-  test("is a failure at a node without the parameter, and none once that node is new", async (t) => {
-    t.mock.method(console, "warn", () => {});
-    let isOld = true;
-    const client = new ObservedClient(
-      {},
-      (fetch) => (url, init) => fetch(isOld ? url.replace("uncounted", "unknown") : url, init),
-    );
-    const queue = client.kv.queue("q", { maxDeliveries: 1 });
-    for (isOld of [true, false]) {
-      await queue.add("job");
-      await (await throwing(queue, [new DelayedError("30s")])).worker.stop();
-    }
-    assert.match((await deadErrors(queue)).join(), WHY);
-    assert.equal((await queue.counts()).delayed, 1);
   });
 });
 

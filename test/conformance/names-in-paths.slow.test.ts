@@ -38,9 +38,6 @@ const node: Fetch = (url, init) => {
   return kv.fetch(url, init);
 };
 
-/** Nodes up to release 0.4.0 answer the tunnel like any unknown path. */
-const oldNode: Fetch = (url, init) => node(url.replace("/v1/tunnel", "/v1/unknown"), init);
-
 /** What nginx does with a URI in `proxy_pass`. */
 function proxyTo(next: Fetch): Fetch {
   return async (url, init) => {
@@ -82,30 +79,4 @@ test("every name means the same lock and the same queue behind a proxy", async (
   for (const name of PLAIN) await use(client, name);
   assert.ok(!paths.includes("/v1/tunnel"));
   await client.close();
-});
-
-test("a node without the tunnel gets the name in the path, if paths arrive unchanged", async () => {
-  const client = clientThrough(oldNode);
-  for (const name of WITH_SLASHES) await use(client, name);
-  await client.close();
-});
-
-test("a name that cannot reach a node without the tunnel is refused", async () => {
-  const refused = { code: "NO_SUCH_ROUTE", outcome: "not_applied", message: /Upgrade the node/u };
-  for (const [fetch, names] of [
-    [proxyTo(oldNode), WITH_SLASHES],
-    [oldNode, [".", ".."]],
-  ] as const) {
-    const client = clientThrough(fetch);
-    for (const name of names) {
-      await assert.rejects(client.queue(name).add("job"), refused, name);
-      await assert.rejects(
-        client.lock(name, () => assert.fail(name)),
-        refused,
-        name,
-      );
-    }
-    await client.close();
-  }
-  assert.ok(paths.length > 0 && !paths.some((path) => /locks|queues/u.test(path)));
 });

@@ -1,22 +1,18 @@
 /** A worker runs every job that a claim gave it, over a slow link to the store in memory. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { KvClient } from "../../clients/index.ts";
+import { KvClient, type KvClientOptions } from "../../clients/index.ts";
 import { FakeClock } from "../../clients/testing/fake-clock.ts";
 import type { Fetch } from "../../clients/transport/http-try.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
-function connect(context: TestContext) {
+function connect(context: TestContext, options: Partial<KvClientOptions> = {}) {
   const kv = openKv(":memory:");
   context.after(() => kv.close());
   const clock = new FakeClock();
   const link = {
     /** The time that a request needs, and its answer. */
     delayMs: (_path: string, _way: "request" | "answer", _host: string): number => 0,
-    /** Like nodes up to release 0.4.0. */
-    lacksWait: false,
-    /** Like nodes up to release 0.5.0. */
-    lacksRepeat: false,
     paths: [] as string[],
   };
   let onRequest = (): void => {};
@@ -31,12 +27,7 @@ function connect(context: TestContext) {
     link.paths.push(pathname);
     onRequest();
     await travel("request");
-    const path = link.lacksWait ? pathname.replace(/\/ready$/u, "/unknown") : pathname;
-    const query =
-      link.lacksRepeat && path.endsWith("/claim") && "session" in headers
-        ? `${search}&unknown`
-        : search;
-    const answer = await kv.fetch(`http://localhost${path}${query}`, {
+    const answer = await kv.fetch(`http://localhost${pathname}${search}`, {
       method,
       headers,
       body,
@@ -45,7 +36,13 @@ function connect(context: TestContext) {
     await travel("answer");
     return answer;
   };
-  const client = new KvClient({ endpoints: ["n1:8001", "n2:8002"], clock, fetch, random: () => 0 });
+  const client = new KvClient({
+    endpoints: ["n1:8001", "n2:8002"],
+    clock,
+    fetch,
+    random: () => 0,
+    ...options,
+  });
   const queue = client.queue("q", { maxDeliveries: 1 });
   const ran: unknown[] = [];
   const errors: unknown[] = [];
@@ -67,53 +64,44 @@ function connect(context: TestContext) {
   return { near: kv.queue("q"), queue, settle, link, ran, errors, pass, work };
 }
 
-for (const lacksWait of [false, true]) {
-  const nodes = lacksWait ? "nodes of release 0.4.0" : "current nodes";
+test("a distant worker runs each job at its first delivery", async (context) => {
+  const { near, link, ran, errors, pass, work } = connect(context);
+  const worker = await work();
+  link.delayMs = () => 600;
+  const jobs = [0, 1, 2, 3, 4, 5, 6, 7];
+  for (const job of jobs) {
+    await pass(5_000 + 170 * job);
+    await near.add(job);
+  }
+  await pass(10_000);
+  await worker.stop();
+  assert.deepEqual([ran, errors], [jobs, []]);
+  assert.equal((await near.counts()).claimed, 0);
+});
 
-  test(`a distant worker runs each job at its first delivery, with ${nodes}`, async (context) => {
+test("a stop at any moment leaves a job done or waiting", async (context) => {
+  const outcomes = new Set<string>();
+  for (let stopMs = 0; stopMs <= 400; stopMs += 20) {
     const { near, link, ran, errors, pass, work } = connect(context);
-    link.lacksWait = lacksWait;
-    link.lacksRepeat = lacksWait;
+    link.delayMs = () => 25;
     const worker = await work();
-    link.delayMs = () => 600;
-    const jobs = [0, 1, 2, 3, 4, 5, 6, 7];
-    for (const job of jobs) {
-      await pass(5_000 + 170 * job);
-      await near.add(job);
-    }
-    await pass(10_000);
+    await pass(100);
+    await near.add("job");
+    await pass(stopMs);
     await worker.stop();
-    assert.deepEqual([ran, errors], [jobs, []]);
-    assert.equal((await near.counts()).claimed, 0);
-  });
-
-  test(`a stop at any moment leaves a job done or waiting, with ${nodes}`, async (context) => {
-    const outcomes = new Set<string>();
-    for (let stopMs = 0; stopMs <= 400; stopMs += 20) {
-      const { near, link, ran, errors, pass, work } = connect(context);
-      link.lacksWait = lacksWait;
-      link.lacksRepeat = lacksWait;
-      link.delayMs = () => 25;
-      const worker = await work();
-      await pass(100);
-      await near.add("job");
-      await pass(stopMs);
-      await worker.stop();
-      const { waiting, claimed } = await near.counts();
-      outcomes.add(
-        `${ran.length} ran, ${waiting} waiting, ${claimed} claimed, ${errors.length} errors`,
-      );
-    }
-    assert.deepEqual(
-      [...outcomes],
-      ["0 ran, 1 waiting, 0 claimed, 0 errors", "1 ran, 0 waiting, 0 claimed, 0 errors"],
+    const { waiting, claimed } = await near.counts();
+    outcomes.add(
+      `${ran.length} ran, ${waiting} waiting, ${claimed} claimed, ${errors.length} errors`,
     );
-  });
-}
+  }
+  assert.deepEqual(
+    [...outcomes],
+    ["0 ran, 1 waiting, 0 claimed, 0 errors", "1 ran, 0 waiting, 0 claimed, 0 errors"],
+  );
+});
 
-test("with nodes of release 0.5.0, a slow health check ends no claim", async (context) => {
-  const { near, queue, settle, link } = connect(context);
-  link.lacksRepeat = true;
+test("without a session, a slow health check ends no claim", async (context) => {
+  const { near, queue, settle, link } = connect(context, { session: false });
   await settle(queue.receive());
   await near.add("job");
   link.delayMs = (_path, way) => (way === "answer" ? 4_000 : 0);
@@ -121,9 +109,8 @@ test("with nodes of release 0.5.0, a slow health check ends no claim", async (co
   assert.deepEqual([job?.value, job?.deliveries], ["job", 1]);
 });
 
-test("with nodes of release 0.5.0, onError hears of a lost claim", async (context) => {
-  const { near, link, errors, pass, work } = connect(context);
-  link.lacksRepeat = true;
+test("without a session, onError hears of a lost claim", async (context) => {
+  const { near, link, errors, pass, work } = connect(context, { session: false });
   const worker = await work();
   let lostAnswers = 1;
   link.delayMs = (path, way) =>

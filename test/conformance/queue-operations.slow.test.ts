@@ -116,19 +116,6 @@ describe("a failure", () => {
     assert.deepEqual([(await only(queue, "dead")).value], ["job"]);
   });
 
-  test("is left out for a node of release 0.4.0, which refuses the parameter", async () => {
-    const queue = kv.queue("q");
-    await queue.add("job");
-    const old = new KvClient({
-      endpoints: ["localhost:8001"],
-      fetch: (url, init) => kv.fetch(url.replace("&error=", "&unknown="), init),
-    });
-    await (await next(old.queue("q"))).release({ delayMs: 0, error: "failed" });
-    await old.close();
-    const { deliveries, failure } = await only(queue, "waiting");
-    assert.deepEqual([deliveries, failure], [1, undefined]);
-  });
-
   test("cannot be forged by the body of a job", async () => {
     const body =
       "x\x0ffailure:firstId\x031-0\x12failure:deliveries\x011\x0cfailure:time\x011\x0dfailure:error\x00";
@@ -392,6 +379,21 @@ test("empty goes on if producers overtake a step that it had to repeat", async (
   });
   assert.equal(await client.queue("q").empty(), 2);
   assert.equal((await queue.counts()).waiting, 5_000);
+  await client.close();
+});
+
+test("a list fails instead of repeating its jobs if a page lacks its cursor", async () => {
+  await kv.queue("q").addMany(Array(101).fill(1));
+  const client = new KvClient({
+    endpoints: kv.endpoints,
+    fetch: async (url, init) => {
+      const answer = await kv.fetch(url, init);
+      return new Response((await answer.text()).replace('"cursor"', '"other"'), answer);
+    },
+  });
+  await assert.rejects(client.queue("q").list("waiting", { limit: 200 }), {
+    code: "UNEXPECTED_RESPONSE",
+  });
   await client.close();
 });
 

@@ -195,20 +195,25 @@ test("the right add permits new jobs and nothing else", async () => {
 });
 
 describe("the adds of one tick", () => {
-  /** `refusal` answers each transaction, like a cluster that has not finished its upgrade. */
-  function connect(refusal?: { readonly code: string; readonly status: number }) {
+  /** With a `fault`, each transaction is refused, and the first answer may be lost. */
+  function connect(fault?: "refusal" | "lost answer") {
     const paths: string[] = [];
     const fetch: Fetch = async (url, { method, headers, body }) => {
       const { pathname } = new URL(url);
       if (/txn|queues/u.test(pathname)) paths.push(pathname);
-      if (refusal === undefined || pathname !== "/v1/txn")
+      if (fault === undefined || pathname !== "/v1/txn")
         return kv.fetch(`http://localhost${pathname}`, { method, headers, body });
-      if (paths.length === 1) throw new TypeError("the node restarts, and the answer is lost");
-      const { code, status } = refusal;
-      const error = { code, message: "no", outcome: "not_applied", retryable: status === 503 };
+      if (fault === "lost answer" && paths.length === 1)
+        throw new TypeError("the node restarts, and the answer is lost");
+      const error = {
+        code: "QUOTA_EXCEEDED",
+        message: "no",
+        outcome: "not_applied",
+        retryable: false,
+      };
       // The headers name the cluster.
       const real = await kv.fetch("http://localhost/v1/kv/absent");
-      return Response.json({ error }, { status, headers: real.headers });
+      return Response.json({ error }, { status: 507, headers: real.headers });
     };
     const client = new KvClient({ endpoints: "n1:8001", fetch });
     return { client, queue: client.queue("q"), paths };
@@ -228,7 +233,7 @@ describe("the adds of one tick", () => {
       jobs.map(({ value }) => value),
       ["a", { b: 1 }, null],
     );
-    assert.deepEqual(paths, ["/v1/txn", "/v1/txn"], "a test of the level, and the jobs");
+    assert.deepEqual(paths, ["/v1/txn"]);
   });
 
   test("do not fail because one of them is refused", async () => {
@@ -244,18 +249,20 @@ describe("the adds of one tick", () => {
     assert.deepEqual(await valuesIn(), ["a", "c"]);
   });
 
-  for (const refusal of [
-    { code: "UPGRADING", status: 503 },
-    { code: "BAD_REQUEST", status: 400 },
-  ]) {
-    test(`are sent alone after a lost answer and ${refusal.code}`, async () => {
-      const { client, queue, paths } = connect(refusal);
-      await Promise.all([queue.add(1), queue.add(2)]);
-      await Promise.all([queue.add(3), queue.add(4), client.close()]);
-      assert.deepEqual(paths, ["/v1/txn", "/v1/txn", ...Array(4).fill("/v1/queues/q")]);
-      assert.deepEqual(await valuesIn(), [1, 2, 3, 4]);
-    });
-  }
+  test("are sent alone after a refusal, and so are the next ones", async () => {
+    const { client, queue, paths } = connect("refusal");
+    await Promise.all([queue.add(1), queue.add(2)]);
+    await Promise.all([queue.add(3), queue.add(4), client.close()]);
+    assert.deepEqual(paths, ["/v1/txn", ...Array(4).fill("/v1/queues/q")]);
+    assert.deepEqual(await valuesIn(), [1, 2, 3, 4]);
+  });
+
+  test("are not sent alone if their transaction may have been applied", async () => {
+    const { client, queue, paths } = connect("lost answer");
+    await Promise.all([1, 2].map((job) => assert.rejects(queue.add(job), { outcome: "unknown" })));
+    await client.close();
+    assert.deepEqual(paths, ["/v1/txn", "/v1/txn"]);
+  });
 });
 
 describe("the transaction of a handler", () => {

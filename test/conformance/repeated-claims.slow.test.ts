@@ -1,8 +1,7 @@
 /** A claim in a session over HTTP, whose first answer the client may never have seen. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
-import { LEVEL_8 } from "../../server/kv/testing/levels.ts";
-import { closeAll, numbers, openFirst, openFirstAt, post, store } from "./two-protocols.ts";
+import { closeAll, numbers, openFirst, post, store } from "./two-protocols.ts";
 
 beforeEach(openFirst);
 afterEach(closeAll);
@@ -57,14 +56,6 @@ test("a claim whose command finds no job goes on with the next queue", async () 
   store.gateway.clocks.clusterTime += 1_000;
   const { jobs } = await claim("first");
   assert.deepEqual([jobs[0]?.value, (await claim("repeat")).jobs], ["job", jobs]);
-});
-
-test("during an upgrade a session is refused, and the client claims without one", async () => {
-  await openFirstAt(LEVEL_8);
-  const claim = await claimOf("receipts");
-  await store.kv.queue("q").add("job");
-  assert.equal((await claim("first")).error.code, "UPGRADING");
-  assert.equal((await store.kv.queue("q").receive())[0]?.deliveries, 1);
 });
 
 test("a claim that could not be repeated safely is refused", async () => {
