@@ -24,7 +24,7 @@ export interface Typed {
   readonly stdin: string;
 }
 
-type Printed = readonly [code: number, output: string];
+type Printed = readonly [code: number, output: string, errors: string];
 
 /** Runs the commands in order. Returns the differences from the recorded results. */
 export async function commandProblems(
@@ -47,6 +47,13 @@ export async function commandProblems(
     if (!isSame) problems.push([`$ ${line}`, ...printed, `[${exitCode}]`].join("\n"));
   }
   return problems;
+}
+
+/** Runs a command that must succeed, and returns its output. */
+export async function outputOf(words: readonly string[], stdin = ""): Promise<string> {
+  const [code, output, errors] = await run({ env: {}, words, stdin });
+  if (code !== 0) throw new Error(`raft-kv ${words.join(" ")} exits with ${code}: ${errors}`);
+  return output;
 }
 
 /** Parses a line as a shell does, as far as these files need it. */
@@ -75,25 +82,27 @@ export function wordsOf(text: string): readonly string[] {
 async function run({ env, words, stdin }: Typed): Promise<Printed> {
   if (!isClientCommand(words[0] ?? "")) return await runProcess({ env, words, stdin });
   const stdout = new Collected();
+  const stderr = new Collected();
   const io: ClientIo = {
     env,
     stdin: (async function* () {
       yield stdin;
     })(),
     stdout,
-    stderr: new Collected(),
+    stderr,
     devEndpoints: () => [],
     run: runProgram,
     backupFiles: async () => backupFiles,
   };
-  return [await runClientCommand(words, io), stdout.text];
+  return [await runClientCommand(words, io), stdout.text, stderr.text];
 }
 
 function runProcess({ env, words }: Typed): Promise<Printed> {
   return new Promise((resolve) => {
     const args = [serverScript(), ...words];
-    execFile(process.execPath, args, { env: { ...process.env, ...env } }, (error, output) => {
-      resolve([Number(error?.code ?? 0), output]);
+    const options = { env: { ...process.env, ...env } };
+    execFile(process.execPath, args, options, (error, output, errors) => {
+      resolve([Number(error?.code ?? 0), output, errors]);
     });
   });
 }

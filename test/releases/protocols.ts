@@ -20,14 +20,20 @@ import { firstReply } from "../real/support/redis/reply.ts";
 import { wordsOf } from "./commands.ts";
 import { Values } from "./pattern.ts";
 
-/** Sends the commands on one connection. Returns the replies that differ from the recorded ones. */
-export async function redisProblems(text: string, address: string): Promise<readonly string[]> {
+/** Sends a line of words, and resolves with the reply. */
+export type AskRedis = (line: string) => Promise<string>;
+
+/** Lends one connection to `use`. */
+export async function withRedis<Result>(
+  address: string,
+  use: (ask: AskRedis) => Promise<Result>,
+): Promise<Result> {
   const { hostname, port } = new URL(`redis://${address}`);
   const socket = connect(Number(port), hostname).setEncoding("latin1");
   socket.setTimeout(PATIENCE_MS, () => socket.destroy(new Error("no reply")));
   const chunks = on(socket, "data");
   try {
-    return await replyProblems(text, async (line) => {
+    return await use(async (line) => {
       socket.write(encode(wordsOf(line)), "latin1");
       for (let received = ""; ; ) {
         received += (await chunks.next()).value[0];
@@ -38,6 +44,11 @@ export async function redisProblems(text: string, address: string): Promise<read
   } finally {
     socket.destroy();
   }
+}
+
+/** Sends the commands on one connection. Returns the replies that differ from the recorded ones. */
+export function redisProblems(text: string, address: string): Promise<readonly string[]> {
+  return withRedis(address, (ask) => replyProblems(text, ask));
 }
 
 /** The same for etcd's calls. Watches always use gRPC. */

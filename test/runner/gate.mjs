@@ -17,6 +17,7 @@ export const IN_GATE = [
 
   // The programs, data and types of earlier releases.
   "test/releases/declarations.e2e.test.ts",
+  "test/releases/hashes.e2e.test.ts",
   "test/releases/releases.e2e.test.ts",
 
   // Real nodes that are killed, frozen, replaced, full or damaged.
