@@ -2,6 +2,7 @@
  * Reads and checks the header blocks of one connection. Many calls in a row have the same block,
  * and decoding it is half of the work for a call that is refused, so those calls share one result.
  */
+import { isEqual, wholeOf } from "../../../kv/index.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
 import { RequestCheck } from "./request-check.ts";
 import type { Receiver } from "./stream.ts";
@@ -24,7 +25,8 @@ export class RequestReader {
   }
 
   read(block: Buffer): Request {
-    if (this.#last !== undefined && areEqual(block, this.#last.block)) return this.#last.request;
+    if (this.#last !== undefined && isEqual(wholeOf(block), wholeOf(this.#last.block)))
+      return this.#last.request;
     const { tableChanges } = this.#decoder;
     const request = this.#decode(block);
     const mayRepeat =
@@ -51,11 +53,4 @@ export class RequestReader {
     this.#decoder.decode(block, (name, value) => check.see(name, value));
     return check.areTrailers;
   }
-}
-
-/** A block has a dozen bytes, for which a loop is faster than the native call of `equals`. */
-function areEqual(one: Uint8Array, other: Uint8Array): boolean {
-  if (one.length !== other.length) return false;
-  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
-  return true;
 }
