@@ -2,7 +2,7 @@
  * Reads and checks the header blocks of one connection. Many calls in a row have the same block,
  * and decoding it is half of the work for a call that is refused, so those calls share one result.
  */
-import { isEqual, wholeOf } from "../../../kv/index.ts";
+import { type ByteRange, isEqual, ownCopyOf, wholeOf } from "../../../kv/index.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
 import { RequestCheck } from "./request-check.ts";
 import type { Receiver } from "./stream.ts";
@@ -18,20 +18,20 @@ export class RequestReader {
   readonly #receive: () => Receiver;
   readonly #decoder = new HeaderDecoder();
   /** The last block, unless it changed the table, which gives the same bytes another meaning. */
-  #last: { readonly block: Uint8Array; readonly request: Request } | undefined;
+  #last: { readonly block: ByteRange; readonly request: Request } | undefined;
 
   constructor(receive: () => Receiver) {
     this.#receive = receive;
   }
 
   read(block: Buffer): Request {
-    if (this.#last !== undefined && isEqual(wholeOf(block), wholeOf(this.#last.block)))
+    if (this.#last !== undefined && isEqual(wholeOf(block), this.#last.block))
       return this.#last.request;
     const { tableChanges } = this.#decoder;
     const request = this.#decode(block);
     const mayRepeat =
       block.length <= REMEMBERED_BYTES_MAX && this.#decoder.tableChanges === tableChanges;
-    this.#last = mayRepeat ? { block: new Uint8Array(block), request } : undefined;
+    this.#last = mayRepeat ? { block: wholeOf(ownCopyOf(block)), request } : undefined;
     return request;
   }
 
