@@ -15,7 +15,7 @@ export const ENTRY_VALUE_BYTES_MAX = 4 * MIB;
 export const NAMES_BYTES_MAX = 64 * KIB;
 /** The size of a value with its key, session and principal, and the command's header. */
 export const COMMAND_BYTES_MAX = ENTRY_VALUE_BYTES_MAX + 20 * KIB;
-/** From feature level 6 on: the size of a command that is staged in several entries. */
+/** The size of a command that is staged in several entries. */
 export const LONG_COMMAND_BYTES_MAX = 128 * MIB;
 /** The range of the settings for what one command may do (kv/3-execution/limits/budget.ts). */
 export const BUDGET_FLOOR = { elementsMax: 10_000, bytesMax: 8 * MIB } as const;

@@ -28,7 +28,7 @@ export class RequestLimits {
 
   /**
    * The size of the keys and values of one request. A raised limit ends at the limit on a value,
-   * which says what the feature level, the budget and the node's memory allow.
+   * which says what the budget and the node's memory allow.
    */
   get requestBytesMax(): number {
     const usual = ETCD_LIMITS.requestBytesMax;

@@ -154,7 +154,7 @@ export const TOO_MANY_NESTED = invalid(
 export const RANGES_TOO_WIDE = invalid(
   "raft-kv: the ranges of a transaction cover too many keys together; read them with Range",
 );
-export const UPGRADING = new Status(
+const UPGRADING = new Status(
   CODES.failedPrecondition,
   "raft-kv: this call works once all nodes are upgraded; see raft-kv upgrade finish",
 );

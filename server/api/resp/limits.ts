@@ -3,7 +3,7 @@
  * hold together is limited by the node's account of memory.
  */
 
-import { FRAME_BYTES_MAX, KIB, MIB } from "../../platform/limits.ts";
+import { KIB, MIB } from "../../platform/limits.ts";
 import { commandRoomOf, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 export const RESP_LIMITS = {
@@ -53,8 +53,6 @@ export const RESP_LIMITS = {
   /** How long a read may hold its state, and the size of the changes that are kept for that. */
   heldMsMax: 60_000,
   heldBytesMax: scaled(256 * MIB),
-  /** The size of the replies of scripts that another node has sent, which get one frame. */
-  forwardedReplyBytesMax: FRAME_BYTES_MAX - KIB,
 } as const;
 
 /**
@@ -77,5 +75,4 @@ type PassedLimit =
   | "keptBytesMax"
   | "scriptKeptBytesMax"
   | "heldMsMax"
-  | "heldBytesMax"
-  | "forwardedReplyBytesMax";
+  | "heldBytesMax";

@@ -156,8 +156,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/4-read-only/draft/draft.ts",
-        find: "const hasRead = this.seenCount > 0 || this.hasReadRanges;",
-        replace: "const hasRead = this.seenCount > 0;",
+        find: "const hasRead = this.#seenCount > 0 || this.hasReadRanges;",
+        replace: "const hasRead = this.#seenCount > 0;",
       },
     ],
     finders: [EXAMPLES],

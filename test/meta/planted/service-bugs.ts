@@ -125,8 +125,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/keys/list-route.ts",
-        find: "featuresAt(featureLevel).hasHistory",
-        replace: "featuresAt(featureLevel - 1).hasHistory",
+        find: "listing.revision === 0 ? { ...listing, revision } : listing",
+        replace: "revision < 0 ? { ...listing, revision } : listing",
       },
     ],
     finders: [testFile("server/api/http/keys/past-reads.slow.test.ts")],

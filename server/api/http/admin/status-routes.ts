@@ -83,7 +83,7 @@ function statusOf({ gateway, version }: Deps): StatusResponse {
     clusterTime: now.clusterTime,
     members: now.members.map(({ id, role, peerAddress, clientAddress }) => ({
       id,
-      // Clients of 0.1.0 know only two roles.
+      // This answer has only two roles, so an observer counts as a learner.
       role: role === "voter" ? "voter" : "learner",
       peerAddress,
       clientAddress,

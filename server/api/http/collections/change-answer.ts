@@ -39,7 +39,7 @@ export function dryRunAnswer(
   command: Uint8Array,
 ): PlainResponse | undefined {
   if (outcome.kind !== "not-applied" || outcome.reason !== "too-large") return undefined;
-  // Nodes of release 0.3.0 know no other reason, so the size tells the two apart.
+  // A command that is too long has the same reason, so the size tells the two apart.
   if (command.length > COMMAND_BYTES_MAX) return undefined;
   return errorResponse(
     "TOO_MANY_KEYS",
@@ -100,7 +100,7 @@ function changedAnswer({ succeeded, revision, results }: TransactionDone): Plain
   let length = 0;
   let changed = results.length > 1 && results[0]?.kind === "described" ? -2 : 0;
   for (const result of results) {
-    // A leader of release 0.3.0 does not try a change first.
+    // Only a remembered answer of release 0.3.0 has this, whose leader did not try a change first.
     if (result.kind === "refused") return errorResponse("OUTCOME_UNKNOWN", PARTLY_CHANGED);
     if (result.kind === "changed") changed += result.created + result.changed;
     if (result.kind === "elements") changed += result.count;

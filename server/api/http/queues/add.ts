@@ -1,11 +1,17 @@
 /** Adds one job. */
-import { type ByteString, encodeOperation, type Operation } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  encodeOperation,
+  type Operation,
+  type StreamChange,
+  ZERO_ID,
+} from "../../../kv/index.ts";
 import { OF_QUEUES } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type GuardedCall, guardsOf } from "../keys/conditions.ts";
-import { runWrite, type WriteCall } from "../keys/write.ts";
+import { runWrite, submit, type WriteCall } from "../keys/write.ts";
 import type { PlainResponse } from "../response/answer.ts";
-import { ensureGroup } from "./stream-claim.ts";
+import { WORKERS } from "./jobs.ts";
 
 interface NewJob {
   readonly key: ByteString;
@@ -13,6 +19,14 @@ interface NewJob {
   readonly delayMs: number;
   readonly atMs: number | undefined;
 }
+
+const NEW_GROUP: StreamChange<ByteString> = {
+  does: "create-group",
+  group: WORKERS.group,
+  after: ZERO_ID,
+  read: undefined,
+  makesStream: false,
+};
 
 export async function addJob(call: GuardedCall & WriteCall, job: NewJob): Promise<PlainResponse> {
   const { gateway, query } = call;
@@ -23,6 +37,19 @@ export async function addJob(call: GuardedCall & WriteCall, job: NewJob): Promis
   if (answer.status === 200 && operation.kind === "change-stream")
     await ensureGroup(gateway, key, query.forward);
   return answer;
+}
+
+/**
+ * Creates the group of a new queue while there is room for it: a queue that filled its quota
+ * without one could not be worked off, and would not be listed. If this fails, the next job or
+ * claim tries again.
+ */
+async function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean): Promise<void> {
+  const view = gateway.reader.withCollections.view();
+  const isStream = view.get(key)?.collection?.kind === "stream";
+  if (isStream && view.group(key, WORKERS.group) !== undefined) return;
+  const command = encodeOperation({ kind: "change-stream", key, change: NEW_GROUP }, {});
+  await submit(gateway, command, forward);
 }
 
 /**

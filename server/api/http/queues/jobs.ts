@@ -17,6 +17,7 @@ import {
   QUEUE_GROUP,
   type Receipt,
   type SessionStamp,
+  type StreamChange,
   splitFailure,
   textOfId,
   unpackFields,
@@ -214,4 +215,10 @@ const ANY_JSON = { jsonDepthMax: Infinity, jsonValuesMax: Infinity } as const;
  */
 function isJson(value: ByteString): boolean {
   return new JsonCheck(Buffer.from(value, "latin1"), ANY_JSON).advance(value.length) === "valid";
+}
+
+/** Restarts the visibility timeout of jobs. With `onlyIds`, a claim counts as no delivery. */
+export function renewalOf(ids: readonly ByteString[]): StreamChange<ByteString> {
+  const plain = { idleMs: 0, deliveries: undefined, isForced: false, last: undefined };
+  return { does: "claim", ...WORKERS, ids, minIdleMs: 0, onlyIds: true, ...plain };
 }

@@ -9,11 +9,8 @@ import { type ByteString, databaseOf } from "../../../kv/index.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 
-/**
- * Tries to get jobs, and resolves with whether the worker is answered. `isDue`: time has passed,
- * so jobs of other workers may be overdue.
- */
-type Attempt = (isDue: boolean) => Promise<boolean>;
+/** Tries to get jobs, and resolves with whether the worker is answered. */
+type Attempt = () => Promise<boolean>;
 
 interface Waiter {
   readonly attempt: Attempt;
@@ -32,8 +29,8 @@ interface Line {
   readonly workers: Set<Worker>;
   timer: Timer;
   trying: Worker | undefined;
-  /** Why the first worker should look (again). */
-  reason: "changed" | "due" | undefined;
+  /** Whether the first worker should look (again). */
+  shouldLook: boolean;
 }
 
 /** How much later than its visibility timeout a job may reach a waiting worker. */
@@ -65,15 +62,15 @@ export class QueueWaits {
       if (line.trying !== worker && this.#leave(key, line, worker)) giveUp();
     };
     const timer = this.#clock.after(waitMs, end);
-    const timed: Attempt = async (isDue) => {
-      const isAnswered = await attempt(isDue);
+    const timed: Attempt = async () => {
+      const isAnswered = await attempt();
       if (isAnswered) timer.cancel();
       return isAnswered;
     };
     const worker: Worker = { ...waiter, attempt: timed, isOver: false };
     line.workers.add(worker);
     // A job may have come since the worker looked.
-    this.#wake(key, line, "changed");
+    this.#wake(key, line);
     return () => {
       timer.cancel();
       end();
@@ -84,9 +81,9 @@ export class QueueWaits {
     const tick = (): Timer =>
       this.#clock.after(LOOK_MS, () => {
         line.timer = tick();
-        this.#wake(key, line, "due");
+        this.#wake(key, line);
       });
-    const line: Line = { workers: new Set(), timer: tick(), trying: undefined, reason: undefined };
+    const line: Line = { workers: new Set(), timer: tick(), trying: undefined, shouldLook: false };
     this.#lines.set(key, line);
     return line;
   }
@@ -103,29 +100,28 @@ export class QueueWaits {
   #wakeAll(keys: Iterable<ByteString>): void {
     for (const key of new TextSet(keys)) {
       const line = this.#lines.get(key);
-      if (line !== undefined) this.#wake(key, line, "changed");
+      if (line !== undefined) this.#wake(key, line);
     }
   }
 
-  #wake(key: ByteString, line: Line, reason: Line["reason"]): void {
-    if (line.reason !== "due") line.reason = reason;
+  #wake(key: ByteString, line: Line): void {
+    line.shouldLook = true;
     if (line.trying === undefined) void this.#serve(key, line);
   }
 
   async #serve(key: ByteString, line: Line): Promise<void> {
     for (
       let [worker] = line.workers;
-      worker !== undefined && line.reason !== undefined;
+      worker !== undefined && line.shouldLook;
       [worker] = line.workers
     ) {
-      const { reason } = line;
-      line.reason = undefined;
+      line.shouldLook = false;
       line.trying = worker;
-      const isAnswered = await worker.attempt(reason === "due");
+      const isAnswered = await worker.attempt();
       line.trying = undefined;
       // There may be jobs for the next worker, too. If this worker has yet to claim its job, that
       // claim or the timer wakes the next one, so that one job does not wake all workers.
-      if (isAnswered && worker.takesJobs && line.reason !== "due") line.reason = reason;
+      if (isAnswered && worker.takesJobs) line.shouldLook = true;
       if (isAnswered || worker.isOver) this.#leave(key, line, worker);
       if (!isAnswered && worker.isOver) worker.giveUp();
     }

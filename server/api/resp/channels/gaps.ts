@@ -6,7 +6,7 @@ import type { Clock, Timer } from "../../../../raft/index.ts";
 import { isOver, LINEARIZABLE } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { ClientInfo } from "../connection/session.ts";
-import { hasRedisOutages } from "../execution/legacy-errors.ts";
+import { hasRedisOutages } from "../execution/reply-settings.ts";
 import type { GapListener } from "./other-nodes.ts";
 import type { Subscribed } from "./subscriptions.ts";
 

@@ -1,4 +1,4 @@
-/** All commands that need the feature level of collections. */
+/** The commands on collections, and those that are built on their operations. */
 
 import { DUMP_COMMANDS } from "../dump/commands.ts";
 import { FIELD_COMMANDS } from "../fields/commands.ts";

@@ -2,7 +2,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { type SubscriptionSources, Subscriptions } from "../channels/subscriptions.ts";
 import type { CommandTable } from "../command-table.ts";
-import { wordedError } from "../execution/legacy-errors.ts";
+import { wordedError } from "../execution/reply-settings.ts";
 import { Inbox } from "../tracking/inbox.ts";
 import { Tracking } from "../tracking/tracking.ts";
 import type { Accounts } from "./accounts.ts";

@@ -59,7 +59,7 @@ export interface NodeView extends NodeLimits {
   /** The number of followers that have everything that is applied here. */
   readonly replicas: number;
   readonly version: string;
-  /** See execution/legacy-errors.ts. */
+  /** See execution/reply-settings.ts. */
   readonly hasLegacyXinfo: () => boolean;
   /** The limits of commands that have no budget, such as the parts of a large removal. */
   readonly commandLimits: CommandLimits;

@@ -1,7 +1,7 @@
 /**
  * The replies if a command was not executed, or its outcome is unknown. Client libraries react to
  * the first word: words after which they retry by themselves are only used if nothing was done.
- * `ERR` is only for final refusals, since phpredis throws no exception for it (legacy-errors.ts).
+ * `ERR` is only for final refusals, since phpredis throws no exception for it.
  */
 
 import { budgetText, type Refused } from "../../../kv/index.ts";
@@ -90,7 +90,3 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
 export function failureText({ reason, excess }: Refused): string {
   return excess === undefined ? FAILURES[reason] : `ERR ${budgetText(excess)}`;
 }
-
-export const STARTING =
-  "TRYAGAIN not all nodes of this new cluster have connected yet (see: raft-kv status); " +
-  "nothing was done";

@@ -132,7 +132,7 @@ function setAndExpire([key = "", ...rest]: Words, { node }: Session): Action {
 
 const one = { group: "hash", keys: [1, 1, 1], arity: -5 } as const;
 const reading = { ...one, flags: ["readonly", "fast"] } as const;
-const writing = { ...one, flags: ["write", "fast"], needs: "hasExpiringFields" } as const;
+const writing = { ...one, flags: ["write", "fast"] } as const;
 const expiring = { ...writing, arity: -6 } as const;
 
 export const FIELD_COMMANDS: Commands = {

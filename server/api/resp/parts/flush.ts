@@ -1,7 +1,7 @@
 /** The write of FLUSHDB and FLUSHALL. */
-import type { ByteString, Operation } from "../../../kv/index.ts";
+import type { ByteString } from "../../../kv/index.ts";
 import { BUDGET_CEILING } from "../../../platform/limits.ts";
-import type { Bytes, Write } from "../action.ts";
+import type { Write } from "../action.ts";
 import { inParts } from "./in-parts.ts";
 
 export interface FlushedKeys {
@@ -10,7 +10,7 @@ export interface FlushedKeys {
 }
 
 /** The log deletes all keys at once. If the budget refuses that, they are deleted in parts. */
-export function flushWhole(keys: FlushedKeys, partKeysMax: number): Write {
+export function flushWrite(keys: FlushedKeys, partKeysMax: number): Write {
   const part = {
     kind: "delete-range",
     ...keys,
@@ -18,13 +18,6 @@ export function flushWhole(keys: FlushedKeys, partKeysMax: number): Write {
     withCollections: true,
   } as const;
   const whole = { ...part, limit: BUDGET_CEILING.elementsMax + 1 };
-  return inParts(flushWrite(whole), { rest: () => part });
-}
-
-export function flushWrite(operation: Operation<Bytes>): Write {
-  return {
-    kind: "write",
-    step: { kind: "operation", operation },
-    answer: (_result, reply) => reply.ok(),
-  };
+  const step = { kind: "operation", operation: whole } as const;
+  return inParts({ kind: "write", step, answer: (_result, reply) => reply.ok() }, () => part);
 }

@@ -1,23 +1,16 @@
 /** How a run that has commands in parts goes to the log (../execution/write-run.ts). */
-import { encodeOperation, type RunDone, type StepResult } from "../../../kv/index.ts";
+import { encodeOperation, type StepResult } from "../../../kv/index.ts";
 import type { Action, Write } from "../action.ts";
 
 /** Whether the action needs a run of its own. */
 export function isRepeatedAlone(action: Action): boolean {
-  if (action.kind !== "write" || action.parts === undefined) return false;
-  return action.parts.isCut || !action.parts.stopsRun;
-}
-
-export interface Sending {
-  readonly command: Buffer;
-  /** Returns the results that belong to the steps. */
-  readonly ofSteps: (results: RunDone["results"]) => RunDone["results"];
+  return action.kind === "write" && action.parts?.isCut === true;
 }
 
 /** A part is sent as a single operation. Returns undefined if the write is not cut into parts. */
-export function sendingOfPart({ parts, step }: Write): Sending | undefined {
+export function commandOfPart({ parts, step }: Write): Buffer | undefined {
   if (parts?.isCut !== true || step.kind !== "operation") return undefined;
-  return { command: encodeOperation(step.operation, {}), ofSteps: (results) => results };
+  return encodeOperation(step.operation, {});
 }
 
 /** Whether the next run must repeat the action. The log has executed nothing behind it. */

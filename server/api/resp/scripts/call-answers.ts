@@ -5,14 +5,12 @@
 import {
   answerToCall,
   type ByteString,
-  type KvReader,
   type KvResult,
   type StepResult,
 } from "../../../kv/index.ts";
 import { LOGGED_REPLY_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Execution } from "../../../replica/index.ts";
 import type { Outbox } from "../channels/outbox.ts";
-import { wordedError } from "../execution/legacy-errors.ts";
 
 /** What one unit of a call did. */
 export interface Answered {
@@ -107,7 +105,6 @@ export function answersFor(
   answers: readonly (readonly Answered[])[],
   expected: readonly (StepResult["kind"] | undefined)[],
   result: KvResult | undefined,
-  reader: KvReader,
 ): readonly KvResult[] | undefined {
   const applied = appliedAs(result);
   if (applied.kind === "conflict") return undefined;
@@ -120,7 +117,7 @@ export function answersFor(
         .some((one, place) => one.kind === "refused" && expected[from + place] !== one.kind);
       from = unit.end;
       // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
-      if (isOther) return `-${wordedError(HALF_DONE, reader)}\r\n`;
+      if (isOther) return `-${HALF_DONE}\r\n`;
       unit.outbox?.send();
       return textOf(unit);
     });

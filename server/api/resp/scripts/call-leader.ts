@@ -6,9 +6,9 @@ import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
-import { wordedError } from "../execution/legacy-errors.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
+import { wordedError } from "../execution/reply-settings.ts";
 import type { Done, Short } from "../execution/runs.ts";
 import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -23,7 +23,6 @@ import {
 } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 
-const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
 const EXECUTED = /^\*\d/u;
 /** The reply to EXEC if a watched key has changed, in RESP2 and RESP3. */
@@ -124,12 +123,12 @@ function answersOf(
       const { result } = outcome;
       if (result.kind === "refused") return `-${failureText(result)}\r\n`;
       const texts = textsOfAnswer(result) ?? [];
-      return texts.length === 0 ? `-${OLD_LEADER}\r\n` : texts;
+      return texts.length === 0 ? `-${UNKNOWN}\r\n` : texts;
     }
     case "not-applied":
       return `-${wordedError(refusalText(outcome.reason), reader)}\r\n`;
     case "unknown":
-      return `-${wordedError(UNKNOWN, reader)}\r\n`;
+      return `-${UNKNOWN}\r\n`;
   }
 }
 

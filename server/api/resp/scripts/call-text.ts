@@ -28,11 +28,11 @@ export interface CallText {
   /** Scripts that the leader may not know. */
   readonly scripts: readonly ByteString[];
   readonly units: readonly Unit[];
-  /** The node has an audit log. A leader of an older release overlooks this last word. */
+  /** The node has an audit log. */
   readonly wantsKeys: boolean;
-  /** For NOLOOP, from feature level 8 on: each answer begins with the keys that it changed. */
+  /** For NOLOOP: each answer begins with the keys that it changed. */
   readonly wantsChanges?: boolean;
-  /** From feature level 9 on: the scripts may have hung a leader, so their time is short. */
+  /** The scripts may have hung a leader, so their time is short. */
   readonly isSuspect?: boolean;
   /** The node's limit on a value, if it is below that of the log. It follows as a further word. */
   readonly valueBytesMax?: number | undefined;

@@ -10,7 +10,7 @@ export interface ScriptRules {
   readonly time: TimeLimit;
   readonly stepsMax: number;
   /** Returns the size that the replies to one call may have. `roomBytes` is what memory allows. */
-  replyBytesMax(roomBytes: number, isForwarded: boolean): number;
+  replyBytesMax(roomBytes: number): number;
   /**
    * Returns the error of a script that did too much, or "long" if it may do that as long work.
    * `exceededBytes` is the limit on the replies, if they exceed it.

@@ -24,7 +24,7 @@ const NO_TRANSACTION = new TransactionState(ABSENT);
 
 export function scriptSession(
   clocks: Clocks,
-  { featureLevel, budget, limits }: NodeLimits,
+  { budget, limits }: NodeLimits,
   channels: PublishChannels,
   database: ChosenDatabase,
   commandLimits: CommandLimits,
@@ -40,7 +40,6 @@ export function scriptSession(
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       hasLegacyXinfo,
-      featureLevel,
       commandLimits,
       limits,
       budget,

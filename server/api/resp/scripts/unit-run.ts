@@ -37,7 +37,7 @@ interface UnitRunParts extends Pick<DispatcherParts, "limits" | "onWrite" | "rep
   readonly clocks: Clocks;
 }
 
-export const TOO_MUCH = "ERR the script reads or writes too much; nothing was done";
+const TOO_MUCH = "ERR the script reads or writes too much; nothing was done";
 /** In EVALSHA, behind the hash and the number of keys. */
 const KEYS_AT = 3;
 const NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";

@@ -54,7 +54,7 @@ const STEPS = {
 
 export const STEP: Format<Step> = openUnion("kind", unknown("step"), STEPS);
 
-export const BLOCK_CODE = 3;
+const BLOCK_CODE = 3;
 
 const STEP_OR_BLOCK: Format<Step | Block> = openUnion("kind", unknown("step"), {
   ...STEPS,

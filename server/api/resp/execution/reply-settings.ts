@@ -1,4 +1,7 @@
-/** Two settings change replies: `legacy-xinfo` for go-redis 8, and `outages=redis`. */
+/**
+ * The settings that change replies. `legacy-xinfo` omits the fields of Redis 7.2 from XINFO, since
+ * go-redis 8 refuses a reply with more fields. `outages=redis` replaces CLUSTERDOWN.
+ */
 import { type KvReader, LEGACY_XINFO, REDIS_OUTAGES } from "../../../kv/index.ts";
 
 /** The refusals of SENTINEL end differently, and keep their first word. */
