@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { featuresAt, hasAll } from "./features.ts";
+import { featuresAt } from "./features.ts";
 
 function addedAt(level: number): string {
   const before: Readonly<Record<string, boolean>> = featuresAt(level - 1);
@@ -13,21 +13,15 @@ test("the released levels keep their features", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 6, 7, 8].map(addedAt), [
     "Level",
     "BoundedSessions",
-    "CommandLists History Coordination CompleteAnswers MemberMarks MemberQuestions",
-    "Etcd QuietLeases ClientCompaction",
+    "CommandLists History Coordination CompleteAnswers",
+    "QuietLeases",
     "Collections StrictOperations",
-    "Budget LongCommands WideFields Databases Rebuilds AbsoluteExpiry BackupTokens",
-    "Queues LeaseGrace PackedElements MemoryRefusals Vouches",
-    "LargeValues ValueParts CarriedValueLimit EntryByteLimit LongKeys Eviction JobFailures AddRight RequestFingerprints ScriptKeys",
+    "Budget LongCommands WideFields Databases Rebuilds",
+    "LeaseGrace PackedElements",
+    "LargeValues EntryByteLimit LongKeys JobFailures RequestFingerprints",
   ]);
 });
 
 test("a level of a later build has every feature", () => {
   assert.ok(Object.values(featuresAt(99)).every((has) => has));
-});
-
-test("a change needs only the features that are true in its needs", () => {
-  assert.equal(hasAll(0, {}), true);
-  assert.equal(hasAll(6, { hasDatabases: true, hasEviction: false }), true);
-  assert.equal(hasAll(7, { hasDatabases: true, hasEviction: true }), false);
 });

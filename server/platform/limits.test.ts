@@ -67,7 +67,14 @@ test("it fits the frames of forwarded writes and of their answers", () => {
   });
   const ends = { from: 1, to: 2, originIncarnation: 1 };
   const requests = [{ id: 1, command: largestPut() }];
-  const forward = { kind: "forward", ...ends, leaderTerm: 1, sequence: 1, requests } as const;
+  const forward = {
+    kind: "logged-forward",
+    ...ends,
+    leaderTerm: 1,
+    sequence: 1,
+    fence: 1,
+    requests,
+  } as const;
   assert.ok(encodeMessage(new ByteWriter(), forward));
   const results = [answer(1, "v".repeat(GATHERED_BYTES_MAX - 1_000)), answer(2, value)];
   const message = { kind: "forward-results", ...ends, results } as const;

@@ -1,31 +1,15 @@
-/** Queues as streams: beside Redis clients, in copies, and below feature level 7. */
+/** Queues as streams: beside Redis clients, and in copies. */
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Job } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
-import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
-import { LEVEL_6 } from "../../server/kv/testing/levels.ts";
-import {
-  closeAll,
-  exported,
-  imported,
-  numbers,
-  openFirst,
-  openFirstAt,
-  post,
-  store,
-} from "./two-protocols.ts";
+import { closeAll, exported, imported, numbers, openFirst, post, store } from "./two-protocols.ts";
 
 beforeEach(openFirst);
 afterEach(closeAll);
 
 describe("a queue", () => {
-  test("has receipts only from feature level 7 on", async () => {
-    await openFirstAt(LEVEL_6);
-    assert.equal((await post("/v1/queues/q/claim?receipts")).error.code, "UPGRADING");
-  });
-
   test("gives a delayed job to a Redis worker once, and again after XGROUP SETID", async () => {
     const { kv, gateway, redis } = store;
     await kv.queue("q").add("first");
@@ -193,23 +177,20 @@ describe("a queue", () => {
   });
 });
 
-for (const level of [LEVEL_6, FEATURE_LEVEL_MAX]) {
-  test(`XGROUP SETID replays each job without a receipt once, at level ${level}`, async () => {
-    await openFirstAt(level);
-    const { gateway, redis } = store;
-    const claim = async () =>
-      (await post("/v1/queues/q/claim?limit=9")).jobs.map(
-        (job: Job<string>) => `${job.value} ${job.deliveries}`,
-      );
-    for (const job of ["a", "b"]) await post("/v1/queues/q", job);
-    await claim();
-    await redis("XGROUP SETID q workers 0");
-    assert.deepEqual([await claim(), await claim()], [["a 1", "b 1"], []]);
-    await redis("XGROUP SETID q workers 0");
-    gateway.clocks.clusterTime += 30_000;
-    assert.deepEqual(await claim(), ["a 2", "b 2"]);
-  });
-}
+test("XGROUP SETID replays each job without a receipt once", async () => {
+  const { gateway, redis } = store;
+  const claim = async () =>
+    (await post("/v1/queues/q/claim?limit=9")).jobs.map(
+      (job: Job<string>) => `${job.value} ${job.deliveries}`,
+    );
+  for (const job of ["a", "b"]) await post("/v1/queues/q", job);
+  await claim();
+  await redis("XGROUP SETID q workers 0");
+  assert.deepEqual([await claim(), await claim()], [["a 1", "b 1"], []]);
+  await redis("XGROUP SETID q workers 0");
+  gateway.clocks.clusterTime += 30_000;
+  assert.deepEqual(await claim(), ["a 2", "b 2"]);
+});
 
 test("the counts omit claimed and delayed jobs that a Redis client has deleted", async () => {
   const { kv, redis } = store;

@@ -21,11 +21,6 @@ export async function openFirst(): Promise<void> {
   store = await open();
 }
 
-/** Replaces the first store, for a test about an old feature level. */
-export async function openFirstAt(level: number): Promise<void> {
-  store = await open(FakeGateway.at(level));
-}
-
 export async function closeAll(): Promise<void> {
   for (const { kv, close, errors } of opened.splice(0)) {
     await kv.close();

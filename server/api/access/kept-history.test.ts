@@ -14,15 +14,13 @@ async function pass(clock: ManualClock): Promise<void> {
 }
 
 test("the first node to open the port keeps history, and brings an empty store to 1", async () => {
-  const gateway = FakeGateway.at(3);
+  const gateway = new FakeGateway();
   const clock = new ManualClock();
   gateway.ready = false;
   const kept = new KeptHistory(gateway, clock);
   await pass(clock);
+  assert.equal(gateway.submitted, 0, "it waits until the node is ready");
   gateway.ready = true;
-  await pass(clock);
-  assert.equal(gateway.submitted, 0, "it waits until all nodes support it");
-  gateway.raiseLevel(4);
   await pass(clock);
   assert.ok(kept.isDecided);
   assert.equal(gateway.reader.revision, 1);

@@ -7,8 +7,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { FEATURE_LEVEL_MAX, textOf } from "../../kv/index.ts";
-import { COLLECTIONS_LEVEL, LEVEL_12 } from "../../kv/testing/levels.ts";
+import { textOf } from "../../kv/index.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
 /** The replies that are different on purpose. docs/redis-caveats.md explains why. */
@@ -29,28 +28,22 @@ const OTHERWISE: ReadonlyMap<string, string> = new Map([
   ['["SPUBLISH","shop","own"]', ":1\r\n>3\r\n$8\r\nsmessage\r\n$4\r\nshop\r\n$3\r\nown\r\n"],
 ]);
 
-interface Transcript {
-  readonly name: string;
-  readonly featureLevel: number;
-}
-
-const TRANSCRIPTS: readonly Transcript[] = [
-  { name: "redis-7.0.15.txt", featureLevel: 3 },
-  { name: "collections-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
-  { name: "streams-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
-  { name: "derived-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
-  { name: "scripts-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
-  { name: "added-7.2.11.txt", featureLevel: COLLECTIONS_LEVEL },
-  { name: "fields-8.8.0.txt", featureLevel: LEVEL_12 },
+const TRANSCRIPTS: readonly string[] = [
+  "redis-7.0.15.txt",
+  "collections-7.0.15.txt",
+  "streams-7.0.15.txt",
+  "derived-7.0.15.txt",
+  "scripts-7.0.15.txt",
+  "added-7.2.11.txt",
+  "fields-8.8.0.txt",
 ];
 
 async function differencesIn(
   protocol: string,
   lines: readonly string[],
-  featureLevel: number,
   database = 0,
 ): Promise<readonly string[]> {
-  const talker = Talker.at(featureLevel);
+  const talker = new Talker();
   if (protocol === "RESP3") await talker.command("HELLO", "3");
   const differences: string[] = [];
   if (database !== 0) await talker.command("SELECT", String(database));
@@ -73,19 +66,16 @@ async function differencesIn(
   return differences;
 }
 
-for (const { name, featureLevel } of TRANSCRIPTS) {
+for (const name of TRANSCRIPTS) {
   const path = fileURLToPath(new URL(`testdata/${name}`, import.meta.url));
   for (const part of readFileSync(path, "utf8").split("## ").slice(1)) {
     const [protocol = "", ...lines] = part.split("\n");
     test(`replies are those of Redis, byte for byte: ${protocol}, ${name}`, async () => {
-      assert.deepEqual(await differencesIn(protocol, lines, FEATURE_LEVEL_MAX), []);
+      assert.deepEqual(await differencesIn(protocol, lines), []);
     });
     if (protocol !== "RESP2") continue;
-    test(`the replies are the same at level ${featureLevel}: ${name}`, async () => {
-      assert.deepEqual(await differencesIn(protocol, lines, featureLevel), []);
-    });
     test(`the replies are the same in database 9, and 0 stays empty: ${name}`, async () => {
-      assert.deepEqual(await differencesIn(protocol, lines, FEATURE_LEVEL_MAX, 9), []);
+      assert.deepEqual(await differencesIn(protocol, lines, 9), []);
     });
   }
 }

@@ -118,10 +118,11 @@ test("a command carries a lower limit from level 8 on, outside its fingerprint",
   assert.equal(new Set(fingerprints).size, 1);
 });
 
-test("a write of any kind is staged from level 8 on if it exceeds 4 MiB", () => {
-  const put = encodePut({ key: "k", value: Buffer.alloc(4 * MIB), type: "binary" });
-  const isLargeAt = (level: number) => new LongRules(logAt(level).machine.reader).isLarge(put);
-  assert.deepEqual([7, 8].map(isLargeAt), [false, true]);
+test("a write of any kind is staged if it exceeds 4 MiB", () => {
+  const rules = new LongRules(new KvStateMachine().reader);
+  const isLarge = (bytes: number) =>
+    rules.isLarge(encodePut({ key: "k", value: Buffer.alloc(bytes), type: "binary" }));
+  assert.deepEqual([3 * MIB, 4 * MIB].map(isLarge), [false, true]);
 });
 
 test("an ordinary entry shows few large values", () => {

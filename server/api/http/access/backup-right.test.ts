@@ -1,14 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { decodeCommand, encodeSystemWrite, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
+import { decodeCommand, encodeSystemWrite } from "../../../kv/index.ts";
 import { unmetNeed } from "../../access/needs.ts";
-import { FakeGateway } from "../testing/fake-gateway.ts";
 import { type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
 before(async () => {
-  fixture = await startFixture({}, FakeGateway.at(LEVEL_6 - 1));
+  fixture = await startFixture();
 });
 after(() => fixture.close());
 
@@ -16,14 +14,7 @@ function create(grant: object) {
   return request(fixture.port, "POST /v1/tokens", [], JSON.stringify({ name: "job", ...grant }));
 }
 
-test("a token for backups is refused while older nodes could not read it", async () => {
-  const { status, body } = await create({ backup: true });
-  assert.equal(status, 503);
-  assert.match(body, /"UPGRADING"/u);
-});
-
 test("a token for backups makes and reports backups, and does nothing else", async () => {
-  fixture.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   assert.equal((await create({ backup: true, admin: true })).status, 400);
   const job = JSON.parse((await create({ backup: true })).body);
   const reader = JSON.parse((await create({ roles: [{ prefix: "", may: ["read"] }] })).body);

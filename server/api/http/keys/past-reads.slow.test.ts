@@ -110,16 +110,6 @@ test("a cursor whose revision is compacted says where to go on", async () => {
   assert.deepEqual(valuesOf(await jsonOf(`?cursor=${cursor}`)), ["b=3"]);
 });
 
-test("before the cluster keeps history, cursors name no revision", async () => {
-  const older = await startFixture({}, FakeGateway.at(0));
-  for (const key of ["a", "b"]) await request(older.port, `PUT /v1/kv/${key}`, [], "old");
-  const { cursor } = JSON.parse((await request(older.port, "GET /v1/kv?limit=1")).body);
-  await request(older.port, "PUT /v1/kv/b", [], "new");
-  const rest = await request(older.port, `GET /v1/kv?cursor=${cursor}`);
-  assert.deepEqual(valuesOf(JSON.parse(rest.body)), ["b=new"]);
-  await older.close();
-});
-
 test("history=true shows the versions of a key that are kept, the newest first", async () => {
   await request(port, "DELETE /v1/kv/a");
   await put("a", "4");

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { FakeGateway } from "../testing/fake-gateway.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
@@ -43,15 +42,4 @@ test("a tunnel refuses an invalid line, and what the route within refuses", asyn
   for (const [body, code] of cases) {
     assert.equal(errorCode(await tunnel(body)), code, body.slice(0, 40));
   }
-});
-
-test("below level 8, a long key is missing, and its write asks for the upgrade", async (context) => {
-  const old = await startFixture({}, FakeGateway.at(7));
-  context.after(() => old.close());
-  const path = `/v1/kv/${"k".repeat(1_025)}`;
-  assert.equal((await tunnel(`GET ${path}`, [], old)).status, 404);
-  assert.match(
-    (await tunnel(`PUT ${path}\nv`, [], old)).body,
-    /UPGRADING.*raft-kv upgrade finish/u,
-  );
 });

@@ -3,13 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LIMITS } from "../../../../clients/contract.ts";
-import {
-  encodeLease,
-  encodeSystemWrite,
-  encodeTransaction,
-  FEATURE_LEVEL_MAX,
-} from "../../../kv/index.ts";
-import { LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
+import { encodeLease, encodeSystemWrite, encodeTransaction } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { VALUE_RECORD } from "../../access/settings.ts";
@@ -22,8 +16,8 @@ const TEXT = '€"\x01\x01'.repeat(60_000);
 const BYTES = bytesOf(TEXT);
 const PIECE_BYTES_MAX = 200_000;
 
-async function open(level: number = FEATURE_LEVEL_MAX) {
-  const talker = Talker.at(level);
+async function open() {
+  const talker = new Talker();
   const { gateway, clock } = talker;
   const changes = [{ name: VALUE_RECORD, value: "8000000", ttlMs: 0 }];
   const command = encodeSystemWrite({ compares: [], changes });
@@ -124,15 +118,13 @@ const FIELDS = [
 ] as const;
 const OBJECT = JSON.stringify(Object.fromEntries(FIELDS));
 
-for (const level of [LEVEL_6, LEVEL_8]) {
-  test(`a large job with the fields of a Redis client is sent in pieces at level ${level}`, async () => {
-    const { talker, text } = await open(level);
-    await talker.command("XADD", "q", "1-1", ...FIELDS.flat().map(bytesOf));
-    const claimed = await text("queues/q/claim", "POST");
-    const job = `{"id":"1-1","value":${OBJECT},"type":"json","deliveries":1}`;
-    assert.ok(claimed === `{"jobs":[${job}]}\n`, claimed.slice(0, 200));
-  });
-}
+test("a large job with the fields of a Redis client is sent in pieces", async () => {
+  const { talker, text } = await open();
+  await talker.command("XADD", "q", "1-1", ...FIELDS.flat().map(bytesOf));
+  const claimed = await text("queues/q/claim", "POST");
+  const job = `{"id":"1-1","value":${OBJECT},"type":"json","deliveries":1}`;
+  assert.ok(claimed === `{"jobs":[${job}]}\n`, claimed.slice(0, 200));
+});
 
 test("a list of jobs shows the beginning and the length of such fields", async () => {
   const { talker, text } = await open();

@@ -3,15 +3,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { decodeCommand } from "../../../kv/index.ts";
-import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
-import { FakeGateway } from "../testing/fake-gateway.ts";
 import { request, startFixture } from "../testing/http-fixture.ts";
 import { requestFingerprintOf } from "./retries.ts";
 
 const KEY = "Idempotency-Key: once";
 
-async function start(context: TestContext, level: number) {
-  const fixture = await startFixture({}, FakeGateway.at(level));
+async function start(context: TestContext) {
+  const fixture = await startFixture();
   context.after(() => fixture.close());
   const submit = context.mock.method(fixture.gateway, "submit");
   /** The fingerprint of the request in each submitted command. */
@@ -20,7 +18,7 @@ async function start(context: TestContext, level: number) {
       const command = decodeCommand(write.command);
       return "requestFingerprint" in command ? command.requestFingerprint : undefined;
     });
-  return { port: fixture.port, submit, submitted };
+  return { port: fixture.port, submitted };
 }
 
 function fingerprintOf(line: string, headers: Record<string, string> = {}, body?: string): number {
@@ -36,22 +34,19 @@ test("the fingerprints of requests, which clusters store, never change", () => {
   assert.equal(fingerprintOf("DELETE /v1/kv/a", {}, ""), 82_681_127_130);
 });
 
-test("a command has the fingerprint of its request from level 8 on, if it can be retried", async (context) => {
-  for (const level of [LEVEL_7, LEVEL_8]) {
-    const { port, submitted } = await start(context, level);
-    await request(port, "PUT /v1/kv/a", [KEY], "1");
-    await request(port, "PUT /v1/kv/a", ["Session: s;1;1"], "1");
-    await request(port, "POST /v1/txn", [KEY], '{"then":[{"op":"delete","key":"a"}]}');
-    await request(port, "PUT /v1/kv/a", [], "1");
-    const put = fingerprintOf("PUT /v1/kv/a", {}, "1");
-    const txn = fingerprintOf("POST /v1/txn", {}, '{"then":[{"op":"delete","key":"a"}]}');
-    const expected = level === LEVEL_8 ? [put, put, txn] : [undefined, undefined, undefined];
-    assert.deepEqual(submitted(), [...expected, undefined]);
-  }
+test("a command has the fingerprint of its request if it can be retried", async (context) => {
+  const { port, submitted } = await start(context);
+  await request(port, "PUT /v1/kv/a", [KEY], "1");
+  await request(port, "PUT /v1/kv/a", ["Session: s;1;1"], "1");
+  await request(port, "POST /v1/txn", [KEY], '{"then":[{"op":"delete","key":"a"}]}');
+  await request(port, "PUT /v1/kv/a", [], "1");
+  const put = fingerprintOf("PUT /v1/kv/a", {}, "1");
+  const txn = fingerprintOf("POST /v1/txn", {}, '{"then":[{"op":"delete","key":"a"}]}');
+  assert.deepEqual(submitted(), [put, put, txn, undefined]);
 });
 
 test("a retry may spell its request differently", async (context) => {
-  const { port } = await start(context, LEVEL_8);
+  const { port } = await start(context);
   const body = '{"then":[{"op":"add","key":"a","by":1}]}';
   const reordered = '{ "then": [{ "by": 1, "key": "a", "op": "add" }] }';
   const first = await request(port, "POST /v1/txn", [KEY], body);
@@ -60,7 +55,7 @@ test("a retry may spell its request differently", async (context) => {
 });
 
 test("a request that differs in one part is a conflict", async (context) => {
-  const { port } = await start(context, LEVEL_8);
+  const { port } = await start(context);
   assert.equal((await request(port, "PUT /v1/kv/a", [KEY], "1")).status, 200);
   for (const [line, headers, body] of [
     ["DELETE /v1/kv/a", [], "1"],
@@ -77,17 +72,8 @@ test("a request that differs in one part is a conflict", async (context) => {
   }
 });
 
-test("a write succeeds if the leader has not reached level 8 yet", async (context) => {
-  const { port, submit, submitted } = await start(context, LEVEL_8);
-  submit.mock.mockImplementationOnce((_write, done) =>
-    queueMicrotask(() => done({ kind: "not-applied", reason: "upgrading", leader: undefined })),
-  );
-  assert.equal((await request(port, "PUT /v1/kv/a", [KEY], "1")).status, 200);
-  assert.deepEqual(submitted(), [fingerprintOf("PUT /v1/kv/a", {}, "1"), undefined]);
-});
-
 test("a conflict is submitted again only if release 0.3.0 had another command", async (context) => {
-  const { port, submitted } = await start(context, LEVEL_7);
+  const { port, submitted } = await start(context);
   await request(port, "PUT /v1/kv/a", [KEY], "1");
   for (const [body, commands] of [
     ['{"type":"list","add":[{"value":"a"}]}', 1],

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { LIMITS } from "../../../../clients/contract.ts";
+import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { HISTORY_LEVEL } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
@@ -104,9 +105,11 @@ test("conditions of every kind decide which branch is done", async () => {
 });
 
 test("a condition on changes that the store has forgotten is refused", async (context) => {
-  const { port, close } = await startFixture({}, FakeGateway.at(HISTORY_LEVEL - 1));
+  const { port, close, gateway } = await startFixture({}, FakeGateway.at(HISTORY_LEVEL - 1));
   context.after(close);
   for (const key of ["a", "b"]) await request(port, `PUT /v1/kv/${key}`, [], "1");
+  // The history begins here.
+  gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const compare = [{ start: "a", end: "c", target: "changed", value: 1 }];
   const answer = await request(
     port,

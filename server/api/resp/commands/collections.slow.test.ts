@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 async function inMulti(talker: Talker, ...commands: readonly string[]): Promise<string> {
@@ -72,67 +71,6 @@ test("a range that is removed in parts is gone before the next command runs", as
     .map((words) => `*${words.length}\r\n${words.map((w) => `$${w.length}\r\n${w}\r\n`).join("")}`)
     .join("");
   assert.equal(await talker.say(bytes), ":11001\r\n:1\r\n:1000\r\n");
-});
-
-test("during an upgrade, the commands say what to do", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL - 1);
-  const again = /^-TRYAGAIN this command needs .* 'raft-kv upgrade finish'; nothing was done\r\n$/u;
-  assert.match(await talker.command("HSET", "h", "f", "1"), again);
-  await talker.command("MULTI");
-  assert.match(await talker.command("hset", "h", "f", "1"), again);
-  assert.match(await talker.command("EXEC"), /^-EXECABORT /u);
-});
-
-test("in a cluster that has just started, they wait until the nodes know each other", async () => {
-  const talker = Talker.at(0);
-  talker.isClusterNew = true;
-  assert.equal(await talker.command("PING"), "+PONG\r\n");
-  assert.equal(await talker.command("HSET", "h", "f", "1"), "");
-  assert.equal(await talker.command("HGET", "h", "f"), "");
-  talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
-  assert.equal(await talker.say(""), ":1\r\n$1\r\n1\r\n");
-});
-
-test("every write waits for the feature level of a new cluster", async () => {
-  const manyKeys = `DEL${" k".repeat(10_000)}`;
-  for (const line of ["MOVE a 1", "COPY a b DB 1", "RESTORE a 0 x", "INCR a", manyKeys]) {
-    const talker = Talker.at(0);
-    talker.isClusterNew = true;
-    assert.equal(await talker.command(...line.split(" ")), "");
-    talker.gateway.raiseLevel(LEVEL_6);
-    assert.match(await talker.say(""), /^(?::[01]\r\n|-ERR DUMP payload)/u);
-  }
-});
-
-test("if a new cluster does not become complete, they are refused", async () => {
-  const talker = Talker.at(0);
-  talker.isClusterNew = true;
-  await talker.command("HSET", "h", "f", "1");
-  await talker.command("GET", "a");
-  talker.clock.advance(3_000);
-  const starting = /^-TRYAGAIN not all nodes [^\r]*; nothing was done\r\n/u;
-  const reply = await talker.say("");
-  assert.match(reply, starting);
-  assert(reply.endsWith("\r\n$-1\r\n"));
-  assert.match(await talker.command("HSET", "h", "f", "1"), starting);
-});
-
-async function fill(talker: Talker, key: string, count: number): Promise<void> {
-  for (let left = count; left > 0; left -= 3_000) {
-    await talker.command("RPUSH", key, ...Array<string>(Math.min(left, 3_000)).fill("x"));
-  }
-}
-
-test("at level 5, no command removes a part silently", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  await fill(talker, "l", 6_000);
-  assert.match(await talker.command("LPOP", "l", "5999"), /^-ERR the command has too many /u);
-  assert.equal(await talker.command("LLEN", "l"), ":6000\r\n");
-  assert.equal(await inMulti(talker, "LTRIM l 0 99"), "*1\r\n+OK\r\n");
-  assert.equal(await talker.command("LLEN", "l"), ":100\r\n");
-  await fill(talker, "m", 12_000);
-  assert.equal(await talker.command("LREM", "m", "0", "x"), ":12000\r\n");
-  assert.equal(await talker.command("EXISTS", "m"), ":0\r\n");
 });
 
 test("MEMORY USAGE counts the elements of a collection", async () => {

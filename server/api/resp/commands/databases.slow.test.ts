@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { keyIn } from "../../../kv/index.ts";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { asNode, changeSystem, type Decide } from "../../access/system-change.ts";
 import { type Grant, newToken } from "../../access/token.ts";
 import { issue, requireTokens, type TokenRefusal } from "../../access/tokens.ts";
@@ -200,10 +199,4 @@ test("a token for one database can flush it, and no other", async () => {
   assert.equal(await ask(talker, "FLUSHALL; FLUSHDB; SELECT 2; DBSIZE"), "-NOPERM +OK +OK -NOPERM");
   assert.equal(gateway.reader.withCollections.keyCount, 1);
   assert.match(await ask(talker, "SUBSCRIBE __keyevent@1__:set"), /^subscribe /u);
-});
-
-test("at level 5, FLUSHALL works and other databases are refused with advice", async () => {
-  const talker = new Talker(FakeGateway.at(LEVEL_6 - 1));
-  assert.equal(await ask(talker, "SADD a 1; COPY a b DB 0; FLUSHALL; DBSIZE"), ":1 :1 +OK :0");
-  assert.match(await talker.command("MOVE", "a", "1"), /^-ERR .*'raft-kv upgrade finish'/u);
 });

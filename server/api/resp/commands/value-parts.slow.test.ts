@@ -43,27 +43,25 @@ const WAYS: Readonly<Record<string, (client: Talker, words: string[]) => Promise
   },
 };
 
-for (const level of [7, 8]) {
-  for (const [way, send] of Object.entries(WAYS)) {
-    test(`parts of a value need no copy of its pieces: ${way}, level ${level}`, async (t) => {
-      const client = Talker.at(level);
-      await client.command("SET", "k", "\0".repeat(900_000));
-      const listener = new Talker(client.gateway);
-      await listener.command("PSUBSCRIBE", "__keyevent@0__:*");
-      const spies = [
-        t.mock.getter(PiecedValue.prototype, "bytes"),
-        t.mock.method(SharedValue.prototype, "toString"),
-        t.mock.method(SharedValue.prototype, "blocks"),
-      ];
-      const wholeReads = (): number => spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
-      for (const [command, expected] of EXCHANGES) {
-        const reply = await send(client, command.split(" "));
-        assert.equal(reply.replaceAll("\r\n", " ").trim(), expected, command);
-        assert.equal(wholeReads(), 0, command);
-      }
-      assert.match(listener.sent, /:expire\r\n.*:persist\r\n/su);
-      await client.command("GET", "k");
-      assert.equal(wholeReads(), level === 8 ? 1 : 0);
-    });
-  }
+for (const [way, send] of Object.entries(WAYS)) {
+  test(`parts of a value need no copy of its pieces: ${way}`, async (t) => {
+    const client = new Talker();
+    await client.command("SET", "k", "\0".repeat(900_000));
+    const listener = new Talker(client.gateway);
+    await listener.command("PSUBSCRIBE", "__keyevent@0__:*");
+    const spies = [
+      t.mock.getter(PiecedValue.prototype, "bytes"),
+      t.mock.method(SharedValue.prototype, "toString"),
+      t.mock.method(SharedValue.prototype, "blocks"),
+    ];
+    const wholeReads = (): number => spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
+    for (const [command, expected] of EXCHANGES) {
+      const reply = await send(client, command.split(" "));
+      assert.equal(reply.replaceAll("\r\n", " ").trim(), expected, command);
+      assert.equal(wholeReads(), 0, command);
+    }
+    assert.match(listener.sent, /:expire\r\n.*:persist\r\n/su);
+    await client.command("GET", "k");
+    assert.equal(wholeReads(), 1);
+  });
 }

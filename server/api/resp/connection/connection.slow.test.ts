@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { cursorOf } from "../keys/scan-cursors.ts";
 import { encode, Talker } from "../testing/talker.ts";
-import { GUARANTEED_REQUEST } from "./request-size.ts";
 
 test("replies come in the order of the commands, reads seeing the writes before them", async () => {
   const talker = new Talker();
@@ -32,15 +30,6 @@ test("commands that arrive during a run wait, and form the next run", async () =
   assert.equal(await talker.say(""), "+OK\r\n".repeat(2));
   assert.equal(talker.sent, "+OK\r\n".repeat(3));
   assert.equal(talker.gateway.submitted, 2);
-});
-
-test("at level 5, a run that the log stops is sent again from there", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  await talker.command("SET", "large", "x".repeat(1024 * 1024));
-  const copies = Array.from({ length: 10 }, (_, n) => encode(["COPY", "large", `copy ${n}`]));
-  assert.equal(await talker.say(copies.join("")), ":1\r\n".repeat(10));
-  assert.equal(talker.gateway.reader.keyCount, 11);
-  assert.equal(talker.gateway.submitted, 4);
 });
 
 test("a transaction is one revision, and none at all when a watched key changed", async () => {
@@ -242,29 +231,6 @@ test("EXEC does nothing after a refused WATCH of a key that never existed", asyn
   }
 });
 
-test("at level 5, a transaction has a bounded number of keys, and does nothing beyond it", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  const { keysMax } = GUARANTEED_REQUEST;
-  const inMulti = async (count: number): Promise<string> => {
-    const queued = await talker.say(encode(["MULTI"]) + encode(["INCR", "n"]).repeat(count));
-    assert.equal(queued.match(/QUEUED/gu)?.length, Math.min(count, keysMax));
-    return talker.command("EXEC");
-  };
-  assert.match(await inMulti(keysMax + 1), /^-EXECABORT/u);
-  assert.equal(await talker.command("GET", "n"), "$-1\r\n");
-  assert.match(await inMulti(keysMax), /^\*2000\r\n:1\r\n/u);
-});
-
-test("at level 5, a transaction that could not tell all that it deletes is not done", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  const keys = ["a", "b", "c", "d", "e", "f"];
-  for (const key of keys) await talker.command("SET", key, "x".repeat(1024 * 1024));
-  await talker.command("MULTI");
-  for (const key of keys) await talker.command("GETDEL", key);
-  assert.match(await talker.command("EXEC"), /^-EXECABORT .*more than 4 MiB/u);
-  assert.equal(await talker.command("EXISTS", ...keys), ":6\r\n");
-});
-
 test("more values than one reply may hold are refused, and counting keys reads none", async () => {
   const talker = Talker.withLimits({ keptBytesMax: 4 * 1024 * 1024 });
   await talker.command("SET", "a", "x".repeat(1024 * 1024));
@@ -322,15 +288,15 @@ test("keys do not share a cursor", () => {
   assert.equal(cursors.size, count);
 });
 
-test("at level 5, after a refused SELECT nothing is done before one that works", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
+test("after a refused SELECT nothing is done before one that works", async () => {
+  const talker = new Talker();
   await talker.command("SET", "a", "of database 0");
   const refused = /^-ERR nothing is executed after a refused SELECT; select a database again/u;
-  // The commands are sent together, as `redis-cli -n 3` and ioredis with `db: 3` do.
-  const lines = ["SELECT 3", "SET a 3", "FLUSHDB", "PING", "MULTI", "DEL a", "EXEC", "GET a"];
+  // The commands are sent together, as `redis-cli -n 99` and ioredis with `db: 99` do.
+  const lines = ["SELECT 99", "SET a 3", "FLUSHDB", "PING", "MULTI", "DEL a", "EXEC", "GET a"];
   const replies = await talker.say(lines.map((line) => encode(line.split(" "))).join(""));
   const [first = "", ...others] = replies.trimEnd().split("\r\n");
-  assert.match(first, /^-ERR DB index is out of range: .*'raft-kv upgrade finish'/u);
+  assert.equal(first, "-ERR DB index is out of range");
   assert.equal(others.length, lines.length - 1);
   for (const reply of others) assert.match(reply, refused);
   for (const words of [["HELLO", "3"], ["CLIENT", "SETNAME", "x"], ["INFO"], ["HELLO", "2"]]) {
@@ -345,10 +311,10 @@ test("at level 5, after a refused SELECT nothing is done before one that works",
   assert.equal(await talker.command("EXISTS", "a"), ":1\r\n");
 });
 
-test("at level 5, a SELECT within MULTI does not let the rest of it happen in another database", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
+test("a refused SELECT within MULTI does not let the rest of it happen in another database", async () => {
+  const talker = new Talker();
   await talker.command("SET", "a", "of database 0");
-  const lines = ["MULTI", "SELECT 3", "FLUSHDB", "SET a 3", "EXEC", "SET a 3"];
+  const lines = ["MULTI", "SELECT 99", "FLUSHDB", "SET a 3", "EXEC", "SET a 3"];
   const replies = await talker.say(lines.map((line) => encode(line.split(" "))).join(""));
   assert.match(
     replies,
@@ -357,7 +323,7 @@ test("at level 5, a SELECT within MULTI does not let the rest of it happen in an
   // A SELECT that is never executed does not return to database 0, either.
   await talker.command("SELECT", "0");
   await talker.command("MULTI");
-  await talker.command("SELECT", "3");
+  await talker.command("SELECT", "99");
   await talker.command("SELECT", "0");
   assert.equal(await talker.command("DISCARD"), "+OK\r\n");
   assert.match(await talker.command("SET", "a", "3"), /^-ERR nothing is executed/u);

@@ -1,30 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 const KEYS = Array.from({ length: 2_001 }, (_, at) => `k${at}`);
 const multi = (name: string): string =>
   [["MULTI"], ...KEYS.map((key) => [name, key]), ["EXEC"]].map(encode).join("");
 
-test("below level 6, only writes are limited to 2,000 keys", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  assert.equal(await talker.command("EXISTS", ...KEYS), ":0\r\n");
-  assert.match(await talker.say(multi("GET")), /\*2001\r\n/u);
-  assert.match(await talker.command("DEL", ...KEYS), /at most 2000 keys/u);
-  assert.match(await talker.command("WATCH", ...KEYS), /at most 2000 keys/u);
-  assert.match(await talker.say(multi("INCR")), /at most 2000 keys\r\n-EXECABORT/u);
-});
-
-test("at level 6, commands, transactions and watches have the budget", async () => {
-  const talker = Talker.at(LEVEL_6);
+test("commands, transactions and watches have the budget", async () => {
+  const talker = new Talker();
   assert.equal(await talker.command("WATCH", ...KEYS), "+OK\r\n");
   assert.match(await talker.say(multi("INCR")), /\*2001\r\n:1\r\n/u);
   assert.equal(await talker.command("DEL", ...KEYS), ":2001\r\n");
 });
 
 test("a command beyond the budget is refused with its size, and the connection goes on", async () => {
-  const talker = Talker.at(LEVEL_6);
+  const talker = new Talker();
   const value = Buffer.from(`$1000000\r\n${"x".repeat(1_000_000)}\r\n`);
   talker.connection.receive(Buffer.from("*42\r\n$5\r\nRPUSH\r\n$1\r\nk\r\n"));
   for (let left = 39; left > 0; left -= 1) talker.connection.receive(value);
@@ -42,7 +32,7 @@ test("a command beyond the budget is refused with its size, and the connection g
 });
 
 test("an oversized argument is skipped, also in a pipeline and a transaction", async () => {
-  const talker = Talker.at(LEVEL_6);
+  const talker = new Talker();
   const oversized = ["SET", "k", "x".repeat(1024 * 1024 + 1), "EX", "60"];
   const refusal = "-ERR a value has 1048577 bytes, and the limit is 1048576; .*value=N.*\r\n";
   const pipeline = [["SET", "k", "old"], oversized, ["GET", "k"]].map(encode).join("");
@@ -53,7 +43,7 @@ test("an oversized argument is skipped, also in a pipeline and a transaction", a
 });
 
 test("a large command is compiled as long work, after the earlier commands", async (context) => {
-  const talker = Talker.at(LEVEL_6, { longWorkArguments: 100 });
+  const talker = Talker.withLimits({ longWorkArguments: 100 });
   const { mock } = context.mock.method(talker.gateway, "doLongWork");
   const commands = [
     ["RPUSH", "k", "a"],
@@ -67,22 +57,16 @@ test("a large command is compiled as long work, after the earlier commands", asy
 
 test("an edit beyond the limit on values names the limit, and how to raise it", async () => {
   const most = 1024 * 1024;
-  const advices = [
-    { level: COLLECTIONS_LEVEL, advice: "raft-kv upgrade finish" },
-    { level: LEVEL_8, advice: "raft-kv settings value=N" },
+  const talker = new Talker();
+  await talker.command("SET", "full", "x".repeat(most));
+  const edits = [
+    ["APPEND", "full", "x"],
+    ["SETRANGE", "k", `${most}`, "x"],
+    ["SETBIT", "k", `${8 * most}`, "1"],
+    ["BITFIELD", "k", "SET", "u8", `${8 * most}`, "1"],
   ];
-  for (const { level, advice } of advices) {
-    const talker = Talker.at(level);
-    await talker.command("SET", "full", "x".repeat(most));
-    const edits = [
-      ["APPEND", "full", "x"],
-      ["SETRANGE", "k", `${most}`, "x"],
-      ["SETBIT", "k", `${8 * most}`, "1"],
-      ["BITFIELD", "k", "SET", "u8", `${8 * most}`, "1"],
-    ];
-    const refusal = `^-ERR string exceeds maximum allowed size .* is ${most}\\. .*${advice}`;
-    for (const edit of edits) {
-      assert.match(await talker.command(...edit), new RegExp(refusal, "u"));
-    }
+  const refusal = `^-ERR string exceeds maximum allowed size .* is ${most}\\. .*raft-kv settings value=N`;
+  for (const edit of edits) {
+    assert.match(await talker.command(...edit), new RegExp(refusal, "u"));
   }
 });

@@ -1,14 +1,13 @@
-/** What the limit on a value means for edits and for scripts, at each feature level. */
+/** What the limit on a value means for edits and for scripts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeSystemWrite } from "../../../kv/index.ts";
-import { LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
+import { encodeSystemWrite, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
+import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { VALUE_RECORD } from "../../access/settings.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 type Words = readonly string[];
 
-const MIB = 1024 * 1024;
 const CALL = "return redis.call(unpack(ARGV))";
 /** The ways to send a command. Each returns the command's own reply. */
 const WAYS: Readonly<Record<string, (talker: Talker, words: Words) => Promise<string>>> = {
@@ -58,8 +57,8 @@ const BEYOND: readonly Words[] = [
 ];
 
 for (const [way, send] of Object.entries(WAYS)) {
-  test(`from level 9 on, a string above the limit takes edits that keep its length (${way})`, async () => {
-    const talker = await withLongString(LEVEL_9);
+  test(`a string above the limit takes edits that keep its length (${way})`, async () => {
+    const talker = await withLongString(FEATURE_LEVEL_MAX);
     for (const [words, reply] of WITHIN) assert.equal(await send(talker, words), reply, words[0]);
     for (const words of BEYOND) assert.match(await send(talker, words), TOO_LONG, words.join());
     assert.equal(
@@ -69,33 +68,26 @@ for (const [way, send] of Object.entries(WAYS)) {
     assert.equal(await talker.command("EXISTS", "new"), ":0\r\n");
   });
 
-  test(`at level 8, an edit that ends above the limit is refused (${way})`, async () => {
+  test(`the log of level 8 refuses an edit that ends above the limit (${way})`, async () => {
     const talker = await withLongString(LEVEL_8);
     for (const [words] of WITHIN) assert.match(await send(talker, words), TOO_LONG, words[0]);
   });
 
-  test(`from level 9 on, a HyperLogLog above the limit changes unless it grows (${way})`, async () => {
+  test(`a HyperLogLog above the limit changes unless it grows (${way})`, async () => {
     const many = Array.from({ length: 3_000 }, (_, at) => `${at}`);
-    for (const level of [LEVEL_8, LEVEL_9]) {
-      const talker = Talker.at(level);
-      await talker.command("PFADD", "dense", ...many);
-      await talker.command("PFADD", "sparse", ...many.slice(0, 100));
-      await limitValues(talker, 100);
-      const isAllowed = level === LEVEL_9;
-      assert.match(await send(talker, ["PFADD", "dense", "a", "b"]), isAllowed ? /^:1/u : TOO_LONG);
-      for (const key of ["dense", "sparse"]) {
-        assert.match(
-          await send(talker, ["PFMERGE", key, "sparse"]),
-          isAllowed ? /^\+OK/u : TOO_LONG,
-        );
-      }
-      assert.match(await send(talker, ["PFADD", "sparse", "a", "b"]), TOO_LONG);
-      assert.match(await send(talker, ["PFMERGE", "new", "dense"]), TOO_LONG);
+    const talker = new Talker();
+    await talker.command("PFADD", "dense", ...many);
+    await talker.command("PFADD", "sparse", ...many.slice(0, 100));
+    await limitValues(talker, 100);
+    assert.match(await send(talker, ["PFADD", "dense", "a", "b"]), /^:1/u);
+    for (const key of ["dense", "sparse"]) {
+      assert.match(await send(talker, ["PFMERGE", key, "sparse"]), /^\+OK/u);
     }
+    assert.match(await send(talker, ["PFADD", "sparse", "a", "b"]), TOO_LONG);
+    assert.match(await send(talker, ["PFMERGE", "new", "dense"]), TOO_LONG);
   });
 }
 
-/** Release 0.4.0 bound the commands of a script only by the limits of the log. */
 const BUILDING: readonly string[] = [
   "redis.call('set', 'string', text)",
   "redis.call('append', 'appended', text)",
@@ -110,25 +102,10 @@ function build(talker: Talker, bytes: number, lua: string): Promise<string> {
   return talker.command("EVAL", `local text = string.rep('x', ${bytes}) ${lua} return 1`, "0");
 }
 
-for (const level of [LEVEL_6, LEVEL_7]) {
-  test(`at level ${level}, a script stores a string above 4 MiB, as in release 0.4.0`, async () => {
-    const talker = Talker.at(level);
-    const stores = "redis.call('set', 'k', text) redis.call('bitop', 'not', 'other', 'k')";
-    assert.equal(await build(talker, 4 * MIB + 1, stores), ":1\r\n");
-    for (const key of ["k", "other"]) {
-      assert.equal(talker.gateway.reader.get(key)?.value.length, 4 * MIB + 1);
-    }
-    assert.match(await build(talker, 4 * MIB + 1, "redis.call('rpush', 'l', text)"), /^-/u);
-    assert.match(await build(talker, 4 * MIB + 1, "redis.call('publish', 'c', text)"), TOO_LONG);
-    assert.match(await build(talker, 1, "redis.call('append', 'k', text)"), TOO_LONG);
-  });
-}
-
-test("a lower limit on values binds scripts only from level 8 on", async () => {
-  const talker = Talker.at(LEVEL_7);
-  await limitValues(talker, 200);
+test("a lower limit on values binds scripts", async () => {
+  const talker = new Talker();
   for (const lua of BUILDING) assert.equal(await build(talker, 1_000, lua), ":1\r\n", lua);
   await talker.command("FLUSHALL");
-  talker.gateway.raiseLevel(LEVEL_8);
+  await limitValues(talker, 200);
   for (const lua of BUILDING) assert.match(await build(talker, 1_000, lua), TOO_LONG, lua);
 });

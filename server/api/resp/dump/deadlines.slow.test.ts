@@ -1,7 +1,6 @@
 /** DUMP and RESTORE of hashes whose fields expire. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_11 } from "../../../kv/testing/levels.ts";
 import { finish } from "../execution/steps.ts";
 import { Talker } from "../testing/talker.ts";
 import { length, littleEndian, payloadOf, string } from "./payload.ts";
@@ -72,14 +71,13 @@ test("fields that are past are left out, and a hash of only those just deletes",
   assert.equal(await talker.command("EXISTS", "h"), ":0\r\n");
 });
 
-test("a time that is too far, or a cluster before its upgrade, leaves the key as it is", async () => {
-  for (const [talker, payload, error] of [
-    [new Talker(), payloadWith([0, 2 ** 60]), /cannot store a hash with a field that expires/u],
-    [Talker.at(LEVEL_11), OWN_DUMP, /^-TRYAGAIN/u],
-  ] as const) {
-    await talker.command("SET", "h", "old");
-    assert.match(await talker.command("RESTORE", "h", "0", payload, "REPLACE"), error);
-    assert.equal(await talker.command("GET", "h"), "$3\r\nold\r\n");
-  }
-  assert.equal(await Talker.at(LEVEL_11).command("RESTORE", "h", "0", payloadWith([0])), OK);
+test("a time that is too far leaves the key as it is", async () => {
+  const talker = new Talker();
+  await talker.command("SET", "h", "old");
+  assert.match(
+    await talker.command("RESTORE", "h", "0", payloadWith([0, 2 ** 60]), "REPLACE"),
+    /cannot store a hash with a field that expires/u,
+  );
+  assert.equal(await talker.command("GET", "h"), "$3\r\nold\r\n");
+  assert.equal(await talker.command("RESTORE", "h", "0", payloadWith([0]), "REPLACE"), OK);
 });

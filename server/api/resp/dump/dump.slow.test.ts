@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { STREAM_LIMITS } from "../../../../clients/rdb/index.ts";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
-import { LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { finish } from "../execution/steps.ts";
 import { Talker } from "../testing/talker.ts";
 import { length, payloadOf, string } from "./payload.ts";
@@ -33,8 +31,8 @@ const VALUES: Readonly<
   empty: [["XGROUP CREATE K g $ MKSTREAM"], ["XINFO STREAM K", "XINFO GROUPS K"]],
 };
 
-async function filled(level: number = FEATURE_LEVEL_MAX) {
-  const talker = Talker.at(level);
+async function filled() {
+  const talker = new Talker();
   const say = async (lines: readonly string[], key: string): Promise<string> => {
     let replies = "";
     for (const line of lines)
@@ -170,9 +168,4 @@ test("a payload may be longer than a value", async () => {
     await talker.command("RESTORE", "longer", "0", value),
     /cannot store a string of more/u,
   );
-});
-
-test("RESTORE waits for the upgrade of the cluster, and DUMP does not", async () => {
-  const { talker, dump } = await filled(LEVEL_6 - 1);
-  assert.match(await talker.command("RESTORE", "copy", "0", await dump("list")), /^-TRYAGAIN/u);
 });

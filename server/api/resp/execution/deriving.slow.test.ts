@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/testing/levels.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -25,18 +24,16 @@ test("a SORT whose patterns read too much is refused, and stores nothing", async
 
 test("a slow command at the leader is done if its reply says so, and only then", async () => {
   const outcomes = new Set<boolean>();
-  for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
-    for (const workMs of [0, 60, 400, 6_000]) {
-      for (const line of ["PFADD to a", "PFMERGE to", "SORT from STORE to"]) {
-        const client = Talker.at(level);
-        await client.command("RPUSH", "from", "1");
-        client.gateway.workMs = workMs;
-        const isDone = !(await client.say(`${line}\r\n`)).startsWith("-");
-        const which = `${line} at level ${level} in ${workMs} ms`;
-        assert.equal(await client.command("EXISTS", "to"), `:${Number(isDone)}\r\n`, which);
-        if (level === LEVEL_6 && workMs < 1_000) assert.ok(isDone, which);
-        outcomes.add(isDone);
-      }
+  for (const workMs of [0, 60, 400, 6_000]) {
+    for (const line of ["PFADD to a", "PFMERGE to", "SORT from STORE to"]) {
+      const client = new Talker();
+      await client.command("RPUSH", "from", "1");
+      client.gateway.workMs = workMs;
+      const isDone = !(await client.say(`${line}\r\n`)).startsWith("-");
+      const which = `${line} in ${workMs} ms`;
+      assert.equal(await client.command("EXISTS", "to"), `:${Number(isDone)}\r\n`, which);
+      if (workMs < 1_000) assert.ok(isDone, which);
+      outcomes.add(isDone);
     }
   }
   assert.equal(outcomes.size, 2);

@@ -1,8 +1,8 @@
 /** The limit on the reply of a transaction does not count large values that no reply shows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodePut } from "../../../kv/index.ts";
-import { LEVEL_7, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
+import { encodePut, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
+import { LEVEL_8 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 type Words = readonly string[];
@@ -44,19 +44,19 @@ const FAILING: readonly (readonly [Words, string])[] = [
   [["RENAMENX", "small", "k"], ":0\r\n"],
 ];
 
-test("writes whose condition fails count no value from level 9 on, unless they have GET", async () => {
-  const talker = await talkerAt(LEVEL_9);
+test("writes whose condition fails count no value, unless they have GET", async () => {
+  const talker = await talkerAt(FEATURE_LEVEL_MAX);
   for (const [words, reply] of FAILING) assert.equal(await transact(talker, words), replies(reply));
   assert.match(await transact(talker, ["SET", "k", "v", "NX", "GET"]), /^-.*reply/u);
   assert.equal(await talker.command("SET", "small", "v", "NX", "GET"), "$1\r\n1\r\n");
 });
 
-test("at level 8, such writes are refused as in the release that had that level", async () => {
+test("the log of level 8 returns the value to such writes, which then counts", async () => {
   assert.match(await transact(await talkerAt(LEVEL_8), ["SET", "k", "v", "NX"]), /^-.*reply/u);
 });
 
 test("short replies about a large value count as they are", async () => {
-  const talker = await talkerAt(LEVEL_8);
+  const talker = await talkerAt(FEATURE_LEVEL_MAX);
   const cases: readonly (readonly [Words, string])[] = [
     [["BITCOUNT", "k", "10", "19"], ":10\r\n"],
     [["BITPOS", "k", "1", "-2"], `:${8 * VALUE_BYTES - 9}\r\n`],
@@ -77,13 +77,11 @@ test("a range of bits has the same reply, whether its part is read or the whole 
     const ones = start < 0 && end < 0 && start > end ? 0 : some.replaceAll("0", "").length;
     return `:${ones}\r\n:${some.includes("0") ? first + some.indexOf("0") : -1}\r\n`;
   });
-  for (const level of [LEVEL_7, LEVEL_8]) {
-    const talker = Talker.at(level);
-    await talker.command("SET", "k", value);
-    const commands = ranges.flatMap(([start, end]) => [
-      ["BITCOUNT", "k", `${start}`, `${end}`, "BIT"],
-      ["BITPOS", "k", "0", `${start}`, `${end}`, "BIT"],
-    ]);
-    assert.equal(await talker.say(commands.map(encode).join("")), expected.join(""));
-  }
+  const talker = new Talker();
+  await talker.command("SET", "k", value);
+  const commands = ranges.flatMap(([start, end]) => [
+    ["BITCOUNT", "k", `${start}`, `${end}`, "BIT"],
+    ["BITPOS", "k", "0", `${start}`, `${end}`, "BIT"],
+  ]);
+  assert.equal(await talker.say(commands.map(encode).join("")), expected.join(""));
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 /** The command is compiled `delayMs` before the log gets it. Returns the error of PEXPIRETIME. */
@@ -37,10 +36,6 @@ test("PEXPIRETIME returns the time of RESTORE with ABSTTL", async () => {
 
 test("a deadline from an old reading of the cluster time does not shorten a key's life", async () => {
   assert.equal(await errorAfter(new Talker(), "PEXPIREAT k", 5_000), 5_000);
-});
-
-test("below feature level 6, the log gets only the duration", async () => {
-  assert.equal(await errorAfter(Talker.at(COLLECTIONS_LEVEL), "PEXPIREAT k", 30), 30 + 1);
 });
 
 const AFTER_PAST = [

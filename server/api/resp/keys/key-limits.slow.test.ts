@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
-import { LEVEL_7, LEVEL_8 } from "../../../kv/testing/levels.ts";
-import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { TOO_SLOW_PATTERN } from "./glob.ts";
 import { ScanCursors } from "./scan-cursors.ts";
 
-const LONG = "k".repeat(1_100);
 const LONGEST = "k".repeat(16_384);
 const BEYOND = `${LONGEST}k`;
 
@@ -77,9 +73,8 @@ function wordsOf(line: string, key: string): readonly string[] {
   return line.split(" ").map((word) => (word === "#" ? key : word));
 }
 
-async function filled(level: number = FEATURE_LEVEL_MAX): Promise<Talker> {
-  const gateway = FakeGateway.at(level);
-  const talker = new Talker(gateway);
+async function filled(): Promise<Talker> {
+  const talker = new Talker();
   await talker.say(FILLING.map((line) => encode(line.split(" "))).join(""));
   return talker;
 }
@@ -113,36 +108,16 @@ test("a command may create the longest key, and no longer one", async () => {
   }
 });
 
-test("below level 8, a long key is missing for reads, and other commands ask for the upgrade", async () => {
-  const talker = await filled(LEVEL_7);
-  for (const line of READS) {
-    const missing = await talker.command(...wordsOf(line, "missing"));
-    assert.equal(await talker.command(...wordsOf(line, LONG)), missing, line);
-  }
-  const advice = /at most 1024 bytes .*raft-kv upgrade finish/u;
-  for (const line of [...OTHERS_WITHOUT_KEY, ...CREATING]) {
-    assert.match(await talker.command(...wordsOf(line, LONG)), advice, line);
-  }
-  assert.match(
-    await talker.command("EVAL", "return redis.call('get', KEYS[1])", "1", LONG),
-    advice,
-  );
-  const sorting = "redis.call('sort', 'l', 'by', ARGV[1], 'store', 't') return 1";
-  assert.equal(await talker.command("EVAL", sorting, "0", `${LONG}*`), ":1\r\n");
-});
-
-test("WATCH of a key of 1,024 bytes sees that key alone, at every level", async () => {
+test("WATCH of a key of 1,024 bytes sees that key alone", async () => {
   const key = "k".repeat(1_024);
-  for (const level of [LEVEL_7, LEVEL_8]) {
-    const talker = await filled(level);
-    const afterWriting = async (written: string): Promise<string> => {
-      await talker.command("WATCH", key);
-      await talker.command("SET", written, "v");
-      return talker.say([["MULTI"], ["SET", "a", "1"], ["EXEC"]].map(encode).join(""));
-    };
-    assert.match(await afterWriting(`${key}k`), /\*1\r\n\+OK\r\n$/u);
-    assert.match(await afterWriting(key), /\*-1\r\n$/u);
-  }
+  const talker = await filled();
+  const afterWriting = async (written: string): Promise<string> => {
+    await talker.command("WATCH", key);
+    await talker.command("SET", written, "v");
+    return talker.say([["MULTI"], ["SET", "a", "1"], ["EXEC"]].map(encode).join(""));
+  };
+  assert.match(await afterWriting(`${key}k`), /\*1\r\n\+OK\r\n$/u);
+  assert.match(await afterWriting(key), /\*-1\r\n$/u);
 });
 
 test("a client can subscribe to the events of the longest key", async () => {
@@ -188,8 +163,8 @@ test("a pattern that takes too long for a long key gets no event of that key", a
   assert.equal(talker.sent.split("pmessage").length - 1, 1);
 });
 
-test("below level 8, commands with conditions take a key of 1,024 bytes", async () => {
-  const talker = await filled(LEVEL_7);
+test("commands with conditions take a key of 1,024 bytes", async () => {
+  const talker = await filled();
   const key = "k".repeat(1_024);
   await talker.command("SADD", key, "2");
   assert.equal(await talker.command("SUNIONSTORE", "t", "e", key), ":2\r\n");

@@ -1,12 +1,31 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/testing/levels.ts";
+import { decodeCall, isCall } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
+import { isSuspectCall } from "./call-text.ts";
 
 const UNLOCK = `if redis.call("get", KEYS[1]) == ARGV[1] then
   return redis.call("del", KEYS[1])
 else return 0 end`;
+
+const TOO_LONG = /^-TRYAGAIN the leader failed while it had this script, which takes too long/u;
+
+/**
+ * The leader fails at the first attempt of each script. The second attempt then has the limit on
+ * the steps of a short script, and does not go on as long work, which hides that limit.
+ */
+function withSuspects(): Talker {
+  const client = new Talker();
+  const { gateway } = client;
+  const submit = gateway.submit.bind(gateway);
+  gateway.submit = (write, done) => {
+    const call = isCall(write.command) ? decodeCall(write.command) : undefined;
+    if (call === undefined || isSuspectCall(call.payload)) submit(write, done);
+    else done({ kind: "not-applied", reason: "leader-silent", leader: undefined });
+  };
+  return client;
+}
 
 test("a script reads and writes as one step", async () => {
   const client = new Talker();
@@ -53,25 +72,25 @@ test("the writes of a script before its error are kept", async () => {
   assert.equal(await client.command("GET", "a"), "$1\r\n2\r\n");
 });
 
-test("at level 5, a script that runs too long has done nothing", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a suspect script that runs too long has done nothing", async () => {
+  const client = withSuspects();
   const script = "redis.call('set', 'a', '1') while true do pcall(redis.call, 'incr', 'a') end";
-  assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
+  assert.match(await client.command("EVAL", script, "0"), TOO_LONG);
   assert.equal(await client.command("GET", "a"), "$-1\r\n");
   assert.equal(await client.command("EVAL", "return 'well'", "0"), "$4\r\nwell\r\n");
 });
 
-test("at level 5, NaN does not lift the limit of a script", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("NaN does not lift the limit of a suspect script", async () => {
+  const client = withSuspects();
   for (const text of ["string.rep('x', 0/0)", "string.rep('', 1/0)"]) {
     const script = `local text = ${text} for n = 1, 9000000 do end return text`;
-    assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
+    assert.match(await client.command("EVAL", script, "0"), TOO_LONG);
     assert.equal(await client.command("EVAL", `return ${text}`, "0"), "$0\r\n\r\n");
   }
 });
 
-test("at level 5, a script whose single steps take long has done nothing", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a suspect script whose single steps take long has done nothing", async () => {
+  const client = withSuspects();
   const list = "local list = {} for n = 1, 100000 do list[n] = '' end for n = 1, 300 do";
   for (const script of [
     `${list} table.concat(list) end`,
@@ -80,20 +99,17 @@ test("at level 5, a script whose single steps take long has done nothing", async
     `${list} table.maxn(list) end`,
     "table.insert({}, -100000000, 1)",
   ]) {
-    assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
+    assert.match(await client.command("EVAL", script, "0"), TOO_LONG);
   }
   client.gateway.workMs = 30;
   const comparing = "for n = 1, 9999 do local isLess = 'a' < 'b' end";
-  assert.match(await client.command("EVAL", comparing, "0"), /^-ERR the script runs too long/u);
+  assert.match(await client.command("EVAL", comparing, "0"), TOO_LONG);
 });
 
-test("at level 5, a script cannot flood the log of its node", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a suspect script cannot flood the log of its node", async () => {
+  const client = withSuspects();
   const many = "for n = 1, 20000 do redis.log(redis.LOG_WARNING, ARGV[1]) end";
-  assert.match(
-    await client.command("EVAL", many, "0", "x".repeat(2_000)),
-    /^-ERR the script runs/u,
-  );
+  assert.match(await client.command("EVAL", many, "0", "x".repeat(2_000)), TOO_LONG);
   const { logged } = client.gateway;
   assert(logged.length < 1_000, `${logged.length} lines`);
   assert.equal(logged[0], "x".repeat(1_024));
@@ -109,8 +125,8 @@ test("a long script cannot flood the log either, and the next script may log aga
   assert.equal(logged.at(-1), "next");
 });
 
-test("at level 5, functions for long texts cost as much as they do", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("functions for long texts cost as much as they do", async () => {
+  const client = withSuspects();
   for (const script of [
     "return string.find(string.rep('a', 3000), '[' .. string.rep('x', 100000) .. ']')",
     "return tonumber(string.rep('1', 2000000), 16)",
@@ -119,12 +135,12 @@ test("at level 5, functions for long texts cost as much as they do", async () =>
     "return #cjson.decode('[' .. string.rep('1,', 5500000) .. '1]')",
   ]) {
     const answer = await client.command("EVAL", script, "0");
-    assert.match(answer.slice(0, 99), /^-ERR the script runs too long/u, script);
+    assert.match(answer.slice(0, 99), TOO_LONG, script);
   }
 });
 
-test("at level 5, a table that contains others many times is not written out without end", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a table that contains others many times is not written out without end", async () => {
+  const client = withSuspects();
   const nested = "local t = {} for n = 1, 21 do t = {t, t} end";
   const itself = "local t = {} for n = 1, 3 do t[n] = t end";
   for (const script of [
@@ -134,22 +150,22 @@ test("at level 5, a table that contains others many times is not written out wit
     "return #string.gsub(string.rep('a', 300), 'a', string.rep('b', 1000000))",
   ]) {
     const answer = await client.command("EVAL", script, "0");
-    assert.match(answer.slice(0, 99), /^-ERR the script runs too long/u, script);
+    assert.match(answer.slice(0, 99), TOO_LONG, script);
   }
   assert.equal(await client.command("EVAL", "return {{1, 2}}", "0"), "*1\r\n*2\r\n:1\r\n:2\r\n");
 });
 
-test("at level 5, a script whose commands take long has done nothing", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a suspect script whose commands take long has done nothing", async () => {
+  const client = withSuspects();
   client.gateway.workMs = 30;
   const script = "for n = 1, 9 do redis.call('incr', 'a') end";
-  assert.match(await client.command("EVAL", script, "0"), /^-ERR the script runs too long/u);
+  assert.match(await client.command("EVAL", script, "0"), TOO_LONG);
   assert.equal(await client.command("GET", "a"), "$-1\r\n");
   assert.equal(await client.command("EVAL", "return redis.call('incr', 'a')", "0"), ":1\r\n");
 });
 
-test("at level 5, the commands of a script, or of a transaction with scripts, have a fifth of a second", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("the commands of a suspect script, or of its transaction, have a tenth of a second", async () => {
+  const client = withSuspects();
   const together = async (count: number): Promise<string> => {
     await client.command("MULTI");
     for (let left = count; left > 0; left -= 1) {
@@ -157,23 +173,26 @@ test("at level 5, the commands of a script, or of a transaction with scripts, ha
     }
     return await client.command("EXEC");
   };
-  client.gateway.workMs = 5;
+  client.gateway.workMs = 2.5;
   assert.match(await together(12), /^\*12\r\n/u);
-  assert.match(await together(60), /^-ERR the script runs too long/u);
+  assert.match(await together(60), TOO_LONG);
   assert.equal(await client.command("GET", "a"), "$2\r\n12\r\n");
   const counting = "for n = 1, ARGV[1] do redis.call('incr', 'a') end return 1";
   assert.equal(await client.command("EVAL", counting, "0", "25"), ":1\r\n");
-  assert.match(await client.command("EVAL", counting, "0", "50"), /^-ERR the script runs too/u);
+  assert.match(await client.command("EVAL", counting, "0", "50"), TOO_LONG);
 });
 
-test("at level 5, a script ends as soon as it has written too much", async () => {
-  const client = Talker.at(COLLECTIONS_LEVEL);
+test("a script ends as soon as it has written too much", async () => {
+  const client = new Talker();
   const script = `local text = string.rep("x", 1000000)
     for n = 1, 100 do redis.pcall("set", n, text) redis.pcall("publish", "count", n) end`;
   const listener = new Talker(client.gateway, client.accounts);
   await listener.command("SUBSCRIBE", "count");
   const before = listener.sent.length;
-  assert.match(await client.command("EVAL", script, "0"), /^-ERR the script reads or writes too/u);
+  assert.match(
+    await client.command("EVAL", script, "0"),
+    /^-ERR the command writes more than \d+ bytes/u,
+  );
   assert.equal(await client.command("DBSIZE"), ":0\r\n");
   assert.equal(listener.sent.length, before);
 });

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PausableReader } from "../../../kv/4-read-only/reader/pausable-reader.ts";
-import { COLLECTIONS_LEVEL, LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
+import { BUDGET_RECORDS, encodeSystemWrite, FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
+import { LEVEL_8, LEVEL_9 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -78,7 +79,7 @@ async function wordsOf(client: Talker, command: string): Promise<string> {
 }
 
 test("a consumer is inactive since it last got a pending entry, and idle since it asked", async () => {
-  const client = await withGroup(LEVEL_9);
+  const client = await withGroup(FEATURE_LEVEL_MAX);
   const { clocks } = client.gateway;
   for (const id of ["1", "2", "3"]) await ask(client, `XADD s ${id} f v`);
   for (const [command, times] of [
@@ -113,7 +114,7 @@ for (const [command, equalTimes] of [
   ["XINFO STREAM s FULL", /1-0 ann (:\d+) :1 2-0 bob \1 :1 .* bob seen-time \1 .*-time \1$/u],
 ] as const) {
   test(`${command} gives all times as of one moment`, async () => {
-    const client = await withGroup(LEVEL_9);
+    const client = await withGroup(FEATURE_LEVEL_MAX);
     for (const [at, name] of ["ann", "bob"].entries()) {
       await ask(client, `XADD s ${at + 1} f v`);
       await ask(client, `XREADGROUP GROUP g ${name} STREAMS s >`);
@@ -129,22 +130,22 @@ for (const [command, equalTimes] of [
   });
 }
 
-for (const levels of [[LEVEL_8], [LEVEL_8, LEVEL_9], [LEVEL_9]]) {
-  test(`only a new cluster has the fields of Redis 7.2 at once: levels ${levels}`, async () => {
+for (const levels of [[LEVEL_8, FEATURE_LEVEL_MAX], [FEATURE_LEVEL_MAX]]) {
+  test(`an upgraded cluster has the fields of Redis 7.2, like a new one: levels ${levels}`, async () => {
     const client = await withGroup(...levels);
     await ask(client, "XGROUP CREATECONSUMER s g ann");
     for (const command of ["XINFO CONSUMERS s g", "XINFO STREAM s FULL"]) {
       for (const sent of [command, `EVAL return(redis.call(unpack(ARGV))) 0 ${command}`]) {
         const words = await wordsOf(client, sent);
         assert.match(words, /name ann/u);
-        assert.equal(/active\S* :-1$/u.test(words), levels[0] === LEVEL_9, sent);
+        assert.match(words, /active\S* :-1$/u, sent);
       }
     }
   });
 }
 
 test("the lag of a group leaves out entries that were trimmed before it read them", async () => {
-  const client = await withGroup(COLLECTIONS_LEVEL);
+  const client = await withGroup(FEATURE_LEVEL_MAX);
   for (const id of ["1", "2", "3", "4", "5"]) await ask(client, `XADD s ${id} f v`);
   await ask(client, "XREADGROUP GROUP g ann COUNT 1 STREAMS s >");
   for (const length of [4, 2, 0]) {
@@ -167,7 +168,7 @@ test("from level 9 on, a group that reads on behind a trim has a true lag again"
 });
 
 test("deleting a group frees the active times of its consumers", async () => {
-  const client = await withGroup(LEVEL_9);
+  const client = await withGroup(FEATURE_LEVEL_MAX);
   await ask(client, "XADD s 1 f v");
   const before = await ask(client, "MEMORY USAGE s");
   await ask(client, "XGROUP CREATE s h 0");
@@ -274,41 +275,36 @@ test("commands that concern many entries are done to the end", async () => {
   assert.equal(await ask(talker, "XLEN s"), ":10\r\n");
 });
 
-async function fill(talker: Talker, thousands: number): Promise<void> {
-  for (let round = 0; round < thousands; round += 1) {
-    await talker.say("XADD s * f v\r\n".repeat(1_000));
-  }
+/** Returns a client with a stream that has more entries than the budget lets a command remove. */
+async function withLongStream(): Promise<Talker> {
+  const talker = new Talker();
+  const changes = [{ name: BUDGET_RECORDS.elementsMax, value: "10000", ttlMs: 0 }];
+  const command = encodeSystemWrite({ compares: [], changes });
+  await new Promise((resolve) => talker.gateway.submit({ command, forward: true }, resolve));
+  for (let round = 0; round < 12; round += 1) await talker.say("XADD s * f v\r\n".repeat(1_000));
+  return talker;
 }
 
-test("at level 5, XADD leaves as many entries as it says, however many have to go", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  await fill(talker, 12);
+test("XADD leaves as many entries as it says, however many have to go", async () => {
+  const talker = await withLongStream();
   const replies = await talker.say("XADD s MAXLEN 10 * f v\r\nXLEN s\r\nXADD s * f v\r\n");
   assert.match(replies, /^\$\d+\r\n\d+-\d+\r\n:10\r\n\$/u);
-  await fill(talker, 6);
-  await ask(talker, "MULTI");
-  await ask(talker, "XADD s MAXLEN = 10 * f v");
-  assert.match(await ask(talker, "EXEC"), /^-EXECABORT /u);
-  const script = "return redis.call('XADD', 's', 'MAXLEN', ARGV[1], '10', '*', 'f', 'v')";
-  assert.match(await talker.command("EVAL", script, "1", "s", "="), /^-ERR the entry /u);
-  assert.match(await talker.command("EVAL", script, "1", "s", "~"), /^\$/u);
-  assert.equal(await ask(talker, "XLEN s"), ":6002\r\n");
 });
 
-test("at level 5, an entry that was added is answered, whatever becomes of the others", async () => {
-  const talker = Talker.at(COLLECTIONS_LEVEL);
-  await fill(talker, 12);
+test("an entry that was added is answered, whatever becomes of the others", async () => {
+  const talker = await withLongStream();
   const { gateway } = talker;
   const submit = gateway.submit.bind(gateway);
   let submitted = 0;
   gateway.submit = (...parts) => {
     submitted += 1;
-    if (submitted > 1) gateway.writeOutcome = REFUSED;
+    // The budget refuses the whole command, and the first part adds the entry.
+    if (submitted > 2) gateway.writeOutcome = REFUSED;
     submit(...parts);
   };
   const add = ["XADD", "s", "MAXLEN", "10", "*", "f", "v"];
   assert.match(await talker.vainCommand(...add), /^\$\d+\r\n\d+-\d+\r\n$/u);
-  assert.equal(submitted, 3);
+  assert.equal(submitted, 4);
   assert.match(await talker.vainCommand(...add), /^-CLUSTERDOWN /u);
 });
 

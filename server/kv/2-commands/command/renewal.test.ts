@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LIMITS } from "../../../../clients/contract.ts";
-import { claimOf } from "../../../api/http/queues/stream-claim.ts";
+import { renewalOf } from "../../../api/http/queues/jobs.ts";
 import { withAuthor } from "./author.ts";
 import { encodePut } from "./command.ts";
 import { ENVELOPE_VERSION } from "./envelope.ts";
@@ -18,7 +18,7 @@ const ID = "\x01".repeat(16);
 const receipts = Array.from({ length: LIMITS.jobsMax }, () => ({ id: ID, revision: 3 }));
 const QUEUE = { kind: "change-queue", key: "q" } as const;
 const BY_RECEIPT = { ...QUEUE, change: { does: "renew", receipts, visibilityMs: 5 } } as const;
-const BY_ID = { kind: "change-stream", key: "q", change: claimOf([ID], 0, true) } as const;
+const BY_ID = { kind: "change-stream", key: "q", change: renewalOf([ID]) } as const;
 
 test("A renewal is recognised with an author, a session and an envelope", () => {
   const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
@@ -38,7 +38,7 @@ test("A renewal is recognised with an author, a session and an envelope", () => 
 test("A command that does anything else is no renewal", () => {
   const expiry = { kind: "ttl", ttlMs: 5 } as const;
   const expire = { kind: "set-expiry", key: "k", expiry, when: "always" } as const;
-  const delivery = { ...BY_ID, change: claimOf([ID], 0, false) };
+  const delivery = { ...BY_ID, change: { ...BY_ID.change, onlyIds: false } };
   const compares = [{ kind: "exists", key: "k", operand: true }] as const;
   const others = [
     new Uint8Array(0),

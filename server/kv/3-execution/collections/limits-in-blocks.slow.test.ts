@@ -96,14 +96,3 @@ test("a block removes a limited number of elements from a collection that it has
   assert.deepEqual(results[1], { kind: "refused", reason: "too-many-keys", at: 0 });
   assert.equal(lengthOf(log, "t"), 15_000);
 });
-
-test("a draft is full when its script would exceed the limits of a block", () => {
-  const log = newLog();
-  block(log, push("short"));
-  for (let item = 0; item < 6; item += 1) block(log, push(LARGE));
-  const draft = log.machine.reader.draft(log.time, 0, 0);
-  for (let item = 0; item < 4; item += 1) draft.do({ kind: "operation", operation: POP });
-  assert.equal(draft.isFull, false);
-  for (let item = 0; item < 3; item += 1) draft.do({ kind: "operation", operation: POP });
-  assert.equal(draft.isFull, true);
-});

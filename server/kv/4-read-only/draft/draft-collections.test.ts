@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
-import type { StreamChange } from "../../2-commands/command/stream-operation.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
-import { ZERO_ID } from "../../3-execution/formats/stream-id.ts";
-import { packFields } from "../../3-execution/formats/stream-records.ts";
-import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
+import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
 
+const FLAGS_AT = 2;
+const IS_TRIED = 0x80;
 const ALWAYS = { when: "always", than: "any" } as const;
 const ALL = { by: "rank", first: 0, last: -1, reverse: false } as const;
 
@@ -23,8 +22,8 @@ function step(operation: Operation<string>): Step<string> {
 }
 
 function opened(): LogWriter {
-  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
-  log.raiseLevel(5);
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   for (const [name, score] of [
     ["a", 3],
     ["b", 1],
@@ -93,39 +92,9 @@ test("the effects are a run of the kept steps that changed something", () => {
   const command = decodeCommand(draft.effects()?.command ?? Buffer.alloc(0));
   assert(command.kind === "run" && command.run[0]?.kind === "block");
   const block = { kind: "block", compares: command.run[0].compares, steps: kept } as const;
-  assert.deepEqual(draft.effects()?.command, encodeRun([block], {}));
-});
-
-test("a draft is full when its stream deliveries would make the reply too large", () => {
-  const log = opened();
-  const change = (one: StreamChange<string>): Step<string> =>
-    step({ kind: "change-stream", key: "s", change: one });
-  const added = { does: "add", id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
-  const group = { group: "g", after: ZERO_ID, read: undefined, makesStream: true } as const;
-  log.apply(encodeRun([change({ does: "create-group", ...group })], {}));
-  const value = packFields(["f", "v".repeat(1_000_000)]);
-  for (let left = 9; left > 0; left -= 1) log.apply(encodeRun([change({ ...added, value })], {}));
-  const reading = { group: "g", consumer: "c", limit: 9 } as const;
-  const draft = log.machine.reader.draft(log.time, 0, log.time);
-  const first = draft.do(change({ does: "deliver", ...reading, isForgotten: false }));
-  assert(first.kind === "elements");
-  assert.equal(first.items.length, 3, "one command alone is always possible");
-  assert.ok(!draft.isFull);
-  draft.do(change({ does: "deliver-again", ...reading, after: ZERO_ID }));
-  assert.ok(draft.isFull);
-});
-
-test("a step with too many elements is refused as too-many-keys, not as too-large", () => {
-  const log = opened();
-  const draft = log.machine.reader.draft(log.time, 0, log.time);
-  const elements = Array.from({ length: 2_501 }, (_, at) => {
-    return { name: `m${at}`, value: "", score: at };
-  });
-  const many = { kind: "set-elements", key: "many", of: "sorted-set", ...ALWAYS } as const;
-  const refused = draft.do(step({ ...many, elements }));
-  assert.deepEqual(refused, { kind: "refused", reason: "too-many-keys", at: 0 });
-  const done = draft.do(step({ ...many, elements: elements.slice(1) }));
-  assert.equal(done.kind, "changed");
+  const tried = encodeRun([block], {});
+  tried.writeUInt8(tried.readUInt8(FLAGS_AT) | IS_TRIED, FLAGS_AT);
+  assert.deepEqual(draft.effects()?.command, tried);
 });
 
 test("reading the key count in a draft counts as a range read", () => {
@@ -150,7 +119,7 @@ test("undoing a script that read too many keys keeps the conditions of earlier s
 
 test("a draft logs deletions only for existing keys, and conditions for absent keys", () => {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(6);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   log.apply(encodeRun([step(scored("a", 1))], {}));
   const draft = log.machine.reader.draft(log.time, 0, log.time);
   const plain = { kind: "delete", condition: { kind: "none" }, wantPrevious: false } as const;
@@ -187,7 +156,7 @@ test("a draft logs deletions only for existing keys, and conditions for absent k
 
 test("effects that are next in the log check expiring and expired keys, not absent keys", () => {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(6);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const expiry = { kind: "ttl", ttlMs: 100 } as const;
   const rest = { type: "binary", condition: { kind: "none" }, wantPrevious: false } as const;
   log.apply(encodeRun([step({ kind: "put", key: "lock", value: "", expiry, ...rest })], {}));

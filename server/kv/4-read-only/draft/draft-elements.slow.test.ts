@@ -13,7 +13,7 @@ import type {
   Visit,
 } from "../../1-store/records/record-store.ts";
 import { COLLECTION_PREFIX_BYTES } from "../../3-execution/formats/element-key.ts";
-import { IdleMeter } from "../level-5/idle-meter.ts";
+import { Meter } from "../dry-run/meter.ts";
 import { DraftChanges } from "./draft-changes.ts";
 import { DraftElements } from "./draft-elements.ts";
 
@@ -26,6 +26,17 @@ const WRITTEN = {
   principal: 0,
 } as const;
 const EVERYTHING: KeyRange = { start: rangeOf(""), end: undefined };
+
+/** Counts no work, so it stops nothing. */
+class IdleMeter extends Meter {
+  constructor() {
+    super({ elementsMax: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY }, "script");
+  }
+
+  override spend(): void {}
+
+  override hold(): void {}
+}
 
 /** Counts the records that scans visit. */
 class CountingStore extends PackedStore {

@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
-import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
+import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { encodePut } from "../../index.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { LEVEL_6, LEVEL_7 } from "../../testing/levels.ts";
 import { DraftStore } from "../draft/draft-store.ts";
 import type { KvReader } from "../reader/reader.ts";
 
@@ -14,9 +13,9 @@ const MIB = 1024 * 1024;
 const SMALL = 32 * MIB;
 const MEDIUM = 64 * MIB;
 
-function readerAt(level: number): KvReader {
+function newReader(): KvReader {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(level);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   return log.machine.reader;
 }
 
@@ -26,8 +25,8 @@ function pushing(megabytes: number): Step<string> {
   return { kind: "operation", operation };
 }
 
-function limitOf(step: Step<string>, roomBytes: number, level = LEVEL_7): string | undefined {
-  const result = readerAt(level).refusalByMemory(encodeRun([step], {}), roomBytes);
+function limitOf(step: Step<string>, roomBytes: number): string | undefined {
+  const result = newReader().refusalByMemory(encodeRun([step], {}), roomBytes);
   const refusal = result?.kind === "run" ? result.results[0] : result;
   return refusal?.kind === "refused" ? refusal.excess?.limit : refusal?.kind;
 }
@@ -36,10 +35,6 @@ test("A command with too many bytes for the smallest member is refused", () => {
   assert.equal(limitOf(pushing(8), SMALL), undefined);
   assert.equal(limitOf(pushing(13), SMALL), "memory");
   assert.equal(limitOf(pushing(13), MEDIUM), undefined);
-});
-
-test("At level 6, the refusal names a limit that release 0.3.0 can read", () => {
-  assert.equal(limitOf(pushing(13), SMALL, LEVEL_6), "bytes");
 });
 
 test("A command with too many changes for the smallest member is refused", () => {
@@ -52,7 +47,7 @@ test("A command with too many changes for the smallest member is refused", () =>
 });
 
 test("A script is stopped when its effects are too large for the smallest member", () => {
-  const draft = readerAt(LEVEL_6).draft(0, 0, 0, true, SMALL);
+  const draft = newReader().draft(0, 0, 0, true, SMALL);
   draft.do(pushing(8));
   assert.equal(draft.isFull, false);
   draft.do(pushing(5));
@@ -61,7 +56,7 @@ test("A script is stopped when its effects are too large for the smallest member
 
 test("A range delete stops collecting keys at the memory of the smallest member", (context) => {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(LEVEL_7);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const value = Buffer.of(1);
   const plain = { condition: { kind: "none" }, session: undefined, wantPrevious: false } as const;
   for (let at = 0; at < 300; at += 1) {
@@ -79,7 +74,7 @@ test("A range delete stops collecting keys at the memory of the smallest member"
 
 test("A removal by rank stops collecting names at the memory of the smallest member", (context) => {
   const log = new LogWriter(new KvStateMachine());
-  log.raiseLevel(LEVEL_7);
+  log.raiseLevel(FEATURE_LEVEL_MAX);
   const elements = Array.from({ length: 300 }, (_, score) => {
     return { name: `${score}`.padEnd(1_000), value: "", score };
   });
