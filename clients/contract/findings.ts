@@ -24,8 +24,11 @@ const findingFields = {
   text,
   /** A command that solves the problem, or an instruction. */
   advice: text,
-  /** For programs, since the words may change. lost-disk: the member may have lost its disk. */
-  adviceKind: optional(wordLike("lost-disk")),
+  /**
+   * For programs, since the words may change. lost-disk: the member may have lost its disk.
+   * old-cluster: the member's version is too new for a rolling upgrade of this cluster.
+   */
+  adviceKind: optional(wordLike("lost-disk", "old-cluster")),
 } as const;
 export interface Finding extends Infer<typeof findingFields> {}
 export const findingSchema: Schema<Finding> = object(findingFields);

@@ -30,6 +30,7 @@ export type EventCode =
   | "founding-failed"
   | "removed"
   | "founders-missing"
+  | "old-cluster"
   | "disk-empty"
   | "uncalled"
   | "catching-up"

@@ -1,6 +1,6 @@
 /**
  * Why a leadership has ended: the reason for programs, as in the log and the metrics, and its cause
- * for people. The last five are the replica's reasons for a transfer. A released reason stays.
+ * for people. The last six are the replica's reasons for a transfer. A released reason stays.
  */
 export const STEP_DOWNS = {
   backlog: "writes kept timing out on the full links of this node",
@@ -14,4 +14,5 @@ export const STEP_DOWNS = {
   stopping: "this node transferred leadership before it stopped",
   "no-room": "this node transferred leadership because it had no room",
   outvoted: "this node transferred leadership because its state differs from the majority's",
+  "old-cluster": "this node transferred leadership because only older members serve the cluster",
 } as const;

@@ -37,8 +37,6 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   wanted?(now: ClusterTime): readonly Uint8Array[];
   /** `roomBytes`: how much of the result of a long entry is needed on this node. */
   apply(entries: readonly Entry[], answer: OnResult<Result>, roomBytes?: number): void;
-  /** The first deadline of a lease or a lock; Infinity if there is none (long-work/). */
-  readonly nextLeaseDeadline?: ClusterTime;
   /**
    * The first deadline after a time that needs no entry, such as the end of a job's delay; Infinity
    * if there is none. The time is logged for it, too. The search may take a few milliseconds.

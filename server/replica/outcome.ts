@@ -39,7 +39,7 @@ export type Refusal =
   | "no-leader"
   | "not-leader"
   | Overload
-  /** An overload whose cause is not told, as between members below feature level 9. */
+  /** An overload whose cause is not told. */
   | "overloaded"
   /**
    * The leader that got this call (requests/calls.ts) fell silent, perhaps because of the call.

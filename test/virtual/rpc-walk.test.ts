@@ -45,7 +45,7 @@ function describe({ term, message }: Envelope): string | undefined {
 
 function describeAny(message: PeerMessage): string | undefined {
   if (message.kind === "raft") return describe(message.envelope);
-  if (message.kind === "logged-forward") return "forwards a client's write";
+  if (message.kind === "forward") return "forwards a client's write";
   return message.kind === "forward-results" ? "result of the write" : undefined;
 }
 

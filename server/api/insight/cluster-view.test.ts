@@ -65,7 +65,6 @@ class Watched {
       sessionCrowdedness: () => 0,
       historyFullness: () => 0,
       limitUses: () => [],
-      hasInheritedErrors: () => false,
     });
     const ask = (_members: readonly Member[], done: typeof this.answerOf): void => {
       this.questions += 1;

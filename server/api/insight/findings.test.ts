@@ -159,20 +159,6 @@ test("A cluster with a leader has a majority, whoever fails to report", () => {
   assert.deepEqual(codes(unheard, {}, { needed: 3 }), ["not-heard 3"]);
 });
 
-test("Only a founder that does not run may have to be removed", () => {
-  const members = [member(1), member(2), member(3, { isHeard: false, reason: "ECONNREFUSED" })];
-  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 2, voters: 3 };
-  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
-  const found = findingsOf(
-    { ...cluster, votersHeard: 2, members, upgrade: null },
-    { ...known, wallMs: 1e12, unmet: [2, 3] },
-  );
-  assert.deepEqual(
-    found.filter(({ advice }) => advice.includes("member remove")).map(({ nodeId }) => nodeId),
-    [3],
-  );
-});
-
 test("A node that has lost its disk does not blame the network for the others' silence", () => {
   const silent = { isHeard: false, reason: "403 WRONG_INCARNATION" };
   const members = [member(1), member(2, silent), member(3, silent)];
@@ -187,17 +173,6 @@ test("A node that has lost its disk does not blame the network for the others' s
     found.map(({ advice }) => advice),
     [startDoubt.advice],
   );
-});
-
-test("an upgraded cluster is advised to turn the legacy errors off", () => {
-  const members = [member(1)];
-  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 1, voters: 1 };
-  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
-  const [found] = findingsOf(
-    { ...cluster, votersHeard: 1, members, upgrade: null },
-    { ...known, wallMs: 1e12, hasInheritedErrors: true },
-  );
-  assert.match(found?.advice ?? "", /^raft-kv settings legacy-errors=off/u);
 });
 
 test("a backup that failed or never came is a finding, which says neither where nor why", () => {

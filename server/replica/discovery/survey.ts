@@ -131,7 +131,6 @@ export class Surveyor {
       (outcome) => {
         if (outcome.kind === "upgraded") outcome.stream.close();
         else if (outcome.kind === "answered") end(this.#replyOf(outcome.note), true);
-        else if (outcome.reason.startsWith("404")) end(silence("it runs an older version"));
         else end(silence(outcome.reason));
       },
     );

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Role, type TransferStarted, wallClockOf } from "../../../raft/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../platform/features.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 
 const SELF = 1;
@@ -18,10 +19,9 @@ class Bench {
   /** The members to which leadership was to be transferred, once for each attempt. */
   readonly offers: number[] = [];
   transferResult: TransferStarted = "started";
-  timesProposed = 0;
   /** Wall clocks of empty lists of commands. */
   readonly told: number[] = [];
-  featureLevel = 0;
+  featureLevel = LOWEST_SERVED_LEVEL;
   wanted: readonly Uint8Array[] = [];
   readonly submitted: Uint8Array[] = [];
   readonly #decide: (() => void)[] = [];
@@ -45,10 +45,6 @@ class Bench {
         lastTime: 0,
         stopTime: () => {
           this.timesStopped += 1;
-        },
-        proposeTime: () => {
-          this.timesProposed += 1;
-          return { kind: "overloaded" };
         },
         propose: (data) => {
           const place = { group: 0, term: 1, index: 8, time: 100 } as const;
@@ -173,9 +169,9 @@ describe("a leader whose disk is full", () => {
   test("writes no time entries", () => {
     const bench = new Bench();
     bench.tick("leader", false);
-    assert.equal(bench.timesProposed, 0);
+    assert.equal(bench.told.length, 0);
     bench.tick("leader", true);
-    assert.equal(bench.timesProposed, 1);
+    assert.equal(bench.told.length, 1);
   });
 });
 
@@ -190,12 +186,15 @@ test("A transfer that is under way keeps the reason with which it began", () => 
   assert.equal(bench.duties.transferReason, "stopping");
 });
 
-test("what is due is told its time by the wall clock once all members can read that", () => {
+test("a leader proposes nothing until it has a served level, and then tells its wall clock", () => {
   const bench = new Bench();
+  bench.wanted = [Uint8Array.of(1)];
+  bench.featureLevel = LOWEST_SERVED_LEVEL - 1;
   bench.tick("leader", true);
-  bench.featureLevel = 3;
+  assert.deepEqual([bench.told, bench.submitted], [[], []]);
+  bench.featureLevel = LOWEST_SERVED_LEVEL;
   bench.tick("leader", true);
-  assert.deepEqual([bench.timesProposed, bench.told], [1, [1_700_000_000_000]]);
+  assert.deepEqual([bench.told, bench.submitted], [[1_700_000_000_000], bench.wanted]);
 });
 
 test("what the machine wants is proposed by a leader, and then what it wants next", () => {

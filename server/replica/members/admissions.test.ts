@@ -28,7 +28,6 @@ function leaderWith(third: Member, refusal?: ChangeRefusal) {
       status: () => ({ id: 1, progress: [] }) as Partial<RaftStatus> as RaftStatus,
     },
     changes: { refusalOf: () => refusal, propose: (change) => proposed.push(change) },
-    machine: { featureLevel: 5 },
     log: { info: () => {}, warn: () => {} },
     electionTimeoutMs: 250,
   });

@@ -72,6 +72,7 @@ function setUp({
     place: "1=10.0.0.1:9001/10.0.0.1:8001",
     isLinked: (id) => linked.has(id),
     isCaughtUp: () => leader.hasBroughtUp,
+    levelDoubt: () => undefined,
     remember: (done) => remembered.push(done),
     log: { info: log, warn: log, error: log },
     startedAtMs: 0,

@@ -23,11 +23,9 @@ import type { Configuration, LogIndex, MonotonicMs, RaftNode } from "../../../ra
 import type { Founder } from "../../../storage/index.ts";
 import type { ReplicaLog } from "../options.ts";
 import type { Claim, PeerInfo } from "../peer/index.ts";
-import { type Doubt, eventOfDoubt, explainDoubt, type StartDoubt } from "./start-doubt.ts";
+import { DoubtNotice, NOTICE_AFTER_MS } from "./doubt-notice.ts";
+import type { Doubt, StartDoubt } from "./start-doubt.ts";
 
-/** Founders that start together connect within this time, and an election ends within it. */
-const NOTICE_AFTER_MS = 2_000;
-const NOTICE_EVERY_MS = 60_000;
 /** Limited, because anybody can send a claim. */
 const CLAIMANTS_MAX = 16;
 
@@ -56,6 +54,8 @@ export interface BootstrapParts {
   readonly isLinked: (id: number) => boolean;
   /** Whether a linearizable read of this node was granted and applied. */
   readonly isCaughtUp: () => boolean;
+  /** Why the cluster has no level that this node serves (feature-levels.ts). */
+  readonly levelDoubt: () => Doubt | undefined;
   /** Stores durably that this node may vote, so that later starts need not check again. */
   readonly remember: (done: () => void) => void;
   readonly log: ReplicaLog;
@@ -73,17 +73,15 @@ export class Bootstrap {
   #hasFounded = false;
   /** Callers that claim to know this node from another cluster, but cannot prove it. */
   readonly #claimants = new Set<number>();
-  #noticeAtMs: MonotonicMs;
+  readonly #notice: DoubtNotice;
   /** When this node last knew a leader. */
   #followedAtMs: MonotonicMs | undefined;
-  #noticed: string | undefined;
-  #doubted: StartDoubt | undefined;
 
   constructor(parts: BootstrapParts) {
     this.#parts = parts;
     this.#mayVote = parts.mayVote;
     if (parts.doubted !== undefined) this.#claimants.add(parts.doubted.caller.id);
-    this.#noticeAtMs = parts.startedAtMs + NOTICE_AFTER_MS;
+    this.#notice = new DoubtNotice({ ...parts, ownWords: () => this.#ownWords() });
   }
 
   /** Whether nothing was ever added to the log here. */
@@ -113,9 +111,9 @@ export class Bootstrap {
     return true;
   }
 
-  /** Why this node does not vote, if that has lasted for a while. */
+  /** Why this node does not vote or serve, if that has lasted for a while. */
   get startDoubt(): StartDoubt | undefined {
-    return this.#mayVote ? undefined : this.#doubted;
+    return this.#notice.shown;
   }
 
   claimed({ caller, incarnation, isProven }: Claim): void {
@@ -133,21 +131,25 @@ export class Bootstrap {
   }
 
   tick(nowMs: MonotonicMs): void {
-    if (!this.#mayVote) this.#considerVoting(nowMs);
-    if (this.#parts.node.role === "leader") this.#identifyOne(nowMs);
+    const { node, levelDoubt, isQuiet } = this.#parts;
+    const doubt = this.#mayVote ? undefined : this.#considerVoting(nowMs);
+    // Older members also explain why no leader reaches an empty disk.
+    this.#notice.tick(levelDoubt() ?? (isQuiet === true ? undefined : doubt), nowMs);
+    if (node.role === "leader") this.#identifyOne(nowMs);
   }
 
-  #considerVoting(nowMs: MonotonicMs): void {
+  /** Returns why this node may not vote yet. */
+  #considerVoting(nowMs: MonotonicMs): Doubt | undefined {
     const { node, isCaughtUp, remember } = this.#parts;
     const doubt = isCaughtUp() ? undefined : this.#doubt(nowMs);
     if (doubt !== undefined) {
       if (node.leaderId !== 0) this.#followedAtMs = nowMs;
-      if (this.#parts.isQuiet !== true) this.#notice(this.#shown(doubt, nowMs), nowMs);
-      return;
+      return this.#shown(doubt, nowMs);
     }
     this.#mayVote = true;
     this.#hasFounded = !isCaughtUp();
     remember(() => node.allowVoting());
+    return undefined;
   }
 
   #doubt(nowMs: MonotonicMs): Doubt | undefined {
@@ -186,19 +188,6 @@ export class Bootstrap {
   #isListening(nowMs: MonotonicMs): boolean {
     const { startedAtMs, listenMs, node } = this.#parts;
     return node.configuration.members.length === 1 && nowMs - startedAtMs < listenMs;
-  }
-
-  #notice(doubt: Doubt, nowMs: MonotonicMs): void {
-    const { kind, members } = doubt;
-    const notice = `${kind} ${members.toSorted((one, other) => one - other).join()}`;
-    const hasChanged = this.#noticed !== undefined && this.#noticed !== notice;
-    if (nowMs < this.#noticeAtMs && !hasChanged) return;
-    this.#noticed = notice;
-    this.#noticeAtMs = nowMs + NOTICE_EVERY_MS;
-    this.#doubted = explainDoubt(doubt, this.#ownWords());
-    const { text, advice } = this.#doubted;
-    const level = kind === "following" ? "info" : "warn";
-    this.#parts.log[level]({ event: eventOfDoubt(doubt), members }, `${text}. ${advice}`);
   }
 
   /** The argument of the command: this member's id, and the same id with its addresses. */

@@ -29,15 +29,14 @@ export class Members<Result> {
   readonly #promotions: Promotions | undefined;
 
   constructor(options: ReplicaOptions<Result>, deps: Deps<Result>) {
-    const { machine, log, timing, storage, processIncarnation } = options;
+    const { log, timing, storage, processIncarnation } = options;
     const { nodeId: self } = storage.identity;
     const { electionTimeoutMs } = timing;
     const hearMembersMs = 2 * electionTimeoutMs;
-    this.admissions = new Admissions({ ...deps, machine, log, electionTimeoutMs });
-    this.#atLeader = new MembersAtLeader({ ...deps, machine, hearMembersMs });
+    this.admissions = new Admissions({ ...deps, log, electionTimeoutMs });
+    this.#atLeader = new MembersAtLeader({ ...deps, hearMembersMs });
     this.questions = new MemberQuestions({
       ...deps,
-      machine,
       self,
       firstId: processIncarnation,
       timeoutMs: timing.requestTimeoutMs,

@@ -1,4 +1,4 @@
-/** Explains why a node with an empty disk does not vote yet, and what to do about it. */
+/** Explains why a node does not vote or serve yet, and what to do about it. */
 import type { NodeId } from "../../../raft/index.ts";
 import type { EventCode } from "../../platform/event-code.ts";
 import type { SnapshotProgress } from "../peer/index.ts";
@@ -12,7 +12,7 @@ export interface Doubt {
 export interface StartDoubt {
   readonly text: string;
   readonly advice: string;
-  readonly adviceKind?: "lost-disk";
+  readonly adviceKind?: "lost-disk" | "old-cluster";
 }
 
 /** A node without data cannot know whether the others still have the majority that changes need. */
@@ -80,6 +80,13 @@ const WORDS = {
       "does not serve requests until it is a member again",
     advice: "Run at one of them:",
   },
+  /** The cluster is below the lowest served level (feature-levels.ts). */
+  older: {
+    event: "old-cluster",
+    text: "a rolling upgrade needs a finished upgrade to 1.1.0, and these members run an older release or have not finished that upgrade",
+    advice:
+      "Nothing is lost. Start this node with its previous version again, upgrade all nodes to 1.1.0, and run raft-kv upgrade finish. Or take a backup, stop all nodes, and start this version on each.",
+  },
 } as const;
 
 /** The advice for these doubts ends with the command that replaces this member. */
@@ -89,6 +96,7 @@ const LOST_DISK: readonly Doubt["kind"][] = ["other-id", "wiped", "claimed", "re
 export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt {
   const { text, advice } = WORDS[kind];
   const told = members.length === 0 ? text : `${text} (${members.join(", ")})`;
+  if (kind === "older") return { text: told, advice, adviceKind: "old-cluster" };
   if (!LOST_DISK.includes(kind)) return { text: told, advice };
   return { text: told, advice: `${advice} raft-kv member replace ${own}`, adviceKind: "lost-disk" };
 }

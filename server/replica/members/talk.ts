@@ -80,7 +80,6 @@ export const GENERAL_REFUSALS = [
   "repairing",
   "disputed",
   "fenced",
-  "upgrading",
   "survivor",
   /** Only the token of an admin can change members. */
   "forbidden",

@@ -3,8 +3,7 @@
  * its own connections, so that no message of Raft waits behind it. They are closed soon after the
  * last question.
  *
- * A report is text in a header. Members of releases without reports answer that the path does not
- * exist, which also shows that they are up.
+ * A report is text in a header.
  */
 import type { Clock, Member, Timer } from "../../../raft/index.ts";
 import type { Conversation, PeerCaller } from "./outbound/member-calls.ts";
@@ -76,10 +75,7 @@ export class MemberReports {
             roundTripMs: this.#clock.now() - askedMs,
           });
         } else if (outcome.kind === "upgraded") end(silent("it misunderstood"));
-        else
-          end(
-            silent(outcome.reason.startsWith("404") ? "it runs an older version" : outcome.reason),
-          );
+        else end(silent(outcome.reason));
       },
     );
   }

@@ -4,6 +4,7 @@ import { afterEach, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { Envelope } from "../../../raft/index.ts";
 import { answerToCall } from "../../kv/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../platform/features.ts";
 import { Dial, type DialOutcome } from "./outbound/dial.ts";
 import { DUPLICATE, OTHER_DISK, PeerCaller } from "./outbound/member-calls.ts";
 import { StreamCarrier } from "./outbound/stream-carrier.ts";
@@ -52,6 +53,8 @@ function forwardOf(sequence: number): Forward {
   return { kind: "forward", ...ids, requests };
 }
 
+const LEVELS = { featureLevel: LOWEST_SERVED_LEVEL, lowestLevel: LOWEST_SERVED_LEVEL };
+
 function append(index: number, byteLength = 10): Envelope {
   const entries = [commandEntry(index, byteLength)];
   const prev = { prevLogIndex: index - 1, prevLogTerm: 7, commitIndex: 0 };
@@ -61,10 +64,10 @@ function append(index: number, byteLength = 10): Envelope {
 test("a handshake tells each side who the other is", TIMEOUT, async () => {
   const [first, second] = await pair();
   assert.deepEqual(first.events, [
-    { kind: "up", info: { id: 2, incarnation: 102, fresh: false, featureLevel: 2 } },
+    { kind: "up", info: { id: 2, incarnation: 102, fresh: false, ...LEVELS } },
   ]);
   assert.deepEqual(second.events, [
-    { kind: "up", info: { id: 1, incarnation: 101, fresh: false, featureLevel: 2 } },
+    { kind: "up", info: { id: 1, incarnation: 101, fresh: false, ...LEVELS } },
   ]);
 });
 
@@ -75,7 +78,7 @@ test("a node without a past says so", TIMEOUT, async () => {
   first.transport.setMembers([first.member, second.member]);
   await first.untilUp(2);
   assert.deepEqual(first.events, [
-    { kind: "up", info: { id: 2, incarnation: 102, fresh: true, featureLevel: 2 } },
+    { kind: "up", info: { id: 2, incarnation: 102, fresh: true, ...LEVELS } },
   ]);
 });
 
@@ -255,7 +258,12 @@ test("a forward that waited when the link broke is never sent", TIMEOUT, async (
 /** Opens a connection, and returns a function that tells whether a keep-alive on it is answered. */
 async function dial(from: LoopbackNode, to: LoopbackNode): Promise<() => Promise<boolean>> {
   const { clock, network } = from;
-  const self = { ...from.member, incarnation: 101, clusterId: "loopback", featureLevel: 2 };
+  const self = {
+    ...from.member,
+    incarnation: 101,
+    clusterId: "loopback",
+    featureLevel: LOWEST_SERVED_LEVEL,
+  };
   const caller = new PeerCaller({
     self: { ...self, secrets: [SECRET] },
     clock,

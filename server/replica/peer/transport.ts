@@ -16,11 +16,13 @@ export interface PeerInfo {
   readonly fresh: boolean;
   /** The highest feature level of the log that its version supports. */
   readonly featureLevel: number;
-  /** The largest result that its memory allows. Releases up to 0.3.0 do not say. */
+  /** The lowest level at which its version serves. Release 1.1.0 serves all, and does not say. */
+  readonly lowestLevel?: number | undefined;
+  /** The largest result that its memory allows. */
   readonly resultBytesMax?: number | undefined;
   /** Its engine does not pack the elements of collections. */
   readonly isUnpacked?: boolean | undefined;
-  /** Its state says that clients need tokens. Releases up to 0.8.0 do not say. */
+  /** Its state says that clients need tokens. */
   readonly needsTokens?: boolean | undefined;
 }
 
@@ -71,6 +73,8 @@ export interface TransportEvents<Result = KvResult> {
    * incarnation of another disk, or knows no member with this id.
    */
   refusedBy(id: number, code: "WRONG_INCARNATION" | "UNKNOWN_MEMBER"): void;
+  /** The member's release does not support the lowest served level, so it is not connected. */
+  peerTooOld?(id: number): void;
   /** A caller expected another cluster or another disk under this node's id. */
   claimed(claim: Claim): void;
   /** The connection is lost. Writes and answers that were sent on it may not have arrived. */

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallRunner, Calls } from "./calls.ts";
+import type { ForwardedWaiter } from "./waiter.ts";
 import { WaitingList } from "./waiting-list.ts";
+
+function forwarded(id: number): ForwardedWaiter {
+  const sender = { from: 1, incarnation: 1, sequence: 1, receivedThrough: id, fencedThrough: 0 };
+  return { kind: "forwarded", from: 1, incarnation: 1, id, term: 1, sender };
+}
 
 /** Calls that add to one number, which others may change. The result says what they saw. */
 const NOTHING_LONG = {
@@ -46,8 +52,7 @@ function setUp() {
     askTurn: () => {},
   });
   const add = (id: number): void => {
-    const waiter = { kind: "forwarded", from: 1, incarnation: 1, id } as const;
-    waiting.add(Uint8Array.of(0), waiter);
+    waiting.add(Uint8Array.of(0), forwarded(id));
   };
   /** Applies effects as the log does: only if the number is still the one that was seen. */
   const apply = (effects: ReturnType<typeof calls.run>): void => {
@@ -131,8 +136,7 @@ test("calls without effects that do not fit together run in turns of their own",
     answer: () => answered++,
     askTurn: () => turns++,
   });
-  const waiter = { kind: "forwarded", from: 1, incarnation: 1, id: 1 } as const;
-  for (const _ of [1, 2]) waiting.add(Uint8Array.of(0), waiter);
+  for (const _ of [1, 2]) waiting.add(Uint8Array.of(0), forwarded(1));
   turns = 0;
   calls.run(true);
   assert.deepEqual([answered, turns], [1, 1]);

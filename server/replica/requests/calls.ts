@@ -16,7 +16,7 @@ import { assert } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { ResultRoom } from "./result-room.ts";
-import { type DerivedWaiter, isLogged, type LoggedOrigin, type Waiter } from "./waiter.ts";
+import type { DerivedWaiter, LoggedOrigin, Waiter } from "./waiter.ts";
 import type { Waiting, WaitingList } from "./waiting-list.ts";
 
 /** What some calls did on a state that has not changed yet. */
@@ -170,7 +170,7 @@ export class Calls<Result> {
       first.map(({ command, waiter }) => ({
         command,
         isForwarded: waiter.kind === "forwarded",
-        isLogged: isLogged(waiter),
+        isLogged: waiter.kind === "forwarded",
       })),
       isAlone,
       isLong,
@@ -227,7 +227,7 @@ export class Calls<Result> {
     };
     const origins: LoggedOrigin[] = [];
     calls.forEach(({ waiter }, position) => {
-      if (!isLogged(waiter)) return;
+      if (waiter.kind !== "forwarded") return;
       const reply = run.loggedReplyOf(position);
       if (reply !== undefined) origins.push({ waiter, reply });
     });

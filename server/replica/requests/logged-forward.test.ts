@@ -1,6 +1,7 @@
 /** A leader and a follower at feature level 9, whose messages and entries the test delivers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LOWEST_SERVED_LEVEL } from "../../platform/features.ts";
 import { ForwardingPair } from "../testing/forwarding-pair.ts";
 
 const CALL = 200;
@@ -32,9 +33,9 @@ test("A deferred attempt is no execution", () => {
   assert.deepEqual([pair.outcomes, pair.forwarded], [[], [[1], [1]]]);
 });
 
-test("A leader that has not applied the level takes no write whose origin it must name", () => {
+test("A leader that has not applied a served level takes no forwarded write", () => {
   const pair = new ForwardingPair();
-  pair.leader.machine.featureLevel = 8;
+  pair.leader.machine.featureLevel = LOWEST_SERVED_LEVEL - 1;
   pair.submit(1);
   pair.deliverForwards();
   assert.deepEqual(pair.logged, []);

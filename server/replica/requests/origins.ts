@@ -1,6 +1,6 @@
 /**
- * From feature level 9 on, the trailer of an entry (raft/command-list.ts) names the origins of its
- * forwarded commands (docs/design/forwarding.md). The state machine never reads the trailer.
+ * The trailer of an entry (raft/command-list.ts) names the origins of its forwarded commands
+ * (docs/design/forwarding.md). The state machine never reads the trailer.
  *
  * The trailer is a series of records. Numbers are little-endian:
  *

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands, forEachCommand, type RaftNode } from "../../../raft/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../platform/features.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Forward } from "../peer/index.ts";
 import type { CallRunner } from "./calls.ts";
@@ -25,7 +26,7 @@ type Node = Pick<
  * Node 2, a follower of node 1 in term 4 until the test says something else. `proposed` has the
  * commands of each entry.
  */
-function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunner<string>) {
+function setUp(longRules?: LongRules<string>, calls?: CallRunner<string>) {
   const service = new Service({ leaderId: 0, configuration: { members: [] } }, [], 5_000);
   const proposed: number[][] = [];
   const sent: Forward[] = [];
@@ -47,10 +48,11 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     },
   } as { -readonly [Name in keyof Node]: Node[Name] };
   const room = { bytes: Number.POSITIVE_INFINITY };
+  const machine = { featureLevel: LOWEST_SERVED_LEVEL };
   const writes = new Writes<string>({
     node,
     storage: { hasRoom: () => true },
-    machine: { featureLevel },
+    machine,
     clock: { now: () => 0 },
     requestClock: { now: () => 0 },
     grace: { leasesEndBy: undefined },
@@ -66,7 +68,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     self: { id: 2, incarnation: 77 },
     requestTimeoutMs: 5_000,
     appliedIndex: 0,
-    accepts: ([name = 0], level) => level >= 3 || name < 100,
+    accepts: ([name = 0], level) => level > LOWEST_SERVED_LEVEL || name < 100,
     quota: undefined,
     service,
     room,
@@ -81,7 +83,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
       log.push(`${name}: ${kind}`),
     );
   const turn = () => writes.startTurn({ forward: (message) => sent.push(message) > 0 });
-  return { node, service, room, writes, proposed, sent, log, submit, turn };
+  return { node, machine, service, room, writes, proposed, sent, log, submit, turn };
 }
 
 test("a write that comes back is done before those that waited until this node led", () => {
@@ -127,23 +129,41 @@ test("a new leader learns from its first entry what became of what it had forwar
   assert.deepEqual(proposed, [[3]]);
 });
 
-test("what comes in one turn is one entry, and one entry each for members of an older build", () => {
-  for (const [level, entries] of [
-    [2, [[1], [4], [3]]],
-    [3, [[1, 4, 3]]],
-  ] as const) {
-    const { node, proposed, submit, turn } = setUp(level);
-    Object.assign(node, { role: "leader", leaderId: 2 });
-    for (const name of [1, 4, 3]) submit(name);
-    turn();
-    turn();
-    assert.deepEqual(proposed, entries);
-  }
+test("what comes in one turn is one entry", () => {
+  const { node, proposed, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  for (const name of [1, 2, 3]) submit(name);
+  turn();
+  assert.deepEqual(proposed, [[1, 2, 3]]);
+});
+
+test("a leader holds its writes, in their order, until it has applied a served level", () => {
+  const { node, machine, writes, proposed, log, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  machine.featureLevel = LOWEST_SERVED_LEVEL - 1;
+  submit(1);
+  submit(2);
+  writes.submit({ command: Uint8Array.of(3), forward: false }, ({ kind }) => log.push(kind));
+  turn();
+  assert.deepEqual(proposed, []);
+  machine.featureLevel = LOWEST_SERVED_LEVEL;
+  turn();
+  assert.deepEqual([proposed, log], [[[1, 2, 3]], []]);
+});
+
+test("a leader whose level does not rise refuses the writes that it holds", () => {
+  const { node, machine, writes, log, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  machine.featureLevel = LOWEST_SERVED_LEVEL - 1;
+  submit(1);
+  turn();
+  writes.tick(5_000);
+  assert.deepEqual([log, writes.size], [["1: not-applied"], 0]);
 });
 
 test("what not every member understands yet is refused by the node that is asked", () => {
   for (const role of ["leader", "follower"] as const) {
-    const { node, writes, proposed, sent, turn } = setUp(2);
+    const { node, writes, proposed, sent, turn } = setUp();
     Object.assign(node, { role, leaderId: role === "leader" ? 2 : 1 });
     const outcomes: unknown[] = [];
     writes.submit({ command: Uint8Array.of(100), forward: true }, (outcome) =>
@@ -156,7 +176,7 @@ test("what not every member understands yet is refused by the node that is asked
 });
 
 test("a script waits for a feature level that is in the log, since its effects come behind it", () => {
-  const { node, writes, proposed, submit, turn } = setUp(5, undefined, {
+  const { node, writes, proposed, submit, turn } = setUp(undefined, {
     isCall: () => true,
     executionOf: () => assert.fail("no origin is logged"),
     run: () => ({
@@ -270,7 +290,7 @@ test("a follower's write is proposed in the term it was meant for, or not", () =
   Object.assign(node, { role: "leader", leaderId: 2 });
   const requests = [{ id: 1, command: Uint8Array.of(9) }];
   const meant = { from: 3, to: 2, leaderTerm: 4, originIncarnation: 5, sequence: 1, requests };
-  writes.takeForward({ kind: "forward", ...meant }, false);
+  writes.takeForward({ kind: "forward", fence: 0, ...meant }, false);
   node.term = 6;
   turn();
   assert.deepEqual(proposed, []);
@@ -278,12 +298,11 @@ test("a follower's write is proposed in the term it was meant for, or not", () =
 });
 
 test("a long command that waited is refused once the states of the members differ", () => {
-  const { node, service, proposed, log, submit, turn } = setUp(6, {
+  const { node, service, proposed, log, submit, turn } = setUp({
     busyMs: 1_000,
     isLarge: () => true,
     deferralOf: () => undefined,
     partsOf: (command) => [command],
-    endedBy: () => undefined,
     refusalByMemory: () => undefined,
     hasBlanks: () => false,
   });
@@ -295,12 +314,11 @@ test("a long command that waited is refused once the states of the members diffe
 });
 
 function withLittleRoom(rules: Partial<LongRules<string>>) {
-  const parts = setUp(6, {
+  const parts = setUp({
     busyMs: 1_000,
     isLarge: () => true,
     deferralOf: () => undefined,
     partsOf: (command) => [command],
-    endedBy: () => undefined,
     refusalByMemory: () => undefined,
     hasBlanks: () => false,
     ...rules,
@@ -352,7 +370,7 @@ test("A stop refuses the writes that wait for a change of the leader, and forwar
 });
 
 test("A stop refuses waiting scripts, and a script whose effects met a conflict", () => {
-  const parts = setUp(5, undefined, {
+  const parts = setUp(undefined, {
     isCall: () => true,
     executionOf: () => assert.fail("no origin is logged"),
     run: () => ({
@@ -428,7 +446,7 @@ test("each overload is refused with its cause, and counted", () => {
     causesOf(full, small, { hasTurn: true }),
     causesOf(withLittleRoom({}), large),
     causesOf(withLittleRoom({}), small, { isLate: true }),
-    causesOf(withNode(setUp(6, undefined, NEVER_RUN), leading), small, { isLate: true }),
+    causesOf(withNode(setUp(undefined, NEVER_RUN), leading), small, { isLate: true }),
   ];
   assert.deepEqual(causes.flat(), [
     "forwarding-full",
@@ -440,13 +458,12 @@ test("each overload is refused with its cause, and counted", () => {
   ]);
 });
 
-test("a follower below level 9, which may run 0.5.0, is not told the cause of an overload", () => {
-  const { node, writes } = setUp(9, undefined, NEVER_RUN);
+test("a follower is told the cause of an overload", () => {
+  const { node, writes } = setUp(undefined, NEVER_RUN);
   Object.assign(node, { role: "leader", leaderId: 2 });
   const requests = [{ id: 1, command: Uint8Array.of(9) }];
   const meant = { to: 2, leaderTerm: 4, originIncarnation: 5, sequence: 1, requests };
-  writes.takeForward({ kind: "forward", from: 1, ...meant }, false);
-  writes.takeForward({ kind: "logged-forward", from: 3, fence: 0, ...meant }, false);
+  writes.takeForward({ kind: "forward", from: 3, fence: 0, ...meant }, false);
   writes.tick(5_000);
   const told: string[] = [];
   writes.endTurn({
@@ -455,5 +472,5 @@ test("a follower below level 9, which may run 0.5.0, is not told the cause of an
         told.push(`${to}: ${"reason" in outcome && outcome.reason}`);
     },
   });
-  assert.deepEqual(told, ["1: overloaded", "3: calls-slow"]);
+  assert.deepEqual(told, ["3: calls-slow"]);
 });

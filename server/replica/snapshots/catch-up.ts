@@ -4,9 +4,9 @@
  * that would pay. The leader takes a snapshot if its newest is too old, and sends it beside the
  * entries, so that the follower goes on acknowledging.
  *
- * The request is a question to the leader, which older releases ignore. The leader answers only if
- * it sends a snapshot. The follower then applies nothing for a while, since a transfer needs many
- * passes of the event loop, and each might be held by a long entry that the snapshot replaces.
+ * The request is a question to the leader, which answers only if it sends a snapshot. The follower
+ * then applies nothing for a while, since a transfer needs many passes of the event loop, and each
+ * might be held by a long entry that the snapshot replaces.
  */
 import * as z from "zod";
 import type { Entry, LogIndex, MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";

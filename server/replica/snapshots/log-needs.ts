@@ -3,8 +3,8 @@
  * leader sees that, but any follower may be the next leader. So the leader tells its followers, and
  * a new leader relies on what it was told until each member has answered.
  *
- * The notice has the form of an answer that no question awaits, which older releases ignore. A
- * notice that is lost, late or wrong costs disk space or a snapshot, and never safety.
+ * The notice has the form of an answer that no question awaits. A notice that is lost, late or
+ * wrong costs disk space or a snapshot, and never safety.
  */
 import * as z from "zod";
 import type { LogIndex, MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";

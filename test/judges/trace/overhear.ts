@@ -68,7 +68,6 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   stopTime: other("stops the time"),
   keepTimeRunning: other("keeps the time running"),
   jumpTime: other("lets the time jump"),
-  limitTime: other("limits the time"),
   worked: other("has worked"),
   excuse: other("excuses a busy member"),
   forwarded: other("gets forwarded writes"),

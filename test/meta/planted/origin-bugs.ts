@@ -15,7 +15,7 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
     "a leader appends a write behind its fence",
     {
       file: `${REQUESTS}waiter.ts`,
-      find: " || waiter.id <= waiter.logged.sender.fencedThrough",
+      find: " || waiter.id <= waiter.sender.fencedThrough",
       replace: "",
     },
     PAIR,
@@ -23,7 +23,7 @@ export const ORIGIN_BUGS: readonly PlantedBug[] = [
   bug(
     206,
     "a leader appends a write in a later term than it was sent for",
-    { file: `${REQUESTS}waiter.ts`, find: "waiter.logged.term !== term || ", replace: "" },
+    { file: `${REQUESTS}waiter.ts`, find: "waiter.term !== term || ", replace: "" },
     PAIR,
   ),
   bug(

@@ -85,7 +85,6 @@ test("a refusal has a status, a code and a way out", async () => {
     ["change-pending", 503, "CHANGE_PENDING", /Try again/u],
     ["unknown-member", 404, "NOT_FOUND", /GET \/v1\/members/u],
     ["no-leader", 503, "NO_LEADER", /election/u],
-    ["upgrading", 503, "UPGRADING", /later/u],
   ] as const;
   for (const [reason, status, code, message] of refusals) {
     fixture.gateway.memberAnswer = { kind: "refused", reason };

@@ -49,12 +49,9 @@ for (const [at, message] of PEER_MESSAGES.entries()) {
   });
 }
 
-test("the messages that releases know keep their bytes", () => {
-  const known = PEER_MESSAGES.filter(
-    ({ kind }) => !/^(?:busy|clock|keys-read|logged-forward)/u.test(kind),
-  );
-  const digest = createHash("sha256").update(Buffer.concat(known.map(encode)));
-  assert.equal(digest.digest("hex").slice(0, 16), "3b6324a1b960e1e3");
+test("the messages keep the bytes that they have in release 1.1.0", () => {
+  const digest = createHash("sha256").update(Buffer.concat(PEER_MESSAGES.map(encode)));
+  assert.equal(digest.digest("hex").slice(0, 16), "228b77d793032eb5");
 });
 
 /** Returns a value in which buffers and byte arrays are compared by content. */

@@ -3,8 +3,6 @@
  * vote, heartbeat or entry ever waits behind an aside.
  *
  * - Its outbox is limited. What does not fit is dropped, so a slow member delays nobody.
- * - A member of an older release answers that it knows no such channel. It is asked again from time
- *   to time, because it may have been upgraded.
  * - There is no fallback to POSTs: where a proxy refuses upgrades, asides do not arrive.
  */
 
@@ -19,7 +17,7 @@ import { StreamCarrier } from "./stream-carrier.ts";
 
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
-/** The wait after a refusal, which is the answer of an older release. */
+/** The wait after a refusal, whose cause an operator must remove. */
 const REFUSED_MS = 5_000;
 const OUTBOX_BYTES = 16 * 1024;
 

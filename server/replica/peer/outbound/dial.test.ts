@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { member } from "../../../../raft/testing/bench.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import { CHALLENGE_HEADER } from "../security/handshake.ts";
 import type { RequestEvents, WireConnection } from "../wire.ts";
 import { Dial, type DialOutcome, HANDSHAKE_MS_MAX } from "./dial.ts";
@@ -36,7 +37,12 @@ class SilentMember {
   constructor() {
     const { clock, connections, outcomes } = this;
     const caller = new PeerCaller({
-      self: { ...member(1), clusterId: "c", featureLevel: 2, secrets: ["secret"] },
+      self: {
+        ...member(1),
+        clusterId: "c",
+        featureLevel: LOWEST_SERVED_LEVEL,
+        secrets: ["secret"],
+      },
       clock,
       isFresh: () => false,
       configurationIndex: () => 0,

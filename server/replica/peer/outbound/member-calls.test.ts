@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import { CHALLENGE_LIFETIME_MS } from "../security/challenges.ts";
 import { LoopbackNode, SECRET } from "../testing/loopback.ts";
 import { VOUCH_PATH } from "../vouching/vouch.ts";
 import type { WireConnection } from "../wire.ts";
-import { type CallOutcome, PeerCaller } from "./member-calls.ts";
+import { type CallOutcome, PeerCaller, TOO_OLD } from "./member-calls.ts";
 
-const SELF = { id: 1, incarnation: 101, clusterId: "loopback", featureLevel: 2, secrets: [SECRET] };
+const SELF = {
+  id: 1,
+  incarnation: 101,
+  clusterId: "loopback",
+  featureLevel: LOWEST_SERVED_LEVEL,
+  secrets: [SECRET],
+};
 
 function beforeEachAnswer(connection: WireConnection, work: () => void): WireConnection {
   return {
@@ -50,5 +57,31 @@ for (const [lateAt, name] of ["a requested challenge", "the challenge of an answ
       );
       assert.equal(outcome.kind, "answered", JSON.stringify(outcome));
     }
+  });
+}
+
+for (const [name, featureLevel] of [
+  ["does not support the lowest served level", LOWEST_SERVED_LEVEL - 1],
+  ["has another meaning of the lowest served level", 100 * LOWEST_SERVED_LEVEL + 99],
+] as const) {
+  test(`a member is refused if its version ${name}`, async (context) => {
+    const callee = new LoopbackNode(2, { featureLevel });
+    await callee.listen();
+    const caller = new PeerCaller({
+      self: { ...SELF, peerAddress: "127.0.0.1:1" },
+      clock: { now: () => 0 },
+      isFresh: () => false,
+      configurationIndex: () => 0,
+      connect: (...to) => callee.network.connect(...to),
+    });
+    const conversation = caller.open(callee.member) ?? assert.fail();
+    context.after(() => {
+      conversation.close();
+      return callee.close();
+    });
+    const outcome = await new Promise<CallOutcome>((done) =>
+      conversation.call({ method: "GET", path: VOUCH_PATH, headers: {} }, () => {}, done),
+    );
+    assert.deepEqual(outcome, { kind: "refused", reason: TOO_OLD, code: "TOO_OLD" });
   });
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import { MemberProcesses } from "../processes/member-processes.ts";
 import type { Caller, Claim } from "../transport.ts";
 import type { Headers } from "../wire.ts";
@@ -19,7 +20,7 @@ const SELF = {
   incarnation: 202,
   clusterId: "a cluster",
   peerAddress: "second:7002",
-  featureLevel: 2,
+  featureLevel: LOWEST_SERVED_LEVEL,
   secrets: ["a secret"],
 };
 const CALL: Handshake = {

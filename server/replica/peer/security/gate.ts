@@ -4,8 +4,9 @@
  * secret learns only which versions of the protocol this node speaks.
  */
 import type { Clock } from "../../../../raft/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import type { MemberProcesses } from "../processes/member-processes.ts";
-import type { Caller, Claim } from "../transport.ts";
+import type { Caller, Claim, PeerInfo } from "../transport.ts";
 import type { CallLine, Headers, ReceivedHeaders } from "../wire.ts";
 import type { BareClaim } from "./bare-claim.ts";
 import { Challenges } from "./challenges.ts";
@@ -161,8 +162,16 @@ export class HandshakeGate {
   #answer(proof: CallProof, refusal: ProvenRefusal | undefined): Headers {
     const { self, isFresh } = this.#options;
     const { id, incarnation, featureLevel, resultBytesMax, isUnpacked } = self;
-    const present = { fresh: isFresh(), needsTokens: self.needsTokens?.() };
-    const info = { id, incarnation, featureLevel, resultBytesMax, isUnpacked, ...present };
+    const info: PeerInfo = {
+      id,
+      incarnation,
+      featureLevel,
+      lowestLevel: LOWEST_SERVED_LEVEL,
+      resultBytesMax,
+      isUnpacked,
+      fresh: isFresh(),
+      needsTokens: self.needsTokens?.(),
+    };
     return proof.provenAnswer(answerHeaders({ info, refusal }));
   }
 }

@@ -19,14 +19,14 @@
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import * as z from "zod";
-import { swapProvisional } from "../../../../storage/index.ts";
+import { otherMeaningOf, swapProvisional } from "../../../../storage/index.ts";
 import type { Caller, PeerInfo } from "../transport.ts";
 import type { CallLine, Headers, ReceivedHeaders } from "../wire.ts";
 import type { SessionKeys } from "./seal.ts";
 
 /**
  * Each member has two channels to each other one, so that a large append never delays a heartbeat.
- * A third one is for what is not part of Raft (asides.ts). Older releases refuse it.
+ * A third one is for what is not part of Raft (asides.ts).
  */
 export type ChannelName = "control" | "entries" | "asides";
 
@@ -125,7 +125,8 @@ export const VERSIONS_HEADER = "x-raft-versions";
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
 const NOTE_HEADER = "x-raft-note";
-/** Outside the proof, which older releases compute without them. They only restrict. */
+/** Outside the proof, which release 1.1.0 computes without them. They only restrict. */
+const LOWEST_LEVEL_HEADER = "x-raft-lowest-level";
 const RESULT_BYTES_HEADER = "x-raft-result-bytes";
 const UNPACKED_HEADER = "x-raft-unpacked";
 const TOKENS_HEADER = "x-raft-needs-tokens";
@@ -182,6 +183,7 @@ const answerSchema = z.object({
   [ANSWER_HEADER.fresh]: flag,
   [ANSWER_HEADER.featureLevel]: unsigned,
   [ANSWER_HEADER.verdict]: z.enum(VERDICTS),
+  [LOWEST_LEVEL_HEADER]: unsigned.optional(),
   [RESULT_BYTES_HEADER]: unsigned.optional(),
   [UNPACKED_HEADER]: flag.optional(),
   [TOKENS_HEADER]: flag.optional(),
@@ -325,6 +327,7 @@ export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
     [ANSWER_HEADER.fresh]: String(info.fresh),
     [ANSWER_HEADER.featureLevel]: String(swapProvisional(info.featureLevel)),
     [ANSWER_HEADER.verdict]: refusal ?? ACCEPTED,
+    ...(info.lowestLevel !== undefined && { [LOWEST_LEVEL_HEADER]: String(info.lowestLevel) }),
     ...(info.resultBytesMax !== undefined && {
       [RESULT_BYTES_HEADER]: String(info.resultBytesMax),
     }),
@@ -337,6 +340,7 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
   const parsed = answerSchema.safeParse(headers);
   if (!parsed.success) return undefined;
   const verdict = parsed.data[ANSWER_HEADER.verdict];
+  const lowestLevel = parsed.data[LOWEST_LEVEL_HEADER];
   const resultBytesMax = parsed.data[RESULT_BYTES_HEADER];
   return {
     info: {
@@ -344,12 +348,19 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
       incarnation: parsed.data[ANSWER_HEADER.fromIncarnation],
       fresh: parsed.data[ANSWER_HEADER.fresh],
       featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
+      ...(lowestLevel !== undefined && { lowestLevel }),
       ...(resultBytesMax !== undefined && { resultBytesMax }),
       ...(parsed.data[UNPACKED_HEADER] === true && { isUnpacked: true }),
       ...(parsed.data[TOKENS_HEADER] === true && { needsTokens: true }),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };
+}
+
+/** With another meaning of a level, only the level before it is common. */
+export function highestLevelOf({ featureLevel }: PeerInfo): number {
+  const other = otherMeaningOf(featureLevel);
+  return other === undefined ? featureLevel : other - 1;
 }
 
 export function formatVersions({ oldest, newest }: VersionRange): string {

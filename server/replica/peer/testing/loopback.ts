@@ -2,10 +2,12 @@
  * Transports on the loopback address for tests. They use real sockets on ports that the system
  * chooses, and record events for which a test can wait. The test controls the one-second tick.
  */
+
 import type { Clock, Entry, Envelope, Member, Message, Timer } from "../../../../raft/index.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encodeEntry, type ReceivedSnapshot } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import { HttpNetwork } from "../http-network.ts";
 import type { Forward, PeerMessage } from "../peer-message.ts";
 import { PeerTransport, type TransportNotice } from "../peer-transport.ts";
@@ -86,7 +88,7 @@ export class LoopbackNode {
     secrets: readonly string[] = [SECRET],
     encryption: PeerEncryption = "off",
     clusterId = "loopback",
-    featureLevel = 2,
+    featureLevel = LOWEST_SERVED_LEVEL,
   ) {
     this.id = id;
     this.network = new HttpNetwork(this.clock, { encryption, secrets });
@@ -205,7 +207,7 @@ export function envelope(from: number, to: number, message: Message, term = 7): 
 /** Forwards of short commands, with two long ones among them. */
 export function mixedForwards(): readonly Forward[] {
   return [9, 1_500_000, 9, 1_100_000, 9].map((length, at) => ({
-    kind: "logged-forward",
+    kind: "forward",
     from: 1,
     to: 2,
     leaderTerm: 7,

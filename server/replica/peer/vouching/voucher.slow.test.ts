@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { LOWEST_SERVED_LEVEL } from "../../../platform/features.ts";
 import { PeerCaller } from "../outbound/member-calls.ts";
 import type { PeerEncryption } from "../security/encryption.ts";
 import { LoopbackNode, SECRET } from "../testing/loopback.ts";
@@ -7,7 +8,7 @@ import type { Claim } from "../transport.ts";
 import { vouchPathOf } from "./vouch.ts";
 import { VouchThread } from "./vouch-thread.ts";
 
-const SELF = { id: 1, incarnation: 101, peerAddress: "a:1", featureLevel: 7 };
+const SELF = { id: 1, incarnation: 101, peerAddress: "a:1", featureLevel: LOWEST_SERVED_LEVEL };
 const VOUCHING = { leadsIn: 7, behindSince: 1_700_000_000_000, afterMs: 0, forMs: 0 };
 
 async function pair(

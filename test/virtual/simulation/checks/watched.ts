@@ -170,10 +170,6 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#machine.nextPassiveDeadline(after);
   }
 
-  get nextLeaseDeadline(): number {
-    return this.#machine.nextLeaseDeadline;
-  }
-
   nextDeadline(): number | undefined {
     return this.#machine.nextDeadline();
   }
