@@ -68,7 +68,7 @@ test("it fits the frames of forwarded writes and of their answers", () => {
   const ends = { from: 1, to: 2, originIncarnation: 1 };
   const requests = [{ id: 1, command: largestPut() }];
   const forward = {
-    kind: "logged-forward",
+    kind: "forward",
     ...ends,
     leaderTerm: 1,
     sequence: 1,

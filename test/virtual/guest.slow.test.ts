@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../server/platform/features.ts";
 import type { PeerMessage, TransportEvents } from "../../server/replica/peer/index.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 import { SimulatedClock } from "./simulation/environment/simulated-clock.ts";
@@ -36,7 +37,7 @@ class Guest {
       id: ID,
       address: `node${ID}:1`,
       incarnation: 1,
-      featureLevel: 2,
+      featureLevel: LOWEST_SERVED_LEVEL,
       clock,
       events,
       member: { ...claims, checkMember: () => "member" },
@@ -67,7 +68,7 @@ test("a guest's writes are refused, and a member's are carried out", () => {
   const { leader, followers } = cluster;
   const before = newestOf(leader);
   const command = encodePut({ key: "by a guest", value: Buffer.from("x"), type: "text" });
-  const forward = { kind: "forward", to: leader.id, leaderTerm: before.term } as const;
+  const forward = { kind: "forward", to: leader.id, leaderTerm: before.term, fence: 0 } as const;
   const requests = [{ id: 1, command }];
   guest.transport.forward({ ...forward, from: ID, originIncarnation: 1, sequence: 1, requests });
   cluster.until("the guest is answered", () =>

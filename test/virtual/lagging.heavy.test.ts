@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
 import type { GuardedCluster, GuardedNode } from "./divergence/guarded-cluster.ts";
-import { GENERATIONS, LONG_SCRIPT, PUSH_MANY } from "./limits/long-work.ts";
+import { LONG_SCRIPT, PUSH_MANY } from "./limits/long-work.ts";
 import { RedisCluster } from "./limits/redis-cluster.ts";
 
 /** The request timeout of these clusters. */
@@ -276,23 +276,21 @@ test("A follower behind a slow link gets a snapshot that is smaller than its bac
   scene.cluster.until("all are equal", () => scene.cluster.areEqual());
 });
 
-for (const [generation, level, buildLevel] of GENERATIONS) {
-  test(`Long work that holds all nodes alike makes no node unready, ${generation}`, () => {
-    const cluster = new RedisCluster(1, level, buildLevel);
-    const scene = new Scene(cluster);
-    cluster.longWorkMs = 3 * TIMEOUT_MS;
-    const replies = cluster.send(scene.leader, [PUSH_MANY, LONG_SCRIPT, PUSH_MANY, PUSH_MANY]);
-    let steps = 0;
-    scene.run(18 * TIMEOUT_MS, () => {
-      steps += 1;
-      if (steps % 25 > 0) return;
-      cluster.send(scene.leader, [["INCR", "small"]]);
-      cluster.send(scene.slow, [["GET", "small"]]);
-    });
-    assert.match(`${replies}`, /^:\d+,:\d+,:\d+,:\d+$/u);
-    scene.assertReadiness([true]);
+test("Long work that holds all nodes alike makes no node unready", () => {
+  const cluster = new RedisCluster(1);
+  const scene = new Scene(cluster);
+  cluster.longWorkMs = 3 * TIMEOUT_MS;
+  const replies = cluster.send(scene.leader, [PUSH_MANY, LONG_SCRIPT, PUSH_MANY, PUSH_MANY]);
+  let steps = 0;
+  scene.run(18 * TIMEOUT_MS, () => {
+    steps += 1;
+    if (steps % 25 > 0) return;
+    cluster.send(scene.leader, [["INCR", "small"]]);
+    cluster.send(scene.slow, [["GET", "small"]]);
   });
-}
+  assert.match(`${replies}`, /^:\d+,:\d+,:\d+,:\d+$/u);
+  scene.assertReadiness([true]);
+});
 
 test("A follower that needs much longer for each long command lags, and gets a snapshot", () => {
   const cluster = new LongLogCluster(1);

@@ -6,7 +6,6 @@ import { SeededRandom } from "../../raft/index.ts";
 import { sized } from "../../raft/testing/sized.ts";
 import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
 import { keyIn } from "../../server/kv/index.ts";
-import { LEVEL_6, levelOfSeed } from "../../server/kv/testing/levels.ts";
 import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
 import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts";
@@ -121,7 +120,7 @@ function act(client: CachingClient, random: SeededRandom, step: number): void {
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`no cache is stale for two seconds under partitions, with seed ${seed}`, (context) => {
-    const cluster = new RedisCluster(seed, levelOfSeed(seed, LEVEL_6));
+    const cluster = new RedisCluster(seed);
     const random = new SeededRandom(seed);
     const { nodes, network } = cluster;
     const clients = nodes.flatMap((node) =>

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sized } from "../../raft/testing/sized.ts";
 import { UnsupportedFeatureLevelError } from "../../server/kv/1-store/errors.ts";
+import { LOWEST_SERVED_LEVEL } from "../../server/platform/features.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
 import { calmCluster, nextLeader, runUntil } from "./failover/calm-cluster.ts";
 import type { Cluster } from "./simulation/cluster.ts";
@@ -20,19 +21,8 @@ interface Builds {
   readonly next: number;
 }
 
-const RUNS = [
-  { seed: 1, old: 2, next: 3 },
-  { seed: 3, old: 3, next: 4 },
-  { seed: 5, old: 4, next: 5 },
-  { seed: 7, old: 6, next: 7 },
-  { seed: 8, old: 7, next: 8 },
-  { seed: 9, old: 8, next: 9 },
-  { seed: 10, old: 7, next: 9 },
-  { seed: 11, old: 11, next: 12 },
-  { seed: 2, old: 2, next: 3 },
-  { seed: 4, old: 3, next: 4 },
-  { seed: 6, old: 4, next: 5 },
-].slice(0, sized(8, 11));
+const BUILDS: Builds = { old: LOWEST_SERVED_LEVEL, next: LOWEST_SERVED_LEVEL + 1 };
+const SEEDS = sized(3, 11);
 /** With fewer clients, all of them may wait for a member that has crashed. */
 const CLIENTS = sized(4, 8);
 const POLITE = { duplicate: 0, badSequence: 0 };
@@ -121,7 +111,8 @@ function assertRefuses(cluster: Cluster, node: SimulatedNode, { old, next }: Bui
   });
 }
 
-for (const { seed, ...builds } of RUNS) {
+for (let seed = 1; seed <= SEEDS; seed += 1) {
+  const builds = BUILDS;
   const { old, next } = builds;
 
   test(`all can go back until the upgrade is finished (seed ${seed})`, () => {

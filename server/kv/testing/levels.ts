@@ -1,5 +1,4 @@
 /** Feature levels at which tests run. Production code asks for features instead. */
-import { FEATURE_LEVEL_MAX } from "../5-machine/kv-state-machine.ts";
 
 export const HISTORY_LEVEL = 3;
 /** The level of release 0.2.0. */
@@ -18,12 +17,3 @@ export const LEVEL_10 = 10;
 export const LEVEL_11 = 11;
 /** The level of release 1.1.0. */
 export const LEVEL_12 = 12;
-
-/**
- * New clusters have the newest level, and so have three seeds of four. The seeds 2, 6, 10 and so on
- * take the old levels from `oldest` on in turn, so that even a test with few seeds has one.
- */
-export function levelOfSeed(seed: number, oldest: number): number {
-  if (seed % 4 !== 2) return FEATURE_LEVEL_MAX;
-  return oldest + (Math.floor(seed / 4) % (FEATURE_LEVEL_MAX - oldest));
-}

@@ -139,7 +139,7 @@ test("it has a past, gives no vote, and refuses forwarded writes at once", () =>
   take({ kind: "raft", envelope });
   const command = new Uint8Array([1]);
   const requests = [{ id: 5, command }];
-  const origin = { from: 2, to: 1, leaderTerm: 5, originIncarnation: 8, sequence: 1 };
+  const origin = { from: 2, to: 1, leaderTerm: 5, originIncarnation: 8, sequence: 1, fence: 0 };
   take({ kind: "forward", ...origin, requests });
   const [results] = transport.results;
   assert.equal(results?.originIncarnation, 8);

@@ -49,7 +49,7 @@ async function single(id: number, listenAddress?: string): Promise<LoopbackNode>
 
 function forwardOf(sequence: number): Forward {
   const requests = [{ id: sequence, command: Buffer.from(`command ${sequence}`) }];
-  const ids = { from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence };
+  const ids = { from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence, fence: 0 };
   return { kind: "forward", ...ids, requests };
 }
 
@@ -509,7 +509,7 @@ test(
   },
 );
 
-test("a node of 0.1.0 is named, with what to do", TIMEOUT, async () => {
+test("a node of 0.1.0 is recognised as too old", TIMEOUT, async () => {
   const old = createHttpServer((_request, response) => {
     response.writeHead(404, { "x-raft-version": "1", "x-raft-refusal": "NOT_FOUND" }).end();
   });
@@ -522,7 +522,7 @@ test("a node of 0.1.0 is named, with what to do", TIMEOUT, async () => {
   const first = await single(1);
   first.transport.setMembers([first.member, memberAt(2, port)]);
   await first.until((event) => event.kind === "notice");
-  assert.match(reasons(first)[0] ?? "", /^it runs raft-kv 0\.1\.0.*stop all nodes/);
+  assert.match(reasons(first)[0] ?? "", /^it runs a release before 1\.1\.0$/);
   await first.close();
 });
 

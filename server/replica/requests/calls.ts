@@ -51,10 +51,8 @@ export type Execution<Result> =
 
 export interface Call {
   readonly command: Uint8Array;
-  /** Its answer has to fit into a message between members. */
+  /** The log carries the reply of a forwarded call that has effects. */
   readonly isForwarded: boolean;
-  /** The log carries its reply, if the call has effects. */
-  readonly isLogged?: boolean;
 }
 
 export interface CallRunner<Result> {
@@ -170,7 +168,6 @@ export class Calls<Result> {
       first.map(({ command, waiter }) => ({
         command,
         isForwarded: waiter.kind === "forwarded",
-        isLogged: waiter.kind === "forwarded",
       })),
       isAlone,
       isLong,

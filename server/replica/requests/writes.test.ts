@@ -118,15 +118,14 @@ test("a new leader learns from its first entry what became of what it had forwar
   Object.assign(node, { role: "leader", term: 5, leaderId: 2 });
   submit(3);
   turn();
-  const data = encodeCommands([Uint8Array.of(2)], 0);
+  const data = encodeCommands([Uint8Array.of(9)], 0);
   const place = { group: 0, time: 1 } as const;
   writes.entriesApplied([{ type: "command", term: 4, index: 1, data, ...place }]);
   turn();
   assert.deepEqual(proposed, []);
   writes.entriesApplied([{ type: "noop", term: 5, index: 2, ...place }]);
   turn();
-  assert.deepEqual(log, ["2: unknown", "1: not-applied"], "2 may have been done, and 1 came first");
-  assert.deepEqual(proposed, [[3]]);
+  assert.deepEqual([log, proposed], [[], [[1, 2, 3]]], "no entry names this node as its origin");
 });
 
 test("what comes in one turn is one entry", () => {

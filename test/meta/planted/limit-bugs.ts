@@ -79,18 +79,6 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     finders: [RANDOM],
   },
   {
-    number: 176,
-    title: "a script is applied although its reply cannot reach the follower",
-    edits: [
-      {
-        file: "server/replica/requests/calls.ts",
-        find: 'isForwarded: waiter.kind === "forwarded"',
-        replace: "isForwarded: waiter === undefined",
-      },
-    ],
-    finders: [testFile("test/virtual/limits/real-sizes.heavy.test.ts")],
-  },
-  {
     number: 177,
     title: "answers for a follower are dropped when its outbox is full",
     edits: [

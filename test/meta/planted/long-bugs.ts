@@ -6,18 +6,6 @@ const GRACE = "server/replica/long-work/lease-grace.ts";
 
 export const LONG_BUGS: readonly PlantedBug[] = [
   {
-    number: 183,
-    title: "a follower misses its staged command in the log, and sends it to the next leader",
-    edits: [
-      {
-        file: "server/replica/requests/level-8/passed-entries.ts",
-        find: "if (ended !== undefined) logged.add(fingerprintOf(ended, entry.term));",
-        replace: "",
-      },
-    ],
-    finders: [SCENES],
-  },
-  {
     number: 184,
     title: "a long command whose last part has an unknown outcome is answered as not applied",
     edits: [
@@ -80,24 +68,6 @@ export const LONG_BUGS: readonly PlantedBug[] = [
         file: GRACE,
         find: "return Number.isFinite(this.#behindSince) ? this.#behindSince : undefined;",
         replace: "return undefined;",
-      },
-    ],
-    finders: [SCENES],
-  },
-  {
-    number: 192,
-    title: "cluster time makes up for its wait, so deadlines of that time end early",
-    edits: [
-      {
-        file: "raft/cluster-time.ts",
-        find: "  state.timeReading = { time, atMs: nowMs, term };\n  const uncommittedMs",
-        replace:
-          "  if (time < leader.timeLimit) state.timeReading = { time, atMs: nowMs, term };\n  const uncommittedMs",
-      },
-      {
-        file: "raft/cluster-time.ts",
-        find: "if (limit > leader.timeLimit) {",
-        replace: "if (limit < 0) {",
       },
     ],
     finders: [SCENES],

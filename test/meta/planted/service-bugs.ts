@@ -144,18 +144,6 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     finders: [testFile("server/kv/3-execution/sessions/crowding.test.ts")],
   },
   {
-    number: 129,
-    title: "what a leader that hangs had carried out is done once more by the next one",
-    edits: [
-      {
-        file: "server/replica/requests/forwarder.ts",
-        find: "if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);",
-        replace: "if (mayBeDone.size < 0) this.#settle(write.id, LEADER_LOST);",
-      },
-    ],
-    finders: [testFile("server/replica/requests/forwarder.test.ts")],
-  },
-  {
     number: 138,
     title: "the end of a value, sent to go on with an upload, takes the place of all of it",
     edits: [
@@ -178,18 +166,6 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [testFile("server/api/http/keys/conditions.test.ts")],
-  },
-  {
-    number: 162,
-    title: "a script that a lost leader has run is run again by the next one",
-    edits: [
-      {
-        file: "server/replica/requests/level-8/passed-entries.ts",
-        find: "isCall && sentAfter < (lastIndexOfTerm",
-        replace: "isCall && sentAfter > (lastIndexOfTerm",
-      },
-    ],
-    finders: [testFile("server/replica/requests/forwarder.test.ts")],
   },
   {
     number: 202,

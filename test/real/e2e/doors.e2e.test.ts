@@ -145,7 +145,7 @@ function tryAll(transport: PeerTransport, from: number, target: Target, sequence
   const entries = { first: 1, last: 1, wantsSnapshot: false };
   transport.tell({ kind: "repair-request", ...ids, ...entries });
   const command = encodePut({ key: `by ${from}`, value: Buffer.from("x"), type: "text" });
-  const origin = { leaderTerm: term, originIncarnation: 1, sequence };
+  const origin = { leaderTerm: term, originIncarnation: 1, sequence, fence: 0 };
   transport.forward({ kind: "forward", ...ids, ...origin, requests: [{ id: 1, command }] });
   // A pre-vote changes nothing, and nodes answer one for a transfer even while there is a leader.
   const message = { kind: "request-vote", phase: "pre-vote", transfer: true } as const;

@@ -447,7 +447,14 @@ test("first members that wait for one another", async () => {
     // Two of three nodes can elect a leader, but the third one's supported feature level is
     // unknown.
     for (const id of [1, 2]) cluster.start(id);
-    await complains([cluster.node(1).client, cluster.node(2).client], "unmet");
+    for (const id of [1, 2]) await untilLogged(cluster, id, "waiting to reach these members (3)");
+    await complains([cluster.node(1).client, cluster.node(2).client], "not-begun");
+    const put = { method: "PUT", body: "v" };
+    assert.equal((await ask(cluster, 1, "/v1/kv/early", put)).status, 503);
+
+    await cluster.endAll("SIGTERM");
+    for (const id of [1, 2]) cluster.start(id, ["--absent-founders", "3"]);
+    await everybodyReady(cluster, [1, 2]);
   } finally {
     cluster.dispose();
   }

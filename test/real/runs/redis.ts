@@ -23,11 +23,8 @@ export const RUN = program({
     ),
     limits: onOff("all types in a cluster with tiny limits and quotas; the data is compared, too"),
     fields: onOff("hashes whose fields expire, also in scripts and transactions; needs Redis 8.8"),
-    level: count(
-      "the feature level of that cluster (the newest; an old one for every fourth seed)",
-    ),
   },
-  run: async ({ from, seeds, commands, together, scripts, type, limits, fields, level }) => {
+  run: async ({ from, seeds, commands, together, scripts, type, limits, fields }) => {
     const redis = await RedisServer.start();
     if (fields) return withFields(redis, from, seeds, commands).finally(() => redis.stop());
     let differing = 0;
@@ -36,14 +33,13 @@ export const RUN = program({
     const replay = [
       `replay: npm run long -- redis --commands ${commands}`,
       ...(limits ? ["--limits"] : [`--together ${together}`]),
-      ...(level === undefined ? [] : [`--level ${level}`]),
       ...(scripts ? ["--scripts"] : []),
       ...(type === undefined ? [] : [`--type ${type}`]),
       "--seeds 1 --from",
     ].join(" ");
     for (let seed = from; seed < from + seeds; seed += 1) {
       if (limits) {
-        const compared = await compareAtLimits(redis, seed, commands, level);
+        const compared = await compareAtLimits(redis, seed, commands);
         sent += compared.commands;
         refused += compared.refused;
         if (compared.difference === undefined) continue;

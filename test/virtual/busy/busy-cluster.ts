@@ -25,7 +25,7 @@ export class BusyCluster extends GuardedCluster {
   #answered = 0;
 
   constructor(nodes = 3) {
-    super(1, nodes, undefined, undefined, { history: HISTORY });
+    super(1, nodes, undefined, { history: HISTORY });
     for (const { drive } of this.nodes) drive.isAmple = true;
     this.until("all nodes are ready", () => this.nodes.every(({ replica }) => replica.isReady));
   }

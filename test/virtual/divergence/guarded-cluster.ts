@@ -225,7 +225,7 @@ export class GuardedNode {
           id: this.id,
           address: addressOf(this.id),
           incarnation: storage.identity.incarnation,
-          featureLevel: this.#cluster.buildLevel,
+          featureLevel: this.#cluster.featureLevel,
           clock,
           events,
           member,
@@ -319,8 +319,6 @@ export class GuardedCluster {
   cpuShare = 1;
   /** The level that the cluster reaches. */
   readonly featureLevel: number;
-  /** The level that the nodes name in their handshakes, which is higher during an upgrade. */
-  readonly buildLevel: number;
   readonly machineOptions: MachineOptions;
   readonly respLimits: RespLimits;
   readonly members: readonly Member[];
@@ -334,14 +332,12 @@ export class GuardedCluster {
     seed: number,
     size = 3,
     featureLevel = FEATURE_LEVEL_MAX,
-    buildLevel = featureLevel,
     machineOptions: MachineOptions = {},
     respLimits: RespLimits = RESP_LIMITS,
   ) {
     this.respLimits = respLimits;
     this.machineOptions = machineOptions;
     this.featureLevel = featureLevel;
-    this.buildLevel = buildLevel;
     const random = new SeededRandom(seed);
     this.#random = random;
     this.network = new SimulatedNetwork(this.scheduler, random, new Tally(), new Wire());

@@ -10,7 +10,7 @@ const BUDGET = 20;
 
 /** Parts, and pops with a name, have four elements. */
 function open(): RedisCluster {
-  const cluster = new RedisCluster(1, FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX, {
+  const cluster = new RedisCluster(1, FEATURE_LEVEL_MAX, {
     elementsMax: 4,
     keysMax: 4,
   });

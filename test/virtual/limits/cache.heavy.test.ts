@@ -3,9 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import { ratioOf, ratioOfLru, zipfTrace } from "../../../server/kv/testing/cache-trace.ts";
-import { LEVEL_8 } from "../../../server/kv/testing/levels.ts";
 import { OVERLOAD_ADVICE } from "../../../server/replica/outcome.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import type { Parsed } from "../../real/support/redis/reply.ts";
@@ -13,8 +11,8 @@ import { RedisCluster } from "./redis-cluster.ts";
 
 const SCRIPT = "redis.call('GET', KEYS[1]) return redis.call('SET', KEYS[1], 'v')";
 
-function cacheOf(keysMax: number, level: number = FEATURE_LEVEL_MAX): RedisCluster {
-  const cluster = new RedisCluster(1, level);
+function cacheOf(keysMax: number): RedisCluster {
+  const cluster = new RedisCluster(1);
   cluster.setQuota("page:", { keysMax, evict: "allkeys" });
   cluster.until("all nodes evict", () =>
     cluster.nodes.every(({ machine }) => machine.reader.evicts),
@@ -134,17 +132,14 @@ test("a write that must wait for victims again and again is refused in time", (c
   assert.equal(keysOf(cluster), 0);
 });
 
-test("the client of a follower learns why its write waited, once the upgrade is finished", (t) => {
-  const replies = [LEVEL_8, FEATURE_LEVEL_MAX].map((level) => {
-    const cluster = cacheOf(20, level);
-    t.mock.getter(cluster.leader.machine.evictor, "isBehind", () => true);
-    t.mock.method(cluster.leader.machine.evictor, "mustWait", () => true);
-    return cluster.ask(cluster.follower, ["SET", "page:a", "v"]);
-  });
-  assert.deepEqual(replies, [
-    "-TRYAGAIN overloaded; nothing was done",
+test("the client of a follower learns why its write waited", (t) => {
+  const cluster = cacheOf(20);
+  t.mock.getter(cluster.leader.machine.evictor, "isBehind", () => true);
+  t.mock.method(cluster.leader.machine.evictor, "mustWait", () => true);
+  assert.equal(
+    cluster.ask(cluster.follower, ["SET", "page:a", "v"]),
     `-TRYAGAIN overloaded: ${OVERLOAD_ADVICE["evictions-slow"]}; nothing was done`,
-  ]);
+  );
 });
 
 test("reads at followers alone keep the hit ratio above exact LRU, also after a failover", (t) => {

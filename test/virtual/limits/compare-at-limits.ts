@@ -18,7 +18,6 @@ import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type CommandLimits, KvStateMachine } from "../../../server/kv/index.ts";
 import { captureChunks, restoreFrom } from "../../../server/kv/testing/entries.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6, levelOfSeed } from "../../../server/kv/testing/levels.ts";
 import { isUnknown } from "../../judges/redis/reply.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
@@ -64,7 +63,6 @@ function drawLimits(random: SeededRandom): Limits {
     resp: {
       pageBytes: pick(random, [1, 400, 4_000]),
       sliceStepsMax: pick(random, [1, 3, 100]),
-      forwardedReplyBytesMax: pick(random, [150, 2_000, 2_000]),
     },
   };
 }
@@ -73,18 +71,15 @@ export async function compareAtLimits(
   reference: Reference,
   seed: number,
   count: number,
-  level = levelOfSeed(seed, COLLECTIONS_LEVEL),
 ): Promise<Compared> {
   const random = new SeededRandom(seed);
   const family = [...FAMILIES, undefined][seed % (FAMILIES.length + 1)];
   const limits = drawLimits(random);
-  const cluster = new RedisCluster(seed, level, level, limits.command, limits.resp);
-  if (level >= LEVEL_6) {
-    cluster.setBudget({
-      elementsMax: pick(random, [3, 6, 15]),
-      bytesMax: pick(random, [60, 4_000]),
-    });
-  }
+  const cluster = new RedisCluster(seed, undefined, limits.command, limits.resp);
+  cluster.setBudget({
+    elementsMax: pick(random, [3, 6, 15]),
+    bytesMax: pick(random, [60, 4_000]),
+  });
   const clients = [false, true].map((isSecond) => new RandomClient(random, family, isSecond));
   await reference.askAll([["FLUSHALL"]]);
   let commands = 0;

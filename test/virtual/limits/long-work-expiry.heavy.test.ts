@@ -5,9 +5,8 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { sized } from "../../../raft/testing/sized.ts";
 import { encodeCoordination, encodeLease } from "../../../server/kv/index.ts";
-import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
-import { GENERATIONS, LONG_SCRIPT, PUSH_MANY, resultOf, submit } from "./long-work.ts";
+import { LONG_SCRIPT, PUSH_MANY, resultOf, submit } from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const WORK_MS = 1_000;
@@ -21,8 +20,8 @@ const IN_TIME_MS = 60;
 const READ_ONLY_SCRIPT = ["EVAL", "for i = 1, 3500 do redis.call('GET', 'n') end return 1", "0"];
 const SEEDS = sized(1, 2);
 
-function open(level = LEVEL_7, buildLevel = level, seed = 1): RedisCluster {
-  const cluster = new RedisCluster(seed, level, buildLevel);
+function open(seed = 1): RedisCluster {
+  const cluster = new RedisCluster(seed);
   cluster.longWorkMs = WORK_MS;
   return cluster;
 }
@@ -51,81 +50,72 @@ function lagMs(cluster: RedisCluster): number {
   return cluster.scheduler.nowMs - cluster.leader.replica.clusterTime;
 }
 
-for (const [generation, level, buildLevel] of GENERATIONS) {
-  for (const [load, words, commandMs] of [
-    ["scripts", READ_ONLY_SCRIPT, SCRIPT_MS],
-    ["commands", PUSH_MANY, WORK_MS],
-  ] as const) {
-    test(`a key, a lease and a lock end one of many long ${load} late, ${generation}`, () => {
-      const cluster = open(level, buildLevel);
-      const { follower, scheduler } = cluster;
-      const { reader } = cluster.leader.machine;
-      const sentMs = scheduler.nowMs;
-      cluster.ask(follower, ["SET", "k", "v", "PX", `${TTL_MS}`]);
-      grant(cluster, follower, 7, TTL_MS);
-      resultOf(cluster, follower, acquire("door", TTL_MS));
-      repeat(cluster, words);
-      const found = (): readonly unknown[] => [
-        reader.get("k"),
-        reader.lease(7),
-        reader.lock("door"),
-      ];
-      cluster.until("one has ended", () => found().includes(undefined));
-      assert.ok(scheduler.nowMs - sentMs >= TTL_MS);
-      cluster.until("all have ended", () => found().every((one) => one === undefined));
-      const lateMs = scheduler.nowMs - sentMs - TTL_MS;
-      // An announcement outlasts its work, so it may reach into the next command.
-      const commands = buildLevel < LEVEL_7 ? 2 : 1;
-      assert.ok(lateMs < commands * commandMs + SLACK_MS, `${lateMs} ms late`);
-    });
-  }
-
-  test(`cluster time does not fall behind during long work, ${generation}`, () => {
-    const cluster = open(level, buildLevel);
-    const beforeMs = lagMs(cluster);
-    grant(cluster, cluster.follower, 7, 100_000);
-    repeat(cluster, PUSH_MANY);
-    repeat(cluster, LONG_SCRIPT);
-    cluster.run(10 * WORK_MS);
-    assert.ok(lagMs(cluster) - beforeMs < 5);
+for (const [load, words, commandMs] of [
+  ["scripts", READ_ONLY_SCRIPT, SCRIPT_MS],
+  ["commands", PUSH_MANY, WORK_MS],
+] as const) {
+  test(`a key, a lease and a lock end one of many long ${load} late`, () => {
+    const cluster = open();
+    const { follower, scheduler } = cluster;
+    const { reader } = cluster.leader.machine;
+    const sentMs = scheduler.nowMs;
+    cluster.ask(follower, ["SET", "k", "v", "PX", `${TTL_MS}`]);
+    grant(cluster, follower, 7, TTL_MS);
+    resultOf(cluster, follower, acquire("door", TTL_MS));
+    repeat(cluster, words);
+    const found = (): readonly unknown[] => [reader.get("k"), reader.lease(7), reader.lock("door")];
+    cluster.until("one has ended", () => found().includes(undefined));
+    assert.ok(scheduler.nowMs - sentMs >= TTL_MS);
+    cluster.until("all have ended", () => found().every((one) => one === undefined));
+    const lateMs = scheduler.nowMs - sentMs - TTL_MS;
+    assert.ok(lateMs < commandMs + SLACK_MS, `${lateMs} ms late`);
   });
-
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    test(`a renewal that arrives in time saves its lease or lock, ${generation} (seed ${seed})`, () => {
-      const cluster = open(level, buildLevel, seed);
-      const random = new SeededRandom(seed);
-      const { nodes, scheduler } = cluster;
-      for (const { machine, clock } of nodes) {
-        machine.onLongWork = () => clock.workLong(WORK_MS + random.below(WORK_MS));
-      }
-      for (let round = 1; round <= 12; round += 1) {
-        const node = nodes[random.below(nodes.length)] ?? assert.fail();
-        const ttlMs = 300 + random.below(WORK_MS);
-        const sentMs = scheduler.nowMs;
-        grant(cluster, node, round, ttlMs);
-        const lock = resultOf(cluster, node, acquire(`${round}`, ttlMs));
-        assert(lock.kind === "lock");
-        // Release 0.3.0 does not tell of work that nobody predicted.
-        const work = random.below(buildLevel < LEVEL_7 ? 2 : 3);
-        if (work === 2) node.clock.deliver(() => node.clock.workLong(2 * WORK_MS));
-        else cluster.send(cluster.leader, [work === 0 ? PUSH_MANY : READ_ONLY_SCRIPT]);
-        cluster.run(random.below(Math.floor(sentMs + ttlMs - IN_TIME_MS - scheduler.nowMs)));
-        const renewal = { kind: "lock-renew", name: `${round}`, token: lock.token, ttlMs } as const;
-        const outcomes = [
-          submit(node, encodeLease({ kind: "renew", lease: round })),
-          submit(node, encodeCoordination(renewal, {})),
-        ];
-        cluster.until("both are answered", () => outcomes.every(({ length }) => length > 0));
-        const results = outcomes.flat().map((one) => one.kind === "applied" && one.result.kind);
-        assert.deepEqual(results, ["lease", "lock"], `round ${round}, work ${work}`);
-        cluster.run(4 * WORK_MS);
-      }
-      assert.equal(cluster.leader.machine.leaseCount, 0);
-    });
-  }
 }
 
-test("leases that end during every long command delay no other expiry, at level 7", () => {
+test("cluster time does not fall behind during long work", () => {
+  const cluster = open();
+  const beforeMs = lagMs(cluster);
+  grant(cluster, cluster.follower, 7, 100_000);
+  repeat(cluster, PUSH_MANY);
+  repeat(cluster, LONG_SCRIPT);
+  cluster.run(10 * WORK_MS);
+  assert.ok(lagMs(cluster) - beforeMs < 5);
+});
+
+for (let seed = 1; seed <= SEEDS; seed += 1) {
+  test(`a renewal that arrives in time saves its lease or lock (seed ${seed})`, () => {
+    const cluster = open(seed);
+    const random = new SeededRandom(seed);
+    const { nodes, scheduler } = cluster;
+    for (const { machine, clock } of nodes) {
+      machine.onLongWork = () => clock.workLong(WORK_MS + random.below(WORK_MS));
+    }
+    for (let round = 1; round <= 12; round += 1) {
+      const node = nodes[random.below(nodes.length)] ?? assert.fail();
+      const ttlMs = 300 + random.below(WORK_MS);
+      const sentMs = scheduler.nowMs;
+      grant(cluster, node, round, ttlMs);
+      const lock = resultOf(cluster, node, acquire(`${round}`, ttlMs));
+      assert(lock.kind === "lock");
+      const work = random.below(3);
+      if (work === 2) node.clock.deliver(() => node.clock.workLong(2 * WORK_MS));
+      else cluster.send(cluster.leader, [work === 0 ? PUSH_MANY : READ_ONLY_SCRIPT]);
+      cluster.run(random.below(Math.floor(sentMs + ttlMs - IN_TIME_MS - scheduler.nowMs)));
+      const renewal = { kind: "lock-renew", name: `${round}`, token: lock.token, ttlMs } as const;
+      const outcomes = [
+        submit(node, encodeLease({ kind: "renew", lease: round })),
+        submit(node, encodeCoordination(renewal, {})),
+      ];
+      cluster.until("both are answered", () => outcomes.every(({ length }) => length > 0));
+      const results = outcomes.flat().map((one) => one.kind === "applied" && one.result.kind);
+      assert.deepEqual(results, ["lease", "lock"], `round ${round}, work ${work}`);
+      cluster.run(4 * WORK_MS);
+    }
+    assert.equal(cluster.leader.machine.leaseCount, 0);
+  });
+}
+
+test("leases that end during every long command delay no other expiry", () => {
   const cluster = open();
   const beforeMs = lagMs(cluster);
   for (let lease = 1; lease <= 30; lease += 1) grant(cluster, cluster.leader, lease, 300 * lease);

@@ -4,24 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sized } from "../../../raft/testing/sized.ts";
 import { encodeLease } from "../../../server/kv/index.ts";
-import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
-import {
-  GENERATIONS,
-  LONG_SCRIPT,
-  MANY,
-  PUSH_MANY,
-  pushOf,
-  resultOf,
-  submit,
-} from "./long-work.ts";
+import { LONG_SCRIPT, MANY, PUSH_MANY, pushOf, resultOf, submit } from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const WORK_MS = 4_000;
 const TIMES = sized(3, 10);
 
-function open(seed = 1, level = LEVEL_7, buildLevel = level): RedisCluster {
-  const cluster = new RedisCluster(seed, level, buildLevel);
+function open(seed = 1): RedisCluster {
+  const cluster = new RedisCluster(seed);
   cluster.longWorkMs = WORK_MS;
   return cluster;
 }
@@ -56,19 +47,17 @@ function msUntilReplaced(cluster: GuardedCluster, former: GuardedNode): number {
   return cluster.scheduler.nowMs - fromMs;
 }
 
-for (const [generation, level, buildLevel] of GENERATIONS) {
-  test(`${TIMES} long scripts and commands through a follower cost no election, ${generation}`, () => {
-    const cluster = open(1, level, buildLevel);
-    const terms = termsOf(cluster);
-    for (let times = 1; times <= TIMES; times += 1) {
-      assert.equal(cluster.ask(cluster.follower, LONG_SCRIPT), ":1");
-      assert.equal(cluster.ask(cluster.follower, PUSH_MANY), `:${times * MANY}`);
-    }
-    assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), `$${1_500 * TIMES}`);
-    cluster.until("all states are equal", () => cluster.areEqual());
-    assert.deepEqual(termsOf(cluster), terms);
-  });
-}
+test(`${TIMES} long scripts and commands through a follower cost no election`, () => {
+  const cluster = open();
+  const terms = termsOf(cluster);
+  for (let times = 1; times <= TIMES; times += 1) {
+    assert.equal(cluster.ask(cluster.follower, LONG_SCRIPT), ":1");
+    assert.equal(cluster.ask(cluster.follower, PUSH_MANY), `:${times * MANY}`);
+  }
+  assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), `$${1_500 * TIMES}`);
+  cluster.until("all states are equal", () => cluster.areEqual());
+  assert.deepEqual(termsOf(cluster), terms);
+});
 
 for (const [what, long, longMs] of [
   ["command", PUSH_MANY, WORK_MS],
@@ -197,30 +186,26 @@ for (const [what, long] of [
 ] as const) {
   for (const fault of ["stopped", "cut off"]) {
     test(`a leader that is ${fault} in a long ${what} is replaced as fast as any other`, () => {
-      for (const [, level, buildLevel] of GENERATIONS.slice(0, 2)) {
-        const cluster = open(level, level, buildLevel);
-        const { leader, follower } = cluster;
-        cluster.send(leader, [long]);
-        cluster.run(1_000);
-        assert.ok(leader.clock.isStalled);
-        if (fault === "stopped") leader.clock.stall(cluster.scheduler.nowMs + 100_000);
-        // A stopped process does not send what its step has computed in advance, either.
-        if (fault === "cut off" || what === "command") cluster.switchLinks(leader, "cut");
-        cluster.until("the follower has applied its entry", () => !follower.clock.isStalled);
-        assert.ok(msUntilReplaced(cluster, leader) < 1_000);
-      }
+      const cluster = open();
+      const { leader, follower } = cluster;
+      cluster.send(leader, [long]);
+      cluster.run(1_000);
+      assert.ok(leader.clock.isStalled);
+      if (fault === "stopped") leader.clock.stall(cluster.scheduler.nowMs + 100_000);
+      // A stopped process does not send what its step has computed in advance, either.
+      if (fault === "cut off" || what === "command") cluster.switchLinks(leader, "cut");
+      cluster.until("the follower has applied its entry", () => !follower.clock.isStalled);
+      assert.ok(msUntilReplaced(cluster, leader) < 1_000);
     });
   }
 }
 
-for (const [generation, level, buildLevel] of GENERATIONS) {
-  test(`a leader whose work never ends is replaced at the bound, ${generation}`, () => {
-    const cluster = open(1, level, buildLevel);
-    cluster.longWorkMs = 100_000;
-    const tookMs = msUntilReplaced(cluster, holdLeader(cluster));
-    assert.ok(tookMs > 10_000 && tookMs < 16_000, `${tookMs}`);
-  });
-}
+test("a leader whose work never ends is replaced at the bound", () => {
+  const cluster = open();
+  cluster.longWorkMs = 100_000;
+  const tookMs = msUntilReplaced(cluster, holdLeader(cluster));
+  assert.ok(tookMs > 10_000 && tookMs < 16_000, `${tookMs}`);
+});
 
 test("a command that outlasts the bound only because the machines are busy is answered", () => {
   const cluster = open();
@@ -381,19 +366,17 @@ function msUntilStopped(cluster: GuardedCluster, { clock, replica }: GuardedNode
   return tookMs ?? assert.fail("the node has not stopped");
 }
 
-for (const [generation, level, buildLevel] of GENERATIONS) {
-  test(`a stopping follower answers the long work that it has forwarded, ${generation}`, () => {
-    const cluster = open(1, level, buildLevel);
-    const { follower } = cluster;
-    // A script that the leader does not know takes a second request, which a stop refuses.
-    cluster.ask(follower, LONG_SCRIPT);
-    cluster.run(2 * WORK_MS);
-    const replies = [LONG_SCRIPT, PUSH_MANY].map((words) => cluster.send(follower, [words]));
-    cluster.run(100);
-    msUntilStopped(cluster, follower);
-    assert.deepEqual(replies, [[":1"], [`:${MANY}`]]);
-  });
-}
+test("a stopping follower answers the long work that it has forwarded", () => {
+  const cluster = open();
+  const { follower } = cluster;
+  // A script that the leader does not know takes a second request, which a stop refuses.
+  cluster.ask(follower, LONG_SCRIPT);
+  cluster.run(2 * WORK_MS);
+  const replies = [LONG_SCRIPT, PUSH_MANY].map((words) => cluster.send(follower, [words]));
+  cluster.run(100);
+  msUntilStopped(cluster, follower);
+  assert.deepEqual(replies, [[":1"], [`:${MANY}`]]);
+});
 
 const STOPPING = "-TRYAGAIN this node is stopping; nothing was done";
 

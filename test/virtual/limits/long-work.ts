@@ -2,20 +2,12 @@
 
 import assert from "node:assert/strict";
 import { encodeRun, type KvResult } from "../../../server/kv/index.ts";
-import { LEVEL_6, LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../server/replica/outcome.ts";
 import type { GuardedCluster, GuardedNode } from "../divergence/guarded-cluster.ts";
 
 export const MANY = 3_500;
 export const PUSH_MANY = ["RPUSH", "list", ...Array<string>(MANY).fill("x")];
 export const LONG_SCRIPT = ["EVAL", "for i = 1, 1500 do redis.call('INCR', 'n') end return 1", "0"];
-
-/** The feature level of a cluster, and that of its builds. */
-export const GENERATIONS = [
-  ["at level 7", LEVEL_7, LEVEL_7],
-  ["at level 6", LEVEL_6, LEVEL_7],
-  ["with announcements", LEVEL_6, LEVEL_6],
-] as const;
 
 export function submit(node: GuardedNode, command: Uint8Array): readonly WriteOutcome[] {
   const outcomes: WriteOutcome[] = [];

@@ -10,8 +10,7 @@ import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { ChosenDatabase } from "../../../server/api/resp/connection/chosen-database.ts";
 import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
-import { DEFAULT_BUDGET, FIXED_LIMITS } from "../../../server/kv/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
+import { DEFAULT_BUDGET, FEATURE_LEVEL_MAX, FIXED_LIMITS } from "../../../server/kv/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { hasNewerOption, maySetLowId } from "../../real/support/redis/compare.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
@@ -49,10 +48,10 @@ while at <= #ARGV do
 end
 return replies`;
 
-const TABLE = new CommandTable(() => COLLECTIONS_LEVEL);
+const TABLE = new CommandTable(() => FEATURE_LEVEL_MAX);
 const SESSION = scriptSession(
   { clusterTime: 0, wallTimeMs: 0 },
-  { featureLevel: COLLECTIONS_LEVEL, budget: DEFAULT_BUDGET, limits: RESP_LIMITS },
+  { budget: DEFAULT_BUDGET, limits: RESP_LIMITS },
   new Outbox(new Channels(new ManualClock())),
   new ChosenDatabase({}, () => true),
   FIXED_LIMITS,

@@ -1,7 +1,6 @@
 /** Commands at the fixed limits of feature level 5, sent through a follower. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../server/kv/testing/levels.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
@@ -14,7 +13,7 @@ function filling(head: Words, count: number, wordsOf: (at: number) => Words): re
 }
 
 test("ZREMRANGEBYRANK removes exactly its ranks, also in several parts", () => {
-  const cluster = new RedisCluster(1, COLLECTIONS_LEVEL);
+  const cluster = new RedisCluster(1);
   const { follower } = cluster;
   cluster.askAll(
     follower,
@@ -33,7 +32,7 @@ test("ZREMRANGEBYRANK removes exactly its ranks, also in several parts", () => {
 });
 
 test("a transaction that cannot read a list does not delete it", () => {
-  const cluster = new RedisCluster(2, COLLECTIONS_LEVEL);
+  const cluster = new RedisCluster(2);
   const { follower } = cluster;
   cluster.askAll(
     follower,
@@ -45,7 +44,7 @@ test("a transaction that cannot read a list does not delete it", () => {
 });
 
 test("a script whose reply cannot reach a follower does nothing, and works at the leader", () => {
-  const cluster = new RedisCluster(3, COLLECTIONS_LEVEL);
+  const cluster = new RedisCluster(3);
   const { follower, leader } = cluster;
   const keys = Array.from({ length: 9 }, (_, at) => `job:${at}`);
   for (const key of keys) cluster.ask(leader, ["SETRANGE", key, "999999", "x"]);

@@ -42,7 +42,6 @@ export class RedisCluster extends GuardedCluster {
   constructor(
     seed: number,
     featureLevel: number = FEATURE_LEVEL_MAX,
-    buildLevel = featureLevel,
     limits: Partial<CommandLimits> = {},
     respLimits: Partial<RespLimits> = {},
   ) {
@@ -50,7 +49,6 @@ export class RedisCluster extends GuardedCluster {
       seed,
       3,
       featureLevel,
-      buildLevel,
       { commandLimits: commandLimitsWith(limits) },
       respLimitsWith(respLimits),
     );

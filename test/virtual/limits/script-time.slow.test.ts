@@ -1,7 +1,6 @@
 /** What scripts see after a wall clock that was wrong. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_9 } from "../../../server/kv/testing/levels.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const HOUR_MS = 3_600_000;
@@ -25,10 +24,11 @@ function writeAhead(cluster: RedisCluster): number {
 }
 
 test("A script converts dates by the present clock, also while TIME is still ahead", () => {
-  const cluster = new RedisCluster(1, LEVEL_9);
+  const cluster = new RedisCluster(1);
   const nowMs = writeAhead(cluster);
+  for (const [at, node] of cluster.followers.entries()) node.wallMs -= (at + 1) * HOUR_MS;
   cluster.run(POLL_MS);
-  assert.equal(scriptMs(cluster), nowMs + 2 * HOUR_MS, "older members tell no clocks");
+  assert.equal(scriptMs(cluster), nowMs + 2 * HOUR_MS, "no majority of the clocks agrees");
   const expire = `redis.call('pexpireat', 'cart', '${nowMs + HOUR_MS}')`;
   assert.equal(numberFrom(cluster, `${expire} return redis.call('ttl', 'cart')`), 3_600);
 });

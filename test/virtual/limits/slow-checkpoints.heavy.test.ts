@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLease } from "../../../server/kv/index.ts";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import type { Checkpointer } from "../../../server/replica/index.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, PUSH_MANY, resultOf } from "./long-work.ts";
@@ -189,20 +188,6 @@ test("followers with several long entries left elect a leader after the current 
   leader.clock.end();
   cluster.run(3_500 + 1_500);
   assert.ok(followers.some(({ replica }) => replica.raft.role === "leader"));
-});
-
-test("a follower stays announced to members of 0.3.0 until its checkpoint has ended", () => {
-  const cluster = new DiskCluster(1, LEVEL_6, LEVEL_6);
-  const withdrawn = new Set<number>();
-  cluster.network.conduct = (message) => {
-    if (message.kind === "busy" && message.forMs === 0) withdrawn.add(message.from);
-    return undefined;
-  };
-  cluster.ask(cluster.leader, PUSH_MANY);
-  cluster.run(5_000);
-  assert.deepEqual([...withdrawn], [cluster.leader.id]);
-  cluster.run(WORK_MS + 2_000);
-  assert.equal(withdrawn.size, 3);
 });
 
 test("a follower's checkpoint does not delay the end of a lease", () => {

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation } from "../../../server/kv/index.ts";
 import { encodeRun } from "../../../server/kv/index.ts";
-import { LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import { GuardedCluster } from "../divergence/guarded-cluster.ts";
 
 const MIB = 2 ** 20;
@@ -43,8 +42,11 @@ function load(
 
 function filled(): GuardedCluster {
   const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
-  const cluster = new GuardedCluster(1, 3, LEVEL_6, LEVEL_6, { history });
-  cluster.until("the level has risen", () => cluster.leader.machine.featureLevel === LEVEL_6);
+  const cluster = new GuardedCluster(1, 3, undefined, { history });
+  cluster.until(
+    "the level has risen",
+    () => cluster.leader.machine.featureLevel === cluster.featureLevel,
+  );
   const next = (count: number) => hashOf(`base ${count}`, 10, "b".repeat(10_000));
   load(cluster, 1, next, (count) => count === 120);
   cluster.run(3_000);

@@ -3,12 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CommandLimits, encodeTransaction } from "../../../server/kv/index.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/testing/levels.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 function clusterWith(limits: Partial<CommandLimits>): RedisCluster {
-  return new RedisCluster(1, COLLECTIONS_LEVEL, COLLECTIONS_LEVEL, limits);
+  return new RedisCluster(1, undefined, limits);
 }
 
 function times(count: number, wordsOf: (at: number) => Words): readonly Words[] {
@@ -207,25 +206,23 @@ for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get
   });
 }
 
-for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
-  test(`new groups that meet their limit half-way are refused together (level ${level})`, () => {
-    const cluster = new RedisCluster(1, level);
-    const { clock, replica } = cluster.follower;
-    const outcomes: string[] = [];
-    // All are sent at once, so only the leader can know the state that each will meet.
-    for (const [prefix, count] of Object.entries({ a: 997, b: 2, c: 2 })) {
-      const whenMet = Array.from({ length: count }, (_, at) => {
-        const place = { group: `${prefix}${at}`, after: undefined, read: undefined };
-        const change = { does: "create-group", ...place, makesStream: true } as const;
-        return { kind: "change-stream", key: "s", change } as const;
-      });
-      const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});
-      clock.deliver(() =>
-        replica.submit({ command, forward: true }, ({ kind }) => outcomes.push(kind)),
-      );
-    }
-    cluster.until("all transactions are answered", () => outcomes.length === 3);
-    assert.deepEqual(outcomes, ["applied", "applied", "not-applied"]);
-    assert.equal(cluster.leader.machine.reader.withCollections.view().stream("s")?.groups, 999);
-  });
-}
+test("new groups that meet their limit half-way are refused together", () => {
+  const cluster = new RedisCluster(1);
+  const { clock, replica } = cluster.follower;
+  const outcomes: string[] = [];
+  // All are sent at once, so only the leader can know the state that each will meet.
+  for (const [prefix, count] of Object.entries({ a: 997, b: 2, c: 2 })) {
+    const whenMet = Array.from({ length: count }, (_, at) => {
+      const place = { group: `${prefix}${at}`, after: undefined, read: undefined };
+      const change = { does: "create-group", ...place, makesStream: true } as const;
+      return { kind: "change-stream", key: "s", change } as const;
+    });
+    const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});
+    clock.deliver(() =>
+      replica.submit({ command, forward: true }, ({ kind }) => outcomes.push(kind)),
+    );
+  }
+  cluster.until("all transactions are answered", () => outcomes.length === 3);
+  assert.deepEqual(outcomes, ["applied", "applied", "not-applied"]);
+  assert.equal(cluster.leader.machine.reader.withCollections.view().stream("s")?.groups, 999);
+});

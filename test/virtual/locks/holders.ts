@@ -48,7 +48,7 @@ export class Holders {
   constructor(seed: number, nodes = 3, countsOutages = false) {
     const cluster = calmCluster(seed, nodes, {}, countsOutages);
     this.cluster = cluster;
-    runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) >= 5);
+    runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
     if (countsOutages) this.setClock("wall");
     const request = { kind: "lease-grant", ttlMs: TTL_MS } as const;
     const granted = write(cluster, { kind: "coordination", request });

@@ -6,14 +6,12 @@ import {
   encodeLease,
   encodeOperation,
   encodeSystemWrite,
-  FEATURE_LEVEL_MAX,
   type KvResult,
   NODE_AUTHOR,
   TOKENS_NEEDED,
   WALL_OFFSET,
   withAuthor,
 } from "../../../server/kv/index.ts";
-import { LEVEL_10 } from "../../../server/kv/testing/levels.ts";
 import type { GuardedCluster, GuardedNode } from "../divergence/guarded-cluster.ts";
 import { resultOf } from "../limits/long-work.ts";
 import { RedisCluster } from "../limits/redis-cluster.ts";
@@ -31,8 +29,8 @@ interface Answer {
 }
 
 class ExpiringCluster extends RedisCluster {
-  constructor(level: number = FEATURE_LEVEL_MAX) {
-    super(1, level);
+  constructor() {
+    super(1);
     this.#runWallClocks();
     this.setSystem(WALL_OFFSET, "Infinity");
     const sets = Array.from({ length: KEYS }, (_, at) => ["SET", `${at}`, "v", "PX", `${TTL_MS}`]);
@@ -107,19 +105,17 @@ function isRenewedAtOnce({ result, hasPassed }: Answer): boolean {
   return hasPassed && result.kind !== "refused";
 }
 
-for (const level of [LEVEL_10, FEATURE_LEVEL_MAX]) {
-  test(`Renewals pass after a transfer, and other requests wait, at level ${level}`, () => {
-    const cluster = new ExpiringCluster(level);
-    const renewals = cluster.holdFor(HOUR_MS);
-    cluster.transferWhileKeysExpire();
-    const read = cluster.send(cluster.follower, [["EXISTS", `${KEYS - 1}`]]);
-    const write = cluster.send(cluster.leader, [["PEXPIRE", `${KEYS - 1}`, "1000"]]);
-    assert.ok(cluster.answersTo(renewals).every(isRenewedAtOnce));
-    assert.ok(cluster.answersTo(renewals, cluster.follower).every(isRenewedAtOnce));
-    cluster.until("the others are answered", () => read.length + write.length === 2);
-    assert.deepEqual([...read, ...write], [":0", ":0"]);
-  });
-}
+test("Renewals pass after a transfer, and other requests wait", () => {
+  const cluster = new ExpiringCluster();
+  const renewals = cluster.holdFor(HOUR_MS);
+  cluster.transferWhileKeysExpire();
+  const read = cluster.send(cluster.follower, [["EXISTS", `${KEYS - 1}`]]);
+  const write = cluster.send(cluster.leader, [["PEXPIRE", `${KEYS - 1}`, "1000"]]);
+  assert.ok(cluster.answersTo(renewals).every(isRenewedAtOnce));
+  assert.ok(cluster.answersTo(renewals, cluster.follower).every(isRenewedAtOnce));
+  cluster.until("the others are answered", () => read.length + write.length === 2);
+  assert.deepEqual([...read, ...write], [":0", ":0"]);
+});
 
 test("A renewal revives nothing whose time has run out, and holds up no other renewal", () => {
   const cluster = new ExpiringCluster();

@@ -9,7 +9,6 @@ import {
   packFields,
   type QueueChange,
 } from "../../../server/kv/index.ts";
-import { LEVEL_7 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import { type Slowness, slowDown } from "../simulation/faults/slowness.ts";
 import {
@@ -81,7 +80,7 @@ test("a node that missed the leader of an idle cluster does not turn the time ba
 
 test("an idle cluster logs the time rarely for a distant deadline, and never without one", () => {
   const cluster = calmCluster(1);
-  runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) >= 5);
+  runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
   const entriesIn = (durationMs: number): number => {
     const before = cluster.ledger.lastIndex;
     cluster.scheduler.runFor(durationMs);
@@ -96,7 +95,7 @@ test("an idle cluster logs the time rarely for a distant deadline, and never wit
 for (const state of ["delayed", "claimed"] as const) {
   test(`a restart of all nodes does not start the time of a ${state} job again`, () => {
     const cluster = calmCluster(1, 3);
-    runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) >= LEVEL_7);
+    runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
     const change = (wanted: QueueChange<string>): KvResult =>
       write(cluster, {
         kind: "operation",

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Member, SeededRandom } from "../../../raft/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../server/platform/features.ts";
 import { type PeerMessage, PeerTransport } from "../../../server/replica/peer/index.ts";
 import { envelope } from "../../../server/replica/peer/testing/loopback.ts";
 import { MemorySnapshotStore } from "../../../server/replica/peer/testing/memory-snapshots.ts";
@@ -35,7 +36,7 @@ class Peer {
         incarnation: 100 + id,
         clusterId: "virtual",
         peerAddress: this.address,
-        featureLevel: 2,
+        featureLevel: LOWEST_SERVED_LEVEL,
         secrets: ["the secret of all virtual nodes"],
       },
       network: world.network.host(this.address, this.clock),

@@ -1,14 +1,14 @@
 /**
  * Expiring fields in situations that the seeds do not reach: very many requests on one node, more
- * due fields than an entry removes, an idle cluster, and the upgrade to level 12.
+ * due fields than an entry removes, and an idle cluster.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands } from "../../../raft/index.ts";
 import { SESSION_LIMITS } from "../../../server/kv/3-execution/sessions/sessions.ts";
 import { type KvResult, KvStateMachine, type Operation } from "../../../server/kv/index.ts";
-import { LEVEL_11, LEVEL_12 } from "../../../server/kv/testing/levels.ts";
-import { isRefusal, type Reply } from "../../judges/redis/reply.ts";
+import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
+import type { Reply } from "../../judges/redis/reply.ts";
 import { requireFields } from "./checks/held-fields.ts";
 import { chance, fork } from "./environment/chance.ts";
 import { Scene } from "./scene.ts";
@@ -79,14 +79,6 @@ function ask(scene: Scene, ...commands: readonly string[]): readonly Reply[] {
   return replies;
 }
 
-function untilLevel(scene: Scene, level: number): void {
-  const { cluster } = scene;
-  scene.until(`level ${level}`, () => {
-    const isThere = cluster.nodes.every(({ process }) => process?.machine.featureLevel === level);
-    return isThere && cluster.leader !== undefined;
-  });
-}
-
 test("fields, their deadlines and their quota do what the specification says", () => {
   const random = fork(1, "fields alone");
   const wishes = new FieldWishes(random);
@@ -130,7 +122,10 @@ test("fields share the removals of an entry with keys, and the earliest go first
 test("an idle cluster removes a field on time, also after all nodes have lost their power", () => {
   const scene = new Scene(1, { mixesEngines: true });
   const { nodes, ledger } = scene.cluster;
-  untilLevel(scene, LEVEL_12);
+  scene.until(
+    "a leader has a level",
+    () => (scene.cluster.leader?.process?.machine.featureLevel ?? 0) > 0,
+  );
   ask(scene, "HSETEX h PX 300 FIELDS 1 a 1", "HSETEX h PX 2300 FIELDS 1 b 2");
   for (const isRestarted of [false, true]) {
     for (const node of isRestarted ? nodes : []) node.crash("nothing");
@@ -140,43 +135,5 @@ test("an idle cluster removes a field on time, also after all nodes have lost th
     const lateMs = ledger.time - deadline;
     assert.ok(lateMs >= 0 && lateMs < 50, `${lateMs} ms late`);
   }
-  assert.deepEqual(ask(scene, "EXISTS h"), [":0"]);
-});
-
-test("until the upgrade to level 12 is finished, only the reads of deadlines work", () => {
-  const scene = new Scene(1, {}, LEVEL_11);
-  const { cluster } = scene;
-  const fields = "FIELDS 1 a";
-  const writes = [
-    ...["HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT"].map((name) => `${name} h 9 ${fields}`),
-    ...["HPERSIST", "HGETEX", "HGETDEL"].map((name) => `${name} h ${fields}`),
-    `HSETEX h PX 9 ${fields} 2`,
-  ];
-  const assertRefuses = (): void => {
-    untilLevel(scene, LEVEL_11);
-    assert.ok(ask(scene, ...writes).every(isRefusal));
-    assert.deepEqual(ask(scene, `HTTL h ${fields}`, "HGET h a"), [[":-1"], "$1"]);
-    const intent = expiringHash("h", 1, 10);
-    const command = encode(intent, cluster.ledger.begin(intent, 0).id, fork(1, "encoding"));
-    const outcomes: string[] = [];
-    cluster.submit(scene.leader, command, true, ({ kind }) => outcomes.push(kind));
-    scene.until("the operation is answered", () => outcomes.length > 0);
-    assert.deepEqual(outcomes, ["not-applied"]);
-  };
-  untilLevel(scene, LEVEL_11);
-  ask(scene, "HSET h a 1");
-  assertRefuses();
-  for (const node of cluster.nodes) {
-    node.crash("everything");
-    node.featureLevelMax = LEVEL_12;
-    node.start();
-    scene.run(1_500);
-    assertRefuses();
-  }
-  const question = { wish: { kind: "finish-upgrade" }, isDryRun: false } as const;
-  scene.leader.process?.replica.askMembers(question, () => {});
-  untilLevel(scene, LEVEL_12);
-  assert.deepEqual(ask(scene, `HPEXPIRE h 100 ${fields}`), [[":1"]]);
-  scene.run(150);
   assert.deepEqual(ask(scene, "EXISTS h"), [":0"]);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastPartIn } from "../../../server/kv/5-machine/staging.ts";
-import { LEVEL_6, LEVEL_7, LEVEL_9 } from "../../../server/kv/testing/levels.ts";
+import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import type { ReadOutcome } from "../../../server/replica/outcome.ts";
 import { fork } from "./environment/chance.ts";
 import type { SimulatedNode } from "./node/node.ts";
@@ -19,19 +19,15 @@ const WORK_MS = 1_500;
 const TTL_MS = 1_000;
 const LOST = { isLost: true, delayMs: 0 };
 
-function longScene(seed: number, changes: Partial<Shape> = {}, level = LEVEL_7): Scene {
+function longScene(seed: number, changes: Partial<Shape> = {}): Scene {
   const { timing } = drawShape(seed);
-  const scene = new Scene(
-    seed,
-    {
-      timing: { ...timing, tickMs: 25, requestTimeoutMs: 800, leaseDriftBound: undefined },
-      long: { largeBytes: 4_096, partBytes: 1_024, workMs: WORK_MS },
-      ...changes,
-    },
-    level,
-  );
+  const scene = new Scene(seed, {
+    timing: { ...timing, tickMs: 25, requestTimeoutMs: 800, leaseDriftBound: undefined },
+    long: { largeBytes: 4_096, partBytes: 1_024, workMs: WORK_MS },
+    ...changes,
+  });
   scene.until("all nodes have the level", () =>
-    scene.cluster.nodes.every(({ process }) => process?.machine.featureLevel === level),
+    scene.cluster.nodes.every(({ process }) => process?.machine.featureLevel === FEATURE_LEVEL_MAX),
   );
   return scene;
 }
@@ -60,14 +56,13 @@ function read({ cluster }: Scene, node: SimulatedNode): readonly ReadOutcome[] {
   return outcomes;
 }
 
-for (const [seed, nodes, level] of [
-  [1, 1, LEVEL_7],
-  [2, 3, LEVEL_7],
-  [3, 5, LEVEL_7],
-  [4, 3, LEVEL_6],
+for (const [seed, nodes] of [
+  [1, 1],
+  [2, 3],
+  [3, 5],
 ] as const) {
-  test(`long work on ${nodes} nodes at level ${level} costs no election, timeout or lease (seed ${seed})`, () => {
-    const scene = longScene(seed, { nodes }, level);
+  test(`long work on ${nodes} nodes costs no election, timeout or lease (seed ${seed})`, () => {
+    const scene = longScene(seed, { nodes });
     const { cluster, leader } = scene;
     const { tally, ledger } = cluster;
     const { terms } = ledger;
@@ -109,15 +104,14 @@ for (const leaseDriftBound of [undefined, 0.1]) {
   });
 }
 
-for (const [origin, level, knows, reason] of [
-  ["leader", LEVEL_7, "no outcome", "timeout"],
-  ["follower", LEVEL_7, "no outcome", "leadership-lost"],
-  ["follower", LEVEL_9, "the result", "run"],
+for (const [origin, knows, reason] of [
+  ["leader", "no outcome", "timeout"],
+  ["follower", "the result", "run"],
 ] as const) {
-  test(`At level ${level}, a ${origin} knows ${knows} if the leader is cut off behind the last part`, () => {
+  test(`A ${origin} knows ${knows} if the leader is cut off behind the last part`, () => {
     const timing = { ...drawShape(6).timing, requestTimeoutMs: 2_000 };
     const long = { largeBytes: 1_024, partBytes: 512, workMs: 0 };
-    const scene = longScene(6, { timing, long }, level);
+    const scene = longScene(6, { timing, long });
     const { cluster, leader } = scene;
     let isCut = false;
     cluster.network.conduct = (message) => {

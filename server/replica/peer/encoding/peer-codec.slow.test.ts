@@ -136,6 +136,7 @@ test("what does not fit a frame is refused and leaves the output as it was", () 
   const command = Buffer.alloc(LONG_FRAME_BYTES_MAX);
   const sent = encodeMessage(writer, {
     kind: "forward",
+    fence: 0,
     from: 1,
     to: 2,
     leaderTerm: 1,

@@ -65,7 +65,15 @@ for (const [name, featureLevel] of [
   ["has another meaning of the lowest served level", 100 * LOWEST_SERVED_LEVEL + 99],
 ] as const) {
   test(`a member is refused if its version ${name}`, async (context) => {
-    const callee = new LoopbackNode(2, { featureLevel });
+    const callee = new LoopbackNode(
+      2,
+      102,
+      "127.0.0.1:0",
+      [SECRET],
+      "off",
+      "loopback",
+      featureLevel,
+    );
     await callee.listen();
     const caller = new PeerCaller({
       self: { ...SELF, peerAddress: "127.0.0.1:1" },

@@ -155,7 +155,7 @@ test("a POST that failed is a lost link, and is not sent again", TIMEOUT, async 
   first.transport.setMembers([first.member, memberAt(2, proxy.port)]);
   await first.untilUp(2);
   await second.close();
-  const ids = { from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence: 1 };
+  const ids = { from: 1, to: 2, leaderTerm: 7, originIncarnation: 101, sequence: 1, fence: 0 };
   const requests = [{ id: 1, command: Buffer.from("x") }];
   assert.equal(first.transport.forward({ kind: "forward", ...ids, requests }), true);
   await first.until((event) => event.kind === "down" && event.id === 2);

@@ -16,7 +16,7 @@ async function pair(
   encryption: PeerEncryption = "off",
 ): Promise<readonly [LoopbackNode, LoopbackNode]> {
   const open = (id: number): LoopbackNode =>
-    new LoopbackNode(id, 100 + id, "127.0.0.1:0", [SECRET], encryption, "loopback", 7);
+    new LoopbackNode(id, 100 + id, "127.0.0.1:0", [SECRET], encryption);
   const nodes = [open(1), open(2)] as const;
   context.after(() => Promise.all(nodes.map((node) => node.close())));
   await Promise.all(nodes.map((node) => node.listen()));

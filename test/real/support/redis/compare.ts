@@ -6,13 +6,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
-import {
-  COLLECTIONS_LEVEL,
-  HISTORY_LEVEL,
-  LEVEL_6,
-  LEVEL_8,
-  levelOfSeed,
-} from "../../../../server/kv/testing/levels.ts";
 import { COLLECTION_DRAWS } from "./random-collections.ts";
 import { Drawing, drawCommand, type Family, KEYS, LONG_KEYS } from "./random-commands.ts";
 import { DERIVED } from "./random-derived.ts";
@@ -110,16 +103,13 @@ export async function compareReplies(
   { inScripts = false, family, together = 1 }: Kind = {},
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
-  // The seeds with an old level are even, so they have neither long keys nor large values.
   const hasLongKeys = seed % 4 === 3;
   const keys = hasLongKeys ? LONG_KEYS : KEYS;
   const hasLargeValues = seed % 8 === 5 && family === undefined;
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
-  const level = levelOfSeed(seed, firstLevelOf(family));
-  // From level 9 on, a group counts its entries as Redis 7.2 does, and 7.0 counts them otherwise.
-  const talker = Talker.at(isOld && family === "streams" ? Math.min(level, LEVEL_8) : level);
+  const talker = new Talker();
   const protocol = String(2 + random.below(2));
   await redis.ask(["HELLO", protocol]);
   await talker.command("HELLO", protocol);
@@ -167,11 +157,6 @@ export async function compareReplies(
   return differences;
 }
 
-function firstLevelOf(family: Family | undefined): number {
-  if (family === undefined) return HISTORY_LEVEL;
-  return family === "derived" ? LEVEL_6 : COLLECTIONS_LEVEL;
-}
-
 async function answersOf(talker: Talker, batch: readonly Words[]): Promise<readonly Parsed[]> {
   const before = talker.sent.length;
   await talker.say(batch.map(encode).join(""));
@@ -207,15 +192,15 @@ function consumerFor(words: Words, isOld: boolean): readonly Words[] {
 
 /**
  * Leaves out the counts of groups that may differ after removals (docs/redis-caveats.md). Redis 7.0
- * checks `entries-read`, and a later one checks the lag wherever `entries-read` is equal.
+ * counts both in another way. A later one checks the lag wherever `entries-read` is equal.
  */
 function withSameCounts(theirs: Parsed, ours: Parsed, isOld: boolean): readonly [Parsed, Parsed] {
   const [one, other] = [theirs, ours].map((reply) =>
     String(reply).match(/(?<=\$entries-read,)[^,]+/gu),
   );
   if (one === null) return [theirs, ours];
-  const unequal = isDeepStrictEqual(one, other) ? [] : ["$entries-read", "$lag"];
-  const fields: readonly unknown[] = isOld ? ["$lag"] : unequal;
+  const isComparable = !isOld && isDeepStrictEqual(one, other);
+  const fields: readonly unknown[] = isComparable ? [] : ["$entries-read", "$lag"];
   const without = (reply: Parsed): Parsed =>
     typeof reply === "string"
       ? reply

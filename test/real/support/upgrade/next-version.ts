@@ -31,7 +31,7 @@ export const NEXT_EDITS: readonly Edit[] = [
     file: "server/replica/requests/proposer.ts",
     find: "const proposed = node.propose(data, nowMs, asOf);",
     replace:
-      `if (machine.featureLevel >= ${NEXT_LEVEL}) data[0] = 3;\n` +
+      `if (this.#deps.machine.featureLevel >= ${NEXT_LEVEL}) data[0] = 3;\n` +
       "    const proposed = node.propose(data, nowMs, asOf);",
   },
   {

@@ -34,6 +34,7 @@ import {
   textOf,
 } from "../../../../server/kv/index.ts";
 import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
+import { isServed } from "../../../../server/platform/features.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
 import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";
@@ -127,6 +128,11 @@ export class Ledger {
   /** The number of operations whose answers were checked against the order. */
   get judged(): number {
     return this.#judged;
+  }
+
+  /** False until the founders have met. */
+  get isServed(): boolean {
+    return isServed(this.featureLevel);
   }
 
   /** The highest feature level in the log so far. */

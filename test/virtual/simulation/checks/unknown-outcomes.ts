@@ -3,7 +3,6 @@
  * docs/guarantees.md states. No simulated reply is too large for the log.
  */
 import type { KvResult } from "../../../../server/kv/index.ts";
-import { featuresAt } from "../../../../server/platform/features.ts";
 import type { Replica } from "../../../../server/replica/index.ts";
 import type { ReplicaTiming } from "../../../../server/replica/options.ts";
 import type { SimulatedClock } from "../environment/simulated-clock.ts";
@@ -23,10 +22,9 @@ export function watchOutcomes(replica: Replica<KvResult>, parts: Parts): void {
   const { machine, clock, timing, around } = parts;
   const submit = replica.submit.bind(replica);
   replica.submit = ({ command, forward, milestones }, done) => {
-    const { featureLevel, appliedIndex } = machine;
+    const { appliedIndex } = machine;
     const sentMs = clock.now();
     const causeOf = (reason: string): string | undefined => {
-      if (!featuresAt(featureLevel).hasOrigins) return "an older level";
       const hasWrongState = replica.trust === "outvoted" || replica.trust === "fenced";
       if (replica.isStopping || hasWrongState) return "the node's end";
       if (machine.restoringIndex > appliedIndex) return "a snapshot";

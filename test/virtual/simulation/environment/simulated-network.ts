@@ -13,7 +13,7 @@
  */
 
 import type { Envelope, SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../../server/platform/features.ts";
 import type { MembershipView } from "../../../../server/replica/options.ts";
 import type {
   Caller,
@@ -254,7 +254,6 @@ export class SimulatedNetwork {
   vouch(from: Port, vouching: Vouching): void {
     const { drop, delay, delayMsMax } = this.faults;
     for (const id of from.isOpen ? from.links : []) {
-      if ((this.port(id)?.featureLevel ?? 0) < LEVEL_7) continue;
       this.#tally.count("vouch");
       if (chance(this.#random, drop)) continue;
       const lateMs = chance(this.#random, delay) ? between(this.#random, 0, delayMsMax) : 0;
@@ -378,6 +377,7 @@ export class SimulatedNetwork {
         incarnation: peer.incarnation,
         fresh: peer.member.isFresh,
         featureLevel: peer.featureLevel,
+        lowestLevel: LOWEST_SERVED_LEVEL,
       };
       port.clock.deliver(() => port.events.peerUp(info));
     });

@@ -61,7 +61,6 @@ export function payloadBytesOf(message: PeerMessage): number {
       return body.kind === "append-entries" ? bytesOf(body.entries) : 0;
     }
     case "forward":
-    case "forward":
       return message.requests.reduce((sum, { command }) => sum + command.length, 0);
     case "repair-answer":
       return bytesOf(message.entries);

@@ -24,7 +24,7 @@ class TinyRules extends LongRules {
   }
 
   override isLarge(command: Uint8Array): boolean {
-    return this.busyMs > 0 && command.length > this.#shape.largeBytes && isBudgeted(command);
+    return command.length > this.#shape.largeBytes && isBudgeted(command);
   }
 
   override partsOf(command: Uint8Array): Iterable<Uint8Array> {

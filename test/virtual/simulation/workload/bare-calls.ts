@@ -32,8 +32,6 @@ const PATIENCE_MS = 4_000;
 const ATTEMPT_MS_EXTRA = 400;
 /** Results that the servers do not remember, so that the write may still be executed later. */
 const FORGOTTEN: ReadonlySet<KvResult["kind"]> = new Set(["sessions-full", "refused"]);
-/** Members know tokens from this feature level on. */
-const TOKENS_LEVEL = 3;
 const BACKOFF_MS = 40;
 const BACKOFF_MS_MAX = 400;
 
@@ -128,7 +126,7 @@ export class BareCalls {
     done: (outcome: WriteOutcome) => void,
   ): void {
     const { ledger, trace } = this.#cluster;
-    const isSigned = this.#cluster.usesTokens && ledger.featureLevel >= TOKENS_LEVEL;
+    const isSigned = this.#cluster.usesTokens && ledger.isServed;
     const author = isSigned ? this.#standing.client : 0;
     const attempt = ledger.begin(intent, floor, author);
     const unsigned = encode(intent, attempt.id, this.#random);

@@ -8,12 +8,6 @@
 
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { KvResult, PlainCondition, SessionStamp } from "../../../../server/kv/index.ts";
-import {
-  COLLECTIONS_LEVEL,
-  LEVEL_6,
-  LEVEL_8,
-  LEVEL_12,
-} from "../../../../server/kv/testing/levels.ts";
 import type { Input } from "../../../judges/linearizability/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick, pickAny } from "../environment/chance.ts";
@@ -142,23 +136,23 @@ export class BareClient implements Client {
 
   #begin(): void {
     const { ledger, shape } = this.#cluster;
-    if (ledger.featureLevel >= LEVEL_12 && chance(this.#fieldRandom, this.#habits.fields ?? 0)) {
+    if (ledger.isServed && chance(this.#fieldRandom, this.#habits.fields ?? 0)) {
       this.#askForFields();
       return;
     }
-    const hasCollections = ledger.featureLevel >= COLLECTIONS_LEVEL;
+    const hasCollections = ledger.isServed;
     if (hasCollections && chance(this.#collectionRandom, this.#habits.collections)) {
       this.#askForCollection();
       return;
     }
-    const hasLargeValues = shape.hasLargeValues === true && ledger.featureLevel >= LEVEL_8;
+    const hasLargeValues = shape.hasLargeValues === true && ledger.isServed;
     if (hasLargeValues && chance(this.#storeRandom, 0.4)) {
       if (chance(this.#storeRandom, 0.3)) this.#reads.list("stale");
       else this.#askStore(this.#storeWishes.drawEdit());
       return;
     }
     if (chance(this.#storeRandom, this.#habits.store)) {
-      this.#askStore(this.#storeWishes.draw(ledger.featureLevel >= LEVEL_6));
+      this.#askStore(this.#storeWishes.draw(ledger.isServed));
       return;
     }
     if (chance(this.#listRandom, this.#habits.lists)) {
@@ -265,7 +259,7 @@ export class BareClient implements Client {
   #askForCollection(): void {
     const isBare = chance(this.#collectionRandom, 0.3);
     if (!isBare && this.#freeSession() === undefined) return;
-    if (!isBare && this.#cluster.ledger.featureLevel >= LEVEL_8 && chance(this.#jobRandom, 0.1)) {
+    if (!isBare && this.#cluster.ledger.isServed && chance(this.#jobRandom, 0.1)) {
       const transaction = this.#collectionWishes.drawJobTransaction();
       const intentOf = (stamp: SessionStamp): Intent => ({
         kind: "transaction",

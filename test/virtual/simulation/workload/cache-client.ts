@@ -5,7 +5,6 @@
 
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
-import { LEVEL_8 } from "../../../../server/kv/testing/levels.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick } from "../environment/chance.ts";
 import { BareCalls } from "./bare-calls.ts";
@@ -65,7 +64,7 @@ export class CacheClient implements Client {
   }
 
   #act(): void {
-    if (this.#cluster.ledger.featureLevel < LEVEL_8) return;
+    if (!this.#cluster.ledger.isServed) return;
     const key = pick(this.#random, PREFIXES) + this.#random.below(20);
     if (!this.#hasQuota || chance(this.#random, 0.04)) this.#changeQuota();
     else if (chance(this.#random, 0.3)) this.#read(key);

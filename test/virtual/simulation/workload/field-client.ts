@@ -5,7 +5,6 @@
  */
 import { createHash } from "node:crypto";
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_12 } from "../../../../server/kv/testing/levels.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
@@ -77,7 +76,7 @@ export class FieldClient implements Client {
   #next(): void {
     this.#cluster.scheduler.after(exponential(this.#random, this.#thinkMs), () => {
       if (this.#isStopped) return;
-      if (this.underWay === 0 && this.#cluster.ledger.featureLevel >= LEVEL_12) this.#act();
+      if (this.underWay === 0 && this.#cluster.ledger.isServed) this.#act();
       this.#next();
     });
   }

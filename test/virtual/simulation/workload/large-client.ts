@@ -7,7 +7,6 @@
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Operation, Step } from "../../../../server/kv/2-commands/command/operation.ts";
 import { BUDGET_RECORDS, type KvResult } from "../../../../server/kv/index.ts";
-import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { require } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
@@ -77,7 +76,7 @@ export class LargeClient implements Client {
     this.#cluster.scheduler.after(exponential(this.#random, THINK_MS), () => {
       if (this.#isStopped) return;
       if (this.#hasBudget) this.#write(() => this.#next());
-      else if (this.#cluster.ledger.featureLevel < LEVEL_6) this.#next();
+      else if (!this.#cluster.ledger.isServed) this.#next();
       else {
         this.#send(BUDGET, false, ({ kind }) => {
           this.#hasBudget = kind === "applied";

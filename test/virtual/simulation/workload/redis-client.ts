@@ -9,7 +9,6 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import { OwnKeys } from "../../../judges/redis/own-keys.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";
@@ -111,7 +110,7 @@ export class RedisClient implements Client {
     this.#cluster.tally.count("redis: connected");
     const line = new Line(this.#cluster, this.#random, process, () => this.#hangUp(line));
     this.#line = line;
-    if (this.#cluster.ledger.featureLevel < LEVEL_6 || this.#generation % 2 === 0) return;
+    if (!this.#cluster.ledger.isServed || this.#generation % 2 === 0) return;
     // A node that is behind does not know yet that the cluster has databases.
     const judge = (reply: Reply): void => {
       if (reply === "+OK") this.#cluster.tally.count("redis: database selected");

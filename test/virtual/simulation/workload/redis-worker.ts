@@ -7,7 +7,6 @@
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { COLLECTIONS_LEVEL } from "../../../../server/kv/testing/levels.ts";
 import type { Entry, Wanted } from "../../../judges/queues/group-history.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";
@@ -87,7 +86,7 @@ export class RedisWorker implements Client {
     const { scheduler, ledger, endpoints } = this.#cluster;
     scheduler.after(exponential(this.#random, THINK_MS), () => {
       if (this.#isStopped) return;
-      if (ledger.featureLevel >= COLLECTIONS_LEVEL) {
+      if (ledger.isServed) {
         const process = pickAny(this.#random, endpoints)?.process;
         if (this.#line === undefined && process !== undefined) {
           const line = new Line(this.#cluster, this.#random, process, () => this.#hangUp(line));

@@ -9,7 +9,6 @@
 
 import { createHash } from "node:crypto";
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { LEVEL_6 } from "../../../../server/kv/testing/levels.ts";
 import type { Reply } from "../../../judges/redis/reply.ts";
 import { promised, require } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
@@ -86,7 +85,7 @@ export class ScriptClient implements Client {
   burst(): void {}
 
   lastWord(done: (isApplied: boolean) => void): void {
-    if (this.#cluster.ledger.featureLevel < LEVEL_6) done(true);
+    if (!this.#cluster.ledger.isServed) done(true);
     else if (this.#script === undefined) this.#send(LAST_SCRIPT, () => done(true));
     else this.#cluster.scheduler.after(RETRY_MS, () => done(false));
   }
@@ -94,7 +93,7 @@ export class ScriptClient implements Client {
   #next(): void {
     this.#cluster.scheduler.after(exponential(this.#random, THINK_MS), () => {
       if (this.#isStopped) return;
-      if (this.#cluster.ledger.featureLevel < LEVEL_6) this.#next();
+      if (!this.#cluster.ledger.isServed) this.#next();
       else this.#send(this.#draw(), () => this.#next());
     });
   }
