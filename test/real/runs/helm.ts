@@ -18,7 +18,7 @@ import { withChart, withManifest } from "./helm/stories.ts";
 import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
-const RELEASE = "ae8efa20";
+const RELEASE = "4961ed8b";
 const NEEDED = [
   ...PROGRAMS,
   "kube-scheduler",
