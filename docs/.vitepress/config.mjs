@@ -60,13 +60,11 @@ const PARTS = {
   ],
   Caveats: [
     "client-caveats",
-    "editions",
     "redis-caveats",
     "etcd-caveats",
     "disk-caveats",
     "proxy-caveats",
     "operations-caveats",
-    "old-releases",
   ],
 };
 const BACKGROUND = ["internals", "playground", "reliability", "performance"];

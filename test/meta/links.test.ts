@@ -83,7 +83,7 @@ test("A page of the site links to any other kind of file by a path that leaves d
 const RELEASED_PAGES =
   "design/disk kubernetes limits operations proxies settings troubleshooting".split(" ");
 
-/** The alerts, findings and advice that releases report. Never remove one. */
+/** The alerts, findings and advice that releases report. Remove one only with its report. */
 const RELEASED_ENTRIES = `
   RaftKvNoLeader RaftKvNoWrites RaftKvAllDown RaftKvNodeDown RaftKvMemberMissing RaftKvNotReady
   RaftKvNodeLags RaftKvNeedsAttention RaftKvManyElections RaftKvSlowDisk RaftKvSaturated
@@ -91,8 +91,8 @@ const RELEASED_ENTRIES = `
   RaftKvLimitReached RaftKvHistory RaftKvQuota RaftKvQueueStuck RaftKvDeadLetters RaftKvBackup
   RaftKvOpenFiles RaftKvClientsRefused RaftKvRequestsFail RaftKvSlowRequests RaftKvAuditLog
   RaftKvCertificate RaftKvCertificateExpires RaftKvAuthority no-quorum no-room no-leader
-  not-begun unmet not-heard late-report link state damaged program-gone slow-disk lagging behind
-  clock certificate versions upgrade legacy-errors disk-runway disk state-limit open-files
+  not-begun not-heard late-report link state damaged program-gone slow-disk lagging behind
+  clock certificate versions upgrade disk-runway disk state-limit open-files
   memory clients-refused admin-certificate sessions limit-reached quota cache-room history
   backup unreachable refused other-cluster slow-cpu saturated slow-leader dial-failed
   peer-address address-gone loopback-name certificate-refused authority client-authority

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { ROOT } from "./planted/source-tree.ts";
 
 const ABOUT_UPGRADES = /\b0\.[1-9]\.0\b|(?:un)?finished upgrade|upgrade[^.|]* is (?:un)?finished/u;
-const UPGRADE_PAGES = ["docs/upgrading.md", "docs/old-releases.md"];
+const UPGRADE_PAGES = ["docs/upgrading.md", "docs/stability.md"];
 
 const PAGES = ["README.md", ...readdirSync(join(ROOT, "docs")).map((name) => `docs/${name}`)]
   .filter((path) => path.endsWith(".md"))
@@ -18,6 +18,14 @@ test("Only the pages on upgrading speak of old releases and of unfinished upgrad
     ({ path, text }) => ABOUT_UPGRADES.exec(text)?.map((words) => `${path}: ${words}`) ?? [],
   );
   assert.deepEqual(found, []);
+});
+
+test("No page speaks of the client's editions", () => {
+  const found = PAGES.filter(({ text }) => /\bedition|2027b/iu.test(text));
+  assert.deepEqual(
+    found.map(({ path }) => path),
+    [],
+  );
 });
 
 /** The operating system words these errors. */
