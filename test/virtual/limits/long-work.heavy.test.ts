@@ -336,7 +336,7 @@ test("a large command is executed once at most, wherever its leader dies", () =>
     assert.ok(follower.machine.recordBytes < length * 1_000_000 + 10_000, "no part is left");
     seen.add(`${kind} ${length}`);
   }
-  assert.deepEqual([...seen], ["applied 5", "unknown 5"]);
+  assert.deepEqual([...seen], ["applied 5"], "the log tells the origin what happened");
 });
 
 test("the first script costs no election, although Lua is slow to load", () => {

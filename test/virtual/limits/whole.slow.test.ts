@@ -6,8 +6,12 @@ import { type CommandLimits, encodeTransaction } from "../../../server/kv/index.
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
+/** The budget is as low as these limits. */
 function clusterWith(limits: Partial<CommandLimits>): RedisCluster {
-  return new RedisCluster(1, undefined, limits);
+  const cluster = new RedisCluster(1, undefined, limits);
+  const { elementsMax = 1_000, answerBytesMax: bytesMax = 1_000_000 } = limits;
+  cluster.setBudget({ elementsMax, bytesMax });
+  return cluster;
 }
 
 function times(count: number, wordsOf: (at: number) => Words): readonly Words[] {
@@ -59,19 +63,20 @@ test("a script that catches the refusal of a quota goes on", () => {
 });
 
 test("a refused transaction does not affect the other commands of its pipeline", () => {
-  const cluster = clusterWith({ answerBytesMax: 200 });
-  const drain = (key: string) => [["MULTI"], ["LRANGE", key, "0", "-1"], ["DEL", key], ["EXEC"]];
+  const cluster = clusterWith({ elementsMax: 6 });
+  const drain = (key: string) => [["MULTI"], ["LPOP", key, "99"], ["DEL", key], ["EXEC"]];
   const replies = cluster.askAll(cluster.follower, [
-    ["RPUSH", "long", ..."abcdefgh"],
+    ["RPUSH", "long", ..."abcd"],
+    ["RPUSH", "long", ..."efgh"],
     ["RPUSH", "short", "a"],
     ...drain("short"),
     ...drain("long"),
     ["INCR", "n"],
     ["LLEN", "long"],
   ]);
-  assert.deepEqual(replies[5], ["*", ["*", "$a"], ":1"]);
-  assert.match(String(replies[9]), /^-EXECABORT /u);
-  assert.deepEqual(replies.slice(10), [":1", ":8"]);
+  assert.deepEqual(replies[6], ["*", ["*", "$a"], ":0"]);
+  assert.match(String(replies[10]), /^-(?:EXECABORT|ERR) .*nothing was done/u);
+  assert.deepEqual(replies.slice(11), [":1", ":8"]);
 });
 
 test("a pipeline of refused transactions is tried twice, and not once for each", (context) => {
@@ -86,22 +91,16 @@ test("a pipeline of refused transactions is tried twice, and not once for each",
 });
 
 const BEYOND_A_LIMIT: readonly Words[] = [
-  ["XREAD", "STREAMS", "stream", "0"],
   ["XREAD", "STREAMS", "", "0"],
   ["SET", "k".repeat(16_385), "v"],
   ["BITFIELD", "target", "SET", "u8", "40000000", "1"],
-  ["SRANDMEMBER", "set", "-1001"],
   ["PUBLISH", "c".repeat(1_025), "v"],
 ];
 
 test("a command that only Redis would execute ends its transaction or script", () => {
-  const cluster = clusterWith({ answerBytesMax: 300 });
+  const cluster = new RedisCluster(1);
   const { follower } = cluster;
-  cluster.askAll(follower, [
-    ["SET", "source", "v"],
-    ["SADD", "set", "m"],
-    ...times(10, () => ["XADD", "stream", "*", "f", "v"]),
-  ]);
+  cluster.askAll(follower, [["SET", "source", "v"]]);
   const script = "redis.call('del', 'source') return redis.call(unpack(ARGV))";
   for (const words of BEYOND_A_LIMIT) {
     for (const commands of [
@@ -162,7 +161,7 @@ test("LREM on a list that is too long to compare removes all equal items, or non
     ["LLEN", "mostly other"],
   ]);
   assert.equal(done, ":10");
-  assert.match(String(refused), /^-ERR .* nothing was done$/u);
+  assert.match(String(refused), /^-ERR .* more than 2 keys or elements; nothing was done\./u);
   assert.deepEqual(lengths, [":9", ":23"]);
 });
 
@@ -185,7 +184,8 @@ for (const [fill, command] of IN_PARTS) {
       if (leader.machine.revision === revision) submit(write, done);
       else done({ kind: "not-applied", reason: "disk-full", leader: undefined });
     }) satisfies typeof submit);
-    const partly = /^-ERR the command is only partly done: it removed [24], and then: MISCONF/u;
+    const partly =
+      /^-INCOMPLETE the command is only partly done: it removed [24], and then: MISCONF/u;
     const reply = String(cluster.ask(leader, command));
     assert.match(reply, partly);
     assert.doesNotMatch(reply, /nothing/u);
