@@ -1,10 +1,8 @@
 # This build beside earlier releases.
 
-# The commits of the release 1.0.0, of 0.7.0, which has a lower feature level, and of 0.9.0 down
-# to 0.3.0.
-LAST_RELEASE=ae8efa20
-LOWER_LEVEL_RELEASE=0eff49d8
-EARLIER_RELEASES=(6e22dba0 c37f10f6 0eff49d8 d76f16b7 e063208e 78ae7040 51669621)
+# The commits of the releases 1.1.0 and 1.0.0.
+LAST_RELEASE=4961ed8b
+OLDER_RELEASE=ae8efa20
 
 # upgrade_from COMMIT [options]
 upgrade_from() {
@@ -13,15 +11,15 @@ upgrade_from() {
 }
 
 # Needs --same-level while this build has the feature level of the last release.
-stage_upgrade() { upgrade_from $LAST_RELEASE; }
+stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
 
-# Upgrades that skip releases, and one that begins before the previous one is finished.
-stage_skipping() {
-  local release
-  for release in "${EARLIER_RELEASES[@]}"; do upgrade_from "$release"; done
+stage_roll_back() { upgrade_from $LAST_RELEASE --roll-back; }
+
+stage_stopped_upgrade() {
+  need_release $OLDER_RELEASE
   need_release $LAST_RELEASE
-  long upgrade --seed 1 --roll-back \
-    --from "$(script_of $LOWER_LEVEL_RELEASE),$(script_of $LAST_RELEASE)"
+  long stopped-upgrade --seed 1 \
+    --from "$(script_of $OLDER_RELEASE)" --previous "$(script_of $LAST_RELEASE)"
 }
 
 stage_drills() {

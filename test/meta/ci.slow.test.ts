@@ -56,7 +56,7 @@ test("A release passes the gate first, tries no new seeds, and skips nothing", O
   const { code, stages } = run(["release"], { image: "skip 'no root'" });
   assert.equal(code, 1);
   assert.deepEqual(stages.slice(0, gate.length), gate);
-  for (const name of ["skipping", "redis", "etcd", "repair", "node26", "image"]) {
+  for (const name of ["stopped_upgrade", "redis", "etcd", "repair", "node26", "image"]) {
     assert.ok(stages.includes(name), name);
   }
   assert.doesNotMatch(stages.join(), /new_|memory|planted/u);

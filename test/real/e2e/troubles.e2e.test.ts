@@ -454,7 +454,8 @@ test("first members that wait for one another", async () => {
 
     await cluster.endAll("SIGTERM");
     for (const id of [1, 2]) cluster.start(id, ["--absent-founders", "3"]);
-    await everybodyReady(cluster, [1, 2]);
+    await cluster.settled();
+    assert.equal((await ask(cluster, 1, "/v1/kv/early", put)).status, 200);
   } finally {
     cluster.dispose();
   }

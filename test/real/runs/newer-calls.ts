@@ -1,14 +1,10 @@
-/** The client's calls that use newer features of a node, and must also work without them. */
+/** The client's calls that need the features of the last release. */
 import { isDeepStrictEqual } from "node:util";
 import { DelayedError, UnrecoverableError } from "../../../clients/index.ts";
-import { hasLevel8, hasLevel12 } from "../../releases/retries.ts";
 import { type Cluster, clientOf } from "../support/cluster-process.ts";
 
 /** Returns the problems. `name` must be new in each call. */
 export async function tryNewerCalls(cluster: Cluster, name: string): Promise<readonly string[]> {
-  // Below that level, a dead letter has no text.
-  if (!(await hasLevel8(cluster.urlOf(1)))) return [];
-  const isUncounted = await hasLevel12(cluster.urlOf(1));
   const kv = clientOf(cluster);
   try {
     const queue = kv.queue<number>(name, { maxDeliveries: 1 });
@@ -29,8 +25,8 @@ export async function tryNewerCalls(cluster: Cluster, name: string): Promise<rea
     const expected = {
       allowed: [true, false],
       values: ["2", undefined],
-      delayed: isUncounted ? [0] : [],
-      dead: isUncounted ? ["gone"] : ["a DelayedError counts as a failure", "gone"],
+      delayed: [0],
+      dead: ["gone"],
     };
     return isDeepStrictEqual(found, expected) ? [] : [`${name}: ${JSON.stringify(found)}`];
   } finally {

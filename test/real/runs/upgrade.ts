@@ -1,59 +1,45 @@
 /**
- * A rolling upgrade from real releases, as docs/upgrading.md describes it. The TypeScript client
+ * A rolling upgrade from the last release, as docs/upgrading.md describes it. The TypeScript client
  * writes all the time. During each restart, every kind of write is sent, and is retried later.
  */
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { list, onOff, program, seed, UsageError } from "../../../loadtest/options.ts";
+import { onOff, path, program, seed, UsageError } from "../../../loadtest/options.ts";
 import { createCluster } from "../../../loadtest/processes/cluster.ts";
-import { checkHistory, describeVerdict } from "../../judges/linearizability/index.ts";
-import {
-  type Exchange,
-  hasLevel7,
-  knowsKeepExpiry,
-  retryProblems,
-  sendEveryWrite,
-} from "../../releases/retries.ts";
+import { type Exchange, retryProblems, sendEveryWrite } from "../../releases/retries.ts";
 import {
   type Cluster,
   clientOf,
   everybodyReady,
-  type OwnState,
-  readAll,
   serverScript,
 } from "../support/cluster-process.ts";
-import { differences, onceProblems, shortened } from "./chaos/audit.ts";
+import { audit, errorsOf, report } from "../support/upgrade/audit.ts";
 import { Workload } from "./chaos/workload.ts";
 import { tryNewerCalls } from "./newer-calls.ts";
 
 const CLIENTS = 4;
 
 export const RUN = program({
-  details:
-    "With several releases, the cluster passes through each without finishing an upgrade. Ends " +
-    "with code 1 unless all counts are zero.",
+  details: "Ends with code 1 unless all counts are zero.",
   options: {
-    from: list("raft-kv.cjs of each release, beginning with the oldest", existingPath),
-    rollBack: onOff("return to the first release instead of finishing the upgrade"),
+    from: path("FILE", "raft-kv.cjs of the last release"),
+    rollBack: onOff("return to that release instead of finishing the upgrade"),
     sameLevel: onOff("the release has this build's feature level, so nothing is to be finished"),
     seed: seed(),
   },
-  run: async ({ from = [], rollBack, sameLevel, seed }) => {
-    const [first, ...later] = from;
-    if (first === undefined) throw new UsageError("--from must name a release");
+  run: async ({ from, rollBack, sameLevel, seed }) => {
+    if (from === undefined) throw new UsageError("--from must name a release");
+    const release = resolve(from);
     const cluster = await createCluster({ script: serverScript(), nodes: 3 });
     const { endpoints } = cluster;
     const workload = new Workload({ endpoints, redis: [], clients: CLIENTS, seed, isSteady: true });
     try {
-      for (const { id } of cluster.nodes) cluster.install(id, first);
+      for (const { id } of cluster.nodes) cluster.install(id, release);
       cluster.startAll();
       await everybodyReady(cluster);
-      const url = cluster.urlOf(1);
-      const mayKeepExpiry = !rollBack || (await knowsKeepExpiry(url));
-      const upgrade = new Upgrade(cluster, await hasLevel7(url), mayKeepExpiry);
+      const upgrade = new Upgrade(cluster);
       workload.start();
-      for (const build of [...later, serverScript()]) await upgrade.replaceAll(build);
-      if (rollBack) await upgrade.replaceAll(first);
+      await upgrade.replaceAll(serverScript());
+      if (rollBack) await upgrade.replaceAll(release);
       else await upgrade.finish(sameLevel);
       await workload.stop();
       console.log(
@@ -62,6 +48,7 @@ export const RUN = program({
       return report({
         "retries with another answer": upgrade.problems,
         "wrong results of newer calls": upgrade.wrongCalls,
+        "errors shown to clients": errorsOf(workload),
         ...(await audit(cluster, workload)),
       });
     } finally {
@@ -72,27 +59,16 @@ export const RUN = program({
   },
 });
 
-function existingPath(given: string): string {
-  if (!existsSync(given)) throw new UsageError(`names ${given}, which does not exist`);
-  return resolve(given);
-}
-
 class Upgrade {
   readonly problems: string[] = [];
   readonly wrongCalls: string[] = [];
   retries = 0;
   readonly #cluster: Cluster;
-  /** Once 0.3.0 is involved, older builds answer some retries with a conflict. */
-  readonly #retriesAtAnyBuild: boolean;
-  /** After a roll-back, a release refuses the parameters that it does not know, also in a retry. */
-  readonly #mayKeepExpiry: boolean;
   /** The writes of each step. */
   readonly #rounds: (readonly Exchange[])[] = [];
 
-  constructor(cluster: Cluster, retriesAtAnyBuild: boolean, mayKeepExpiry: boolean) {
-    this.#mayKeepExpiry = mayKeepExpiry;
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#retriesAtAnyBuild = retriesAtAnyBuild;
   }
 
   /** Each restarted node gets the retries of the first step and of the latest one. */
@@ -101,7 +77,6 @@ class Upgrade {
     for (const { id } of nodes) {
       const round = await this.#writeDuring(this.#replace(id, build), (id % nodes.length) + 1);
       console.log(`node ${id} runs ${build}`);
-      if (!this.#retriesAtAnyBuild && build !== serverScript()) continue;
       for (const writes of new Set([this.#rounds[0] ?? round, round]))
         await this.#retry(id, writes);
     }
@@ -134,7 +109,7 @@ class Upgrade {
 
   async #writeDuring(step: Promise<unknown>, id: number): Promise<readonly Exchange[]> {
     const prefix = `step${this.#rounds.length}`;
-    const writing = sendEveryWrite(this.#cluster.urlOf(id), prefix, this.#mayKeepExpiry);
+    const writing = sendEveryWrite(this.#cluster.urlOf(id), prefix);
     const [round] = await Promise.all([writing, step]);
     this.#rounds.push(round);
     this.wrongCalls.push(...(await tryNewerCalls(this.#cluster, `${prefix}-calls`)));
@@ -146,35 +121,4 @@ class Upgrade {
     const problems = await retryProblems(this.#cluster.urlOf(id), writes);
     this.problems.push(...problems.map((problem) => `at node ${id}: ${problem}`));
   }
-}
-
-type Problems = Readonly<Record<string, readonly string[]>>;
-
-async function audit(cluster: Cluster, workload: Workload): Promise<Problems> {
-  await workload.readEverything();
-  const history = workload.recorder.history();
-  const verdict = checkHistory(history);
-  const { revision } = await cluster.leader();
-  const states = new Map<number, OwnState>();
-  for (const { id } of cluster.nodes) states.set(id, await readAll(cluster, id, revision));
-  return {
-    "errors shown to clients": history.flatMap(({ outcome, input }, at) => {
-      return outcome === "ok" ? [] : [`operation ${at}, ${input.kind}: ${outcome}`];
-    }),
-    "lost or doubled writes": [...states.values()].flatMap((state) =>
-      onceProblems(workload.once, state),
-    ),
-    "violations of linearizability":
-      verdict.kind === "linearizable" ? [] : [describeVerdict(verdict)],
-    "differences between nodes": differences(states),
-  };
-}
-
-/** Returns the exit code. */
-function report(problems: Problems): number {
-  for (const [kind, found] of Object.entries(problems)) {
-    console.log(`${found.length} ${kind}`);
-    for (const problem of shortened(found)) console.log(`  ${problem}`);
-  }
-  return Object.values(problems).every(({ length }) => length === 0) ? 0 : 1;
 }
