@@ -79,6 +79,11 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     finders: [RANDOM],
   },
   {
+    number: 176,
+    title: "a script is applied although its reply cannot reach the follower",
+    reason: "a reply has the same limit at a follower as at the leader",
+  },
+  {
     number: 177,
     title: "answers for a follower are dropped when its outbox is full",
     edits: [

@@ -122,7 +122,11 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     number: 227,
     title: "the cluster time never stops in an outage",
     edits: [
-      { file: "raft/cluster-time.ts", find: "role.isTimeStopped ? reading.time : ", replace: "" },
+      {
+        file: "raft/cluster-time.ts",
+        find: 'if (role.kind === "leader" && role.isTimeStopped) return reading.time;',
+        replace: "",
+      },
     ],
     finders: [simulation("lost-majority")],
   },

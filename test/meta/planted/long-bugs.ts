@@ -6,6 +6,11 @@ const GRACE = "server/replica/long-work/lease-grace.ts";
 
 export const LONG_BUGS: readonly PlantedBug[] = [
   {
+    number: 183,
+    title: "a follower misses its staged command in the log, and sends it to the next leader",
+    reason: "the log names the origin of each forwarded command, so no follower searches for it",
+  },
+  {
     number: 184,
     title: "a long command whose last part has an unknown outcome is answered as not applied",
     edits: [
@@ -71,6 +76,11 @@ export const LONG_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [SCENES],
+  },
+  {
+    number: 192,
+    title: "cluster time makes up for its wait, so deadlines of that time end early",
+    reason: "cluster time does not wait for long work",
   },
   {
     number: 193,

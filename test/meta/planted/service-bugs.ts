@@ -168,6 +168,11 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     finders: [testFile("server/api/http/keys/conditions.test.ts")],
   },
   {
+    number: 162,
+    title: "a script that a lost leader has run is run again by the next one",
+    reason: "the log names each forwarded script that had effects, so its origin does not guess",
+  },
+  {
     number: 202,
     title: "a failed start applies entries to a program's machine, and the next one repeats them",
     edits: [
