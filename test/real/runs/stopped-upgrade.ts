@@ -38,7 +38,8 @@ export const RUN = program({
     if (from === undefined || previous === undefined) {
       throw new UsageError("--from and --previous must name releases");
     }
-    const [old, last] = [resolve(from), resolve(previous)];
+    const old = resolve(from);
+    const last = resolve(previous);
     const cluster = await createCluster({ script: serverScript(), nodes: 3 });
     const { endpoints } = cluster;
     const workload = new Workload({ endpoints, redis: [], clients: CLIENTS, seed, isSteady: true });
