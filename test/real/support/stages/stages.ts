@@ -2,13 +2,8 @@
 import { cpSync, rmSync } from "node:fs";
 import { KvClient } from "../../../../clients/index.ts";
 import { RaftNode } from "../../../../raft/index.ts";
-import {
-  encodePut,
-  FEATURE_LEVEL_MAX,
-  KvStateMachine,
-  NODE_AUTHOR,
-  withAuthor,
-} from "../../../../server/kv/index.ts";
+import { encodePut, KvStateMachine, NODE_AUTHOR, withAuthor } from "../../../../server/kv/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../../../server/platform/features.ts";
 import { Compactor } from "../../../../server/replica/snapshots/compactor.ts";
 import { Snapshotter } from "../../../../server/replica/snapshots/snapshotter.ts";
 import { DurableStorage } from "../../../../storage/index.ts";
@@ -303,6 +298,7 @@ export const STAGES: Readonly<Record<string, Stage>> = {
       void nodes.context.mock.method(DurableStorage.prototype, "hasRoom", () => false),
     leave: async (nodes) => nodes.context.mock.restoreAll(),
   },
+  // A build with the feature level of the last release has nothing to finish.
   "waits for upgrade finish": {
     refusals: NONE,
     keepsState: true,
@@ -312,7 +308,7 @@ export const STAGES: Readonly<Record<string, Stage>> = {
         RaftNode.prototype,
         "proposeFeatureLevel",
         function (this: RaftNode, _level: number, nowMs: number) {
-          return proposeFeatureLevel.call(this, FEATURE_LEVEL_MAX - 1, nowMs);
+          return proposeFeatureLevel.call(this, LOWEST_SERVED_LEVEL, nowMs);
         },
       );
       await foundFromList(nodes);
