@@ -87,6 +87,8 @@ export class TestNode {
   readonly data: string;
   readonly doors: Doors;
   readonly peer: Door;
+  /** The script of another build, which later launches run in place of this one. */
+  otherBuild: string | undefined;
   readonly #withheld: Withheld;
   #process: ServiceProcess | undefined;
 
@@ -130,7 +132,7 @@ export class TestNode {
       name: `node${this.id}`,
       enter: ["env", "-C", this.home, ...variables],
       nodeFlags,
-      script: serverScript(),
+      script: this.otherBuild ?? serverScript(),
       args: ["server", ...flagsOf(all)],
     });
   }

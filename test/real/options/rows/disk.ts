@@ -1,12 +1,15 @@
 /** Where a node keeps its data, and which files it writes there. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { STORED, unpackInto } from "../../../releases/stored-node.ts";
+import { promisify } from "node:util";
+import { formatHostPort } from "../../../../server/platform/address.ts";
+import { serverScript } from "../../support/cluster-process.ts";
+import { buildNextVersion, NEXT_LEVEL } from "../../support/upgrade/next-version.ts";
 import type { TestNode } from "../bench.ts";
-import { http, tryHttp } from "../doors.ts";
+import { http } from "../doors.ts";
 import { eventually } from "../expectations.ts";
-import { memberOf } from "../pair.ts";
 import { type Group, shared } from "../row.ts";
 import { get, put } from "../writes.ts";
 
@@ -45,6 +48,15 @@ function writeConfig({ home }: TestNode, options: object): string {
   const file = join(home, "config.json");
   writeFileSync(file, JSON.stringify(options));
   return file;
+}
+
+/** Resolves with "ok", or with the reason why this build refuses a backup that `next` takes. */
+async function verdictOnBackup(node: TestNode, next: string): Promise<string> {
+  const file = join(node.home, "saved.backup");
+  const run = (...args: readonly string[]) => promisify(execFile)(process.execPath, args);
+  rmSync(file, { force: true });
+  await run(next, "backup", file, "-e", formatHostPort(node.doors.http));
+  return await run(serverScript(), "verify", file).then(() => "ok", String);
 }
 
 export const DISK: Group = {
@@ -137,21 +149,18 @@ export const DISK: Group = {
       option: "autoUpgrade",
       effect: "turns on the new features for the data of an earlier release",
       async observe(bench) {
-        const node = await bench.node();
-        unpackInto(node.home, "0.6.0/stored");
-        const stored = {
-          data: "node1",
-          token: STORED.token,
-          cluster: memberOf(node, STORED.peerAddress),
-        };
-        const useNewFeature = (): Promise<string> =>
-          tryHttp(node.doors.http, "PATCH /v1/cluster/settings", { body: '{"clock":"wall"}' });
-        await node.start(stored);
-        await put(node.doors.http, "a");
-        assert.match(await useNewFeature(), /upgrade/u);
+        const node = await bench.single();
         await node.stop("SIGKILL");
-        await node.start({ ...stored, autoUpgrade: true });
-        await eventually("the new feature works", async () => (await useNewFeature()) === "ok");
+        const next = await buildNextVersion(join(bench.directory, "next"));
+        node.otherBuild = next;
+        await node.start();
+        await put(node.doors.http, "a");
+        assert.equal(await verdictOnBackup(node, next), "ok");
+        await node.stop("SIGKILL");
+        await node.start({ autoUpgrade: true });
+        await eventually("the earlier release cannot read a backup", async () =>
+          (await verdictOnBackup(node, next)).includes(`at feature level ${NEXT_LEVEL}`),
+        );
       },
     },
   ],
