@@ -107,7 +107,6 @@ test("each alert and each finding is caused on real nodes by a test", () => {
     "e2e/lagging.e2e.test.ts",
     "e2e/memory-limit.e2e.test.ts",
     "support/upgrade/there-and-back.ts",
-    "../releases/releases.e2e.test.ts",
   ].map((path) => readFileSync(new URL(`../real/${path}`, import.meta.url), "utf8"));
   const caused = new Set(tests.join().match(/(?<=(?:alerts|complains)\([^;]*?")[\w-]+(?=")/gu));
   const findings = [...sharedUnder("Findings"), ...entriesUnder("Findings").map(([name]) => name)];

@@ -1,7 +1,6 @@
 /**
- * Compares the declarations that the package publishes with those of the last two releases. At the
- * commit of a release, the last one is that commit itself, and only the one before can differ.
- * A prerelease counts. test/meta/declarations/compare.ts says what counts as a change.
+ * Compares the declarations that the package publishes with those of the last release, which may be
+ * a prerelease. test/meta/declarations/compare.ts says what counts as a change.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -14,22 +13,44 @@ import { ROOT, serverScript } from "../real/support/cluster-process.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
 /**
- * The intended changes since a release, by its version, as the test prints them. Only what
- * docs/stability.md permits belongs here, such as a new error code.
+ * The intended changes since the last release, as the test prints them. CHANGELOG.md has the step
+ * for each one that can break a program. A new release empties the list.
  */
-const ACCEPTED: Readonly<Record<string, readonly string[]>> = {};
+const ACCEPTED: readonly string[] = [
+  // There are no editions. "2027b" stays accepted, and does nothing.
+  "raft-kv Edition: the type is no longer exported",
+  "raft-kv/client Edition: the type is no longer exported",
+  'raft-kv AnyEdition: union became "2027b"',
+  'raft-kv/client AnyEdition: union became "2027b"',
+  "raft-kv KvClientSettings.edition: lost member 2027",
+  "raft-kv KvClientOptions.edition: lost member 2027",
+  // Each type of options has taken in its twin.
+  'raft-kv KvClientOptions.edition: new member "2027b"',
+  "raft-kv CollectionOptions.serializer: new member false",
+  // The types list all values that a node sends.
+  'raft-kv ClusterMember.lacks: new member "flushes"',
+  'raft-kv MembersResponse.obstacle: new member "no-commit"',
+  'raft-kv TokenRole.may: new member "add"',
+  "raft-kv Admin.createToken().roles.may: object became ReadonlyArray",
+  // These fields are always there.
+  "raft-kv ImportProgress.unit: unit became required",
+  "raft-kv ImportProgress.form: form became required",
+  // The setting `legacy-errors` is gone, and no node serves below feature level 12.
+  "raft-kv Admin.changeSettings(changes): lost field legacyErrors",
+  "raft-kv ClusterSettings: lost field legacyErrors",
+  'raft-kv Finding.adviceKind: new member "old-cluster"',
+  "raft-kv/raft RaftNode: lost field limitTime",
+];
 
-test("The published declarations have not changed since the last two releases", async (context) => {
+test("The published declarations have not changed since the last release", () => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");
-  const releases = changelog.match(/(?<=^## )\d+\.\d+\.\d+(?:-.+)?$/gmu)?.slice(0, 2) ?? [];
-  assert.equal(releases.length, 2, "the changelog names two releases");
+  const [release] =
+    /(?<=^## )\d+\.\d+\.\d+(?:-.+)?$/mu.exec(changelog) ?? assert.fail("no release is named");
   // This builds the package if it is older than the sources.
   serverScript();
-  const published = readPackage(ROOT);
-  for (const release of releases) {
-    await context.test(release, () => {
-      const released = loadDeclarations(join(RELEASES_FOLDER, release, DECLARATIONS_FILE));
-      assert.deepEqual(changesBetween(released, published), ACCEPTED[release] ?? []);
-    });
-  }
+  const released = loadDeclarations(join(RELEASES_FOLDER, release, DECLARATIONS_FILE));
+  const changes = changesBetween(released, readPackage(ROOT));
+  const unlisted = changes.filter((change) => !ACCEPTED.includes(change));
+  const outdated = ACCEPTED.filter((change) => !changes.includes(change));
+  assert.deepEqual({ unlisted, outdated }, { unlisted: [], outdated: [] });
 });

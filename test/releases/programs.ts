@@ -1,6 +1,6 @@
 /**
- * Programs that were written for a release, in strict TypeScript with the package as an import.
- * Each must compile with the current types, and print the output in its last comment.
+ * Programs that were written for the last release, in strict TypeScript with the package as an
+ * import. Each must compile with the current types, and print the output in its last comment.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
@@ -13,25 +13,32 @@ import { Values } from "./pattern.ts";
 const run = promisify(execFile);
 const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
 
+/** The programs of the last release's manual, which record-manual.ts has copied. */
+export const MANUAL = "test/releases/interface/manual.md";
+
+/** Makes a temporary folder in which programs can import the package. */
+export function homeOfPrograms(): string {
+  const home = mkdtempSync(join(tmpdir(), "raft-kv-programs-"));
+  mkdirSync(join(home, "node_modules"));
+  symlinkSync(ROOT, join(home, "node_modules", "raft-kv"));
+  return home;
+}
+
+/** Resolves with the compiler's errors, or with an empty text. */
+export function compilerErrors(...args: readonly string[]): Promise<string> {
+  return run(process.execPath, [COMPILER, ...args, "--pretty", "false"]).then(
+    ({ stdout }) => stdout,
+    (error) => String(error.stdout || error),
+  );
+}
+
 export class Programs {
-  readonly #home = mkdtempSync(join(tmpdir(), "raft-kv-programs-"));
+  readonly #home = homeOfPrograms();
 
-  constructor() {
-    mkdirSync(join(this.#home, "node_modules"));
-    symlinkSync(ROOT, join(this.#home, "node_modules", "raft-kv"));
-  }
-
-  /**
-   * Compiles all programs of all releases. Resolves with the compiler's errors, or with an empty
-   * text.
-   */
-  async compile(): Promise<string> {
+  /** Compiles all programs. Resolves with the compiler's errors, or with an empty text. */
+  compile(): Promise<string> {
     const project = join(ROOT, "test", "releases", "tsconfig.json");
-    const args = [COMPILER, "-p", project, "--outDir", this.#home, "--pretty", "false"];
-    return await run(process.execPath, args).then(
-      ({ stdout }) => stdout,
-      (error) => String(error.stdout),
-    );
+    return compilerErrors("-p", project, "--outDir", this.#home);
   }
 
   /** Runs a compiled program. Resolves with its output if that is not the expected one. */

@@ -3,6 +3,8 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
+import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../server/platform/features.ts";
 import { outputOf } from "./commands.ts";
 import { type AskRedis, withRedis } from "./protocols.ts";
 import { foldersWith, RELEASES_FOLDER } from "./stored-node.ts";
@@ -24,6 +26,12 @@ export function hashesOf(release: string): Readonly<Record<string, Moment>> {
 export function directoryHashOf(folder: string): Moment | undefined {
   const [release = "", name] = folder.split("/");
   return hashesOf(release)[`${name}/node1.tar.gz`];
+}
+
+/** A start raises this directory's level to the lowest that is served, and not to the newest. */
+export function leavesUpgradeUnfinished(folder: string): boolean {
+  const level = directoryHashOf(folder)?.featureLevel ?? 0;
+  return Math.max(level, LOWEST_SERVED_LEVEL) < FEATURE_LEVEL_MAX;
 }
 
 /** Reads a whole backup with the current sources. */

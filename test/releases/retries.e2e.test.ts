@@ -1,6 +1,6 @@
 /**
- * A write that a release has applied gets its first answer from this build, before and after the
- * upgrade is finished. Otherwise its client would believe that it may write again.
+ * A write that a release has applied gets its first answer from this build, also after the level
+ * has risen. Otherwise its client would believe that it may write again.
  */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -16,6 +16,7 @@ import {
   WRITES_OF_LEVEL_8,
   WRITES_OF_LEVEL_12,
 } from "./every-write.ts";
+import { leavesUpgradeUnfinished } from "./reported.ts";
 import {
   conflictProblems,
   type Exchange,
@@ -26,7 +27,7 @@ import {
 } from "./retries.ts";
 import { RELEASES, RELEASES_FOLDER, storedCluster, unpack } from "./stored-node.ts";
 
-/** The releases before 0.3.0, from which no rolling upgrade leads to this build. */
+/** The releases before 0.3.0, whose answers later releases do not promise to repeat. */
 const OLD_RELEASES = ["754346d", "8e742f3", "f29f15f"];
 
 /** The routes that change something, but remember no answer. */
@@ -95,12 +96,14 @@ for (const release of RELEASES.filter((name) => !OLD_RELEASES.includes(name))) {
     unpack(cluster, `${release}/retries`);
     cluster.start(1);
     await everybodyReady(cluster);
-    const unfinished = await sendEveryWrite(url, "unfinished");
-    await assertRemembered(cluster, [...ofRelease, ...unfinished]);
-
-    assert.equal((await send(url, { line: "POST /v1/cluster/upgrade" })).status, 200);
+    const exchanges = [...ofRelease];
+    if (leavesUpgradeUnfinished(`${release}/retries`)) {
+      exchanges.push(...(await sendEveryWrite(url, "unfinished")));
+      await assertRemembered(cluster, exchanges);
+      assert.equal((await send(url, { line: "POST /v1/cluster/upgrade" })).status, 200);
+    }
     assert.equal((await cluster.leader()).upgrade, undefined);
-    const finished = await sendEveryWrite(url, "finished");
-    await assertRemembered(cluster, [...ofRelease, ...unfinished, ...finished]);
+    exchanges.push(...(await sendEveryWrite(url, "finished")));
+    await assertRemembered(cluster, exchanges);
   });
 }

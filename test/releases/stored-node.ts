@@ -8,8 +8,10 @@ import { createCluster } from "../../loadtest/processes/cluster.ts";
 import { type Cluster, ROOT, serverScript } from "../real/support/cluster-process.ts";
 
 export const RELEASES_FOLDER = join(ROOT, "test", "releases");
+/** The folder with the programs, commands and requests of the last release. */
+export const INTERFACE = "interface";
 export const RELEASES = readdirSync(RELEASES_FOLDER, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
+  .filter((entry) => entry.isDirectory() && entry.name !== INTERFACE)
   .map(({ name }) => name);
 
 /** The token and the peer address name a stored cluster. Its node listens at free ports. */

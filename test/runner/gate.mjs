@@ -15,9 +15,10 @@ export const IN_GATE = [
   "server/kv/1-store/packed/packed-store.heavy.test.ts",
   "server/node/backup/journal.heavy.test.ts",
 
-  // The programs, data and types of earlier releases.
+  // The data of all releases, and the programs and types of the last one.
   "test/releases/declarations.e2e.test.ts",
   "test/releases/hashes.e2e.test.ts",
+  "test/releases/manual.e2e.test.ts",
   "test/releases/releases.e2e.test.ts",
 
   // Real nodes that are killed, frozen, replaced, full or damaged.
