@@ -10,3 +10,45 @@ test("a quota evicts only if its body says so", async (context) => {
   assert.match(await put({ keysMax: 1, evict: "allkeys" }), /^HTTP\/1.1 200/u);
   assert.equal(gateway.reader.evicts, true);
 });
+
+test("A quota is changed or removed only at the revision that the caller names", async (context) => {
+  const { gateway, ask } = await openPorts(context, { connectionsMax: 32 });
+  const status = async (method: string, header: string, body = ""): Promise<number> => {
+    const request = httpRequest(`${method} /v1/quotas`, body).replace("\r\n", `\r\n${header}\r\n`);
+    return Number((await ask("http", request)).split(" ")[1]);
+  };
+  const current = async (): Promise<string> => {
+    const [, revision] =
+      /"revision":(\d+)/u.exec(await ask("http", httpRequest("GET /v1/quotas", ""))) ?? [];
+    return `If-Match: "${revision}"`;
+  };
+  assert.equal(await status("PUT", "If-Match: *", '{"keysMax":1}'), 412);
+  assert.equal(await status("PUT", "If-None-Match: *", '{"keysMax":1}'), 200);
+  assert.equal(await status("PUT", "If-None-Match: *", '{"keysMax":2}'), 412);
+  const first = await current();
+  assert.equal(await status("PUT", first, '{"keysMax":3}'), 200);
+  assert.equal(await status("PUT", first, '{"keysMax":4}'), 412);
+  assert.equal(await status("DELETE", first), 412);
+  for (const header of ["If-Match: 1", "Idempotency-Key: a"]) {
+    assert.equal(await status("DELETE", header), 400, header);
+  }
+  assert.equal(gateway.reader.quotas[0]?.keysMax, 3);
+  assert.equal(await status("DELETE", await current()), 200);
+  assert.deepEqual(gateway.reader.quotas, []);
+});
+
+test("Of two writes at the same revision of a quota, only one is applied", async (context) => {
+  const { gateway, ask } = await openPorts(context);
+  const put = (keysMax: number): Promise<string> => {
+    const request = httpRequest("PUT /v1/quotas", JSON.stringify({ keysMax }));
+    return ask("http", request.replace("\r\n", "\r\nIf-None-Match: *\r\n"));
+  };
+  const submit = gateway.submit.bind(gateway);
+  // The second write passes the first one between the first one's read and its entry.
+  const held = context.mock.method(gateway, "submit", (...write: Parameters<typeof submit>) => {
+    held.mock.restore();
+    void put(2).then(() => submit(...write));
+  });
+  assert.match(await put(1), /^HTTP\/1.1 412/u);
+  assert.equal(gateway.reader.quotas[0]?.keysMax, 2);
+});

@@ -15,8 +15,7 @@ import { jobResultJson, receiptsAnswer } from "../queues/jobs.ts";
 import { jsonAnswer, type PlainResponse, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
-  errorHeaders,
-  errorJson,
+  conditionFailedResponse,
   errorResponse,
 } from "../response/error-response.ts";
 
@@ -84,15 +83,7 @@ function changedAnswer({ succeeded, revision, results }: TransactionDone): Plain
   if (!succeeded && source?.kind === "described" && source.record === undefined) {
     return errorResponse("NOT_FOUND", "The key in moveFrom does not exist. Nothing changed.");
   }
-  if (!succeeded) {
-    const error = errorJson(
-      "CONDITION_FAILED",
-      "The condition does not hold; nothing changed.",
-      {},
-    );
-    const json = `${error.slice(0, -1)},"omitted":"current","current":null,"revision":${revision}}`;
-    return jsonAnswer(json, errorHeaders("CONDITION_FAILED", { revision }), 412);
-  }
+  if (!succeeded) return conditionFailedResponse(revision);
   const headers = writeHeaders(revision);
   if (results === "omitted")
     return jsonAnswer(`{"revision":${revision},"omitted":"results"}`, headers);

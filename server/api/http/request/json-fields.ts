@@ -9,11 +9,16 @@ import type { RequestView } from "./request-view.ts";
 
 const BODY_BYTES_MAX = 8 * 1_024;
 
-export function jsonFields<Fields>(schema: z.ZodType<Fields>): BodyFormat<Fields> {
+/** `allowed` are the headers of writes that the route declares. */
+export function jsonFields<Fields>(
+  schema: z.ZodType<Fields>,
+  ...allowed: readonly string[]
+): BodyFormat<Fields> {
   return {
     schema,
     bytesMax: BODY_BYTES_MAX,
-    parse: (bytes, _deps, request) => refuseHeaders(request) ?? parseFields(bytes, schema),
+    parse: (bytes, _deps, request) =>
+      refuseHeaders(request, ...allowed) ?? parseFields(bytes, schema),
   };
 }
 
@@ -39,9 +44,12 @@ const HEADERS_OF_WRITES = [
 ];
 
 /** These calls can be repeated safely without a session or an Idempotency-Key. */
-export function refuseHeaders(request: RequestView, allowed?: string): RequestRefusal | undefined {
+export function refuseHeaders(
+  request: RequestView,
+  ...allowed: readonly string[]
+): RequestRefusal | undefined {
   for (const name of HEADERS_OF_WRITES) {
-    if (name !== allowed && request.header(name) !== undefined)
+    if (!allowed.includes(name) && request.header(name) !== undefined)
       return badRequest(`This call does not support the header ${name}.`);
   }
   return undefined;

@@ -60,6 +60,13 @@ export function errorJson(code: ErrorCode, message: string, extras: ErrorExtras)
   return `{"error":${error}}`;
 }
 
+/** For a write whose answer cannot show the current record. */
+export function conditionFailedResponse(revision: number): PlainResponse {
+  const error = errorJson("CONDITION_FAILED", "The condition does not hold; nothing changed.", {});
+  const json = `${error.slice(0, -1)},"omitted":"current","current":null,"revision":${revision}}`;
+  return jsonAnswer(json, errorHeaders("CONDITION_FAILED", { revision }), 412);
+}
+
 const NO_EXTRAS: ErrorExtras = {};
 
 export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTRAS): PlainResponse {
