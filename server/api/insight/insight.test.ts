@@ -60,11 +60,7 @@ describe("the flight recorder", () => {
     let now = 0;
     const recorder = new Recorder(() => now++);
     const said: string[] = [];
-    const log = recordingLogger(
-      { ...SILENT, info: ({ event }) => said.push(event) },
-      recorder,
-      () => undefined,
-    );
+    const log = recordingLogger({ ...SILENT, info: ({ event }) => said.push(event) }, recorder);
     log.debug({}, "a detail");
     for (let at = 1; at <= 5_000; at++)
       log.info({ event: "other", at, value: "secret" }, "counted");

@@ -5,12 +5,7 @@
  * Repeated events in a row are counted as one.
  */
 import type { NodeEvent } from "../../../clients/contract.ts";
-import {
-  type EventFields,
-  type LogFields,
-  type Logger,
-  SECRET_FIELDS,
-} from "../../platform/logger.ts";
+import { type EventFields, type Logger, SECRET_FIELDS } from "../../platform/logger.ts";
 
 const EVENTS_MAX = 1_000;
 const UNKEPT: ReadonlySet<string> = new Set([...SECRET_FIELDS, "stack"]);
@@ -38,6 +33,8 @@ export function publicEvent(event: NodeEvent): NodeEvent {
 }
 
 export class Recorder {
+  /** How often a leadership of this node has ended, by reason. */
+  readonly stepDowns = new Map<string, number>();
   readonly #wallTimeMs: () => number;
   #events: NodeEvent[] = [];
   #lastId = 0;
@@ -49,6 +46,9 @@ export class Recorder {
 
   record(level: NodeEvent["level"], { event: code, ...all }: EventFields, message: string): void {
     const fields = Object.fromEntries(Object.entries(all).filter(([name]) => !UNKEPT.has(name)));
+    const { role, reason } = fields;
+    if (typeof role === "string" && typeof reason === "string")
+      this.stepDowns.set(reason, (this.stepDowns.get(reason) ?? 0) + 1);
     const time = this.#wallTimeMs();
     const text = `${message} ${JSON.stringify(fields)}`;
     const last = this.#events.at(-1);
@@ -77,15 +77,9 @@ export class Recorder {
   }
 }
 
-/** Passes all messages to `log`, with their cause if known, and records them except for details. */
-export function recordingLogger(
-  log: Logger,
-  recorder: Recorder,
-  causeOf: (fields: LogFields) => string | undefined,
-): Logger {
-  const both = (level: NodeEvent["level"]) => (said: EventFields, message: string) => {
-    const cause = causeOf(said);
-    const fields = cause === undefined ? said : { ...said, cause };
+/** Passes all messages to `log`, and records them except for details. */
+export function recordingLogger(log: Logger, recorder: Recorder): Logger {
+  const both = (level: NodeEvent["level"]) => (fields: EventFields, message: string) => {
     recorder.record(level, fields, message);
     log[level](fields, message);
   };
