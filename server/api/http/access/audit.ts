@@ -24,7 +24,13 @@ export class Audit {
     this.#clock = clock;
   }
 
-  note({ id, audit }: Route, caller: Caller, request: RequestView, status: number): void {
+  note(
+    { id, audit }: Route,
+    caller: Caller,
+    request: RequestView,
+    status: number,
+    isDryRun = false,
+  ): void {
     const who = caller === EVERYBODY ? {} : { principal: caller.name, token: caller.number };
     if (audit === "hourly" && status < 300) {
       const name = `${id} ${who.token}`;
@@ -34,6 +40,8 @@ export class Audit {
     }
     const what = { method: request.method, path: pathOf(request.target), status };
     const from = { from: request.remoteAddress, ...traceOf(request) };
-    this.#logger.info?.({ event: "other", ...who, ...from, ...what }, "an admin call");
+    const fields = { event: "other", ...who, ...from, ...what } as const;
+    if (isDryRun) this.#logger.info?.({ ...fields, dryRun: true }, "a dry run of an admin call");
+    else this.#logger.info?.(fields, "an admin call");
   }
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import type { MemberQuestion } from "../../../replica/index.ts";
+import { httpRequest, openPorts } from "../../testing/three-ports.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 
 let fixture: Fixture;
@@ -107,4 +108,13 @@ test("with forward=false a node that does not lead names who does", async () => 
   const answer = await request(fixture.port, "GET /v1/members?forward=false");
   assert.deepEqual([answer.status, errorCode(answer)], [421, "NOT_LEADER"]);
   assert.match(answer.body, /"leader":"127.0.0.1:8002"/u);
+});
+
+test("The audit log has a removal, but not its dry run", async (context) => {
+  const { gateway, ask, audited } = await openPorts(context);
+  gateway.memberAnswer = { kind: "removed" };
+  await ask("http", httpRequest("DELETE /v1/members/4?dryRun=true", ""));
+  assert.deepEqual(audited, []);
+  await ask("http", httpRequest("DELETE /v1/members/4", ""));
+  assert.equal(audited.length, 1);
 });

@@ -37,7 +37,9 @@ export const rateLimit = createMiddleware<Env>(async (c, next) => {
 export function audited(route: Route): MiddlewareHandler<Env> {
   return async (c, next) => {
     await next();
-    c.env.services.audit.note(route, c.get("deps").caller, c.env.request, c.res.status);
+    // A request that was refused as invalid has no query.
+    const isDryRun = Object(c.get("query")).dryRun === true;
+    c.env.services.audit.note(route, c.get("deps").caller, c.env.request, c.res.status, isDryRun);
   };
 }
 
