@@ -2,7 +2,7 @@
  * The advice of /v1/cluster. It has the form of findings, but a field of its own: the `doctor` of
  * each release fails for every finding that it does not know, and ignores unknown fields.
  */
-import type { ClusterResponse, Finding } from "../../../clients/contract.ts";
+import type { ClusterResponse, Finding, MemberView } from "../../../clients/contract.ts";
 import { hasSlowDisk } from "./findings.ts";
 
 /** What a part of a node advises. The text names the node. */
@@ -18,8 +18,21 @@ const FASTER_TIMES = 4;
 /** Only current reports count, because the cause of older advice may be gone. */
 export function adviceOf(cluster: Judged): readonly Finding[] {
   const members = cluster.members.filter(({ reason }) => reason === null);
-  const own = members.flatMap(({ report }) => report?.advice ?? []);
+  const own = members.flatMap((member) =>
+    (member.report?.advice ?? []).filter(
+      ({ code }) => code !== "dial-failed" || !missesOnlySilent(member, cluster),
+    ),
+  );
   return [...own, ...ofLeadersDisk({ ...cluster, members })];
+}
+
+/**
+ * A silent member has a finding of its own, which explains the failed dials of all others. Without
+ * a leader, the member that dials may be the one that is cut off.
+ */
+function missesOnlySilent({ id, report }: MemberView, { members, leaderId }: Judged): boolean {
+  const missed = members.filter((other) => other.id !== id && !report?.reaches.includes(other.id));
+  return leaderId !== null && missed.every(({ isHeard }) => !isHeard);
 }
 
 /** `pausedMs` is the sum for the last minute. */

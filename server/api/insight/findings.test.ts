@@ -209,6 +209,25 @@ test("The leader is advised to move only if a majority has much faster disks", (
   }
 });
 
+test("Failed dials to a member that nobody hears add nothing to that member's finding", () => {
+  const failed = {
+    level: "warning",
+    code: "dial-failed",
+    nodeId: 1,
+    text: "",
+    advice: "",
+  } as const;
+  const advised = (third: Partial<MemberView>, reaches: number[], leaderId: number | null) => {
+    const members = [member(1, {}, { reaches, advice: [failed] }), member(2), member(3, third)];
+    return adviceOf({ members, leaderId, needed: 2 }).map(({ code }) => code);
+  };
+  const stopped = { isHeard: false, reason: "ECONNREFUSED" };
+  assert.deepEqual(advised(stopped, [2], 2), []);
+  assert.deepEqual(advised({}, [2], 2), ["dial-failed"], "node 3 runs");
+  assert.deepEqual(advised(stopped, [], 2), ["dial-failed"], "node 2 runs");
+  assert.deepEqual(advised(stopped, [2], null), ["dial-failed"], "node 1 may be cut off");
+});
+
 test("docs/troubleshooting.md has a heading for every finding and all advice", () => {
   const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
   const ofCommand = ["doctor", "other-clusters"].map((name) => `../../../clients/cli/${name}.ts`);
