@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterResponse, MemberView, Sample } from "../../clients/contract.ts";
 import { verdictOf as clusterVerdict } from "../../server/api/insight/verdict.ts";
+import { adviceOf } from "../../ui/dashboard/advice.ts";
 import { escaped, keyOf, shown, typed, unescaped } from "../../ui/dashboard/bytes.ts";
 import { messageOf } from "../../ui/dashboard/event-stream.ts";
 import { diffOf } from "../../ui/dashboard/keys/diff.ts";
 import { laidOut } from "../../ui/dashboard/keys/json-layout.ts";
+import { withLineEnds, withLineFeeds } from "../../ui/dashboard/keys/line-ends.ts";
 import { matches, shownSearch, typedSearch } from "../../ui/dashboard/keys/search.ts";
 import { proxyError } from "../../ui/dashboard/proxy.ts";
 import { keysHash, routeOf } from "../../ui/dashboard/route.ts";
@@ -117,6 +119,39 @@ test("JSON is shown in lines, and goes back as it was but for what was changed",
   assert.equal(back('{"broken": "'), '{"broken": "', "a node is to say what is wrong");
   for (const own of ['{\n"a" : 1}', "{", '"a"', " 1"]) assert.equal(laidOut(own, type).text, own);
   assert.equal(laidOut('{"a":1}', "text/plain").text, '{"a":1}');
+});
+
+test("An edit keeps the end of every line, also of a changed or a moved one", () => {
+  const before = "a\r\nb\nc\rd\r\ne";
+  for (const [typed, expected] of [
+    ["a\nb\nc\nd\ne", before],
+    ["A\nB\nc\nD\ne", "A\r\nB\nc\rD\r\ne"],
+    ["a\nc\nd\ne", "a\r\nc\rd\r\ne"],
+    ["new\na\nb\nnew\nc\nd\ne\nnew", "new\r\na\r\nb\nnew\nc\rd\r\ne\r\nnew"],
+    ["b\nc\nd\na\ne", "b\nc\rd\r\na\r\ne"],
+    ["", ""],
+  ] as const) {
+    assert.equal(withLineEnds(typed, before), expected);
+  }
+  const long = Array.from({ length: 5_000 }, (_, at) => `${at % 99}${at % 7 ? "\n" : "\r\n"}`).join(
+    "",
+  );
+  const edit = (text: string, end: string): string => `new${end}${text}last`;
+  assert.ok(withLineEnds(edit(withLineFeeds(long), "\n"), long) === edit(long, "\r\n"));
+});
+
+test("Only a command in an advice is offered as a command", () => {
+  for (const [prose, command] of [
+    ["", "raft-kv member replace 2 2=10.0.0.2:9001/10.0.0.2:8001"],
+    ["", "timedatectl set-ntp true"],
+    ["On the machine of node 1:", "nc -vz 10.0.0.2 9001"],
+    ["Start it. If it will never start:", "raft-kv member remove 3"],
+    ["Start it again, or check the network to it.", undefined],
+    ["`raft-kv quota` shows which. Delete some keys.", undefined],
+    ["Or run: raft-kv server --memory-bytes 5. That may shorten the history.", undefined],
+  ] as const) {
+    assert.deepEqual(adviceOf(`${prose} ${command ?? ""}`.trim()), { prose, command });
+  }
 });
 
 test("JSON of many megabytes is not laid out", () => {

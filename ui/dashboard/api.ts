@@ -19,10 +19,13 @@ export interface Refused {
   readonly status: number;
   readonly code: string;
   readonly message: string;
-  readonly outcome: "not_applied" | "unknown" | "applied";
+  /** `partly_applied` is for a change that takes several writes. */
+  readonly outcome: "not_applied" | "unknown" | "applied" | "partly_applied";
   readonly retryable: boolean;
-  /** The revision of the current record, if a condition did not hold. */
-  readonly currentRevision?: number | undefined;
+}
+
+export function isRefused(found: unknown): found is Refused {
+  return Object(found).kind === "refused";
 }
 
 export interface CallOptions {
@@ -78,6 +81,23 @@ export async function look(path: string, options: CallOptions = {}): Promise<Loo
   return own.kind === "answered" ? { ...own, isStale: true } : answer;
 }
 
+export async function jsonOf<Body>(asking: Promise<Answered | Refused>): Promise<Body | Refused> {
+  const answer = await asking;
+  return answer.kind === "refused" ? answer : answer.response.json();
+}
+
+/** For a write whose answer matters only if it is a refusal. */
+export async function refusalIn(asking: Promise<Answered | Refused>): Promise<Refused | undefined> {
+  const answer = await asking;
+  return answer.kind === "refused" ? answer : undefined;
+}
+
+/** The revision 0 demands that the record does not exist, and "any" only that it does. */
+export function conditionOn(revision: number | "any"): Readonly<Record<string, string>> {
+  if (revision === 0) return { "If-None-Match": "*" };
+  return { "If-Match": revision === "any" ? "*" : `"${revision}"` };
+}
+
 /** Stored JSON values stay text, since JSON.parse would round 64-bit numbers. */
 export function parseExactly<Answer>(json: string): Answer {
   return JSON.parse(withValuesQuoted(json));
@@ -93,15 +113,10 @@ export function hasToken(): boolean {
   return sessionStorage.getItem(TOKEN) !== null;
 }
 
-/** For a write that may be repeated. Without HTTPS, a page has no randomUUID. */
-export function idempotencyKey(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return `page-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
-}
-
 /** Describes the outcome of a write. */
 export function outcomeText({ outcome, message }: Refused): string {
   if (outcome === "unknown") return `${message} It is not known whether it was written.`;
+  if (outcome === "partly_applied") return `${message} Only a part was done.`;
   return outcome === "applied" ? `${message} It was written.` : `${message} Nothing was written.`;
 }
 
@@ -109,7 +124,7 @@ async function refusalOf(response: Response, method: string): Promise<Refused> {
   const { status } = response;
   if (status === 401) signals.dispatchEvent(new Event(UNAUTHENTICATED));
   const body: unknown = await response.json().catch(() => undefined);
-  const { error = proxyError(status, method), current } = Object(body);
+  const { error = proxyError(status, method) } = Object(body);
   const {
     code = `HTTP ${status}`,
     message = "The node refused.",
@@ -124,11 +139,10 @@ async function refusalOf(response: Response, method: string): Promise<Refused> {
     retryable: retryable === true,
     code: String(code),
     message: String(message),
-    currentRevision: typeof current?.revision === "number" ? current.revision : undefined,
   };
 }
 
-function unreachable(method: string): Refused {
+export function unreachable(method: string): Refused {
   const outcome = method === "GET" ? "not_applied" : "unknown";
   const message = "This node does not answer.";
   return { kind: "refused", status: 0, code: "UNREACHABLE", message, outcome, retryable: true };

@@ -1,38 +1,34 @@
 /** Creates a backup, and shows the results of scheduled ones. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { BackupInfo } from "../../clients/contract.ts";
-import { call, type Refused } from "./api.ts";
+import { call, type Refused, refusalIn } from "./api.ts";
 import { copied } from "./copied.ts";
+import { failedRead } from "./outcome.ts";
+import { useLive } from "./reading.ts";
 import { saved } from "./saved.ts";
-import { everySeen } from "./seen.ts";
 import { sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
 import { ago, bytesText, duration, grouped } from "./words.ts";
+import { useWrite } from "./writing.ts";
 
-const EVERY_MS = 5_000;
 const SCHEDULE = "raft-kv backup --to s3://bucket/raft-kv --every 1h --keep 24 --verify";
 
 export function backupView(): ComponentChild {
-  const [places, setPlaces] = useState<readonly BackupInfo[] | Refused>();
-  const look = (): void => void read().then(setPlaces);
-  useEffect(() => {
-    look();
-    return everySeen(EVERY_MS, look);
-  }, []);
-  const forget = async (place: string): Promise<void> => {
-    const answer = await call(`v1/backups?place=${encodeURIComponent(place)}`, {
-      method: "DELETE",
-    });
-    if (answer.kind === "refused") setPlaces(answer);
-    else look();
+  const { data: places, refused } = useLive(read, []);
+  const writer = useWrite();
+  const forget: Forget = (place) => {
+    const path = `v1/backups?place=${encodeURIComponent(place)}`;
+    writer.send(() => refusalIn(call(path, { method: "DELETE" })));
   };
   return h(
     "div",
     { class: "view" },
     h("h1", {}, "Backup"),
     h(takeNow, {}),
-    places !== undefined && schedules(places, forget),
+    failedRead(refused),
+    writer.outcome(),
+    places && schedules(places, forget),
     h(
       "section",
       { class: "card advice", "aria-labelledby": "restore" },
@@ -110,14 +106,11 @@ function takenText(taken: Taken): ComponentChild {
   }
 }
 
-type Forget = (place: string) => Promise<void>;
+type Forget = (place: string) => void;
 
-function schedules(places: readonly BackupInfo[] | Refused, forget: Forget): ComponentChild {
+function schedules(places: readonly BackupInfo[], forget: Forget): ComponentChild {
   const title = h("header", {}, h("h2", { id: "schedules" }, "On a schedule"));
   const attributes = { class: "card advice", "aria-labelledby": "schedules" };
-  if ("kind" in places) {
-    return h("section", attributes, title, h("p", { class: "banner" }, places.message));
-  }
   if (places.length === 0) {
     const words =
       "There are no scheduled backups yet. This command makes one every hour, on any machine:";

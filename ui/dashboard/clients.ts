@@ -1,14 +1,13 @@
 /** Shows the slow requests, the connections and the commands of all nodes. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { NodeActivity, NodeClients } from "../../clients/contract.ts";
 import { call, type Refused } from "./api.ts";
-import { everySeen } from "./seen.ts";
+import { failedRead } from "./outcome.ts";
+import { useLive } from "./reading.ts";
 import { scrollingTable } from "./table.ts";
 import { clockTime, duration, grouped } from "./words.ts";
 
-/** Longer than a node waits for the others. */
-const EVERY_MS = 3_000;
 const ROWS_MAX = 100;
 const SENDER = ["Node", "Protocol", "Address", "Token", "Name"];
 
@@ -20,13 +19,8 @@ async function read(): Promise<readonly NodeClients[] | Refused> {
 }
 
 export function clientsView(): ComponentChild {
-  const [nodes, setNodes] = useState<readonly NodeClients[] | Refused>();
+  const { data: nodes, refused } = useLive(read, []);
   const [filter, setFilter] = useState("");
-  useEffect(() => {
-    const look = (): void => void read().then(setNodes);
-    look();
-    return everySeen(EVERY_MS, look);
-  }, []);
   const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }): void =>
     setFilter(currentTarget.value);
   const field = {
@@ -39,10 +33,8 @@ export function clientsView(): ComponentChild {
     { class: "view" },
     h("h1", {}, "Clients"),
     h("div", { class: "filters" }, h("input", { ...field, size: 32, value: filter, onInput })),
-    nodes !== undefined &&
-      ("kind" in nodes
-        ? h("p", { class: "banner", role: "alert" }, nodes.message)
-        : tables(nodes, filter)),
+    failedRead(refused),
+    nodes && tables(nodes, filter),
   );
 }
 

@@ -1,6 +1,6 @@
 /**
  * A line with a button that copies it. Without HTTPS, a browser does not let pages use the
- * clipboard, so the line is selected.
+ * clipboard, so the line is selected. A line with "…" would not run as it is, and has no button.
  */
 import { type ComponentChild, h } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -23,6 +23,6 @@ export function copied({ text }: { readonly text: string }): ComponentChild {
     "div",
     { class: "copied" },
     h("code", { ref: line }, text),
-    h("button", button, isCopied ? "Copied" : "Copy"),
+    !text.includes("…") && h("button", button, isCopied ? "Copied" : "Copy"),
   );
 }

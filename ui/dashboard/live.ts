@@ -7,10 +7,13 @@ import type { ClusterResponse, NodeEvent, Sample } from "../../clients/contract.
 import { call } from "./api.ts";
 import { after, nowMs } from "./clock.ts";
 import { POLL_MS, type World } from "./model.ts";
+import { refresh } from "./reading.ts";
 
 const WAITS_MS: readonly number[] = [POLL_MS, 1_000, 2_000, 4_000, 8_000];
 /** After this time without an answer, the connection counts as lost. */
 const PATIENCE_MS = 3_000;
+/** No node starts twice within this time. */
+const START_MS = 100;
 const SAMPLES_MAX = 300;
 const EVENTS_MAX = 1_000;
 
@@ -62,8 +65,7 @@ export class Live {
         return;
       }
       // A restarted node counts its events from the beginning, and a proxy may choose another node.
-      const isSame = cluster.nodeId === last.cluster?.nodeId;
-      const known = isSame && uptimeOf(cluster) >= uptimeOf(last.cluster) ? last.events : [];
+      const known = isSameProcess(last.cluster, cluster) ? last.events : [];
       const newest = await this.#newest(cluster, known, signal);
       if (newest instanceof Refusal) this.#lose(newest.text);
       else this.#take(cluster, newest);
@@ -89,6 +91,9 @@ export class Live {
   }
 
   #take(cluster: ClusterResponse, events: readonly NodeEvent[]): void {
+    const { cluster: last, isLost } = this.#world;
+    // The reads of the views may hang, or have given the node's own data.
+    if (last !== undefined && (isLost || last.leaderId !== cluster.leaderId)) refresh();
     this.#failures = 0;
     this.#world = {
       cluster,
@@ -129,6 +134,12 @@ function joined(known: readonly Sample[], newer: readonly Sample[]): readonly Sa
   return [...known, ...newer.filter(({ time }) => time > last)].slice(-SAMPLES_MAX);
 }
 
-function uptimeOf(cluster: ClusterResponse | undefined): number {
-  return cluster?.members.find(({ id }) => id === cluster.nodeId)?.report?.uptimeMs ?? 0;
+/** A step of the node's clock looks like a restart, after which the events are only read again. */
+function isSameProcess(last: ClusterResponse | undefined, now: ClusterResponse): boolean {
+  return last?.nodeId === now.nodeId && Math.abs(startOf(last) - startOf(now)) < START_MS;
+}
+
+function startOf({ members, nodeId }: ClusterResponse): number {
+  const { time = 0, uptimeMs = 0 } = members.find(({ id }) => id === nodeId)?.report ?? {};
+  return time - uptimeMs;
 }

@@ -3,16 +3,16 @@
  * writes, so the page asks for a confirmation.
  */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useState } from "preact/hooks";
 import type { LeaseState, LockState } from "../../clients/contract.ts";
-import { call, outcomeText, type Refused } from "./api.ts";
+import { call, type Refused, refusalIn } from "./api.ts";
 import { escaped, keyOf, shownText } from "./bytes.ts";
-import { everySeen } from "./seen.ts";
+import { failedRead } from "./outcome.ts";
+import { useLive } from "./reading.ts";
 import { type Act, sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
 import { duration, grouped } from "./words.ts";
+import { useWrite } from "./writing.ts";
 
-const EVERY_MS = 2_000;
 const LIMIT = 1_000;
 
 interface Held {
@@ -35,29 +35,21 @@ async function read(): Promise<Held | Refused> {
 }
 
 export function locksView(): ComponentChild {
-  const [held, setHeld] = useState<Held | Refused>();
-  const [refused, setRefused] = useState<Refused>();
-  const look = (): void => void read().then(setHeld);
-  useEffect(() => {
-    look();
-    return everySeen(EVERY_MS, look);
-  }, []);
-  const end = async (path: string): Promise<void> => {
-    const answer = await call(path, { method: "DELETE" });
-    setRefused(answer.kind === "refused" ? answer : undefined);
-    look();
-  };
-  const problem = refused ?? (held !== undefined && "kind" in held ? held : undefined);
+  const { data: held, refused } = useLive(read, []);
+  const writer = useWrite();
+  const end = (path: string): void =>
+    writer.send(() => refusalIn(call(path, { method: "DELETE" })));
   return h(
     "div",
     { class: "view" },
     h("h1", {}, "Leases and locks"),
-    problem && h("p", { class: "banner", role: "alert" }, outcomeText(problem)),
-    held !== undefined && "locks" in held && tables(held, end),
+    failedRead(refused),
+    writer.outcome(),
+    held && tables(held, end),
   );
 }
 
-function tables({ locks, leases, more }: Held, end: (path: string) => Promise<void>) {
+function tables({ locks, leases, more }: Held, end: (path: string) => void) {
   const lockRows = locks.map(({ name, owner, token, expiresInMs, waiting }) =>
     row(
       shownText(name),

@@ -6,48 +6,57 @@ import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { Refused } from "./api.ts";
 import { onText } from "./controls.ts";
+import { useLive } from "./reading.ts";
 import { grouped } from "./words.ts";
+import { type Outcome, useWrite } from "./writing.ts";
 
 interface MassDeletionProps {
   /** The text of the first button. */
   readonly text: string;
   readonly name: string;
   /** Returns a sentence about what would be deleted. */
-  readonly count: () => Promise<string>;
-  readonly remove: (tell: (deleted: number) => void) => Promise<Refused | undefined>;
-  readonly changed: () => void;
+  readonly count: () => Promise<string | Refused>;
+  readonly remove: (tell: (deleted: number) => void) => Promise<Outcome>;
 }
 
 export function massDeletion(props: MassDeletionProps): ComponentChild {
-  const { text, name, count, remove, changed } = props;
-  const [said, setSaid] = useState<string>();
+  const [isOpen, setOpen] = useState(false);
+  if (isOpen) return h(confirmation, { ...props, close: () => setOpen(false) });
+  return h("button", { type: "button", class: "danger", onClick: () => setOpen(true) }, props.text);
+}
+
+function confirmation(props: MassDeletionProps & { readonly close: () => void }): ComponentChild {
+  const { name, count, remove, close } = props;
+  const { data = "Counting…", refused } = useLive(count, [name]);
   const [typed, setTyped] = useState("");
-  const begin = (): void => {
-    setSaid("Counting…");
-    setTyped("");
-    void count().then(setSaid);
-  };
-  if (said === undefined) {
-    return h("button", { type: "button", class: "danger", onClick: begin }, text);
-  }
+  const [deleted, setDeleted] = useState(0);
+  const writer = useWrite();
   const isTyped = typed === name;
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     if (!isTyped) return;
     setTyped("");
-    void remove((deleted) => setSaid(`${grouped(deleted)} are gone.`)).then((refused) => {
-      setSaid(refused?.message);
-      changed();
-    });
+    setDeleted(0);
+    writer.send(async () => {
+      let isBegun = false;
+      const failure = await remove((count) => {
+        isBegun ||= count > 0;
+        setDeleted(count);
+      });
+      return failure && isBegun ? { ...failure, outcome: "partly_applied" } : failure;
+    }, close);
   };
+  const said =
+    writer.at === "sending" ? `${grouped(deleted)} are gone.` : (refused?.message ?? data);
   const onInput = onText(setTyped);
   return h(
     "form",
     { class: "mass-deletion", onSubmit },
+    writer.outcome(),
     h("p", { role: "status" }, said),
     h("label", { for: "typed" }, `Type ${name} to delete them`),
     h("input", { id: "typed", class: "mono", value: typed, onInput, autocomplete: "off" }),
     h("button", { class: "danger", disabled: !isTyped }, "Delete them all"),
-    h("button", { type: "button", onClick: () => setSaid(undefined) }, "Cancel"),
+    h("button", { type: "button", onClick: close }, "Cancel"),
   );
 }

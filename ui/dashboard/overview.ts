@@ -4,6 +4,7 @@
  */
 import { type ComponentChild, h } from "preact";
 import type { ClusterResponse } from "../../clients/contract.ts";
+import { adviceOf } from "./advice.ts";
 import { copied } from "./copied.ts";
 import { eventList } from "./events.ts";
 import type { World } from "./model.ts";
@@ -103,9 +104,17 @@ function nodeTable(cluster: ClusterResponse): ComponentChild {
 function findings(cluster: ClusterResponse): ComponentChild {
   const found = [...cluster.findings, ...(cluster.advice ?? [])];
   if (found.length === 0) return false;
-  const items = found.map(({ level, text, advice }) =>
-    h("li", { class: level }, h("p", {}, text), h(copied, { text: advice })),
-  );
+  const items = found.map(({ level, text, advice }) => {
+    const { prose, command } = adviceOf(advice);
+    const parts = prose.split("`").map((part, at) => (at % 2 === 0 ? part : h("code", {}, part)));
+    return h(
+      "li",
+      { class: level },
+      h("p", {}, text),
+      prose !== "" && h("div", { class: "remedy" }, parts),
+      command !== undefined && h(copied, { text: command, key: command }),
+    );
+  });
   return h(
     "section",
     { class: "card", "aria-labelledby": "findings" },

@@ -4,7 +4,7 @@
  */
 
 import { type ComponentChild, h, render } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { changeTheme, restoreTheme } from "../theme.ts";
 import { hasToken, setToken, signals, UNAUTHENTICATED } from "./api.ts";
 import { backupView } from "./backup.ts";
@@ -20,7 +20,7 @@ import type { World } from "./model.ts";
 import { otherNodes, overview } from "./overview.ts";
 import { queueView } from "./queues/queue-view.ts";
 import { queuesView } from "./queues/view.ts";
-import { quotasView } from "./quotas.ts";
+import { quotasView } from "./quotas/view.ts";
 import { keysHash, queuesHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
 import { plainKey } from "./shortcut.ts";
 import { signIn } from "./sign-in.ts";
@@ -58,7 +58,12 @@ function useRoute(): Route {
 }
 
 /** Ignored while the user is typing. */
-function useShortcuts(): void {
+function useShortcuts(route: Route): void {
+  const isSearchWanted = useRef(false);
+  useLayoutEffect(() => {
+    if (isSearchWanted.current) findKeys();
+    isSearchWanted.current = false;
+  }, [route]);
   useEffect(() => {
     let isGoing = false;
     const pressed = (event: KeyboardEvent): void => {
@@ -73,7 +78,9 @@ function useShortcuts(): void {
         // At once if possible: whoever types fast loses a letter otherwise.
         if (!findKeys()) {
           location.hash = keysHash("");
-          requestAnimationFrame(findKeys);
+          isSearchWanted.current = true;
+          // The browser's own event may come after the next letter.
+          dispatchEvent(new Event("hashchange"));
         }
       }
     };
@@ -98,7 +105,7 @@ function page(): ComponentChild {
   const [world, look] = useWorld();
   const route = useRoute();
   const [isStranger, setStranger] = useState(false);
-  useShortcuts();
+  useShortcuts(route);
   useEffect(() => signals.addEventListener(UNAUTHENTICATED, () => setStranger(true)), []);
   const verdict = verdictOf(world, nowMs());
   useEffect(() => {
@@ -196,7 +203,7 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
         ? h(queuesView, { key: shownDatabase() })
         : h(queueView, { name: route.name, key: queuesHash(route.name) });
     case "watch":
-      return h(watchView, { prefix: route.prefix });
+      return h(watchView, { search: route.search, key: watchHash(route.search) });
     case "locks":
       return h(locksView, {});
     case "quotas":

@@ -18,21 +18,19 @@ export type Route =
     }
   | { readonly view: "keys"; readonly search: Search; readonly key: ByteString | undefined }
   | { readonly view: "queues"; readonly name: ByteString }
-  | { readonly view: "watch"; readonly prefix: ByteString };
+  | { readonly view: "watch"; readonly search: Search };
 
 export function routeOf(hash: string): Route {
   const [, place = "", first = "", second] = hash.split("/");
   const [view] = place.split("@");
-  const prefix = unescaped(first) ?? "";
+  const search = searchOf(first.split("*").map((part) => unescaped(part) ?? ""));
   switch (view) {
-    case "keys": {
-      const search = searchOf(first.split("*").map((part) => unescaped(part) ?? ""));
+    case "keys":
       return { view, search, key: second === undefined ? undefined : unescaped(second) };
-    }
     case "queues":
-      return { view, name: prefix };
+      return { view, name: unescaped(first) ?? "" };
     case "watch":
-      return { view, prefix };
+      return { view, search };
     case "timeline":
     case "clients":
     case "locks":
@@ -63,8 +61,7 @@ export function keysHash(
   key?: ByteString,
   db = shownDatabase(),
 ): string {
-  const parts = typeof listed === "string" ? [listed] : [listed.prefix, ...listed.parts];
-  const path = `#/keys${db === 0 ? "" : `@${db}`}/${parts.map(escaped).join("*")}`;
+  const path = `#/keys${db === 0 ? "" : `@${db}`}/${searchPath(listed)}`;
   return key === undefined ? path : `${path}/${escaped(key)}`;
 }
 
@@ -73,6 +70,11 @@ export function queuesHash(name: ByteString, db = shownDatabase()): string {
   return `#/queues${db === 0 ? "" : `@${db}`}/${escaped(name)}`;
 }
 
-export function watchHash(prefix: ByteString): string {
-  return `#/watch/${escaped(prefix)}`;
+export function watchHash(watched: ByteString | Search): string {
+  return `#/watch/${searchPath(watched)}`;
+}
+
+function searchPath(search: ByteString | Search): string {
+  const parts = typeof search === "string" ? [search] : [search.prefix, ...search.parts];
+  return parts.map(escaped).join("*");
 }

@@ -1,16 +1,10 @@
-/** Runs tasks only while the page is visible, so that tabs in the background cost nothing. */
-import { after, every } from "./clock.ts";
+/** Keeps a stream open only while the page is visible, so that hidden tabs cost nothing. */
+import { after } from "./clock.ts";
 
 /**
  * A browser opens at most six connections to a node for all its tabs, so hidden tabs close theirs.
  */
 const UNSEEN_MS = 10_000;
-
-export function everySeen(intervalMs: number, run: () => void): () => void {
-  return every(intervalMs, () => {
-    if (!document.hidden) run();
-  });
-}
 
 /** The position of a stream, from which it continues. */
 export interface Place {

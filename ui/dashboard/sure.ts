@@ -1,19 +1,22 @@
-/** A button that asks for a confirmation in place before an action that cannot be undone. */
+/**
+ * A button that asks for a confirmation in place before an action that cannot be undone. The action
+ * is that of the first click, since the row may show something else by the second.
+ */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 
 export interface Act {
   readonly text: string;
-  readonly act: () => Promise<void>;
+  readonly act: () => void;
 }
 
 export function sure({ text, act, name }: Act & { readonly name: string }): ComponentChild {
-  const [isAsked, setAsked] = useState(false);
+  const [asked, setAsked] = useState<Pick<Act, "act">>();
   const onClick = (): void => {
-    if (isAsked) void act();
-    setAsked(!isAsked);
+    asked?.act();
+    setAsked(asked === undefined ? { act } : undefined);
   };
-  const label = isAsked ? "Yes, do it" : text;
+  const label = asked === undefined ? text : "Yes, do it";
   const attributes = {
     type: "button",
     class: "danger",

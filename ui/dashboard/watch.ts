@@ -1,14 +1,16 @@
 /**
  * Shows changes of keys as they happen, newest first. If there are too many to read, the omitted
- * ones are only counted.
+ * ones are only counted. If the node no longer has the changes that the page has missed, the watch
+ * goes on from the present, and marks the gap.
  */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ChangeMessage } from "../../clients/contract.ts";
 import { call, parseExactly } from "./api.ts";
-import { type ByteString, escaped, keyOf, shown, shownText, typed } from "./bytes.ts";
+import { type ByteString, escaped, keyOf, shown, shownText } from "./bytes.ts";
 import { after, every } from "./clock.ts";
 import { messagesOf } from "./event-stream.ts";
+import { matches, type Search, shownSearch, typedSearch } from "./keys/search.ts";
 import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
 import { keysHash, watchHash } from "./route.ts";
 import { type Place, streamWhileSeen } from "./seen.ts";
@@ -22,7 +24,10 @@ const AGAIN_MS = 1_000;
 const BEGINS_MS = 5_000;
 const SHOWN_CHARACTERS = 200;
 
+const GAP = "Changes are missing here: the node's history no longer has them.";
+
 interface Change {
+  readonly kind: "change";
   readonly revision: number;
   readonly time: number | undefined;
   readonly key: ByteString;
@@ -30,42 +35,35 @@ interface Change {
   readonly value: string;
 }
 
+type Entry = Change | { readonly kind: "gap" };
+
 interface Tail {
-  readonly changes: readonly Change[];
+  /** Newest first. */
+  readonly entries: readonly Entry[];
   readonly leftOut: number;
+  /** How many changes wait for the end of a pause. */
+  readonly waiting: number;
   readonly state: string;
 }
 
-export function watchView({ prefix }: { readonly prefix: ByteString }): ComponentChild {
+export function watchView({ search }: { readonly search: Search }): ComponentChild {
   const [isPaused, setPaused] = useState(false);
-  const { changes, leftOut, state } = useTail(prefix, isPaused);
+  const { entries, leftOut, waiting, state } = useTail(search, isPaused);
   const field = useRef<HTMLInputElement>(null);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    location.hash = watchHash(typed(field.current?.value ?? ""));
+    location.hash = watchHash(typedSearch(field.current?.value ?? ""));
   };
   const input = {
     ref: field,
     id: "find",
     type: "search",
     autocomplete: "off",
-    defaultValue: shown(prefix),
-    key: prefix,
-    placeholder: "All keys",
-    "aria-label": "Watch keys that begin with",
+    defaultValue: shownSearch(search),
+    placeholder: "All keys, or a prefix, or a:*:b",
+    "aria-label": "Watch keys that begin with, or match",
   };
   const pause = { type: "button", "aria-pressed": isPaused } as const;
-  const items = changes.map(({ revision, time, key, what, value }, at) =>
-    h(
-      "li",
-      { key: `${revision} ${at} ${key}`, class: what === "put" ? "put" : "gone" },
-      h("time", {}, time === undefined ? "" : clockTime(time)),
-      h("span", {}, grouped(revision)),
-      h("b", {}, what),
-      h("a", { class: "name", href: keysHash(prefix, key) }, shown(key)),
-      h("span", { class: "text" }, value),
-    ),
-  );
   return h(
     "div",
     { class: "view" },
@@ -74,50 +72,84 @@ export function watchView({ prefix }: { readonly prefix: ByteString }): Componen
     h(
       "p",
       { class: "note" },
-      `${state} ${leftOut === 0 ? "" : `${grouped(leftOut)} changes were too fast to show. `}`,
+      isPaused ? `Paused. ${grouped(waiting)} changes have come since. ` : `${state} `,
+      leftOut > 0 && `${grouped(leftOut)} changes were too fast to show. `,
       h("button", { ...pause, onClick: () => setPaused(!isPaused) }, "Pause"),
     ),
     h(
       "div",
       { class: "card tail", role: "log", "aria-live": "off", "aria-label": "Changes", tabIndex: 0 },
-      h("ol", {}, items),
+      h(
+        "ol",
+        {},
+        entries.map((entry) => entryView(entry, search)),
+      ),
     ),
   );
 }
 
-/** Watches a prefix, and reconnects after lost connections. */
-function useTail(prefix: ByteString, isPaused: boolean): Tail {
-  const [tail, setTail] = useState<Tail>({ changes: [], leftOut: 0, state: "Connecting." });
+function entryView(entry: Entry, search: Search): ComponentChild {
+  if (entry.kind === "gap") return h("li", { key: entry, class: "gap" }, GAP);
+  const { revision, time, key, what, value } = entry;
+  return h(
+    "li",
+    { key: entry, class: what === "put" ? "put" : "gone" },
+    h("time", {}, time === undefined ? "" : clockTime(time)),
+    h("span", {}, grouped(revision)),
+    h("b", {}, what),
+    h("a", { class: "name", href: keysHash(search, key) }, shown(key)),
+    h("span", { class: "text" }, value),
+  );
+}
+
+/** Watches the keys of a search, and reconnects after lost connections. */
+function useTail(search: Search, isPaused: boolean): Tail {
+  const [tail, setTail] = useState<Tail>({
+    entries: [],
+    leftOut: 0,
+    waiting: 0,
+    state: "Connecting.",
+  });
   const paused = useRef(isPaused);
   paused.current = isPaused;
   useEffect(() => {
-    let waiting: Change[] = [];
+    let undrawn: readonly Entry[] = [];
+    let arrived = 0;
     const stop = every(DRAW_MS, () => {
-      if (waiting.length === 0 || paused.current) return;
-      const newest = waiting.slice(-DRAWN).toReversed();
-      const missed = waiting.length - newest.length;
-      waiting = [];
-      setTail(({ changes, leftOut, state }) => ({
-        changes: [...newest, ...changes].slice(0, KEPT),
-        leftOut: leftOut + missed,
+      if (undrawn.length === 0) return;
+      const waiting = arrived;
+      if (paused.current) return setTail((last) => ({ ...last, waiting }));
+      const newest = undrawn.toReversed();
+      undrawn = [];
+      arrived = 0;
+      setTail(({ entries, leftOut, state }) => ({
+        entries: [...newest, ...entries].slice(0, KEPT),
+        leftOut: leftOut + waiting - countOf(newest),
+        waiting: 0,
         state,
       }));
     });
     const say = (state: string): void => setTail((last) => ({ ...last, state }));
-    setTail({ changes: [], leftOut: 0, state: "Connecting." });
+    const take = (told: readonly Entry[]): void => {
+      const wanted = told.filter((entry) => entry.kind === "gap" || matches(search, entry.key));
+      arrived += countOf(wanted);
+      // A gap stays, however many changes follow.
+      const all = undrawn.concat(wanted);
+      undrawn = all.filter(({ kind }, at) => kind === "gap" || at >= all.length - DRAWN);
+    };
     const leave = streamWhileSeen((signal, place) =>
-      follow(prefix, place, signal, say, (told) => {
-        waiting.push(...told);
-        // The view may be paused for long.
-        if (waiting.length > 2 * KEPT) waiting = waiting.slice(-KEPT);
-      }),
+      follow(search.prefix, place, signal, say, take),
     );
     return () => {
       stop();
       leave();
     };
-  }, [prefix]);
+  }, []);
   return tail;
+}
+
+function countOf(entries: readonly Entry[]): number {
+  return entries.filter(({ kind }) => kind === "change").length;
 }
 
 async function follow(
@@ -125,27 +157,36 @@ async function follow(
   place: Place,
   signal: AbortSignal,
   say: (state: string) => void,
-  take: (changes: readonly Change[]) => void,
+  take: (entries: readonly Entry[]) => void,
 ): Promise<void> {
+  const skipGap = (): void => {
+    place.last = "";
+    take([{ kind: "gap" }]);
+    say("Connecting.");
+  };
   while (!signal.aborted) {
     const cancelHint = after(BEGINS_MS, () => say(BUFFERED_WATCH));
     try {
       const from = place.last === "" ? "" : `&from=${place.last}`;
       const answer = await call(`v1/watch?prefix=${escaped(prefix)}${from}`, { signal });
       if (answer.kind === "refused") {
-        say(answer.message);
-        // The changes since then are no longer kept.
-        if (answer.status === 410) place.last = "";
+        // A restored cluster may not have reached the last revision.
+        if (answer.code === "UNKNOWN_REVISION") skipGap();
+        else say(answer.message);
       } else if (answer.response.body !== null) {
         let hasBegun = false;
+        let isCompacted = false;
         for await (const { event, id, data } of messagesOf(answer.response.body)) {
           cancelHint();
+          isCompacted = event === "compacted";
+          if (isCompacted) break;
           if (!hasBegun) say("Watching.");
           hasBegun = true;
           if (/^\d+$/u.test(id)) place.last = id;
           if (event === "change") take(changesOf(parseExactly(data)));
         }
-        say(CUT_WATCH);
+        if (isCompacted) skipGap();
+        else say(CUT_WATCH);
       }
     } catch {
       if (!signal.aborted) say(CUT_WATCH);
@@ -157,6 +198,7 @@ async function follow(
 
 function changesOf({ revision, time, changes }: ChangeMessage): readonly Change[] {
   return changes.map((change) => ({
+    kind: "change",
     revision,
     time,
     key: keyOf(change),

@@ -7,8 +7,17 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Page, Route } from "playwright-core";
+import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { assertAccessible, skip, withPage } from "../support/browser.ts";
-import { clientOf, PATIENCE_MS, ROOT, STEADY_LEADER, until } from "../support/cluster-process.ts";
+import {
+  ask,
+  clientOf,
+  PATIENCE_MS,
+  ROOT,
+  STEADY_LEADER,
+  until,
+} from "../support/cluster-process.ts";
+import { assertFits } from "../support/dashboard.ts";
 
 const PLACE = { peer: "127.0.0.1:27391", client: "127.0.0.1:27392" };
 
@@ -125,5 +134,34 @@ test("what would stop writes is refused in words, and so is everything while nob
     cluster.start(leaderId);
     cluster.start(away);
     await page.getByRole("row", { name: /Leader, term/u }).waitFor();
+  });
+});
+
+test("A change is not made on a preview that another admin has overtaken", { skip }, async () => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
+    const admin = async (method: string, path: string, fields: object): Promise<void> => {
+      const { status, body } = await ask(cluster, 1, path, {
+        method,
+        body: JSON.stringify(fields),
+      });
+      assert.equal(status, 200, body);
+    };
+    const ports = await freePorts(4);
+    const [peerAddress, clientAddress, theirs, mine = ""] = ports.map(
+      (port) => `127.0.0.1:${port}`,
+    );
+    await admin("POST", "/v1/members", { id: 2, peerAddress, clientAddress, role: "observer" });
+    await page.goto(`${cluster.urlOf(1)}/#/members`);
+    await page.getByRole("button", { name: "Move… Node 2", exact: true }).click();
+    await page.getByLabel("Address for clients").fill(mine);
+    await page.getByRole("button", { name: "Preview the change" }).click();
+    const move = page.getByRole("button", { name: "Move node 2", exact: true });
+    await move.waitFor();
+    await admin("PATCH", "/v1/members/2", { peerAddress: theirs });
+    await move.click();
+    await page.getByText("The cluster has changed since the preview.").waitFor();
+    await assertFits(page, "members-conflict");
+    await page.getByRole("button", { name: "Move node 2 anyway" }).click();
+    await page.getByRole("row", { name: new RegExp(`^Node 2 .*${mine} ${theirs}`, "u") }).waitFor();
   });
 });

@@ -1,40 +1,23 @@
 /** Tests in a browser that the dashboard shows what is stored, and changes only what is meant. */
 import assert from "node:assert/strict";
-import { after, before, describe, test } from "node:test";
-import type { Locator, Page } from "playwright-core";
+import { describe, test } from "node:test";
+import type { Page } from "playwright-core";
 import type { KvClient } from "../../../clients/index.ts";
 import { assertAccessible, browse, skip } from "../support/browser.ts";
+import type { Cluster } from "../support/cluster-process.ts";
 import {
-  type Cluster,
-  clientOf,
-  everybodyReady,
-  startCluster,
-} from "../support/cluster-process.ts";
+  assertFits,
+  button,
+  PHONE,
+  type SharedNode,
+  withSharedNode,
+} from "../support/dashboard.ts";
 
 const ORDER = '{"order": 1234567890123456789,  "total":1.10}';
-const PHONE = { width: 390, height: 844 } as const;
 
 let cluster: Cluster;
 let kv: KvClient;
-
-function button(page: Page, name: string): Locator {
-  return page.getByRole("button", { name, exact: true });
-}
-
-async function open(page: Page, hash: string): Promise<void> {
-  await page.goto(`${cluster.urlOf(1)}/#/${hash}`);
-}
-
-/** With SHOTS, it also saves screenshots in that folder. */
-async function assertFits(page: Page, name: string): Promise<void> {
-  for (const size of [PHONE, { width: 1_280, height: 844 }]) {
-    await page.setViewportSize(size);
-    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), size.width, name);
-    const folder = process.env["SHOTS"];
-    if (folder === undefined) continue;
-    await page.screenshot({ path: `${folder}/${name}-${size.width}.png`, fullPage: true });
-  }
-}
+let open: SharedNode["open"];
 
 async function keepsExpiries(page: Page): Promise<void> {
   const lease = await kv.lease({ ttl: "1h" });
@@ -296,6 +279,7 @@ async function asksBeforeReplacing(page: Page): Promise<void> {
   await page.getByLabel("Max keys").fill("5");
   await button(page, "Set the quota").click();
   await page.getByRole("row", { name: /^q: .* 0 of 5/u }).waitFor();
+  await page.getByLabel("Prefix", { exact: true }).fill("q:");
   await page.getByLabel("Max keys").fill("7");
   await button(page, "Set the quota").click();
   await page.getByText("This prefix has a quota already.").waitFor();
@@ -305,15 +289,8 @@ async function asksBeforeReplacing(page: Page): Promise<void> {
 }
 
 describe("the dashboard", { skip }, () => {
-  before(async () => {
-    cluster = await startCluster({ nodes: 1 });
-    await everybodyReady(cluster);
-    kv = clientOf(cluster);
-  });
-  after(async () => {
-    await kv.close();
-    await cluster.endAll("SIGKILL");
-    cluster.dispose();
+  withSharedNode((node) => {
+    ({ cluster, kv, open } = node);
   });
   test("keeps, shows and sets the expiry of a value", () => browse(keepsExpiries));
   test("finds a hash by a pattern, and adds and edits its fields", () => browse(editsHashes));

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
-import type { Page } from "playwright-core";
 import { assertAccessible, headline, skip, withPage } from "../support/browser.ts";
 import { type Cluster, clientOf, PATIENCE_MS, until } from "../support/cluster-process.ts";
+import { hide } from "../support/dashboard.ts";
 
 const MANY = 100_000;
 const STEP = 1_000;
@@ -81,14 +81,6 @@ test("a value of 1 MiB is shown in part, then whole, and changed byte for byte",
     await kv.close();
   });
 });
-
-/** Simulates a tab in the background, which a headless browser does not have. */
-async function hide(page: Page, isHidden: boolean): Promise<void> {
-  await page.evaluate(
-    `Object.defineProperty(document, "hidden", { configurable: true, value: ${isHidden} });
-     document.dispatchEvent(new Event("visibilitychange"));`,
-  );
-}
 
 test("eight tabs watch one node: those that nobody sees give their connections back", {
   skip,

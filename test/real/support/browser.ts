@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import {
   type Cluster,
   PATIENCE_MS,
@@ -47,10 +47,13 @@ after(async () => {
 });
 
 /** Runs `use` with a new page. Fails if the browser reports any problem. */
-export async function browse(use: (page: Page) => Promise<void>): Promise<void> {
+export async function browse(
+  use: (page: Page) => Promise<void>,
+  options: BrowserContextOptions = {},
+): Promise<void> {
   shared ??= openBrowser();
   const browser = await shared;
-  const context = await browser.newContext({ viewport: { width: 1360, height: 900 } });
+  const context = await browser.newContext({ viewport: { width: 1360, height: 900 }, ...options });
   try {
     const complaints: string[] = [];
     context.on("console", (message) => complaints.push(message.text()));

@@ -1,30 +1,29 @@
 /** Shows a hash, a list, a set, a sorted set or a stream, and lets the user change it. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type {
-  CollectionPage,
-  CollectionType,
-  JsonBytes,
-  JsonElement,
-  QueueCounts,
-} from "../../../clients/contract.ts";
-import { outcomeText, type Refused } from "../api.ts";
+import { useState } from "preact/hooks";
+import type { CollectionType, JsonBytes, QueueCounts } from "../../../clients/contract.ts";
+import { isRefused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
+import { nowMs } from "../clock.ts";
+import { onText } from "../controls.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive, usePages } from "../reading.ts";
 import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
 import { bytesText, duration, grouped } from "../words.ts";
+import { useWrite } from "../writing.ts";
 import {
-  bytesOf,
-  readCounts,
-  readPage,
-  removeElement,
-  setExpiry,
-  type Wanted,
-} from "./elements.ts";
+  type ElementState,
+  elementRemoval,
+  elementsOf,
+  hasExpired,
+  NEW_FIELD,
+  type Present,
+} from "./element-state.ts";
+import { bytesOf, describe, type ElementPage, readCounts, readPage } from "./elements.ts";
 import { expiryForm } from "./expiry.ts";
-import { countText, expiryText, typeText } from "./facts.ts";
-import { fieldForm } from "./field-form.ts";
-import { deletion, useInSight } from "./record-view.ts";
+import { fieldForms, useFieldDrafts, withForm } from "./field-form.ts";
+import type { KeyProps } from "./record-view.ts";
 
 const SHOWN_CHARACTERS = 400;
 
@@ -36,152 +35,88 @@ const COLUMNS: Readonly<Record<CollectionType, readonly string[]>> = {
   stream: ["Id", "Fields"],
 };
 
-/** The open form: that for the expiry, or that for a field of a hash. */
-type Form = "expiry" | JsonElement | undefined;
-
-interface CollectionProps {
-  readonly target: ByteString;
-  /** Called after a write, so that lists are loaded again. */
-  readonly changed: () => void;
-}
-
-export function collectionView({ target, changed }: CollectionProps): ComponentChild {
+export function collectionView({ target, present }: KeyProps): ComponentChild {
   const [isReverse, setReverse] = useState(false);
-  const [version, setVersion] = useState(0);
-  const [failure, setFailure] = useState<Refused>();
-  const [form, setForm] = useState<Form>();
-  const { pages, refused, more } = usePages(target, { isReverse }, version);
-  const [first] = pages;
-  const card = useInSight(first !== undefined);
-  const again = (): void => {
-    setVersion(version + 1);
-    changed();
-  };
-  const remove = async (type: CollectionType, element: JsonElement): Promise<void> => {
-    setFailure(await removeElement(target, type, element));
-    again();
-  };
-  const turn = {
-    type: "button",
-    "aria-pressed": isReverse,
-    onClick: () => setReverse(!isReverse),
-  } as const;
-  return h(
-    "section",
-    { class: "card record", "aria-labelledby": "record", ref: card },
-    h("header", {}, h("h2", { id: "record", class: "mono", tabIndex: 0 }, shown(target))),
-    refused && h("p", { class: "banner", role: "alert" }, refused.message),
-    failure && h("p", { class: "banner", role: "alert" }, outcomeText(failure)),
-    first && [
-      facts(target, first, again),
+  const [isExpiry, setExpiry] = useState(false);
+  const [, setDrafts] = useFieldDrafts(target);
+  const edit = (seen: ElementState): void => setDrafts((drafts) => withForm(drafts, seen));
+  const toggle = (text: string, isOn: boolean, set: (isOn: boolean) => void): ComponentChild =>
+    h("button", { type: "button", "aria-pressed": isOn, onClick: () => set(!isOn) }, text);
+  const isThere = present.kind === "collection";
+  return [
+    isThere &&
       h(
         "div",
         { class: "tabs" },
-        h("button", { type: "button", onClick: again }, "Reload"),
-        h("button", turn, "Last first"),
-        formButtons(first, form, setForm),
+        toggle("Last first", isReverse, setReverse),
+        toggle("Expiry", isExpiry, setExpiry),
+        present.about.type === "hash" &&
+          h("button", { type: "button", onClick: () => edit(NEW_FIELD) }, "Add a field"),
       ),
-      formView({ target, page: first, form, close: () => setForm(undefined), again }),
-      first.groups?.some(({ name }) => name === "workers") && h(jobCounts, { target, version }),
-      first.groups !== undefined && h(groups, { target, page: first, version }),
-      elementTable(
-        first,
-        pages.flatMap(({ elements = [] }) => elements),
-        remove,
-        setForm,
-      ),
-      more,
-    ],
-  );
-}
-
-function formButtons(
-  { type }: CollectionPage,
-  form: Form,
-  open: (form: Form) => void,
-): ComponentChild {
-  const isExpiry = form === "expiry";
-  const onClick = () => open(isExpiry ? undefined : "expiry");
-  return [
-    h("button", { type: "button", "aria-pressed": isExpiry, onClick }, "Expiry"),
-    type === "hash" && h("button", { type: "button", onClick: () => open({}) }, "Add a field"),
+    isExpiry && h(expiryForm, { target, present, close: () => setExpiry(false) }),
+    h(fieldForms, { target }),
+    isThere && h(contents, { target, isReverse, edit }),
   ];
 }
 
-interface FormProps {
+interface ContentsProps {
   readonly target: ByteString;
-  readonly page: CollectionPage;
-  readonly form: Form;
-  readonly close: () => void;
-  readonly again: () => void;
+  readonly isReverse: boolean;
+  readonly edit: (field: Present) => void;
 }
 
-function formView({
-  target,
-  page: { type, revision },
-  form,
-  close,
-  again,
-}: FormProps): ComponentChild {
-  if (form === undefined || type === "json" || type === "text" || type === "binary") return false;
-  if (form !== "expiry")
-    return h(fieldForm, { target, field: form, revision, close, again, key: form });
-  const done = (): void => {
-    close();
-    again();
-  };
-  return h(expiryForm, { set: (ttl) => setExpiry(target, type, ttl), again: done });
-}
-
-/** Returns the pages so far, and a button if there is another. Late pages are ignored. */
-function usePages(target: ByteString, { group, isReverse }: Wanted, version: number) {
-  const [pages, setPages] = useState<readonly CollectionPage[]>([]);
-  const [refused, setRefused] = useState<Refused>();
-  const [next, setNext] = useState<{ readonly cursor?: string | undefined }>();
-  useEffect(() => setNext({}), [target, isReverse, version]);
-  useEffect(() => {
-    if (next === undefined) return undefined;
-    let isWanted = true;
-    void readPage(target, { group, isReverse, ...next }).then((page) => {
-      if (!isWanted) return;
-      setRefused("kind" in page ? page : undefined);
-      setPages([...(next.cursor === undefined ? [] : pages), ...("kind" in page ? [] : [page])]);
-    });
-    return () => {
-      isWanted = false;
-    };
-  }, [next]);
-  const cursor = pages.at(-1)?.cursor;
-  const button = h("button", { type: "button", onClick: () => setNext({ cursor }) }, "Show more");
-  return { pages, refused, more: cursor !== undefined && h("footer", {}, button) };
-}
-
-function facts(target: ByteString, page: CollectionPage, again: () => void): ComponentChild {
-  const { revision, bytes } = page;
-  const texts = [
-    typeText(page),
-    countText(page),
-    bytesText(bytes),
-    expiryText(page),
-    `Revision ${grouped(revision)}`,
-  ];
-  return h(
-    "div",
-    { class: "meta" },
-    texts.map((text) => text !== "" && h("span", {}, text)),
-    h(deletion, { target, revision, again, key: revision }),
+function contents({ target, isReverse, edit }: ContentsProps): ComponentChild {
+  const {
+    data: pages = [],
+    refused,
+    more,
+  } = usePages<ElementPage>(
+    {
+      read: (cursor) => readPage(target, { isReverse, cursor }),
+      isCurrent: (known) => isUnchanged(target, known),
+    },
+    [target, isReverse],
   );
+  const writer = useWrite<ElementState>();
+  const [first] = pages;
+  const remove = (type: CollectionType, seen: Present): void =>
+    writer.run(elementRemoval(target, type, seen));
+  // The view of the key says that the key has gone.
+  if (refused?.status === 404) return false;
+  return [
+    failedRead(refused),
+    writer.outcome(),
+    first && [
+      first.groups?.some(({ name }) => name === "workers") && h(jobCounts, { target }),
+      first.groups !== undefined && h(groups, { target, page: first }),
+      elementTable(first, pages.flatMap(elementsOf), remove, edit),
+      moreButton(more),
+    ],
+  ];
+}
+
+/** A read counts as a hit and delays an eviction, and a description does neither. */
+async function isUnchanged(key: ByteString, pages: readonly ElementPage[]): Promise<boolean> {
+  const [first] = pages;
+  if (first?.type === "stream" || pages.flatMap(elementsOf).some(hasExpired)) return false;
+  const found = await describe(key);
+  return !isRefused(found) && found.about?.revision === first?.revision;
+}
+
+function moreButton(onClick: (() => void) | undefined): ComponentChild {
+  return onClick && h("footer", {}, h("button", { type: "button", onClick }, "Show more"));
 }
 
 function elementTable(
-  { type }: CollectionPage,
-  elements: readonly JsonElement[],
-  remove: (type: CollectionType, element: JsonElement) => Promise<void>,
-  edit: (field: JsonElement) => void,
+  { type }: ElementPage,
+  elements: readonly Present[],
+  remove: (type: CollectionType, element: Present) => void,
+  edit: (field: Present) => void,
 ): ComponentChild {
   if (type === "json" || type === "text" || type === "binary") return false;
-  const hasDeadlines = elements.some(({ ttlMs }) => ttlMs !== undefined);
-  const rows = elements.map((element) => {
+  const hasDeadlines = elements.some(({ element }) => element.ttlMs !== undefined);
+  const rows = elements.map((present) => {
+    const { element, endsMs } = present;
     const { id, name, value, ttlMs, score, fields } = element;
     const pairs = fields?.map(([field = "", text = ""]) =>
       h("div", {}, h("b", {}, cell(field)), " ", cell(text)),
@@ -192,22 +127,24 @@ function elementTable(
     const button = h(sure, {
       text: "Remove",
       name: label,
-      act: () => remove(type, element),
+      act: () => remove(type, present),
       key: label,
     });
-    const onClick = () => edit(element);
+    const onClick = () => edit(present);
     const change = h("button", { type: "button", "aria-label": `Edit: ${label}`, onClick }, "Edit");
     return [
       ...cells,
-      ...(hasDeadlines ? [ttlMs !== undefined && duration(ttlMs)] : []),
+      ...(hasDeadlines ? [ttlMs !== undefined && duration(Math.max(0, endsMs - nowMs()))] : []),
       ...(score === undefined ? [] : [String(score)]),
       ...(pairs ? [pairs] : []),
       h("div", { class: "buttons" }, type === "hash" && change, button),
     ];
   });
   const hint = "Of equal items, the first one is removed.";
+  const columns = [...COLUMNS[type], ...(hasDeadlines ? ["Expires in"] : []), "Actions"];
+  const keys = elements.map(({ element }, at) => bytesOf(element.id ?? element.name ?? `${at}`));
   return [
-    table("Elements", [...COLUMNS[type], ...(hasDeadlines ? ["Expires in"] : []), "Actions"], rows),
+    table("Elements", columns, rows, keys),
     type === "list" && h("p", { class: "hint last" }, hint),
   ];
 }
@@ -239,14 +176,15 @@ function table(
   name: string,
   columns: readonly string[],
   rows: readonly (readonly ComponentChild[])[],
+  keys: readonly string[] = [],
 ): ComponentChild {
   const heads = columns.map((text) =>
     h("th", { scope: "col" }, h("span", { class: text === "Actions" ? "spoken" : "" }, text)),
   );
-  const body = rows.map((cells) =>
+  const body = rows.map((cells, at) =>
     h(
       "tr",
-      {},
+      { key: keys[at] },
       cells.map((content) => h("td", {}, content)),
     ),
   );
@@ -261,34 +199,24 @@ function table(
 
 interface GroupsProps {
   readonly target: ByteString;
-  readonly page: CollectionPage;
-  readonly version: number;
+  readonly page: ElementPage;
 }
 
 /** A stream with the group `workers` is a queue. Only its workers know the dead-letter queue. */
-function jobCounts({ target, version }: Omit<GroupsProps, "page">): ComponentChild {
-  const [counts, setCounts] = useState<QueueCounts | Refused>();
+function jobCounts({ target }: Omit<GroupsProps, "page">): ComponentChild {
   const [name, setName] = useState("");
-  useEffect(() => {
-    let isWanted = true;
-    void readCounts(target, typed(name)).then((found) => isWanted && setCounts(found));
-    return () => {
-      isWanted = false;
-    };
-  }, [target, version, name]);
-  const onInput = (event: Event): void => {
-    if (event.currentTarget instanceof HTMLInputElement) setName(event.currentTarget.value);
-  };
+  const { data: counts, refused } = useLive(() => readCounts(target, typed(name)), [target, name]);
+  const onInput = onText(setName);
   const field = { class: "mono", value: name, placeholder: `${shown(target)}:dead`, onInput };
   return [
     h("p", {}, h("label", { class: "name" }, "Dead-letter queue", h("input", field))),
+    failedRead(refused),
     counts !== undefined && countsTable(counts),
     h("p", { class: "hint last" }, h("a", { href: queuesHash(target) }, "Show the jobs by state")),
   ];
 }
 
-function countsTable(counts: QueueCounts | Refused): ComponentChild {
-  if ("kind" in counts) return h("p", { class: "banner", role: "alert" }, counts.message);
+function countsTable(counts: QueueCounts): ComponentChild {
   const { waiting, delayed, claimed, dead, oldestMs } = counts;
   const row = [
     ...[waiting, delayed, claimed, dead].map(grouped),
@@ -297,7 +225,7 @@ function countsTable(counts: QueueCounts | Refused): ComponentChild {
   return table("Jobs", ["Waiting", "Delayed", "Claimed", "Dead", "Longest wait"], [row]);
 }
 
-function groups({ target, page: { groups: all = [] }, version }: GroupsProps): ComponentChild {
+function groups({ target, page: { groups: all = [] } }: GroupsProps): ComponentChild {
   const [chosen, setChosen] = useState<JsonBytes>();
   const rows = all.map(({ name, lastId, lag = 0, pending = 0, consumers = 0 }) => {
     const isChosen = chosen !== undefined && bytesOf(chosen) === bytesOf(name);
@@ -317,17 +245,19 @@ function groups({ target, page: { groups: all = [] }, version }: GroupsProps): C
   return [
     all.length > 0 &&
       table("Groups", ["Group", "Delivered up to", "Lag", "Consumers", "Pending"], rows),
-    chosen !== undefined &&
-      h(pendingEntries, { target, group: chosen, version, key: bytesOf(chosen) }),
+    chosen !== undefined && h(pendingEntries, { target, group: chosen, key: bytesOf(chosen) }),
   ];
 }
 
 function pendingEntries({
   target,
   group,
-  version,
 }: Omit<GroupsProps, "page"> & { readonly group: JsonBytes }): ComponentChild {
-  const { pages, refused, more } = usePages(target, { group }, version);
+  const {
+    data: pages = [],
+    refused,
+    more,
+  } = usePages<ElementPage>({ read: (cursor) => readPage(target, { group, cursor }) }, [target]);
   const rows = pages
     .flatMap(({ pending = [] }) => pending)
     .map(({ id, consumer, idleMs, deliveries }) => [
@@ -337,8 +267,8 @@ function pendingEntries({
       grouped(deliveries),
     ]);
   return [
-    refused && h("p", { class: "banner", role: "alert" }, refused.message),
+    failedRead(refused),
     table("Pending entries", ["Pending entry", "Consumer", "Idle for", "Deliveries"], rows),
-    more,
+    moreButton(more),
   ];
 }

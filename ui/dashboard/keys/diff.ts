@@ -11,6 +11,11 @@ const CONTEXT = 3;
 const COMPARED_MAX = 4_000_000;
 
 export function diffOf(before: string, after: string): readonly Line[] {
+  return withoutTheSame(linesCompared(before, after));
+}
+
+/** Returns all lines of both texts. Within a change, the lines that are gone come first. */
+export function linesCompared(before: string, after: string): readonly Line[] {
   const old = before.split("\n");
   const now = after.split("\n");
   const shorter = Math.min(old.length, now.length);
@@ -19,11 +24,11 @@ export function diffOf(before: string, after: string): readonly Line[] {
   let tail = 0;
   while (tail < shorter - head && old.at(-1 - tail) === now.at(-1 - tail)) tail++;
   const end = now.length - tail;
-  return withoutTheSame([
+  return [
     ...now.slice(0, head).map(as("same")),
     ...changed(old.slice(head, old.length - tail), now.slice(head, end)),
     ...now.slice(end).map(as("same")),
-  ]);
+  ];
 }
 
 function as(kind: Line["kind"]) {

@@ -1,104 +1,81 @@
 /** Reads collections page by page, and changes them. */
 import type {
   CollectionPage,
-  CollectionType,
   DescriptionPage,
   JsonBytes,
   JsonChange,
   JsonDescription,
-  JsonElement,
   QueueCounts,
 } from "../../../clients/contract.ts";
-import { type Answered, call, idempotencyKey, look, type Refused } from "../api.ts";
+import { type Answered, call, conditionOn, jsonOf, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
+import { nowMs } from "../clock.ts";
+import { writeOnce } from "../once.ts";
 import { inDatabase } from "../route.ts";
+import { ttlQuery } from "./record.ts";
 
 const TRIMMED_MAX = 1_000;
-const PAGE_MAX = 1_000;
 
-/** Returns undefined if the key does not exist, or cannot be read. */
-export async function describe(key: ByteString): Promise<JsonDescription | undefined> {
-  const answer = await look(inDatabase(`v1/keys?start=${escaped(key)}&end=${escaped(`${key}\0`)}`));
-  if (answer.kind === "refused") return undefined;
-  const page: DescriptionPage = await answer.response.json();
-  return page.items[0];
+interface Described {
+  /** Undefined if the key does not exist. */
+  readonly about: JsonDescription | undefined;
+  readonly isStale: boolean;
 }
 
-export interface Wanted {
+export async function describe(key: ByteString): Promise<Described | Refused> {
+  const answer = await look(inDatabase(`v1/keys?start=${escaped(key)}&end=${escaped(`${key}\0`)}`));
+  if (answer.kind === "refused") return answer;
+  const page: DescriptionPage = await answer.response.json();
+  return { about: page.items[0], isStale: answer.isStale };
+}
+
+interface Wanted {
   /** The pending entries of this group instead of the elements. */
-  readonly group?: JsonBytes | undefined;
-  readonly isReverse?: boolean | undefined;
-  readonly cursor?: string | undefined;
+  readonly group?: JsonBytes;
+  readonly isReverse?: boolean;
+  readonly cursor: string | undefined;
+  readonly limit?: number;
+}
+
+export interface ElementPage extends CollectionPage {
+  /** The time on this page's clock from which the times left count. */
+  readonly askedMs: number;
 }
 
 export async function readPage(
   key: ByteString,
-  { group, isReverse = false, cursor }: Wanted,
-): Promise<CollectionPage | Refused> {
+  { group, isReverse = false, cursor, limit = 100 }: Wanted,
+): Promise<ElementPage | Refused> {
   const ofGroup = group === undefined ? "" : `&group=${escaped(bytesOf(group))}`;
   const place = cursor === undefined ? "" : `&cursor=${cursor}`;
-  const answer = await look(`${pathOf(key)}${ofGroup}${place}&reverse=${isReverse}`);
-  return answer.kind === "refused" ? answer : answer.response.json();
+  const askedMs = nowMs();
+  const answer = await look(`${pathOf(key)}${ofGroup}${place}&reverse=${isReverse}&limit=${limit}`);
+  return answer.kind === "refused" ? answer : { ...(await answer.response.json()), askedMs };
 }
 
-/** Reads the whole hash if necessary, because the API cannot look up a single field. */
-export async function findField(
-  key: ByteString,
-  field: ByteString,
-): Promise<JsonElement | Refused | undefined> {
-  const path = `${pathOf(key)}&limit=${PAGE_MAX}`;
-  let place = "";
-  for (;;) {
-    const answer = await call(path + place);
-    if (answer.kind === "refused") return answer;
-    const { elements = [], cursor }: CollectionPage = await answer.response.json();
-    const found = elements.find(({ name = "" }) => bytesOf(name) === field);
-    if (found !== undefined || cursor === undefined) return found;
-    place = `&cursor=${cursor}`;
-  }
-}
-
-export async function readCounts(
+export function readCounts(
   key: ByteString,
   deadLetter: ByteString,
 ): Promise<QueueCounts | Refused> {
   const chosen = deadLetter === "" ? "" : `&deadLetter=${escaped(deadLetter)}`;
-  const answer = await look(inDatabase(`v1/queues/?key=${escaped(key)}${chosen}`));
-  return answer.kind === "refused" ? answer : answer.response.json();
+  return jsonOf(look(inDatabase(`v1/queues/?key=${escaped(key)}${chosen}`)));
 }
 
-export function removeElement(
+export function changeElements(
   key: ByteString,
-  type: CollectionType,
-  element: JsonElement,
+  body: JsonChange,
+  revision: number | "any",
 ): Promise<Refused | undefined> {
-  const { id, name, value } = element;
-  const remove = [type === "list" ? { value } : { id, name }];
-  return change(pathOf(key), { type, remove });
-}
-
-/**
- * The field gets the deadline of `before`. Without a revision, the hash must still exist, since a
- * new one would lack its expiry.
- */
-export function setField(
-  key: ByteString,
-  name: ByteString,
-  value: ByteString,
-  before: JsonElement,
-  revision: number | undefined,
-): Promise<Refused | undefined> {
-  const add = [{ ...before, name: { base64: btoa(name) }, value: { base64: btoa(value) } }];
-  const condition = revision === undefined ? "*" : `"${revision}"`;
-  return change(pathOf(key), { type: "hash", add }, condition);
+  return change(pathOf(key), body, revision);
 }
 
 export function setExpiry(
   key: ByteString,
-  type: CollectionType,
+  { type }: JsonDescription,
   ttl: string,
+  revision: number | "any",
 ): Promise<Refused | undefined> {
-  return change(`${pathOf(key)}&ttl=${encodeURIComponent(ttl)}`, { type });
+  return change(pathOf(key) + ttlQuery(ttl), { type }, revision);
 }
 
 /**
@@ -143,18 +120,13 @@ function changeStream(path: string, fields: Omit<JsonChange, "type">): Promise<A
   return call(path, { method: "POST", headers: { "If-Match": "*" }, body });
 }
 
-async function change(
+function change(
   path: string,
-  body: JsonChange,
-  condition = "*",
+  body: object,
+  revision: number | "any",
 ): Promise<Refused | undefined> {
-  const headers = {
-    "Content-Type": "application/json",
-    "Idempotency-Key": idempotencyKey(),
-    "If-Match": condition,
-  };
-  const answer = await call(path, { method: "POST", headers, body: JSON.stringify(body) });
-  return answer.kind === "refused" ? answer : undefined;
+  const headers = { "Content-Type": "application/json", ...conditionOn(revision) };
+  return writeOnce(path, { method: "POST", headers, body: JSON.stringify(body) });
 }
 
 export function bytesOf(bytes: JsonBytes): ByteString {

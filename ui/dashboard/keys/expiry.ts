@@ -1,42 +1,61 @@
 /** Sets or removes the expiry of a key. */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
-import { outcomeText, type Refused } from "../api.ts";
+import type { ByteString } from "../bytes.ts";
 import { onText } from "../controls.ts";
+import { useWrite } from "../writing.ts";
+import { expiryText } from "./facts.ts";
+import { expiryChange, type KeyState } from "./key-state.ts";
 
 interface ExpiryProps {
-  /** `ttl` is a time with a unit, as the user typed it. */
-  readonly set: (ttl: string) => Promise<Refused | undefined>;
-  /** Undefined if there is no expiry that the page can remove. */
-  readonly remove?: (() => Promise<Refused | undefined>) | undefined;
-  readonly again: () => void;
+  readonly target: ByteString;
+  readonly present: KeyState;
+  readonly close: () => void;
 }
 
-export function expiryForm({ set, remove, again }: ExpiryProps): ComponentChild {
+export function expiryForm({ target, present, close }: ExpiryProps): ComponentChild {
+  const [seen] = useState(present);
   const [ttl, setTtl] = useState("");
-  const [refused, setRefused] = useState<Refused>();
-  const write = async (writing: Promise<Refused | undefined>): Promise<void> => {
-    const refusal = await writing;
-    setRefused(refusal);
-    if (refusal === undefined) again();
-  };
+  const writer = useWrite<KeyState>();
+  const set = (to: string | null): void =>
+    writer.run({ ...expiryChange(target, seen, to), done: close });
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    void write(set(ttl.replaceAll(" ", "")));
+    set(ttl);
   };
-  const onInput = onText(setTtl);
-  const field = { value: ttl, onInput, placeholder: "30s, 5m, 1h, 7d", size: 14, required: true };
+  const type = (text: string): void => {
+    setTtl(text);
+    writer.reset();
+  };
+  const isRemovable = seen.kind === "value" && expiryText(seen.about) !== "";
+  const disabled = writer.at === "sending";
   return h(
     "form",
     { onSubmit },
-    refused && h("p", { class: "banner", role: "alert" }, outcomeText(refused)),
     h(
       "p",
       { class: "choice" },
-      h("label", {}, "Expire in ", h("input", field)),
-      h("button", { class: "main" }, "Set the expiry"),
-      remove && h("button", { type: "button", onClick: () => write(remove()) }, "Never expire"),
+      ttlField(ttl, type, true),
+      h("button", { class: "main", disabled }, "Set the expiry"),
+      isRemovable &&
+        h("button", { type: "button", disabled, onClick: () => set(null) }, "Never expire"),
     ),
     h("p", { class: "hint last" }, "This replaces an earlier expiry or a lease."),
+    writer.outcome(),
   );
+}
+
+export function ttlField(
+  value: string,
+  take: (ttl: string) => void,
+  required: boolean,
+): ComponentChild {
+  const field = {
+    value,
+    onInput: onText(take),
+    placeholder: "30s, 5m, 1h, 7d",
+    size: 14,
+    required,
+  };
+  return h("label", {}, "Expire in ", h("input", field));
 }

@@ -1,81 +1,87 @@
-/**
- * Adds or changes a field of a hash. If the hash has changed since it was shown, or if a new field
- * exists already, the field is only written once the user insists. A field keeps its deadline.
- */
+/** Adds or changes fields of a hash. Each field with a draft keeps its own form. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import type { JsonElement } from "../../../clients/contract.ts";
-import { outcomeText, type Refused } from "../api.ts";
+import { useEffect, useRef } from "preact/hooks";
 import { type ByteString, shown, typed } from "../bytes.ts";
 import { onText } from "../controls.ts";
-import { bytesOf, findField, setField } from "./elements.ts";
+import { draftsOf } from "../drafts.ts";
+import { useWrite } from "../writing.ts";
+import { type ElementState, fieldChange } from "./element-state.ts";
+import { bytesOf } from "./elements.ts";
+
+interface Draft {
+  readonly seen: ElementState;
+  readonly name: string;
+  readonly value: string;
+  readonly isTyped: boolean;
+}
+
+export const useFieldDrafts = draftsOf<readonly Draft[]>((all) =>
+  all.some(({ isTyped }) => isTyped),
+);
+
+/** Opens the form for a field, and closes those in which the user has typed nothing. */
+export function withForm(drafts: readonly Draft[] = [], seen: ElementState): readonly Draft[] {
+  const { name = "", value = "" } = seen.kind === "element" ? seen.element : {};
+  const opened = { seen, name: shown(bytesOf(name)), value: shown(bytesOf(value)), isTyped: false };
+  const kept = drafts.filter(({ isTyped }) => isTyped);
+  return kept.some((draft) => idOf(draft) === idOf(opened)) ? kept : [...kept, opened];
+}
+
+function idOf({ seen, name }: Draft): string {
+  return seen.kind === "element" ? `field ${name}` : "new";
+}
+
+export function fieldForms({ target }: { readonly target: ByteString }): ComponentChild {
+  const [drafts = [], setDrafts] = useFieldDrafts(target);
+  return drafts.map((draft) => {
+    const replace = (next: readonly Draft[]): void =>
+      setDrafts((all = []) => all.flatMap((each) => (each.seen === draft.seen ? next : [each])));
+    return h(fieldForm, { target, draft, replace, key: draft.seen });
+  });
+}
 
 interface FieldProps {
   readonly target: ByteString;
-  /** Empty for a new field. */
-  readonly field: JsonElement;
-  /** The revision of the hash that the page has shown. */
-  readonly revision: number;
-  readonly close: () => void;
-  readonly again: () => void;
+  readonly draft: Draft;
+  /** Without a draft, it closes the form. */
+  readonly replace: (drafts: readonly Draft[]) => void;
 }
 
-export function fieldForm({ target, field, revision, close, again }: FieldProps): ComponentChild {
-  const [began] = useState(revision);
-  const [name, setName] = useState(shown(bytesOf(field.name ?? "")));
-  const [value, setValue] = useState(shown(bytesOf(field.value ?? "")));
-  const [refused, setRefused] = useState<Refused>();
-  const [taken, setTaken] = useState<string>();
-  const isTaken = taken === name;
+function fieldForm({ target, draft, replace }: FieldProps): ComponentChild {
+  const { seen, name, value } = draft;
+  const writer = useWrite<ElementState>();
   const form = useRef<HTMLFormElement>(null);
-  const isNew = field.name === undefined;
+  const isNew = seen.kind !== "element";
   useEffect(
     () => form.current?.querySelector<HTMLElement>(isNew ? "input" : "textarea")?.focus(),
     [],
   );
-  const write = async (ifRevision: number | undefined): Promise<void> => {
-    // If the hash has changed, the deadline that the page has shown may be outdated.
-    const isKnown = !isNew && ifRevision !== undefined;
-    const found = isKnown ? field : await findField(target, typed(name));
-    if (found !== undefined && "kind" in found) return setRefused(found);
-    if (found !== undefined && isNew && !isTaken) return setTaken(name);
-    const refusal = await setField(target, typed(name), typed(value), found ?? field, ifRevision);
-    setRefused(refusal);
-    if (refusal === undefined) close();
-    again();
-  };
+  const close = (): void => replace([]);
+  const change = { ...fieldChange(target, seen, typed(name), typed(value)), done: close };
+  const disabled = writer.at === "sending";
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    void write(began);
+    writer.run(change);
   };
-  const nameField = { class: "mono", value: name, readOnly: !isNew, onInput: onText(setName) };
+  const onName = onText((text) => {
+    replace([{ ...draft, name: text, isTyped: true }]);
+    writer.reset();
+  });
+  const onInput = onText((text) => replace([{ ...draft, value: text, isTyped: true }]));
+  const nameField = { class: "mono", value: name, readOnly: !isNew || disabled, onInput: onName };
   const valueField = { "aria-label": "Value of the field", rows: 3, spellcheck: false, value };
-  const insist = { type: "button", class: "danger", onClick: () => write(undefined) } as const;
-  const changed = [
-    "The hash has changed meanwhile, and is shown again below. Nothing was written. ",
-    h("button", insist, "Write it anyway"),
-  ];
   return h(
     "form",
     { class: "editor field", onSubmit, ref: form },
     h("label", { class: "name" }, "Field", h("input", nameField)),
-    h("textarea", { ...valueField, onInput: onText(setValue) }),
-    isTaken &&
-      h("p", { class: "banner", role: "alert" }, "This field exists already. Nothing was written."),
-    refused &&
-      h(
-        "p",
-        { class: "banner choice", role: "alert" },
-        refused.status === 412 ? changed : outcomeText(refused),
-      ),
+    h("textarea", { ...valueField, onInput }),
+    writer.outcome(change),
     h(
       "footer",
       {},
       h("span", { class: "note" }, "Bytes that are not text are typed as \\xHH."),
       h("button", { type: "button", onClick: close }, "Cancel"),
-      isTaken
-        ? h("button", { class: "danger" }, "Replace the field")
-        : h("button", { class: "main" }, "Write the field"),
+      h("button", { class: "main", disabled }, "Write the field"),
     ),
   );
 }

@@ -1,37 +1,42 @@
 /** Lists the keys below a prefix or those that match a pattern, with links to other folders. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import type { Refused } from "../api.ts";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { type ByteString, shown } from "../bytes.ts";
 import { massDeletion } from "../mass-deletion.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive, usePages } from "../reading.ts";
 import { keysHash, shownDatabase } from "../route.ts";
 import { grouped } from "../words.ts";
-import { type Asked, countOf, deleteAll, type Listed, NOTHING_LISTED, nextPage } from "./pages.ts";
+import { type Asked, countOf, deleteAll, joined, type Listed, readKeys } from "./pages.ts";
 import { rows } from "./rows.ts";
 import { type Search, shownSearch, typedSearch } from "./search.ts";
 
 interface ListProps {
   readonly search: Search;
   readonly selected: ByteString | undefined;
-  /** Changes when the list must be loaded again. */
-  readonly version: number;
 }
 
-export function keyList({ search, selected, version }: ListProps): ComponentChild {
+export function keyList({ search, selected }: ListProps): ComponentChild {
   const [isReverse, setReverse] = useState(false);
-  const [deletions, setDeletions] = useState(0);
-  const asked = { search, isReverse };
   const text = shownSearch(search);
-  const { listed, refused, loadMore } = usePages(asked, version + deletions);
+  const { data, refused, isLoading, more } = usePages<Listed>(
+    { read: (cursor, signal) => readKeys({ search, isReverse }, cursor, signal) },
+    [text, isReverse],
+  );
+  const pages = isLoading ? undefined : data;
+  const listed = useMemo(() => joined(pages ?? []), [pages]);
+  const loadMore = (): void => {
+    if (refused === undefined) more?.();
+  };
   const isEmpty = listed.rows.length === 0 && listed.cursor === undefined;
-  const isLoaded = listed !== NOTHING_LISTED;
+  const isLoaded = pages !== undefined;
   return h(
     "section",
     { class: "card keys", "aria-label": "Keys" },
     databaseLinks(listed),
     crumbs(search.prefix),
     h(jump, { text, key: `jump ${text}` }),
-    refused && h("p", { class: "banner", role: "alert" }, refused.message),
+    failedRead(refused),
     isLoaded && isEmpty && h("p", { class: "empty" }, "No keys here."),
     h(rows, { listed, search, selected, loadMore, key: `rows ${isReverse} ${text}` }),
     h(foot, {
@@ -40,7 +45,6 @@ export function keyList({ search, selected, version }: ListProps): ComponentChil
       isReverse,
       key: `foot ${text}`,
       turn: () => setReverse(!isReverse),
-      changed: () => setDeletions(deletions + 1),
     }),
   );
 }
@@ -59,40 +63,6 @@ function databaseLinks({ databases }: Listed): ComponentChild {
   return (
     all.length > 1 && h("nav", { class: "crumbs", "aria-label": "Databases" }, h("ol", {}, links))
   );
-}
-
-/** Loads one page at a time. Pages for an earlier list are ignored. */
-function usePages({ search, isReverse }: Asked, version: number) {
-  const [listed, setListed] = useState(NOTHING_LISTED);
-  const [refused, setRefused] = useState<Refused>();
-  const loading = useRef<AbortController | undefined>(undefined);
-  const load = (from: Listed): void => {
-    const controller = new AbortController();
-    loading.current = controller;
-    nextPage({ search, isReverse }, from, controller.signal).then(
-      (next) => {
-        if (loading.current !== controller) return;
-        loading.current = undefined;
-        if ("rows" in next) setListed(next);
-        setRefused("rows" in next ? undefined : next);
-      },
-      // The request was aborted.
-      () => undefined,
-    );
-  };
-  useEffect(() => {
-    setListed(NOTHING_LISTED);
-    load(NOTHING_LISTED);
-    return () => {
-      loading.current?.abort();
-      loading.current = undefined;
-    };
-  }, [shownSearch(search), isReverse, version]);
-  const loadMore = (): void => {
-    const isIdle = loading.current === undefined && refused === undefined;
-    if (listed.cursor !== undefined && isIdle) load(listed);
-  };
-  return { listed, refused, loadMore };
 }
 
 function crumbs(prefix: ByteString): ComponentChild {
@@ -128,19 +98,13 @@ function jump({ text }: { readonly text: string }): ComponentChild {
 interface FootProps extends Asked {
   readonly listed: Listed;
   readonly turn: () => void;
-  readonly changed: () => void;
 }
 
 /** Keys are only counted on request, because it takes long for millions. */
-function foot({ search, isReverse, listed, turn, changed }: FootProps): ComponentChild {
+function foot({ search, isReverse, listed, turn }: FootProps): ComponentChild {
   const { prefix } = search;
-  const [count, setCount] = useState<string>();
-  const ask = (): void => {
-    setCount("Counting…");
-    void countOf(prefix).then((found) => {
-      setCount(typeof found === "string" ? `${found} in all` : found.message);
-    });
-  };
+  const [isCounted, setCounted] = useState(false);
+  const count = (): void => setCounted(!isCounted);
   const more = listed.cursor === undefined ? "" : "; more load as you scroll";
   const place = `at revision ${grouped(listed.revision)}`;
   const whose = listed.isStale ? ", as this node has them" : "";
@@ -150,23 +114,29 @@ function foot({ search, isReverse, listed, turn, changed }: FootProps): Componen
   return h(
     "footer",
     {},
-    h("p", { class: "note", role: "status" }, count ?? loaded),
+    h("p", { class: "note" }, isCounted && h(total, { prefix }), loaded),
     h("button", { type: "button", "aria-pressed": isReverse, onClick: turn }, "Last first"),
     // The node counts and deletes by prefix, which would include keys that do not match.
-    !isPattern && h("button", { type: "button", onClick: ask }, "Count"),
-    !isPattern && prefix !== "" && folderDeletion(prefix, changed),
+    !isPattern &&
+      h("button", { type: "button", "aria-pressed": isCounted, onClick: count }, "Count"),
+    !isPattern && prefix !== "" && folderDeletion(prefix),
   );
 }
 
-function folderDeletion(prefix: ByteString, changed: () => void): ComponentChild {
+function total({ prefix }: { readonly prefix: ByteString }): ComponentChild {
+  const { data, refused } = useLive(() => countOf(prefix), [prefix]);
+  const text = data === undefined ? "Counting…" : `${data} in all.`;
+  return h("span", { role: "status" }, `${refused?.message ?? text} `);
+}
+
+function folderDeletion(prefix: ByteString): ComponentChild {
   return h(massDeletion, {
     text: "Delete all…",
     name: shown(prefix),
     count: async () => {
       const found = await countOf(prefix);
-      return typeof found === "string" ? `${found} have this prefix.` : found.message;
+      return typeof found === "string" ? `${found} have this prefix.` : found;
     },
     remove: (tell) => deleteAll(prefix, tell),
-    changed,
   });
 }

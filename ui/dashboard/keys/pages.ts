@@ -32,7 +32,7 @@ export interface Listed {
   readonly cursor: string | undefined;
 }
 
-export const NOTHING_LISTED: Listed = {
+const NOTHING_LISTED: Listed = {
   rows: [],
   searched: 0,
   revision: 0,
@@ -47,10 +47,18 @@ export interface Asked {
   readonly isReverse: boolean;
 }
 
-/** Adds the next page, or loads the first one. */
-export async function nextPage(
+/** Joins pages. All but the rows and their number is that of the last page. */
+export function joined(pages: readonly Listed[]): Listed {
+  return {
+    ...(pages.at(-1) ?? NOTHING_LISTED),
+    rows: pages.flatMap(({ rows }) => rows),
+    searched: pages.reduce((sum, { searched }) => sum + searched, 0),
+  };
+}
+
+export async function readKeys(
   { search, isReverse }: Asked,
-  { rows, searched, cursor }: Listed,
+  cursor: string | undefined,
   signal: AbortSignal,
 ): Promise<Listed | Refused> {
   const isPattern = search.parts.length > 0;
@@ -72,8 +80,8 @@ export async function nextPage(
   );
   const { revision, databases } = page;
   return {
-    rows: rows.concat(sorted),
-    searched: searched + page.items.length,
+    rows: sorted,
+    searched: page.items.length,
     revision,
     databases,
     cursor: page.cursor,

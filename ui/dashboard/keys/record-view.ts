@@ -1,53 +1,28 @@
-/** Shows a key with its history, and lets the user change it. */
-import { type ComponentChild, h, type RefObject } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { outcomeText, type Refused } from "../api.ts";
-import { type ByteString, shown } from "../bytes.ts";
+/** Shows a value with its history, which an absent key has too, and lets the user change it. */
+import { type ComponentChild, h } from "preact";
+import { useState } from "preact/hooks";
+import type { ByteString } from "../bytes.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive } from "../reading.ts";
 import { clockTime, grouped } from "../words.ts";
-import { editor } from "./editor.ts";
-import { describe } from "./elements.ts";
+import { useWrite } from "../writing.ts";
+import { editor, useValueDraft } from "./editor.ts";
 import { expiryForm } from "./expiry.ts";
-import { expiryText } from "./facts.ts";
-import {
-  deleteValue,
-  historyOf,
-  readValue,
-  type Value,
-  type Version,
-  writeValue,
-} from "./record.ts";
+import { type KeyState, valueChange } from "./key-state.ts";
+import { historyOf, readValue, type Value } from "./record.ts";
 import { diffView, linesOf, valueView } from "./value-view.ts";
 
 const TABS = ["Value", "Edit", "Expiry", "History"] as const;
 
-interface RecordProps {
+export interface KeyProps {
   readonly target: ByteString;
-  /** Called after a write, so that lists are loaded again. */
-  readonly changed: () => void;
+  readonly present: KeyState;
 }
 
-export function recordView({ target, changed }: RecordProps): ComponentChild {
-  const [value, setValue] = useState<Value | Refused>();
-  const [expiry, setExpiry] = useState("");
-  const [tab, setTab] = useState<(typeof TABS)[number]>("Value");
-  const [version, setVersion] = useState(0);
-  const card = useInSight(value !== undefined);
-  useEffect(() => {
-    let isWanted = true;
-    void Promise.all([readValue(target), describe(target)]).then(([found, about]) => {
-      if (!isWanted) return;
-      setValue(found);
-      setExpiry(about === undefined ? "" : expiryText(about));
-    });
-    return () => {
-      isWanted = false;
-    };
-  }, [target, version]);
-  const again = (): void => {
-    setTab("Value");
-    setVersion(version + 1);
-    changed();
-  };
+export function recordView({ target, present }: KeyProps): ComponentChild {
+  const [draft] = useValueDraft(target);
+  const [tab, setTab] = useState<(typeof TABS)[number]>(draft === undefined ? "Value" : "Edit");
+  const close = (): void => setTab("Value");
   const tabs = TABS.map((name) =>
     h(
       "button",
@@ -55,113 +30,30 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
       name,
     ),
   );
-  return h(
-    "section",
-    { class: "card record", "aria-labelledby": "record", ref: card },
-    h("header", {}, h("h2", { id: "record", class: "mono", tabIndex: 0 }, shown(target))),
-    value !== undefined &&
-      ("bytes" in value
-        ? facts(target, value, expiry, again)
-        : h("p", { class: "banner", role: "alert" }, value.message)),
-    h("div", { class: "tabs", role: "group", "aria-label": "Show" }, tabs),
-    tabView(),
-  );
+  return [h("div", { class: "tabs", role: "group", "aria-label": "Show" }, tabs), tabView()];
 
   function tabView(): ComponentChild {
-    if (tab === "History") return h(history, { target, value, again });
-    if (value === undefined || !("bytes" in value)) return false;
-    if (tab === "Expiry") return valueExpiry(target, value, expiry !== "", again);
-    return tab === "Value"
-      ? h(valueView, { value, key: value.revision })
-      : h(editor, { target, value, done: again, key: value.revision });
+    switch (tab) {
+      case "Value":
+        return present.kind === "value" && h(valueView, { value: present.value });
+      case "Edit":
+        return h(editor, { target, draftName: target, present, written: close, cancelled: close });
+      case "Expiry":
+        return h(expiryForm, { target, present, close });
+      case "History":
+        return h(history, { target, present, close });
+    }
   }
 }
 
-/** The API sets an expiry only with a value, so the same bytes are written again. */
-function valueExpiry(
-  target: ByteString,
-  { bytes, type, revision }: Value,
-  hasExpiry: boolean,
-  again: () => void,
-): ComponentChild {
-  const set = async (ttl: string | null): Promise<Refused | undefined> => {
-    const written = await writeValue(target, { body: bytes, type, revision, ttl });
-    return typeof written === "number" ? undefined : written;
-  };
-  return h(expiryForm, { set, remove: hasExpiry ? () => set(null) : undefined, again });
+interface HistoryProps extends KeyProps {
+  readonly close: () => void;
 }
 
-/** On a phone, the card of a key is below the list, and would be out of sight. */
-export function useInSight(isRead: boolean): RefObject<HTMLElement | null> {
-  const card = useRef<HTMLElement>(null);
-  useEffect(() => {
-    const top = card.current?.getBoundingClientRect().top ?? 0;
-    if (isRead && top > innerHeight / 3) card.current?.scrollIntoView();
-  }, [isRead]);
-  return card;
-}
-
-function facts(
-  target: ByteString,
-  { revision, type, isStale }: Value,
-  expiry: string,
-  again: () => void,
-): ComponentChild {
-  return h(
-    "div",
-    { class: "meta" },
-    h("span", {}, `Revision ${grouped(revision)}`),
-    h("span", {}, type.split(";")[0] ?? type),
-    expiry !== "" && h("span", {}, expiry),
-    isStale && h("span", {}, "As this node has it"),
-    h(deletion, { target, revision, again, key: revision }),
-  );
-}
-
-interface DeletionProps {
-  readonly target: ByteString;
-  readonly revision: number;
-  readonly again: () => void;
-}
-
-/** Asks for a confirmation in place. */
-export function deletion({ target, revision, again }: DeletionProps): ComponentChild {
-  const [isAsked, setAsked] = useState(false);
-  const [refused, setRefused] = useState<Refused>();
-  const act = async (): Promise<void> => {
-    if (!isAsked) {
-      setAsked(true);
-      return;
-    }
-    const found = await deleteValue(target, revision);
-    setRefused(found);
-    if (found === undefined) again();
-  };
-  const text = isAsked ? `Delete it at ${grouped(revision)}` : "Delete…";
-  const button = h("button", { type: "button", class: "danger", onClick: act }, text);
-  const keep = h("button", { type: "button", onClick: () => setAsked(false) }, "Keep it");
-  return h(
-    "span",
-    { class: "deletion" },
-    isAsked && keep,
-    button,
-    refused && h("span", { role: "alert" }, outcomeText(refused)),
-  );
-}
-
-interface HistoryProps {
-  readonly target: ByteString;
-  readonly value: Value | Refused | undefined;
-  readonly again: () => void;
-}
-
-function history({ target, value, again }: HistoryProps): ComponentChild {
-  const [versions, setVersions] = useState<readonly Version[] | Refused>();
-  const [old, setOld] = useState<Value | Refused>();
-  useEffect(() => void historyOf(target).then(setVersions), [target]);
-  if (versions === undefined) return h("p", { class: "note" }, "Reading…");
-  if ("kind" in versions) return h("p", { class: "banner", role: "alert" }, versions.message);
-  const look = (revision: number): void => void readValue(target, revision).then(setOld);
+function history({ target, present, close }: HistoryProps): ComponentChild {
+  const { data: versions, refused } = useLive(() => historyOf(target), [target]);
+  const [chosen, choose] = useState<{ readonly revision: number; readonly seen: KeyState }>();
+  if (versions === undefined) return failedRead(refused) ?? h("p", { class: "empty" }, "Reading…");
   const items = versions.map(({ revision, time, type }) =>
     h(
       "li",
@@ -171,7 +63,7 @@ function history({ target, value, again }: HistoryProps): ComponentChild {
       type !== "deleted" &&
         h(
           "button",
-          { type: "button", onClick: () => look(revision) },
+          { type: "button", onClick: () => choose({ revision, seen: present }) },
           `Look at ${grouped(revision)}`,
         ),
     ),
@@ -179,40 +71,50 @@ function history({ target, value, again }: HistoryProps): ComponentChild {
   return h(
     "div",
     {},
+    failedRead(refused),
     h("ol", { class: "history" }, items),
-    old && h(past, { target, value, old, again }),
+    chosen && h(past, { target, ...chosen, close, key: chosen }),
   );
 }
 
-interface PastProps extends HistoryProps {
-  readonly old: Value | Refused;
+interface PastProps {
+  readonly target: ByteString;
+  readonly revision: number;
+  /** The key when the user chose the revision. */
+  readonly seen: KeyState;
+  readonly close: () => void;
 }
 
 /** Compares an old value with the current one, and can write it again as a new revision. */
-function past({ target, value, old, again }: PastProps): ComponentChild {
-  const [refused, setRefused] = useState<Refused>();
-  if (!("bytes" in old)) return h("p", { class: "banner", role: "alert" }, old.message);
-  const present = value !== undefined && "bytes" in value ? value : undefined;
-  const restore = async (): Promise<void> => {
-    const written = { body: old.bytes, type: old.type, revision: present?.revision ?? 0 };
-    const outcome = await writeValue(target, written);
-    if (typeof outcome === "number") again();
-    else setRefused(outcome);
-  };
-  const before = present && linesOf(present);
+function past({ target, revision, seen, close }: PastProps): ComponentChild {
+  const { data: old, refused } = useLive<Value>(
+    async (last) => last ?? readValue(target, revision),
+    [target, revision],
+  );
+  const writer = useWrite<KeyState>();
+  if (old === undefined) return failedRead(refused);
+  const before = seen.kind === "value" ? linesOf(seen.value) : undefined;
   const after = linesOf(old);
+  const written = { body: old.bytes, type: old.type };
+  const restore = (): void =>
+    writer.run({
+      ...valueChange(
+        target,
+        seen,
+        () => written,
+        () => after,
+      ),
+      done: close,
+    });
+  const button = { type: "button", disabled: writer.at === "sending", onClick: restore } as const;
   return h(
     "div",
     { class: "past" },
-    h("h3", {}, `As it was at ${grouped(old.revision)}`),
-    before !== undefined && after !== undefined && present?.revision !== old.revision
+    h("h3", {}, `As it was at ${grouped(revision)}`),
+    before !== undefined && after !== undefined && seen.revision !== revision
       ? h(diffView, { before, after })
-      : h(valueView, { value: old, key: old.revision }),
-    refused && h("p", { class: "banner", role: "alert" }, outcomeText(refused)),
-    h(
-      "p",
-      { class: "choice" },
-      h("button", { type: "button", onClick: restore }, "Write this again"),
-    ),
+      : h(valueView, { value: old }),
+    writer.outcome(),
+    h("p", { class: "choice" }, h("button", button, "Write this again")),
   );
 }

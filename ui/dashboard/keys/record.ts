@@ -2,8 +2,9 @@
  * Reads and writes one key without changing any byte. Values are never parsed and formatted again,
  * and every write contains the revision at which the user began.
  */
-import { call, idempotencyKey, look, type Refused } from "../api.ts";
+import { conditionOn, look, type Refused } from "../api.ts";
 import { asText, type ByteString, escaped } from "../bytes.ts";
+import { writeOnce } from "../once.ts";
 import { inDatabase } from "../route.ts";
 
 export interface Value {
@@ -13,8 +14,6 @@ export interface Value {
   /** The media type with which the value is written back. */
   readonly type: string;
   readonly revision: number;
-  /** True without a leader: then this is the node's own data. */
-  readonly isStale: boolean;
 }
 
 export interface Version {
@@ -27,7 +26,7 @@ export interface Written {
   readonly body: string | Uint8Array<ArrayBuffer> | Blob;
   readonly type: string;
   /** The revision at which the user began; 0 if the key must not exist. */
-  readonly revision: number;
+  readonly revision: number | "any";
   /** A time with a unit, or null for no expiry. By default an expiry or a lease stays. */
   readonly ttl?: string | null | undefined;
 }
@@ -44,28 +43,28 @@ export async function readValue(key: ByteString, revision?: number): Promise<Val
   const type = headers.get("Content-Type") ?? BYTES;
   const [found] = /\d+/u.exec(headers.get("ETag") ?? "") ?? [];
   const text = type === BYTES ? undefined : asText(bytes);
-  return { bytes, text, type, revision: Number(found ?? 0), isStale: answer.isStale };
+  return { bytes, text, type, revision: Number(found ?? 0) };
 }
 
-/** Returns the new revision. */
-export async function writeValue(
+export function writeValue(
   key: ByteString,
   { body, type, revision, ttl }: Written,
-): Promise<number | Refused> {
-  const condition = revision === 0 ? { "If-None-Match": "*" } : { "If-Match": `"${revision}"` };
-  const headers = { "Content-Type": type, "Idempotency-Key": idempotencyKey(), ...condition };
-  const expiry =
-    ttl === undefined ? "&keepExpiry" : ttl === null ? "" : `&ttl=${encodeURIComponent(ttl)}`;
-  const answer = await call(pathOf(key) + expiry, { method: "PUT", headers, body });
-  if (answer.kind === "refused") return answer;
-  const written: { revision: number } = await answer.response.json();
-  return written.revision;
+): Promise<Refused | undefined> {
+  const headers = { "Content-Type": type, ...conditionOn(revision) };
+  const expiry = ttl === undefined ? "&keepExpiry" : ttl === null ? "" : ttlQuery(ttl);
+  return writeOnce(pathOf(key) + expiry, { method: "PUT", headers, body });
 }
 
-export async function deleteValue(key: ByteString, revision: number): Promise<Refused | undefined> {
-  const headers = { "If-Match": `"${revision}"`, "Idempotency-Key": idempotencyKey() };
-  const answer = await call(pathOf(key), { method: "DELETE", headers });
-  return answer.kind === "refused" ? answer : undefined;
+export function deleteValue(
+  key: ByteString,
+  revision: number | "any",
+): Promise<Refused | undefined> {
+  return writeOnce(pathOf(key), { method: "DELETE", headers: conditionOn(revision) });
+}
+
+/** `ttl` is a time with a unit, as the user typed it. */
+export function ttlQuery(ttl: string): string {
+  return `&ttl=${encodeURIComponent(ttl.replaceAll(" ", ""))}`;
 }
 
 /** Returns the versions, newest first. The type `deleted` marks deletions. */

@@ -70,7 +70,8 @@ export function diffView(props: {
   readonly before: string;
   readonly after: string;
 }): ComponentChild {
-  const all = diffOf(props.before, props.after);
+  const { before, after } = props;
+  const all = useMemo(() => diffOf(before, after), [before, after]);
   if (all.length === 0) return h("p", { class: "empty" }, "Nothing differs.");
   const left = all.length - DIFF_LINES_MAX;
   const lines = all

@@ -1,13 +1,15 @@
-/** Shows keys in folders, and next to them the selected key. */
+/** Shows keys in folders, and next to them the selected key or the form for a new one. */
 import { type ComponentChild, h } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { type ByteString, shown, typed } from "../bytes.ts";
+import { onText } from "../controls.ts";
+import { draftsOf } from "../drafts.ts";
 import { keysHash, shownDatabase, watchHash } from "../route.ts";
-import { collectionView } from "./collection-view.ts";
 import { editor } from "./editor.ts";
-import { describe } from "./elements.ts";
+import { ttlField } from "./expiry.ts";
 import { keyList } from "./key-list.ts";
-import { recordView } from "./record-view.ts";
+import { ABSENT } from "./key-state.ts";
+import { keyView } from "./key-view.ts";
 import type { Search } from "./search.ts";
 
 interface KeysProps {
@@ -16,10 +18,10 @@ interface KeysProps {
 }
 
 export function keysView({ search, target }: KeysProps): ComponentChild {
-  const { prefix } = search;
-  const [version, setVersion] = useState(0);
   const [isNew, setNew] = useState(false);
-  const changed = (): void => setVersion(version + 1);
+  useLayoutEffect(() => {
+    if (target !== undefined) setNew(false);
+  }, [target]);
   return h(
     "div",
     { class: "view" },
@@ -27,60 +29,49 @@ export function keysView({ search, target }: KeysProps): ComponentChild {
       "header",
       { class: "heading" },
       h("h1", {}, "Keys"),
-      shownDatabase() === 0 &&
-        search.parts.length === 0 &&
-        h("a", { href: watchHash(prefix) }, "Watch these"),
-      h("button", { type: "button", class: "main", onClick: () => setNew(!isNew) }, "New key"),
+      shownDatabase() === 0 && h("a", { href: watchHash(search) }, "Watch these"),
+      h("button", { type: "button", class: "main", onClick: () => setNew(true) }, "New key"),
     ),
     h(
       "div",
       { class: "browser" },
-      h(keyList, { search, selected: target, version }),
+      h(keyList, { search, selected: target }),
       h("div", { class: "beside" }, beside()),
     ),
   );
 
   function beside(): ComponentChild {
-    if (isNew) {
-      const made = (key: ByteString): void => {
-        setNew(false);
-        changed();
-        location.hash = keysHash(search, key);
-      };
-      return h(newKey, { prefix, made });
-    }
-    if (target !== undefined) return h(keyView, { target, changed, key: target });
+    if (isNew) return h(newKey, { search, close: () => setNew(false) });
+    if (target !== undefined) return h(keyView, { target, key: target });
     const words = "Choose a key to view or edit its value, or to see its history.";
     return h("p", { class: "card empty" }, words);
   }
 }
 
-/** A key that does not exist may have a history, which the view of a value shows. */
-function keyView(props: {
-  readonly target: ByteString;
-  readonly changed: () => void;
-}): ComponentChild {
-  const [isCollection, setCollection] = useState<boolean>();
-  useEffect(() => {
-    void describe(props.target).then((about) => setCollection(about?.length !== undefined));
-  }, [props.target]);
-  return isCollection !== undefined && h(isCollection ? collectionView : recordView, props);
-}
-
 const KEY_BYTES_MAX = 16 * 1_024;
+/** The draft of the value needs a name, and no key has this one. */
+const NO_KEY = "";
+
+const useNewKeyDraft = draftsOf<{ readonly name?: string; readonly ttl?: string }>(() => true);
 
 interface NewProps {
-  readonly prefix: ByteString;
-  readonly made: (key: ByteString) => void;
+  readonly search: Search;
+  readonly close: () => void;
 }
 
-function newKey({ prefix, made }: NewProps): ComponentChild {
-  const [name, setName] = useState(shown(prefix));
+function newKey({ search, close }: NewProps): ComponentChild {
+  const [{ name = shown(search.prefix), ttl = "" } = {}, setDraft] = useNewKeyDraft();
   const key = typed(name);
   const isValid = key.length > 0 && key.length <= KEY_BYTES_MAX;
-  const onInput = (event: Event): void => {
-    if (event.currentTarget instanceof HTMLInputElement) setName(event.currentTarget.value);
+  const cancelled = (): void => {
+    setDraft(() => undefined);
+    close();
   };
+  const written = (): void => {
+    cancelled();
+    location.hash = keysHash(search, key);
+  };
+  const onInput = onText((text) => setDraft(() => ({ name: text, ttl })));
   const field = { id: "new-key", class: "mono", value: name, onInput, autocomplete: "off" };
   return h(
     "section",
@@ -88,6 +79,21 @@ function newKey({ prefix, made }: NewProps): ComponentChild {
     h("header", {}, h("h2", { id: "new" }, "New key")),
     h("p", { class: "name" }, h("label", { for: "new-key" }, "Key"), h("input", field)),
     h("p", { class: "hint" }, "Bytes that are not text are typed as \\xHH."),
-    h(editor, { target: isValid ? key : undefined, value: undefined, done: () => made(key) }),
+    h(
+      "p",
+      { class: "choice" },
+      ttlField(ttl, (text) => setDraft(() => ({ name, ttl: text })), false),
+      h("span", { class: "note" }, "Without a time, the key stays."),
+    ),
+    h(editor, {
+      target: isValid ? key : undefined,
+      draftName: NO_KEY,
+      present: ABSENT,
+      ttl: ttl.trim() === "" ? null : ttl,
+      written,
+      cancelled,
+      // A conflict belongs to one name.
+      key,
+    }),
   );
 }

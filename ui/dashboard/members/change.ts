@@ -10,9 +10,9 @@ export const KINDS = ["add", "remove", "move", "promote", "transfer"] as const;
 export interface Change {
   readonly kind: (typeof KINDS)[number];
   readonly id: number;
-  /** For changes that need addresses. */
-  readonly peerAddress: string;
-  readonly clientAddress: string;
+  /** For changes that need addresses. A move keeps an address that the user has not typed. */
+  readonly peerAddress?: string | undefined;
+  readonly clientAddress?: string | undefined;
   /** Whether a new member is an observer, which votes only after it is promoted. */
   readonly isObserver: boolean;
 }

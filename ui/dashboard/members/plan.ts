@@ -5,10 +5,12 @@
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { MembersChangedResponse, MemberView, Quorum } from "../../../clients/contract.ts";
-import type { Refused } from "../api.ts";
+import { isRefused, type Refused } from "../api.ts";
 import { copied } from "../copied.ts";
 import { spelled } from "../words.ts";
-import { type Change, carryOut, commandOf, deedOf, KINDS, needsAddresses } from "./change.ts";
+import { useWrite } from "../writing.ts";
+import { type Change, deedOf, KINDS, needsAddresses } from "./change.ts";
+import { type Preview, previewedChange, previewedCommand, previewOf } from "./preview.ts";
 
 const NAMES: Readonly<Record<Change["kind"], string>> = {
   add: "Add a node",
@@ -29,41 +31,45 @@ type Step =
   | { readonly at: "form" }
   | { readonly at: "asking" }
   /** The plan for this change, even if the form has changed since. */
-  | {
-      readonly at: "planned" | "done";
-      readonly outcome: MembersChangedResponse;
-      readonly change: Change;
-    }
+  | (Preview & { readonly at: "planned" | "done" })
   | { readonly at: "refused"; readonly refused: Refused };
 
 export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
   const [change, setChange] = useState(chosen);
   const [step, setStep] = useState<Step>({ at: "form" });
   const question = useRef(0);
+  const writer = useWrite<Preview>();
   const edit = (fields: Partial<Change>): void => {
     question.current++;
     setChange({ ...change, ...fields });
     setStep({ at: "form" });
+    writer.reset();
   };
-  const run = async (wanted: Change, isDryRun: boolean): Promise<void> => {
+  const preview = async (wanted: Change): Promise<void> => {
     const own = ++question.current;
     setStep({ at: "asking" });
-    const outcome = await carryOut(wanted, isDryRun);
-    if (!isDryRun) changed();
-    // The result of an outdated plan is not shown, but that of an executed change is.
-    else if (own !== question.current) return;
-    if ("kind" in outcome) setStep({ at: "refused", refused: outcome });
-    else setStep({ at: isDryRun ? "planned" : "done", outcome, change: wanted });
+    writer.reset();
+    const found = await previewOf(wanted);
+    if (own !== question.current) return;
+    setStep(isRefused(found) ? { at: "refused", refused: found } : { at: "planned", ...found });
   };
+  const make: Make = (seen) => {
+    // The result of a change is shown, even if the form has changed since.
+    const made = (outcome: MembersChangedResponse) => setStep({ ...seen, at: "done", outcome });
+    writer.run({ ...previewedChange(seen, made), done: changed });
+  };
+  const isAsking = step.at === "asking" || writer.at === "sending";
   useEffect(() => {
+    question.current++;
     setChange(chosen);
     setStep({ at: "form" });
+    writer.reset();
     // A complete change is previewed at once.
-    if (chosen.id !== 0 && !needsAddresses(chosen)) void run(chosen, true);
+    if (chosen.id !== 0 && !needsAddresses(chosen)) void preview(chosen);
   }, [chosen]);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    void run(change, true);
+    void preview(change);
   };
   return h(
     "section",
@@ -76,12 +82,19 @@ export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
         "form",
         { onSubmit },
         fieldsOf(change, members, edit),
-        h("button", { disabled: step.at === "asking" }, "Preview the change"),
+        h("button", { disabled: isAsking }, "Preview the change"),
       ),
-      h("div", { class: "effect", role: "status" }, effect(step, run)),
+      h(
+        "div",
+        { class: "effect", role: "status" },
+        writer.outcome(),
+        writer.at !== "conflict" && effect(isAsking ? { at: "asking" } : step, make),
+      ),
     ),
   );
 }
+
+const UNTYPED = { peerAddress: undefined, clientAddress: undefined } as const;
 
 type Edit = (fields: Partial<Change>) => void;
 
@@ -93,13 +106,12 @@ function fieldsOf(change: Change, members: readonly MemberView[], edit: Edit): C
     const [first] = members;
     // A new member gets an unused id; other changes need the id of a member.
     const id = kind === "add" ? nextId(members) : (first?.id ?? 0);
-    edit({ ...change, kind, ...addressesOf(kind === "move" ? first : undefined), id });
+    edit({ kind, id, ...UNTYPED });
   };
   const onId = (value: string): void => {
-    const id = Number(value);
-    const member = members.find((each) => each.id === id);
-    edit({ id, ...(change.kind === "move" ? addressesOf(member) : {}) });
+    edit({ id: Number(value), ...(change.kind === "move" ? UNTYPED : {}) });
   };
+  const moved = change.kind === "move" ? members.find(({ id }) => id === change.id) : undefined;
   const number = { type: "number", min: 1, required: true };
   const address = { required: true, autocomplete: "off" };
   return [
@@ -111,13 +123,21 @@ function fieldsOf(change: Change, members: readonly MemberView[], edit: Edit): C
       field(
         "Address for the other nodes",
         "input",
-        { ...address, placeholder: "10.0.0.4:9001", value: change.peerAddress },
+        {
+          ...address,
+          placeholder: "10.0.0.4:9001",
+          value: change.peerAddress ?? moved?.peerAddress ?? "",
+        },
         (peerAddress) => edit({ peerAddress }),
       ),
       field(
         "Address for clients",
         "input",
-        { ...address, placeholder: "10.0.0.4:8001", value: change.clientAddress },
+        {
+          ...address,
+          placeholder: "10.0.0.4:8001",
+          value: change.clientAddress ?? moved?.clientAddress ?? "",
+        },
         (clientAddress) => edit({ clientAddress }),
       ),
     ],
@@ -160,49 +180,43 @@ export function nextId(members: readonly MemberView[]): number {
   return Math.max(0, ...members.map(({ id }) => id)) + 1;
 }
 
-export function addressesOf(member: MemberView | undefined) {
-  const { peerAddress = "", clientAddress = "" } = member ?? {};
-  return { peerAddress, clientAddress };
-}
+type Make = (preview: Preview) => void;
 
-type Run = (change: Change, isDryRun: boolean) => Promise<void>;
-
-function effect(step: Step, run: Run): ComponentChild {
+function effect(step: Step, make: Make): ComponentChild {
   switch (step.at) {
     case "form":
       return h("p", { class: "empty" }, "A preview shows the effects before anything changes.");
     case "asking":
       return h("p", { class: "empty" }, "Asking the leader.");
-    case "refused": {
-      const { message, outcome } = step.refused;
-      const doubt =
-        outcome === "unknown" ? " The change may have been applied; check the members below." : "";
-      return h("p", { class: "banner", role: "alert" }, h("b", {}, "Refused. "), message, doubt);
-    }
+    case "refused":
+      return h(
+        "p",
+        { class: "banner", role: "alert" },
+        h("b", {}, "Refused. "),
+        step.refused.message,
+      );
     case "planned":
-      return planned(step.outcome, step.change, run);
+      return planned(step, make);
     case "done":
       return done(step.outcome, step.change);
   }
 }
 
-function planned(
-  { changed, before, after, leaderId }: MembersChangedResponse,
-  change: Change,
-  run: Run,
-) {
+function planned(preview: Preview, make: Make): ComponentChild {
+  const { change, outcome } = preview;
+  const { changed, before, after, leaderId } = outcome;
   if (!changed)
     return h("p", { class: "empty" }, "This is already the case. There is nothing to do.");
   const act = {
     type: "button",
     class: change.kind === "remove" ? "danger" : "main",
-    onClick: () => void run(change, false),
+    onClick: () => make(preview),
   } as const;
   return [
     before && after && sides(before, after),
     leaderId !== undefined && h("p", { class: "note" }, `Node ${leaderId} leads then.`),
     h("p", { class: "choice" }, h("button", act, deedOf(change))),
-    h(copied, { text: commandOf(change) }),
+    h(copied, { text: previewedCommand(preview) }),
   ];
 }
 

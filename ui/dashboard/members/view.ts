@@ -6,7 +6,7 @@ import type { World } from "../model.ts";
 import { behindText, heardText, looksOf, roleText } from "../picture.ts";
 import { scrollingTable } from "../table.ts";
 import type { Change } from "./change.ts";
-import { addressesOf, nextId, plan } from "./plan.ts";
+import { nextId, plan } from "./plan.ts";
 
 interface MembersProps {
   readonly world: World;
@@ -34,10 +34,9 @@ function known({ cluster, look }: KnownProps): ComponentChild {
     kind: "add",
     id: nextId(members),
     isObserver: false,
-    ...addressesOf(undefined),
   }));
   const choose = (kind: Change["kind"], member: MemberView): void => {
-    setChosen({ kind, id: member.id, isObserver: false, ...addressesOf(member) });
+    setChosen({ kind, id: member.id, isObserver: false });
     document.getElementById("plan")?.scrollIntoView({ block: "nearest" });
   };
   return [h(plan, { members, chosen, changed: look }), memberTable(cluster, members, choose)];

@@ -1,10 +1,9 @@
-/** The calls for queues, and a hook that repeats a read while its view is open. */
-import { useEffect, useState } from "preact/hooks";
+/** The calls for queues. */
 import type { JobListPage, JobState, KeyRecord, QueueListPage } from "../../../clients/contract.ts";
-import { call, idempotencyKey, look, parseExactly, type Refused } from "../api.ts";
+import { call, look, parseExactly, type Refused, refusalIn } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
+import { writeOnce } from "../once.ts";
 import { shownDatabase } from "../route.ts";
-import { everySeen } from "../seen.ts";
 
 export interface Queue {
   readonly name: ByteString;
@@ -16,36 +15,8 @@ interface SchedulePage {
   readonly cursor: string | undefined;
 }
 
-const EVERY_MS = 2_000;
 const JOBS_PER_PAGE = 25;
 const MOVED_MAX = 100;
-
-/** Reads at once, then regularly, and whenever `inputs` change. Late answers are ignored. */
-export function useLive<Page>(
-  read: () => Promise<Page | Refused>,
-  inputs: readonly unknown[],
-): Page | Refused | undefined {
-  const [page, setPage] = useState<Page | Refused>();
-  useEffect(() => {
-    let isWanted = true;
-    let isReading = false;
-    const refresh = async (): Promise<void> => {
-      if (isReading) return;
-      isReading = true;
-      const found = await read().finally(() => {
-        isReading = false;
-      });
-      if (isWanted) setPage(found);
-    };
-    void refresh();
-    const stop = everySeen(EVERY_MS, () => void refresh());
-    return () => {
-      isWanted = false;
-      stop();
-    };
-  }, inputs);
-  return page;
-}
 
 export function readQueues(
   prefix: ByteString,
@@ -91,42 +62,29 @@ function cursorIn({ value }: KeyRecord): { readonly next?: number } | undefined 
   }
 }
 
-export async function endSchedule(
-  queue: ByteString,
-  name: ByteString,
-): Promise<Refused | undefined> {
-  const answer = await call(pathOf("v1/kv", { key: scheduleKey(queue, name) }), {
-    method: "DELETE",
-  });
-  return answer.kind === "refused" ? answer : undefined;
+export function endSchedule(queue: ByteString, name: ByteString): Promise<Refused | undefined> {
+  return writeOnce(pathOf("v1/kv", { key: scheduleKey(queue, name) }), { method: "DELETE" });
 }
 
 function scheduleKey(queue: ByteString, name: ByteString): ByteString {
   return `${queue}:schedule/${name}`;
 }
 
-export async function addJob(
+export function addJob(
   name: ByteString,
   body: string,
   isJson: boolean,
 ): Promise<Refused | undefined> {
-  const headers = {
-    "Content-Type": isJson ? "application/json" : "text/plain",
-    "Idempotency-Key": idempotencyKey(),
-  };
-  const path = pathOf(`v1/queues/${escaped(name)}`, {});
-  const answer = await call(path, { method: "POST", headers, body });
-  return answer.kind === "refused" ? answer : undefined;
+  const headers = { "Content-Type": isJson ? "application/json" : "text/plain" };
+  return writeOnce(pathOf(`v1/queues/${escaped(name)}`, {}), { method: "POST", headers, body });
 }
 
-export async function deleteJob(name: ByteString, id: string): Promise<Refused | undefined> {
-  const answer = await call(pathOf(`v1/queues/${escaped(name)}/ack`, { id }), { method: "POST" });
-  return answer.kind === "refused" ? answer : undefined;
+export function deleteJob(name: ByteString, id: string): Promise<Refused | undefined> {
+  return refusalIn(call(pathOf(`v1/queues/${escaped(name)}/ack`, { id }), { method: "POST" }));
 }
 
-export async function runNow(name: ByteString, id: string): Promise<Refused | undefined> {
-  const answer = await call(pathOf(`v1/jobs/${escaped(name)}/promote`, { id }), { method: "POST" });
-  return answer.kind === "refused" ? answer : undefined;
+export function runNow(name: ByteString, id: string): Promise<Refused | undefined> {
+  return refusalIn(call(pathOf(`v1/jobs/${escaped(name)}/promote`, { id }), { method: "POST" }));
 }
 
 /** Moves at most `count` dead letters back, since jobs may fail again meanwhile. */
@@ -139,7 +97,8 @@ export async function retry(
   const path = pathOf(`v1/jobs/${escaped(name)}/redrive`, { deadLetter, id });
   for (let left = count; left > 0; ) {
     const answer = await call(`${path}&limit=${Math.min(left, MOVED_MAX)}`, { method: "POST" });
-    if (answer.kind === "refused") return answer;
+    if (answer.kind === "refused")
+      return left < count ? { ...answer, outcome: "partly_applied" } : answer;
     const moved: { readonly count: number } = await answer.response.json();
     left = moved.count === 0 ? 0 : left - moved.count;
   }

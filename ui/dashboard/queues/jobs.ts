@@ -2,52 +2,45 @@
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobFailure, JobListPage, JobState } from "../../../clients/contract.ts";
-import type { Refused } from "../api.ts";
 import { shown } from "../bytes.ts";
 import { pager } from "../controls.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive } from "../reading.ts";
 import { sure } from "../sure.ts";
 import { ago, ahead, bytesText, grouped } from "../words.ts";
-import { deleteJob, type Queue, readJobs, retry, runNow, useLive } from "./calls.ts";
+import type { Outcome, Writer } from "../writing.ts";
+import { deleteJob, type Queue, readJobs, retry, runNow } from "./calls.ts";
 
 type Job = JobListPage["jobs"][number];
-
-/** Shows the outcome of a write, and reads the queue again. */
-export type Write = (writing: Promise<Refused | undefined>) => Promise<void>;
 
 interface JobsProps {
   readonly queue: Queue;
   readonly state: JobState;
-  /** Changes after each write. */
-  readonly version: number;
-  readonly write: Write;
+  readonly send: Writer<never>["send"];
 }
 
 export function jobsView(props: JobsProps): ComponentChild {
-  const { queue, state, version } = props;
+  const { queue, state } = props;
   const [after, setAfter] = useState<string>();
-  const page = useLive(() => readJobs(queue, state, after), [after, version]);
-  if (page === undefined) return false;
-  if ("kind" in page) return h("p", { class: "banner", role: "alert" }, page.message);
+  const { data: page, refused } = useLive(() => readJobs(queue, state, after), [after]);
+  if (page === undefined) return failedRead(refused);
   const { jobs, cursor } = page;
   const items = jobs.map((job) => jobItem(job, props));
   const none = `No ${after === undefined && cursor === undefined ? `${state} jobs` : "jobs on this page"}.`;
   return [
+    failedRead(refused),
     items.length === 0 ? h("p", { class: "empty" }, none) : h("ul", { class: "jobs" }, items),
     pager(after, cursor, setAfter),
   ];
 }
 
-function jobItem(job: Job, { queue, state, write }: JobsProps): ComponentChild {
+function jobItem(job: Job, { queue, state, send }: JobsProps): ComponentChild {
   const { id, failure, wholeBytes, dueInMs, expiresInMs } = job;
   const isDead = state === "dead";
   const deliveries = isDead ? failure?.deliveries : job.deliveries;
-  const remove = () => write(deleteJob(isDead ? queue.deadLetter : queue.name, id));
-  const button = (text: string, act: () => Promise<Refused | undefined>) =>
-    h(
-      "button",
-      { type: "button", "aria-label": `${text}: ${id}`, onClick: () => write(act()) },
-      text,
-    );
+  const remove = () => send(() => deleteJob(isDead ? queue.deadLetter : queue.name, id));
+  const button = (text: string, act: () => Promise<Outcome>) =>
+    h("button", { type: "button", "aria-label": `${text}: ${id}`, onClick: () => send(act) }, text);
   return h(
     "li",
     { key: id },

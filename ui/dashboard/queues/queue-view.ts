@@ -2,17 +2,21 @@
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobState } from "../../../clients/contract.ts";
-import { outcomeText, type Refused } from "../api.ts";
+import type { Refused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
 import { onText } from "../controls.ts";
+import { draftsOf } from "../drafts.ts";
 import { emptyStream, readCounts } from "../keys/elements.ts";
 import { massDeletion } from "../mass-deletion.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive } from "../reading.ts";
 import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
 import { grouped } from "../words.ts";
-import { addJob, type Queue, retry, useLive } from "./calls.ts";
+import { useWrite } from "../writing.ts";
+import { addJob, type Queue, retry } from "./calls.ts";
 import { countsView } from "./counts.ts";
-import { jobsView, type Write } from "./jobs.ts";
+import { jobsView } from "./jobs.ts";
 import { schedulesView } from "./schedules.ts";
 
 const STATES = [
@@ -25,21 +29,19 @@ const STATES = [
 export function queueView({ name }: { readonly name: ByteString }): ComponentChild {
   const [state, setState] = useState<JobState>("waiting");
   const [deadText, setDeadText] = useState("");
-  const [version, setVersion] = useState(0);
-  const [refused, setRefused] = useState<Refused>();
+  const { send, outcome } = useWrite();
   const queue = { name, deadLetter: typed(deadText) || `${name}:dead` };
-  const counts = useLive(() => readCounts(name, queue.deadLetter), [deadText, version]);
-  const changed = (): void => setVersion((old) => old + 1);
-  const write: Write = async (writing) => {
-    setRefused(await writing);
-    changed();
-  };
-  const dead = counts !== undefined && "dead" in counts ? counts.dead : 0;
+  const { data: counts, refused } = useLive(() => readCounts(name, queue.deadLetter), [deadText]);
+  const dead = counts?.dead ?? 0;
   const tabs = STATES.map(([each, title]) => {
     const onClick = () => setState(each);
     return h("button", { type: "button", "aria-pressed": each === state, onClick }, title);
   });
-  const retryAll = { text: "Retry all", name: shown(name), act: () => write(retry(queue, dead)) };
+  const retryAll = {
+    text: "Retry all",
+    name: shown(name),
+    act: () => send(() => retry(queue, dead)),
+  };
   const deadField = { class: "mono", value: deadText, placeholder: `${shown(name)}:dead` };
   return h(
     "div",
@@ -50,12 +52,10 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
       h("h1", {}, shown(name)),
       h("a", { href: queuesHash("") }, "All queues"),
     ),
-    refused && h("p", { class: "banner", role: "alert" }, outcomeText(refused)),
-    counts !== undefined &&
-      ("kind" in counts
-        ? h("p", { class: "banner", role: "alert" }, counts.message)
-        : h("section", { class: "card", "aria-label": "Counts" }, h(countsView, { counts }))),
-    h(schedulesView, { queue: name, version, write }),
+    outcome(),
+    failedRead(refused),
+    counts && h("section", { class: "card", "aria-label": "Counts" }, h(countsView, { counts })),
+    h(schedulesView, { queue: name, send }),
     h(
       "section",
       { class: "card", "aria-label": "Jobs" },
@@ -72,24 +72,20 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
           ),
           dead > 0 && h(sure, retryAll),
         ),
-      h(jobsView, { queue, state, version, write, key: `${state} ${deadText}` }),
-      h("footer", { key: `${state === "dead"} ${deadText}` }, emptying(queue, state, changed)),
+      h(jobsView, { queue, state, send, key: `${state} ${deadText}` }),
+      h("footer", { key: `${state === "dead"} ${deadText}` }, emptying(queue, state)),
     ),
-    h(newJob, { name, added: changed }),
+    h(newJob, { name }),
   );
 }
 
 /** Deletes the dead letters if they are shown, and otherwise the jobs of all other states. */
-function emptying(
-  { name, deadLetter }: Queue,
-  state: JobState,
-  changed: () => void,
-): ComponentChild {
+function emptying({ name, deadLetter }: Queue, state: JobState): ComponentChild {
   const isDead = state === "dead";
   const key = isDead ? deadLetter : name;
-  const count = async (): Promise<string> => {
+  const count = async (): Promise<string | Refused> => {
     const counts = await readCounts(name, deadLetter);
-    if ("kind" in counts) return counts.message;
+    if ("kind" in counts) return counts;
     const { waiting, delayed, claimed, dead } = counts;
     return isDead
       ? `Dead letters: ${grouped(dead)}.`
@@ -100,41 +96,35 @@ function emptying(
     name: shown(key),
     count,
     remove: (tell) => emptyStream(key, tell),
-    changed,
   });
 }
 
-interface NewJobProps {
-  readonly name: ByteString;
-  readonly added: () => void;
-}
+const useJobDraft = draftsOf<{ readonly body: string; readonly type: string }>(
+  ({ body }) => body !== "",
+);
 
-function newJob({ name, added }: NewJobProps): ComponentChild {
-  const [body, setBody] = useState("");
-  const [type, setType] = useState("JSON");
-  const [isSending, setSending] = useState(false);
-  const [refused, setRefused] = useState<Refused>();
-  const add = async (): Promise<void> => {
-    setSending(true);
-    const refusal = await addJob(name, body, type === "JSON");
-    setSending(false);
-    setRefused(refusal);
-    if (refusal === undefined) setBody("");
-    added();
-  };
+function newJob({ name }: { readonly name: ByteString }): ComponentChild {
+  const [{ body, type } = { body: "", type: "JSON" }, setDraft] = useJobDraft(name);
+  const writer = useWrite();
+  const setBody = (text: string): void => setDraft(() => ({ body: text, type }));
+  const setType = (chosen: string): void => setDraft(() => ({ body, type: chosen }));
+  // The user may be typing the next job by the time of the answer.
+  const added = (): void => setDraft((now) => (now?.body === body ? { ...now, body: "" } : now));
+  const add = (): void => writer.send(() => addJob(name, body, type === "JSON"), added);
+  const isSending = writer.at === "sending";
   const types = ["JSON", "Text"].map((each) => h("option", { selected: each === type }, each));
   const button = { type: "button", class: "main", disabled: isSending || body === "" } as const;
   return h(
     "section",
     { class: "card editor", "aria-label": "New job" },
     h("header", {}, h("h2", {}, "New job")),
-    refused && h("p", { class: "banner", role: "alert" }, outcomeText(refused)),
+    writer.outcome(),
     h("textarea", { "aria-label": "Body", rows: 3, value: body, onInput: onText(setBody) }),
     h(
       "footer",
       {},
       h("select", { "aria-label": "Type", onInput: onText(setType) }, types),
-      h("button", { ...button, onClick: () => void add() }, "Add job"),
+      h("button", { ...button, onClick: add }, "Add job"),
     ),
   );
 }

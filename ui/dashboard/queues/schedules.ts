@@ -4,31 +4,30 @@ import { useState } from "preact/hooks";
 import { type ByteString, shown } from "../bytes.ts";
 import { wallMs } from "../clock.ts";
 import { pager } from "../controls.ts";
+import { useLive } from "../reading.ts";
 import { sure } from "../sure.ts";
 import { scrollingTable } from "../table.ts";
 import { ago, ahead } from "../words.ts";
-import { endSchedule, readSchedules, useLive } from "./calls.ts";
-import type { Write } from "./jobs.ts";
+import type { Writer } from "../writing.ts";
+import { endSchedule, readSchedules } from "./calls.ts";
 
 interface SchedulesProps {
   readonly queue: ByteString;
-  /** Changes after each write. */
-  readonly version: number;
-  readonly write: Write;
+  readonly send: Writer<never>["send"];
 }
 
 /** This machine's clock may differ from the leader's, and the page may be some seconds old. */
 const OVERDUE_MS = 10_000;
 
-export function schedulesView({ queue, version, write }: SchedulesProps): ComponentChild {
+export function schedulesView({ queue, send }: SchedulesProps): ComponentChild {
   const [after, setAfter] = useState<string>();
-  const page = useLive(() => readSchedules(queue, after), [after, version]);
+  const { data: page, refused } = useLive(() => readSchedules(queue, after), [after]);
+  if (refused !== undefined) return card(h("p", { class: "empty" }, refused.message));
   if (page === undefined) return false;
-  if ("kind" in page) return card(h("p", { class: "empty" }, page.message));
   const { schedules, cursor } = page;
   if (schedules.length === 0 && after === undefined && cursor === undefined) return false;
   const rows = schedules.map(({ name, next }) => {
-    const act = () => write(endSchedule(queue, name));
+    const act = () => send(() => endSchedule(queue, name));
     return h(
       "tr",
       { key: name },

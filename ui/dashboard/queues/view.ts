@@ -4,8 +4,10 @@ import { useState } from "preact/hooks";
 import type { QueueListPage } from "../../../clients/contract.ts";
 import { type ByteString, keyOf, shown, typed } from "../bytes.ts";
 import { onText, pager } from "../controls.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive } from "../reading.ts";
 import { queuesHash, shownDatabase } from "../route.ts";
-import { readQueues, useLive } from "./calls.ts";
+import { readQueues } from "./calls.ts";
 import { countsView } from "./counts.ts";
 
 const DATABASES = 16;
@@ -14,7 +16,7 @@ export function queuesView(): ComponentChild {
   const [text, setText] = useState("");
   const [after, setAfter] = useState<ByteString>();
   const prefix = typed(text);
-  const page = useLive(() => readQueues(prefix, after), [prefix, after]);
+  const { data: page, refused } = useLive(() => readQueues(prefix, after), [prefix, after]);
   const onInput = onText((given) => {
     setText(given);
     setAfter(undefined);
@@ -25,10 +27,8 @@ export function queuesView(): ComponentChild {
     { class: "view" },
     h("header", { class: "heading" }, h("h1", {}, "Queues"), databaseChoice()),
     h("div", { class: "jump" }, h("input", { ...field, onInput })),
-    page !== undefined &&
-      ("kind" in page
-        ? h("p", { class: "banner", role: "alert" }, page.message)
-        : listOf(page, prefix, after, setAfter)),
+    failedRead(refused),
+    page && listOf(page, prefix, after, setAfter),
   );
 }
 

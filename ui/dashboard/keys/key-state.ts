@@ -1,0 +1,119 @@
+/** What a key holds, and the changes that concern a key as a whole. */
+import type { JsonDescription } from "../../../clients/contract.ts";
+import { isRefused, type Refused } from "../api.ts";
+import type { ByteString } from "../bytes.ts";
+import type { Conflict } from "../outcome.ts";
+import { bytesText, grouped } from "../words.ts";
+import { type Change, OUTDATED, type Outcome } from "../writing.ts";
+import { describe, setExpiry } from "./elements.ts";
+import { countText, typeText } from "./facts.ts";
+import { deleteValue, readValue, type Value, type Written, writeValue } from "./record.ts";
+import { linesOf } from "./value-view.ts";
+
+interface Existing {
+  readonly about: JsonDescription;
+  readonly revision: number;
+  /** True without a leader: then this is the node's own data. */
+  readonly isStale: boolean;
+}
+
+export type KeyState =
+  | { readonly kind: "absent"; readonly revision: 0 }
+  | (Existing & { readonly kind: "value"; readonly value: Value })
+  | (Existing & { readonly kind: "collection" });
+
+export const ABSENT: KeyState = { kind: "absent", revision: 0 };
+
+/** Reads a value only if it is new, because a read counts as a hit and delays an eviction. */
+export async function readKey(key: ByteString, last?: KeyState): Promise<KeyState | Refused> {
+  const found = await describe(key);
+  if (isRefused(found)) return found;
+  const { about, isStale } = found;
+  if (about === undefined) return ABSENT;
+  const { revision } = about;
+  if (about.length !== undefined) return { kind: "collection", about, revision, isStale };
+  if (last?.kind === "value" && last.revision === revision) return { ...last, about, isStale };
+  const value = await readValue(key);
+  if (isRefused(value)) return value.status === 404 ? ABSENT : value;
+  return { kind: "value", about, revision: value.revision, isStale, value };
+}
+
+/** A value keeps its expiry or its lease, unless `written` has a `ttl`. */
+export function valueChange(
+  key: ByteString,
+  seen: KeyState,
+  written: () => Omit<Written, "revision">,
+  mine: () => string | undefined,
+): Change<KeyState> {
+  return {
+    seen,
+    read: () => readKey(key),
+    isSame: (one, other) => one.kind === "absent" && other.kind === "absent",
+    write: ({ revision }) => writeValue(key, { ...written(), revision }),
+    force: () => writeValue(key, { ...written(), revision: "any" }),
+    explain: (present) => {
+      if (present.kind === "absent") {
+        return { text: GONE, insist: "Create it again, without an expiry" };
+      }
+      if (present.kind === "collection") {
+        return { text: `This key is a ${typeText(present.about)}, which a value cannot replace.` };
+      }
+      const insist = `Write mine over ${grouped(present.revision)}`;
+      return { ...conflictOf(seen, present, insist), mine: mine() };
+    },
+  };
+}
+
+export function keyDeletion(key: ByteString, seen: KeyState): Change<KeyState> {
+  return {
+    seen,
+    read: () => readKey(key),
+    write: ({ revision }) => deleteValue(key, revision),
+    force: () => deleteValue(key, "any"),
+    explain: (present) => conflictOf(seen, present, "Delete it anyway"),
+  };
+}
+
+/** `ttl` is a time with a unit, or null to remove the expiry of a value. */
+export function expiryChange(
+  key: ByteString,
+  seen: KeyState,
+  ttl: string | null,
+): Change<KeyState> {
+  const write = async (state: KeyState, isForced = false): Promise<Outcome> => {
+    const { revision } = state;
+    // The API sets the expiry of a value only with the value, so the same bytes are written again.
+    if (state.kind === "value") {
+      return writeValue(key, { body: state.value.bytes, type: state.value.type, revision, ttl });
+    }
+    if (state.kind === "absent" || ttl === null) return OUTDATED;
+    return setExpiry(key, state.about, ttl, isForced ? "any" : revision);
+  };
+  return {
+    seen,
+    read: () => readKey(key),
+    write,
+    force: async () => {
+      const present = await readKey(key);
+      return isRefused(present) ? present : write(present, true);
+    },
+    explain: (present) => conflictOf(seen, present, "Change the expiry anyway"),
+  };
+}
+
+const GONE = "The key has expired or was deleted.";
+
+function conflictOf(seen: KeyState, present: KeyState, insist: string): Conflict {
+  if (present.kind === "absent") return { text: GONE };
+  const what = seen.kind === "absent" ? "This key exists already." : "Someone else wrote first.";
+  const text = `${what} The key is at revision ${grouped(present.revision)} now.`;
+  return { text, seen: textOf(seen), present: textOf(present), insist };
+}
+
+function textOf(state: KeyState): string | undefined {
+  if (state.kind === "absent") return undefined;
+  const { about, revision } = state;
+  const facts = [typeText(about), countText(about), bytesText(about.bytes)].filter(Boolean);
+  const summary = `(${facts.join(", ")}, revision ${grouped(revision)})`;
+  return state.kind === "value" ? (linesOf(state.value) ?? summary) : summary;
+}

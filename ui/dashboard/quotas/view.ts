@@ -1,0 +1,107 @@
+/** Shows the quotas, and how well those that evict work as a cache. */
+import { type ComponentChild, h } from "preact";
+import type { ClusterResponse, QuotaInfo } from "../../../clients/contract.ts";
+import { shownText } from "../bytes.ts";
+import type { World } from "../model.ts";
+import { failedRead } from "../outcome.ts";
+import { useLive } from "../reading.ts";
+import { sure } from "../sure.ts";
+import { scrollingTable } from "../table.ts";
+import { bytesText, grouped } from "../words.ts";
+import { useWrite } from "../writing.ts";
+import {
+  pathOf,
+  placeOf,
+  type QuotaState,
+  quotaRemoval,
+  readQuotas,
+  whenFullText,
+} from "./change.ts";
+import { quotaForm, useQuotaDraft } from "./form.ts";
+
+export function quotasView({ world }: { readonly world: World }): ComponentChild {
+  const { data: quotas, refused } = useLive(readQuotas, []);
+  const [draft, setDraft] = useQuotaDraft();
+  const writer = useWrite<QuotaState>();
+  const remove = (seen: QuotaInfo): void => writer.run(quotaRemoval(seen));
+  const edit = (seen: QuotaInfo): void => {
+    setDraft(() => ({ seen, typed: {} }));
+    document.querySelector(".quota-form")?.scrollIntoView({ block: "nearest" });
+  };
+  return h(
+    "div",
+    { class: "view" },
+    h("h1", {}, "Quotas"),
+    failedRead(refused),
+    writer.outcome(),
+    world.cluster && cacheCard(world.cluster),
+    quotas && quotaCard(quotas, remove, edit),
+    card(draft?.seen ? "Change a quota" : "Set a quota", h(quotaForm, { key: draft?.seen })),
+  );
+}
+
+function card(title: string, ...content: ComponentChild[]): ComponentChild {
+  const header = h("header", {}, h("h2", {}, title));
+  return h("section", { class: "card", "aria-label": title }, header, ...content);
+}
+
+function cacheCard({ members }: ClusterResponse): ComponentChild {
+  const rows = members.flatMap(({ id, report }) => {
+    if (report?.cache === undefined) return [];
+    const { hits, misses, evictions } = report.cache;
+    const ratio = hits + misses === 0 ? "–" : `${((100 * hits) / (hits + misses)).toFixed(1)} %`;
+    const cells = [grouped(hits), grouped(misses), ratio, grouped(evictions)];
+    const name = h("th", { scope: "row" }, `Node ${id}`);
+    return h("tr", { key: id }, name, ...cells.map((cell) => h("td", {}, cell)));
+  });
+  const names = ["Since the start of", "Hits", "Misses", "Hit ratio", "Evicted in the cluster"];
+  return rows.length > 0 && card("Cache", scrollingTable({ names }, rows));
+}
+
+function quotaCard(
+  quotas: readonly QuotaInfo[],
+  remove: (quota: QuotaInfo) => void,
+  edit: (quota: QuotaInfo) => void,
+): ComponentChild {
+  const rows = quotas.map((quota) => {
+    const { db = 0, prefix, bytes, bytesMax, keys, keysMax, warned } = quota;
+    const name = prefix === "" ? "(all keys)" : shownText(prefix);
+    const cells = [
+      String(db),
+      usageText(bytesText, bytes, bytesMax, quota.bytesWarn),
+      usageText(grouped, keys, keysMax, quota.keysWarn),
+      (bytesMax ?? keysMax) === undefined ? "Never full" : whenFullText(quota),
+    ];
+    const label = `Change: ${name}`;
+    return h(
+      "tr",
+      { key: pathOf(placeOf(quota)) },
+      h("th", { scope: "row" }, name, warned && " (beyond its warning)"),
+      cells.map((cell) => h("td", {}, cell)),
+      h(
+        "td",
+        {},
+        h("button", { type: "button", "aria-label": label, onClick: () => edit(quota) }, "Change"),
+        " ",
+        h(sure, { text: "Remove", name, act: () => remove(quota) }),
+      ),
+    );
+  });
+  const names = ["Prefix", "Database", "Size", "Keys", "When full"];
+  return card(
+    "All quotas",
+    rows.length === 0
+      ? h("p", { class: "empty" }, "There are no quotas.")
+      : scrollingTable({ names, hasActs: true }, rows),
+  );
+}
+
+function usageText(
+  format: (amount: number) => string,
+  used: number,
+  max: number | undefined,
+  warn: number | undefined,
+): string {
+  const limit = max === undefined ? "" : ` of ${format(max)}`;
+  return format(used) + limit + (warn === undefined ? "" : `, warns above ${format(warn)}`);
+}

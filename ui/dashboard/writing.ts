@@ -1,0 +1,145 @@
+/**
+ * Writes only over what the user saw. Every form and button writes through `useWrite`. A change
+ * names the state that the user saw, and the node checks that state with the write. If the state is
+ * another by then, the page shows the present one, and writes nothing until the user chooses.
+ */
+import { type ComponentChild, h } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isRefused, type Refused, unreachable } from "./api.ts";
+import { type Conflict, conflictView, refusalView } from "./outcome.ts";
+import { refresh } from "./reading.ts";
+
+/** How often a write is repeated after changes that do not concern the user. */
+const TRIES_MAX = 5;
+
+/** Undefined if the write is done. */
+export type Outcome = Refused | undefined;
+
+/** What `write` returns if the page itself finds the state outdated. */
+export const OUTDATED: Refused = {
+  kind: "refused",
+  status: 412,
+  code: "CONDITION_FAILED",
+  message: "The condition does not hold.",
+  outcome: "not_applied",
+  retryable: false,
+};
+
+export interface Change<State> {
+  readonly seen: State;
+  /** Must be refused with status 412 unless `state` is still the present one. */
+  readonly write: (state: State) => Promise<Outcome>;
+  readonly read: () => Promise<State | Refused>;
+  /** Whether the states differ only in what the write leaves alone, such as other fields. */
+  readonly isSame?: (seen: State, present: State) => boolean;
+  /** Writes without a check. Nothing else can change a key that others write all the time. */
+  readonly force?: (present: State) => Promise<Outcome>;
+  readonly explain: (present: State) => Conflict;
+  readonly done?: () => void;
+}
+
+type Step<State> =
+  | { readonly at: "rest" | "sending" }
+  | { readonly at: "refused"; readonly refused: Refused }
+  | {
+      readonly at: "conflict";
+      readonly change: Change<State>;
+      readonly present: State;
+      /** `again`: the user has insisted before. `busy`: all tries met changes of other parts. */
+      readonly how: "first" | "again" | "busy";
+    };
+
+export interface Writer<State> {
+  readonly at: Step<State>["at"];
+  readonly run: (change: Change<State>) => void;
+  /** For a write that replaces nothing, or whose path names all that the user saw. */
+  readonly send: (write: () => Promise<Outcome>, done?: () => void) => void;
+  /** Forgets the last outcome, for a form that now aims at something else. */
+  readonly reset: () => void;
+  /** Shows a refusal or a conflict. A form passes its `latest` change, as the user may type on. */
+  readonly outcome: (latest?: Change<State>) => ComponentChild;
+}
+
+/** The last state over which a change was sent. It is what a repetition must send again. */
+interface Sent<State> {
+  readonly seen: State;
+  readonly state: State;
+}
+
+export function useWrite<State = never>(): Writer<State> {
+  const [step, setStep] = useState<Step<State>>({ at: "rest" });
+  const unanswered = useRef<Sent<State> | undefined>(undefined);
+  const isShown = useIsShown();
+  const settle = async (work: () => Promise<Step<State>>, done?: () => void): Promise<void> => {
+    setStep({ at: "sending" });
+    const next = await work().catch(() => stepAfter<State>(unreachable("POST")));
+    setStep(next);
+    if (next.at === "rest") done?.();
+    refresh();
+  };
+  const attempt = (change: Change<State>, over: State, write = change.write): void => {
+    const { seen, read, isSame } = change;
+    void settle(async () => {
+      let state = over;
+      for (let tries = 1; ; tries++) {
+        const refused = await write(state);
+        unanswered.current = refused?.outcome === "unknown" ? { seen, state } : undefined;
+        // Once the view has gone, the address may name another database.
+        if (refused?.status !== OUTDATED.status || !isShown()) return stepAfter(refused);
+        const present = await read();
+        if (isRefused(present)) return stepAfter(present);
+        const conflict = { at: "conflict", change, present } as const;
+        if (!isShown() || isSame?.(state, present) !== true)
+          return { ...conflict, how: over === seen ? "first" : "again" };
+        if (tries === TRIES_MAX) return { ...conflict, how: "busy" };
+        state = present;
+      }
+    }, change.done);
+  };
+  const reset = (): void => {
+    unanswered.current = undefined;
+    if (step.at !== "sending") setStep({ at: "rest" });
+  };
+  return {
+    at: step.at,
+    reset,
+    run: (change) => {
+      const sent = unanswered.current;
+      attempt(change, sent !== undefined && sent.seen === change.seen ? sent.state : change.seen);
+    },
+    send: (write, done) => void settle(async () => stepAfter(await write()), done),
+    outcome: (latest) => {
+      if (step.at === "refused") return h(refusalView, { refused: step.refused });
+      if (step.at !== "conflict") return false;
+      const { present, how } = step;
+      const change = latest ?? step.change;
+      const { force } = change;
+      return h(conflictView, {
+        conflict: how === "busy" ? BUSY : change.explain(present),
+        leave: reset,
+        insist: () => attempt(change, present),
+        force: how === "first" || !force ? undefined : () => attempt(change, present, force),
+      });
+    },
+  };
+}
+
+const BUSY: Conflict = {
+  text: "Others change this key faster than the page can check it.",
+  insist: "Try again",
+};
+
+function stepAfter<State>(refused: Outcome): Step<State> {
+  return refused === undefined ? { at: "rest" } : { at: "refused", refused };
+}
+
+function useIsShown(): () => boolean {
+  const isShown = useRef(true);
+  useEffect(
+    () => () => {
+      isShown.current = false;
+    },
+    [],
+  );
+  return () => isShown.current;
+}
