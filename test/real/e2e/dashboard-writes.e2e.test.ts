@@ -1,7 +1,7 @@
 /** Tests in a browser that a form writes only over what its user saw, beside a second client. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import type { KvClient } from "../../../clients/index.ts";
 import { assertAccessible, browse, skip } from "../support/browser.ts";
 import { PATIENCE_MS, until } from "../support/cluster-process.ts";
@@ -68,6 +68,16 @@ async function keepsRaisedQuota(page: Page): Promise<void> {
   await theirChange(page).getByText("+ Max keys: 300").waitFor();
   await button(page, "Remove it anyway").click();
   await page.getByText("There are no quotas.").waitFor();
+}
+
+async function ignoresEqualLimits(page: Page): Promise<void> {
+  await kv.admin.setQuota("same/", { keysMax: 5 });
+  await open(page, "quotas");
+  await button(page, "Change: same/").click();
+  await page.getByLabel("Max keys").fill("6");
+  await kv.admin.setQuota("same/", { keysMax: 5 });
+  await button(page, "Set the quota").click();
+  await page.getByRole("row", { name: /^same\/ .* 0 of 6 /u }).waitFor();
 }
 
 async function outlivesHash(page: Page): Promise<void> {
@@ -174,6 +184,15 @@ async function repeatsOnce(page: Page): Promise<void> {
   await page.getByLabel("Body").fill("1");
   await button(page, "Add job").click();
   await unknown.waitFor();
+  // A refused repetition does not settle the first try.
+  const error = { message: "No leader.", outcome: "not_applied", retryable: true };
+  const isAdd = (route: Route): boolean => route.request().method() === "POST";
+  const refuse = (route: Route) =>
+    isAdd(route) ? route.fulfill({ status: 503, json: { error } }) : route.fallback();
+  await page.route(/\/v1\//u, refuse);
+  await button(page, "Add job").click();
+  await page.getByText("No leader. It is not known whether it was written.").waitFor();
+  await page.unroute(/\/v1\//u, refuse);
   await button(page, "Add job").click();
   await until({ what: "the form is empty", limitMs: PATIENCE_MS }, async () =>
     (await page.getByLabel("Body").inputValue()) === "" ? true : undefined,
@@ -325,6 +344,7 @@ describe("a form of the dashboard", { skip }, () => {
     url = node.cluster.urlOf(1);
   });
   test("keeps a limit that another client has raised", () => browse(keepsRaisedQuota));
+  test("asks nothing if a quota was set to the same limits", () => browse(ignoresEqualLimits));
   test("says that the edited hash has expired, and keeps the text", () => browse(outlivesHash));
   test("says that the edited field has expired, and keeps the text", () => browse(outlivesField));
   test("removes no element that has changed unseen", () => browse(removesWhatWasSeen));

@@ -58,6 +58,6 @@ export function previewedCommand({ change, outcome }: Preview): string {
 function textOf(preview: Preview): string {
   const { before, after } = preview.outcome;
   const line = (title: string, quorum: Quorum | undefined): readonly string[] =>
-    quorum === undefined ? [] : [`${title}: ${quorum.voters} voters, ${quorum.mayFail} may fail`];
+    quorum === undefined ? [] : [`${title}: ${quorum.mayFail} of ${quorum.voters} may fail`];
   return [previewedCommand(preview), ...line("Now", before), ...line("After", after)].join("\n");
 }
