@@ -13,7 +13,7 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { freePorts } from "../../../loadtest/processes/free-ports.ts";
 import { type Member, SeededRandom } from "../../../raft/index.ts";
-import { encodePut } from "../../../server/kv/index.ts";
+import { encodePut, FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import { SystemClock } from "../../../server/platform/clock.ts";
 import {
   HttpNetwork,
@@ -114,8 +114,9 @@ function transportOf(
   const clock = new SystemClock();
   const ignore = (): void => undefined;
   const peerAddress = `127.0.0.1:${port}`;
+  const featureLevel = FEATURE_LEVEL_MAX;
   return new PeerTransport({
-    self: { id, incarnation, clusterId, peerAddress, featureLevel: 2, secrets: [secret] },
+    self: { id, incarnation, clusterId, peerAddress, featureLevel, secrets: [secret] },
     network: new DisguisedNetwork(clock, headers),
     listenAddress: `127.0.0.1:${listenPort}`,
     clock,
