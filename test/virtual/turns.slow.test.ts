@@ -31,7 +31,24 @@ test("a backlog that commits at once is applied in portions, with other work in 
       return count;
     };
   }
-  cluster.burst(5_000);
+  // The writes of one turn would share an entry, so they come one by one, while none can commit.
+  cluster.network.conduct = (message) => {
+    const kind = message.kind === "raft" ? message.envelope.message.kind : undefined;
+    return kind === "append-entries-response" ? { isLost: true, delayMs: 0 } : undefined;
+  };
+  const { replica } = cluster.leader;
+  const command = encodePut({ key: "k", value: Buffer.alloc(1), type: "text" });
+  let applied = 0;
+  for (let at = 0; at < 5_000; at += 1) {
+    replica.submit({ command, forward: true }, ({ kind }) => {
+      if (kind === "applied") applied += 1;
+    });
+    cluster.run(0.02);
+  }
+  const backlog = replica.raft.lastIndex - replica.raft.commitIndex;
+  assert.ok(backlog > 2 * ENTRIES_MAX, `a backlog of ${backlog} entries`);
+  cluster.network.conduct = () => undefined;
+  cluster.until("all are applied", () => applied === 5_000);
   const longest = Math.max(...portions.values());
   assert.ok(longest > 100 && longest <= ENTRIES_MAX, `${longest} entries in one callback`);
 });
@@ -119,7 +136,11 @@ function appendToHeldDisk(
   assert.ok(follower !== undefined);
   cluster.run(100);
   cluster.write(1);
-  cluster.until("the follower has the first write", () => follower.replica.backlog.flushes === 0);
+  const { lastIndex } = cluster.leader.replica.raft;
+  cluster.until(
+    "the follower has the first write",
+    () => follower.replica.raft.lastIndex === lastIndex && follower.replica.backlog.flushes === 0,
+  );
   const { revision } = cluster.leader.machine;
   assert.equal(follower.machine.revision, revision - 1);
   const { storage } = follower;
