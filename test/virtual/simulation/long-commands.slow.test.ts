@@ -144,7 +144,7 @@ test("the parts of a command that the leader gives up do not stay in the state",
   const { tally, ledger } = scene.cluster;
   const { terms } = ledger;
   const client = new LargeClient(1, scene.cluster);
-  while (tally.of("large command not-applied: overloaded") === 0) scene.run(1);
+  scene.until("a command is given up", () => tally.of("large command not-applied: log-full") > 0);
   client.stop();
   scene.until("parts are staged", () => ledger.staging.hasParts);
   scene.until("the parts are dropped", () => !ledger.staging.hasParts);
