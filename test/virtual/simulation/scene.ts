@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
+import { isServed } from "../../../server/platform/features.ts";
 import { Cluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node/node.ts";
 import { drawShape, type Shape } from "./shape.ts";
@@ -42,6 +43,13 @@ export class Scene {
     const endMs = scheduler.nowMs + PATIENCE_MS;
     while (!isDone() && scheduler.nowMs < endMs) scheduler.runFor(STEP_MS);
     assert.ok(isDone(), `${what} within ${PATIENCE_MS} ms`);
+  }
+
+  /** A new cluster serves nobody if a founder goes away before this. */
+  untilServed(): void {
+    this.until("all nodes have a served level", () =>
+      this.cluster.nodes.every(({ process }) => isServed(process?.machine.featureLevel ?? 0)),
+    );
   }
 
   run(durationMs: number): void {

@@ -33,6 +33,7 @@ class SnapshotScene extends Scene {
       thinkMs: 5,
       valueBytesMax: 3 * KIB,
     });
+    this.untilServed();
   }
 
   /** Returns a node that is not the leader. */

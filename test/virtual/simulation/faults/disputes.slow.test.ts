@@ -34,6 +34,7 @@ class DisputeScene extends Scene {
     this.#clients = [1, 2, 3].map(
       (id) => new BareClient(id, cluster, POLITE, { lists: 0, store: 0, collections: 0 }),
     );
+    this.untilServed();
     this.until("all have caught up", () =>
       cluster.nodes.every(({ process }) => process?.replica.isCaughtUp === true),
     );
