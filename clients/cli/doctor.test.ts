@@ -45,6 +45,24 @@ test("Advice for a healthy cluster is printed, but is no reason for a failure", 
   }
 });
 
+test("The doctor advises no rolling upgrade that would be final", async () => {
+  const { run, cluster } = commandLine();
+  const versions = { ...FINDING, code: "versions", advice: "Restart the older ones." };
+  const mistake = { ...FINDING, code: "not-begun", adviceKind: "old-cluster" };
+  for (const [version, findings, isRolling] of [
+    ["1.0.0", [versions], false],
+    ["0.9.0", [versions], false],
+    ["2.0.0", [versions, mistake], false],
+    ["1.1.0", [versions], true],
+    ["2.0.0", [versions], true],
+  ] as const) {
+    cluster.fault = () => said(1, findings, version);
+    const [, output] = await run("doctor");
+    assert.equal(output.includes(versions.advice), isRolling, version);
+    assert.equal(output.includes("take a backup"), !isRolling, version);
+  }
+});
+
 test("A node that is cut off, or lacks reports, does not speak for the cluster", async () => {
   const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n1:8001,n2:8002" } });
   const known = [FINDING, FINDING];
