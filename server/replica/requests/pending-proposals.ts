@@ -40,6 +40,10 @@ export class PendingProposals<Result> {
     return this.#bytes;
   }
 
+  has(index: LogIndex): boolean {
+    return this.#byIndex.get(index) !== undefined;
+  }
+
   /** Whether this node has proposed entries in an earlier term whose outcome is not known yet. */
   awaitsFate(term: Term): boolean {
     return this.#byIndex.size > 0 && this.#lowestTerm < term;

@@ -185,7 +185,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/proposer.ts",
-        find: "uncommittedBytes + this.#batch.bytes",
+        find: "Math.max(0, this.bytesUnderWay - (isOpen ? bytes : 0))",
         replace: "0",
       },
     ],
