@@ -6,6 +6,7 @@
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isRefused, type Refused, unreachable } from "./api.ts";
+import { Once, type Unanswered } from "./once.ts";
 import { type Conflict, conflictView, refusalView } from "./outcome.ts";
 import { refresh } from "./reading.ts";
 
@@ -28,12 +29,12 @@ export const OUTDATED: Refused = {
 export interface Change<State> {
   readonly seen: State;
   /** Must be refused with status 412 unless `state` is still the present one. */
-  readonly write: (state: State) => Promise<Outcome>;
+  readonly write: (state: State, once: Once) => Promise<Outcome>;
   readonly read: () => Promise<State | Refused>;
   /** Whether the states differ only in what the write leaves alone, such as other fields. */
   readonly isSame?: (seen: State, present: State) => boolean;
   /** Writes without a check. Nothing else can change a key that others write all the time. */
-  readonly force?: (present: State) => Promise<Outcome>;
+  readonly force?: (present: State, once: Once) => Promise<Outcome>;
   readonly explain: (present: State) => Conflict;
   readonly done?: () => void;
 }
@@ -53,7 +54,7 @@ export interface Writer<State> {
   readonly at: Step<State>["at"];
   readonly run: (change: Change<State>) => void;
   /** For a write that replaces nothing, or whose path names all that the user saw. */
-  readonly send: (write: () => Promise<Outcome>, done?: () => void) => void;
+  readonly send: (write: (once: Once) => Promise<Outcome>, done?: () => void) => void;
   /** Forgets the last outcome, for a form that now aims at something else. */
   readonly reset: () => void;
   /** Shows a refusal or a conflict. A form passes its `latest` change, as the user may type on. */
@@ -66,23 +67,30 @@ interface Sent<State> {
   readonly state: State;
 }
 
+type Work<State> = (once: Once) => Promise<Step<State>>;
+
 export function useWrite<State = never>(): Writer<State> {
   const [step, setStep] = useState<Step<State>>({ at: "rest" });
   const unanswered = useRef<Sent<State> | undefined>(undefined);
+  // It lives as long as the warning of a lost answer is shown.
+  const warned = useRef<Unanswered | undefined>(undefined);
   const isShown = useIsShown();
-  const settle = async (work: () => Promise<Step<State>>, done?: () => void): Promise<void> => {
+  const settle = async (work: Work<State>, done?: () => void): Promise<void> => {
+    const once = new Once(warned.current);
+    warned.current = undefined;
     setStep({ at: "sending" });
-    const next = await work().catch(() => stepAfter<State>(unreachable("POST")));
+    const next = await work(once).catch(() => stepAfter<State>(unreachable("POST")));
+    warned.current = once.unanswered;
     setStep(next);
     if (next.at === "rest") done?.();
     refresh();
   };
   const attempt = (change: Change<State>, over: State, write = change.write): void => {
     const { seen, read, isSame } = change;
-    void settle(async () => {
+    void settle(async (once) => {
       let state = over;
       for (let tries = 1; ; tries++) {
-        const refused = await write(state);
+        const refused = await write(state, once);
         unanswered.current = refused?.outcome === "unknown" ? { seen, state } : undefined;
         // Once the view has gone, the address may name another database.
         if (refused?.status !== OUTDATED.status || !isShown()) return stepAfter(refused);
@@ -98,6 +106,7 @@ export function useWrite<State = never>(): Writer<State> {
   };
   const reset = (): void => {
     unanswered.current = undefined;
+    warned.current = undefined;
     if (step.at !== "sending") setStep({ at: "rest" });
   };
   return {
@@ -107,7 +116,7 @@ export function useWrite<State = never>(): Writer<State> {
       const sent = unanswered.current;
       attempt(change, sent !== undefined && sent.seen === change.seen ? sent.state : change.seen);
     },
-    send: (write, done) => void settle(async () => stepAfter(await write()), done),
+    send: (write, done) => void settle(async (once) => stepAfter(await write(once)), done),
     outcome: (latest) => {
       if (step.at === "refused") return h(refusalView, { refused: step.refused });
       if (step.at !== "conflict") return false;

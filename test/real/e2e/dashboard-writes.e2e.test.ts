@@ -338,6 +338,49 @@ async function sparesNextHolder(page: Page): Promise<void> {
   assert.match(await (await fetch(lock)).text(), /"ben"/u);
 }
 
+async function forgetsLostAnswers(page: Page): Promise<void> {
+  const unknown = page.getByText("It is not known whether it was written.");
+  const add = async (body: string): Promise<void> => {
+    await page.getByLabel("Body").fill(body);
+    await button(page, "Add job").click();
+  };
+  await open(page, "queues/again");
+  await loseNextAnswer(page);
+  await add("1");
+  await unknown.waitFor();
+  await page.getByLabel("Body").fill("");
+  await open(page, "locks");
+  await page.getByRole("heading", { name: "Leases and locks" }).waitFor();
+  await open(page, "queues/again");
+  await add("1");
+  await page.locator(".jobs li").nth(1).waitFor();
+
+  // Another write ends the warning, too.
+  await loseNextAnswer(page);
+  await add("2");
+  await unknown.waitFor();
+  await add("3");
+  await page.locator(".jobs li").nth(3).waitFor();
+  await add("2");
+  await page.locator(".jobs li").nth(4).waitFor();
+}
+
+async function endsNewSchedule(page: Page): Promise<void> {
+  const create = () => kv.queue("nights").schedule("sweep", 1, { next: () => null });
+  const end = async (): Promise<void> => {
+    await button(page, "End: sweep").click();
+    await button(page, "Yes, do it: sweep").click();
+    await page.getByRole("region", { name: "Schedules" }).waitFor({ state: "detached" });
+  };
+  await create();
+  await open(page, "queues/nights");
+  await loseNextAnswer(page);
+  await end();
+  await page.getByText("It is not known whether it was written.").waitFor();
+  await create();
+  await end();
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -357,4 +400,7 @@ describe("a form of the dashboard", { skip }, () => {
   test("keeps a draft, with the revision at which the draft began", () => browse(keepsDrafts));
   test("creates a key with an expiry, and names a hash in the way", () => browse(createsKeys));
   test("takes no lock from the next holder", () => browse(sparesNextHolder));
+  test("adds an equal job once the warning of a lost answer is gone", () =>
+    browse(forgetsLostAnswers));
+  test("ends a schedule that came back after a lost answer", () => browse(endsNewSchedule));
 });

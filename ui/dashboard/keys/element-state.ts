@@ -6,6 +6,7 @@ import type { CollectionType, JsonElement } from "../../../clients/contract.ts";
 import { isRefused, type Refused } from "../api.ts";
 import { type ByteString, shown } from "../bytes.ts";
 import { nowMs } from "../clock.ts";
+import type { Once } from "../once.ts";
 import type { Conflict } from "../outcome.ts";
 import { clockTime } from "../words.ts";
 import { type Change, OUTDATED, type Outcome } from "../writing.ts";
@@ -65,20 +66,24 @@ export function fieldChange(
   name: ByteString,
   value: ByteString,
 ): Change<ElementState> {
-  const write = async (state: ElementState, revision?: number | "any"): Promise<Outcome> => {
+  const write = async (
+    once: Once,
+    state: ElementState,
+    revision?: number | "any",
+  ): Promise<Outcome> => {
     // With a deadline in the past, the write would succeed and delete the field.
     if (revision === undefined || hasExpired(state)) return OUTDATED;
     const before = state.kind === "element" ? state.element : {};
     const add = [{ ...before, name: { base64: btoa(name) }, value: { base64: btoa(value) } }];
-    return changeElements(key, { type: "hash", add }, revision);
+    return changeElements(once, key, { type: "hash", add }, revision);
   };
   const isNew = seen.kind !== "element";
   return {
     seen,
     isSame,
     read: () => readElement(key, name),
-    write: (state) => write(state, state.revision),
-    force: (state) => write(state, state.kind === "no-collection" ? 0 : "any"),
+    write: (state, once) => write(once, state, state.revision),
+    force: (state, once) => write(once, state, state.kind === "no-collection" ? 0 : "any"),
     explain: (present) => {
       if (present.kind !== "element") {
         const insist = "Create it again, without an expiry";
@@ -103,7 +108,8 @@ export function elementRemoval(
 ): Change<ElementState> {
   const { id, name, value } = seen.element;
   const remove = [type === "list" ? { value } : { id, name }];
-  const force = (): Promise<Outcome> => changeElements(key, { type, remove }, "any");
+  const force = (_: ElementState, once: Once): Promise<Outcome> =>
+    changeElements(once, key, { type, remove }, "any");
   // In the other types, the request names all that the element holds.
   const hasContent = type === "hash" || type === "sorted-set";
   return {
@@ -111,8 +117,10 @@ export function elementRemoval(
     isSame,
     force,
     read: () => readElement(key, bytesOf(name ?? "")),
-    write: ({ revision = 0 }) =>
-      hasContent ? changeElements(key, { type, remove }, revision) : force(),
+    write: (state, once) =>
+      hasContent
+        ? changeElements(once, key, { type, remove }, state.revision ?? 0)
+        : force(state, once),
     explain: (present) =>
       present.kind === "element"
         ? { ...conflictOf(seen, present), insist: "Remove it anyway" }

@@ -10,7 +10,7 @@ import type {
 import { type Answered, call, conditionOn, jsonOf, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { nowMs } from "../clock.ts";
-import { writeOnce } from "../once.ts";
+import type { Once } from "../once.ts";
 import { inDatabase } from "../route.ts";
 import { ttlQuery } from "./record.ts";
 
@@ -62,20 +62,22 @@ export function readCounts(
 }
 
 export function changeElements(
+  once: Once,
   key: ByteString,
   body: JsonChange,
   revision: number | "any",
 ): Promise<Refused | undefined> {
-  return change(pathOf(key), body, revision);
+  return change(once, pathOf(key), body, revision);
 }
 
 export function setExpiry(
+  once: Once,
   key: ByteString,
   { type }: JsonDescription,
   ttl: string,
   revision: number | "any",
 ): Promise<Refused | undefined> {
-  return change(pathOf(key) + ttlQuery(ttl), { type }, revision);
+  return change(once, pathOf(key) + ttlQuery(ttl), { type }, revision);
 }
 
 /**
@@ -121,12 +123,13 @@ function changeStream(path: string, fields: Omit<JsonChange, "type">): Promise<A
 }
 
 function change(
+  once: Once,
   path: string,
   body: object,
   revision: number | "any",
 ): Promise<Refused | undefined> {
   const headers = { "Content-Type": "application/json", ...conditionOn(revision) };
-  return writeOnce(path, { method: "POST", headers, body: JSON.stringify(body) });
+  return once.write(path, { method: "POST", headers, body: JSON.stringify(body) });
 }
 
 export function bytesOf(bytes: JsonBytes): ByteString {

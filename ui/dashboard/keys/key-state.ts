@@ -2,6 +2,7 @@
 import type { JsonDescription } from "../../../clients/contract.ts";
 import { isRefused, type Refused } from "../api.ts";
 import type { ByteString } from "../bytes.ts";
+import type { Once } from "../once.ts";
 import type { Conflict } from "../outcome.ts";
 import { bytesText, grouped } from "../words.ts";
 import { type Change, OUTDATED, type Outcome } from "../writing.ts";
@@ -49,8 +50,8 @@ export function valueChange(
     seen,
     read: () => readKey(key),
     isSame: (one, other) => one.kind === "absent" && other.kind === "absent",
-    write: ({ revision }) => writeValue(key, { ...written(), revision }),
-    force: () => writeValue(key, { ...written(), revision: "any" }),
+    write: ({ revision }, once) => writeValue(once, key, { ...written(), revision }),
+    force: (_, once) => writeValue(once, key, { ...written(), revision: "any" }),
     explain: (present) => {
       if (present.kind === "absent") {
         return { text: GONE, insist: "Create it again, without an expiry" };
@@ -68,8 +69,8 @@ export function keyDeletion(key: ByteString, seen: KeyState): Change<KeyState> {
   return {
     seen,
     read: () => readKey(key),
-    write: ({ revision }) => deleteValue(key, revision),
-    force: () => deleteValue(key, "any"),
+    write: ({ revision }, once) => deleteValue(once, key, revision),
+    force: (_, once) => deleteValue(once, key, "any"),
     explain: (present) => conflictOf(seen, present, "Delete it anyway"),
   };
 }
@@ -80,22 +81,27 @@ export function expiryChange(
   seen: KeyState,
   ttl: string | null,
 ): Change<KeyState> {
-  const write = async (state: KeyState, isForced = false): Promise<Outcome> => {
+  const write = async (state: KeyState, once: Once, isForced = false): Promise<Outcome> => {
     const { revision } = state;
     // The API sets the expiry of a value only with the value, so the same bytes are written again.
     if (state.kind === "value") {
-      return writeValue(key, { body: state.value.bytes, type: state.value.type, revision, ttl });
+      return writeValue(once, key, {
+        body: state.value.bytes,
+        type: state.value.type,
+        revision,
+        ttl,
+      });
     }
     if (state.kind === "absent" || ttl === null) return OUTDATED;
-    return setExpiry(key, state.about, ttl, isForced ? "any" : revision);
+    return setExpiry(once, key, state.about, ttl, isForced ? "any" : revision);
   };
   return {
     seen,
     read: () => readKey(key),
     write,
-    force: async () => {
+    force: async (_, once) => {
       const present = await readKey(key);
-      return isRefused(present) ? present : write(present, true);
+      return isRefused(present) ? present : write(present, once, true);
     },
     explain: (present) => conflictOf(seen, present, "Change the expiry anyway"),
   };

@@ -4,7 +4,7 @@
  */
 import { conditionOn, look, type Refused } from "../api.ts";
 import { asText, type ByteString, escaped } from "../bytes.ts";
-import { writeOnce } from "../once.ts";
+import type { Once } from "../once.ts";
 import { inDatabase } from "../route.ts";
 
 export interface Value {
@@ -47,19 +47,21 @@ export async function readValue(key: ByteString, revision?: number): Promise<Val
 }
 
 export function writeValue(
+  once: Once,
   key: ByteString,
   { body, type, revision, ttl }: Written,
 ): Promise<Refused | undefined> {
   const headers = { "Content-Type": type, ...conditionOn(revision) };
   const expiry = ttl === undefined ? "&keepExpiry" : ttl === null ? "" : ttlQuery(ttl);
-  return writeOnce(pathOf(key) + expiry, { method: "PUT", headers, body });
+  return once.write(pathOf(key) + expiry, { method: "PUT", headers, body });
 }
 
 export function deleteValue(
+  once: Once,
   key: ByteString,
   revision: number | "any",
 ): Promise<Refused | undefined> {
-  return writeOnce(pathOf(key), { method: "DELETE", headers: conditionOn(revision) });
+  return once.write(pathOf(key), { method: "DELETE", headers: conditionOn(revision) });
 }
 
 /** `ttl` is a time with a unit, as the user typed it. */

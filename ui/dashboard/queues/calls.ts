@@ -2,7 +2,7 @@
 import type { JobListPage, JobState, KeyRecord, QueueListPage } from "../../../clients/contract.ts";
 import { call, look, parseExactly, type Refused, refusalIn } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
-import { writeOnce } from "../once.ts";
+import type { Once } from "../once.ts";
 import { shownDatabase } from "../route.ts";
 
 export interface Queue {
@@ -62,8 +62,9 @@ function cursorIn({ value }: KeyRecord): { readonly next?: number } | undefined 
   }
 }
 
+/** Without an Idempotency-Key, since a schedule that is shown again is a new one. */
 export function endSchedule(queue: ByteString, name: ByteString): Promise<Refused | undefined> {
-  return writeOnce(pathOf("v1/kv", { key: scheduleKey(queue, name) }), { method: "DELETE" });
+  return refusalIn(call(pathOf("v1/kv", { key: scheduleKey(queue, name) }), { method: "DELETE" }));
 }
 
 function scheduleKey(queue: ByteString, name: ByteString): ByteString {
@@ -71,12 +72,13 @@ function scheduleKey(queue: ByteString, name: ByteString): ByteString {
 }
 
 export function addJob(
+  once: Once,
   name: ByteString,
   body: string,
   isJson: boolean,
 ): Promise<Refused | undefined> {
   const headers = { "Content-Type": isJson ? "application/json" : "text/plain" };
-  return writeOnce(pathOf(`v1/queues/${escaped(name)}`, {}), { method: "POST", headers, body });
+  return once.write(pathOf(`v1/queues/${escaped(name)}`, {}), { method: "POST", headers, body });
 }
 
 export function deleteJob(name: ByteString, id: string): Promise<Refused | undefined> {

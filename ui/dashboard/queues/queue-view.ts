@@ -110,7 +110,7 @@ function newJob({ name }: { readonly name: ByteString }): ComponentChild {
   const setType = (chosen: string): void => setDraft(() => ({ body, type: chosen }));
   // The user may be typing the next job by the time of the answer.
   const added = (): void => setDraft((now) => (now?.body === body ? { ...now, body: "" } : now));
-  const add = (): void => writer.send(() => addJob(name, body, type === "JSON"), added);
+  const add = (): void => writer.send((once) => addJob(once, name, body, type === "JSON"), added);
   const isSending = writer.at === "sending";
   const types = ["JSON", "Text"].map((each) => h("option", { selected: each === type }, each));
   const button = { type: "button", class: "main", disabled: isSending || body === "" } as const;
