@@ -381,6 +381,30 @@ async function endsNewSchedule(page: Page): Promise<void> {
   await end();
 }
 
+async function keepsOpenedState(page: Page): Promise<void> {
+  await kv.put("opened", "old");
+  await open(page, "keys//opened");
+  await button(page, "Edit").click();
+  await valueField(page).waitFor();
+  await kv.put("opened", "theirs", { ttl: "3h" });
+  await page.getByText("expires in 3 h").waitFor();
+  assert.equal(await valueField(page).inputValue(), "old");
+  await valueField(page).fill("mine");
+  await button(page, /^Write if still at/u).click();
+  await theirChange(page).getByText("+ theirs").waitFor();
+  await button(page, "Take theirs").click();
+
+  await button(page, "Edit").click();
+  await valueField(page).waitFor();
+  await kv.put("opened", "theirs", { ttl: "1ms" });
+  await page.getByText("There is no such key.").waitFor();
+  assert.equal(await valueField(page).inputValue(), "theirs");
+  await valueField(page).fill("mine");
+  await button(page, /^Write if still at/u).click();
+  await button(page, "Create it again, without an expiry").waitFor();
+  assert.equal(await kv.get("opened"), undefined);
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -403,4 +427,5 @@ describe("a form of the dashboard", { skip }, () => {
   test("adds an equal job once the warning of a lost answer is gone", () =>
     browse(forgetsLostAnswers));
   test("ends a schedule that came back after a lost answer", () => browse(endsNewSchedule));
+  test("keeps the state at which the editor opened", () => browse(keepsOpenedState));
 });

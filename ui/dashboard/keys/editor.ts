@@ -1,9 +1,9 @@
 /**
- * Changes a value or creates a key. The editor follows the key until the user types, and the draft
- * then keeps the state at which it began. The key keeps its expiry or its lease.
+ * Changes a value or creates a key. The editor keeps the state at which it opened, and a draft
+ * carries that state to its next opening. The key keeps its expiry or its lease.
  */
 import { type ComponentChild, h } from "preact";
-import { useMemo } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import type { ByteString } from "../bytes.ts";
 import { onText } from "../controls.ts";
 import { draftsOf } from "../drafts.ts";
@@ -46,7 +46,9 @@ export function editor(props: EditorProps): ComponentChild {
   const { target, draftName, present, ttl } = props;
   const [draft, setDraft] = useValueDraft(draftName);
   const writer = useWrite<KeyState>();
-  const seen = draft?.seen ?? present;
+  // The user reads and selects before the first keystroke, so the text must not follow the key.
+  const [opened] = useState(present);
+  const seen = draft?.seen ?? opened;
   const value = seen.kind === "value" ? seen.value : undefined;
   const original = useMemo(() => originalOf(value), [value]);
   const { text = original.text, type = original.type, file } = draft ?? {};
@@ -74,7 +76,7 @@ export function editor(props: EditorProps): ComponentChild {
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     if (disabled) return;
-    // A repetition must meet the same state, although the view follows the key.
+    // A repetition must meet the same state, also after a look at another view.
     edit({});
     writer.run(change);
   };
