@@ -405,6 +405,17 @@ async function keepsOpenedState(page: Page): Promise<void> {
   assert.equal(await kv.get("opened"), undefined);
 }
 
+async function sparesBinaryValue(page: Page): Promise<void> {
+  const { revision } = await kv.put("binary", new Uint8Array([0, 255]));
+  await open(page, "keys//binary");
+  await button(page, "Edit").click();
+  assert.equal(await button(page, /^Write if still at/u).isDisabled(), true);
+  await valueField(page).press("Control+Enter");
+  await valueField(page).fill("text");
+  await button(page, `Write if still at ${revision}`).click();
+  await page.locator("pre.value:not(.diff)", { hasText: "text" }).waitFor();
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -428,4 +439,5 @@ describe("a form of the dashboard", { skip }, () => {
     browse(forgetsLostAnswers));
   test("ends a schedule that came back after a lost answer", () => browse(endsNewSchedule));
   test("keeps the state at which the editor opened", () => browse(keepsOpenedState));
+  test("replaces a binary value only with a text or a file", () => browse(sparesBinaryValue));
 });

@@ -72,7 +72,9 @@ export function editor(props: EditorProps): ComponentChild {
     }),
     done: closing(props.written),
   };
-  const disabled = target === undefined || writer.at === "sending";
+  // The field is empty because it cannot show the value, and not because the user has emptied it.
+  const isBlank = original.obstacle !== undefined && text === "" && file === undefined;
+  const disabled = target === undefined || isBlank || writer.at === "sending";
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     if (disabled) return;
