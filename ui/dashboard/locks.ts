@@ -3,12 +3,14 @@
  * writes, so the page asks for a confirmation.
  */
 import { type ComponentChild, h } from "preact";
+import { useState } from "preact/hooks";
 import type { LeaseState, LockState } from "../../clients/contract.ts";
 import { call, type Refused, refusalIn } from "./api.ts";
 import { escaped, keyOf, shownText } from "./bytes.ts";
+import { leaseEnding } from "./lease-ending.ts";
 import { failedRead } from "./outcome.ts";
 import { useLive } from "./reading.ts";
-import { type Act, sure } from "./sure.ts";
+import { sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
 import { duration, grouped } from "./words.ts";
 import { useWrite } from "./writing.ts";
@@ -37,6 +39,8 @@ async function read(): Promise<Held | Refused> {
 export function locksView(): ComponentChild {
   const { data: held, refused } = useLive(read, []);
   const writer = useWrite();
+  const [asked, ask] = useState<number>();
+  const close = (): void => ask((now) => (now === asked ? undefined : now));
   const end = (path: string): void =>
     writer.send(() => refusalIn(call(path, { method: "DELETE" })));
   return h(
@@ -45,27 +49,32 @@ export function locksView(): ComponentChild {
     h("h1", {}, "Leases and locks"),
     failedRead(refused),
     writer.outcome(),
-    held && tables(held, end),
+    asked !== undefined && h(leaseEnding, { id: asked, close, key: asked }),
+    held && tables(held, end, ask),
   );
 }
 
-function tables({ locks, leases, more }: Held, end: (path: string) => void) {
+function tables(
+  { locks, leases, more }: Held,
+  end: (path: string) => void,
+  ask: (id: number) => void,
+) {
   const lockRows = locks.map(({ name, owner, token, expiresInMs, waiting }) =>
     row(
       shownText(name),
       [shownText(owner), grouped(token), duration(expiresInMs), grouped(waiting)],
-      {
+      h(sure, {
         text: "Take it away",
+        name: shownText(name),
         act: () => end(`v1/locks/${escaped(keyOf({ key: name }))}?token=${token}`),
-      },
+      }),
     ),
   );
-  const leaseRows = leases.map(({ id, ttlMs, expiresInMs }) =>
-    row(String(id), [duration(ttlMs), duration(expiresInMs)], {
-      text: "End it with its keys",
-      act: () => end(`v1/leases/${id}`),
-    }),
-  );
+  const leaseRows = leases.map(({ id, ttlMs, expiresInMs }) => {
+    const text = "End it with its keys";
+    const attributes = { class: "danger", "aria-label": `${text}: ${id}`, onClick: () => ask(id) };
+    return row(String(id), [duration(ttlMs), duration(expiresInMs)], h("button", attributes, text));
+  });
   return [
     table("Locks", ["Name", "Holder", "Token", "Ends in", "Waiting"], lockRows),
     table("Leases", ["Id", "Lives for", "Ends in"], leaseRows),
@@ -73,13 +82,13 @@ function tables({ locks, leases, more }: Held, end: (path: string) => void) {
   ];
 }
 
-function row(name: string, cells: readonly string[], { text, act }: Act): ComponentChild {
+function row(name: string, cells: readonly string[], button: ComponentChild): ComponentChild {
   return h(
     "tr",
     { key: name },
     h("th", { scope: "row" }, name),
     cells.map((cell) => h("td", {}, cell)),
-    h("td", {}, h(sure, { text, act, name })),
+    h("td", {}, button),
   );
 }
 

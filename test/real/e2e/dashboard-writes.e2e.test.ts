@@ -416,6 +416,25 @@ async function sparesBinaryValue(page: Page): Promise<void> {
   await page.locator("pre.value:not(.diff)", { hasText: "text" }).waitFor();
 }
 
+async function showsLeasedKeys(page: Page): Promise<void> {
+  const lease = await kv.lease({ ttl: "1h" });
+  await kv.put("leased/seen", "x", { lease });
+  await open(page, "locks");
+  await button(page, `End it with its keys: ${lease.id}`).click();
+  await page.getByText("It has 1 key.").waitFor();
+  await page.getByText("leased/seen").waitFor();
+  await assertFits(page, "lease-keys");
+  await assertAccessible(page);
+  await kv.put("leased/late", "x", { lease });
+  await button(page, `Yes, do it: ${lease.id}`).click();
+  await theirChange(page).getByText("+ leased/late").waitFor();
+  assert.equal((await kv.get("leased/late"))?.value, "x");
+  await assertFits(page, "lease-conflict");
+  await button(page, "End it with 2 keys").click();
+  await button(page, `End it with its keys: ${lease.id}`).waitFor({ state: "detached" });
+  assert.equal(await kv.get("leased/late"), undefined);
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -440,4 +459,5 @@ describe("a form of the dashboard", { skip }, () => {
   test("ends a schedule that came back after a lost answer", () => browse(endsNewSchedule));
   test("keeps the state at which the editor opened", () => browse(keepsOpenedState));
   test("replaces a binary value only with a text or a file", () => browse(sparesBinaryValue));
+  test("shows the keys of a lease, and asks again about a new one", () => browse(showsLeasedKeys));
 });
