@@ -8,10 +8,14 @@ import { shownDatabase } from "./route.ts";
 
 const DRAFTED = "drafted";
 
-/** The second part changes the draft, or discards it for undefined. */
+/**
+ * The second part changes the draft, or discards it for undefined. The third returns the draft as
+ * it is by then, for the answer to a write.
+ */
 export type Drafted<Draft> = readonly [
   Draft | undefined,
   (change: (draft: Draft | undefined) => Draft | undefined) => void,
+  () => Draft | undefined,
 ];
 
 /**
@@ -43,6 +47,7 @@ export function draftsOf<Draft>(
         draw();
         signals.dispatchEvent(new Event(DRAFTED));
       },
+      () => drafts.get(id),
     ];
   };
 }

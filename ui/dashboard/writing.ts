@@ -36,11 +36,22 @@ export interface Change<State> {
   /** Writes without a check. Nothing else can change a key that others write all the time. */
   readonly force?: (present: State, once: Once) => Promise<Outcome>;
   readonly explain: (present: State) => Conflict;
+  /** For a write without an Idempotency-Key: whether a try without an answer has had its effect. */
+  readonly isDone?: (present: State) => boolean;
+  /** Is not called if the user has typed on, since it would discard that text. */
   readonly done?: () => void;
+  readonly later?: Later<State>;
+}
+
+/** What the user types while the write is on its way. */
+interface Later<State> {
+  readonly isTyped: () => boolean;
+  /** Lets the draft begin at `present`, if that holds what the form has written. */
+  readonly rebase: (present: State) => void;
 }
 
 type Step<State> =
-  | { readonly at: "rest" | "sending" }
+  | { readonly at: "rest" | "sending" | "typed-on" }
   | { readonly at: "refused"; readonly refused: Refused }
   | {
       readonly at: "conflict";
@@ -48,6 +59,8 @@ type Step<State> =
       readonly present: State;
       /** `again`: the user has insisted before. `busy`: all tries met changes of other parts. */
       readonly how: "first" | "again" | "busy";
+      /** An earlier try got no answer, so the other writer may be the user. */
+      readonly mayBeOwn: boolean;
     };
 
 export interface Writer<State> {
@@ -87,16 +100,19 @@ export function useWrite<State = never>(): Writer<State> {
   };
   const attempt = (change: Change<State>, over: State, write = change.write): void => {
     const { seen, read, isSame } = change;
+    const mayBeOwn = unanswered.current !== undefined;
     void settle(async (once) => {
       let state = over;
       for (let tries = 1; ; tries++) {
         const refused = await write(state, once);
         unanswered.current = refused?.outcome === "unknown" ? { seen, state } : undefined;
+        if (refused === undefined) return stepAfterWrite(change, isShown);
         // Once the view has gone, the address may name another database.
-        if (refused?.status !== OUTDATED.status || !isShown()) return stepAfter(refused);
+        if (refused.status !== OUTDATED.status || !isShown()) return stepAfter(refused);
         const present = await read();
         if (isRefused(present)) return stepAfter(present);
-        const conflict = { at: "conflict", change, present } as const;
+        if (mayBeOwn && change.isDone?.(present)) return stepAfterWrite(change, isShown);
+        const conflict = { at: "conflict", change, present, mayBeOwn } as const;
         if (!isShown() || isSame?.(state, present) !== true)
           return { ...conflict, how: over === seen ? "first" : "again" };
         if (tries === TRIES_MAX) return { ...conflict, how: "busy" };
@@ -119,12 +135,13 @@ export function useWrite<State = never>(): Writer<State> {
     send: (write, done) => void settle(async (once) => stepAfter(await write(once)), done),
     outcome: (latest) => {
       if (step.at === "refused") return h(refusalView, { refused: step.refused });
+      if (step.at === "typed-on") return h("p", { class: "banner", role: "status" }, TYPED_ON);
       if (step.at !== "conflict") return false;
       const { present, how } = step;
       const change = latest ?? step.change;
       const { force } = change;
       return h(conflictView, {
-        conflict: how === "busy" ? BUSY : change.explain(present),
+        conflict: how === "busy" ? BUSY : conflictOf(change.explain(present), step.mayBeOwn),
         leave: reset,
         insist: () => attempt(change, present),
         force: how === "first" || !force ? undefined : () => attempt(change, present, force),
@@ -137,6 +154,28 @@ const BUSY: Conflict = {
   text: "Others change this key faster than the page can check it.",
   insist: "Try again",
 };
+
+const TYPED_ON = "It was written. What you have typed since is not written yet.";
+const PERHAPS_OWN = "It has changed, perhaps by your own write that got no answer.";
+
+function conflictOf(conflict: Conflict, mayBeOwn: boolean): Conflict {
+  return mayBeOwn && conflict.present !== undefined ? { ...conflict, text: PERHAPS_OWN } : conflict;
+}
+
+/** Keeps a form open if the user has typed on, and spares it a conflict with its own write. */
+async function stepAfterWrite<State>(
+  { later, read }: Change<State>,
+  isShown: () => boolean,
+): Promise<Step<State>> {
+  if (later?.isTyped() !== true) return { at: "rest" };
+  if (isShown()) {
+    const present = await read().catch(() => unreachable("GET"));
+    // The user may have cancelled during the read.
+    if (!later.isTyped()) return { at: "rest" };
+    if (!isRefused(present)) later.rebase(present);
+  }
+  return { at: "typed-on" };
+}
 
 function stepAfter<State>(refused: Outcome): Step<State> {
   return refused === undefined ? { at: "rest" } : { at: "refused", refused };

@@ -1,7 +1,7 @@
 /** Tests in a browser that a form writes only over what its user saw, beside a second client. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Page, Route } from "playwright-core";
+import type { Locator, Page, Route } from "playwright-core";
 import type { KvClient } from "../../../clients/index.ts";
 import { assertAccessible, browse, skip } from "../support/browser.ts";
 import { PATIENCE_MS, until } from "../support/cluster-process.ts";
@@ -435,6 +435,88 @@ async function showsLeasedKeys(page: Page): Promise<void> {
   assert.equal(await kv.get("leased/late"), undefined);
 }
 
+/** Lets the user type into `field` while the write of the first text is on its way. */
+async function typeOn(page: Page, field: Locator, submit: Locator): Promise<void> {
+  await field.fill("11");
+  let isFirst = true;
+  await precedeWrites(page, async () => {
+    if (isFirst) await field.fill("112");
+    isFirst = false;
+  });
+  await submit.click();
+  await page.getByText("What you have typed since is not written yet.").waitFor();
+  assert.equal(await field.inputValue(), "112");
+  await button(page, /^(?:Write if still at|Write the field|Set the quota)/u).click();
+}
+
+async function keepsLaterText(page: Page): Promise<void> {
+  await kv.put("flight", "old");
+  await open(page, "keys//flight");
+  await button(page, "Edit").click();
+  await typeOn(page, valueField(page), button(page, /^Write if still at/u));
+  await page.locator("pre.value:not(.diff)", { hasText: "112" }).waitFor();
+
+  await setField("flights", "a", "old");
+  await open(page, "keys//flights");
+  await button(page, "Edit: a").click();
+  await typeOn(page, page.getByLabel("Value of the field"), button(page, "Write the field"));
+  await page.getByRole("cell", { name: "112" }).waitFor();
+
+  await open(page, "quotas");
+  await page.getByLabel("Prefix").fill("flight/");
+  await typeOn(page, page.getByLabel("Max keys"), button(page, "Set the quota"));
+  await page.getByRole("row", { name: /^flight\/ .* 0 of 112 /u }).waitFor();
+}
+
+async function keepsLaterTextOfNewKey(page: Page): Promise<void> {
+  await open(page, "keys/");
+  await button(page, "New key").click();
+  await page.getByLabel("Key", { exact: true }).fill("fledgling");
+  await valueField(page).fill("one");
+  await precedeWrites(page, () => valueField(page).fill("one two"));
+  await button(page, "Write the new key").click();
+  await button(page, /^Write if still at/u).waitFor();
+  await page.unrouteAll();
+  assert.equal(await valueField(page).inputValue(), "one two");
+  await button(page, /^Write if still at/u).click();
+  await page.locator("pre.value:not(.diff)", { hasText: "one two" }).waitFor();
+}
+
+async function asksAboutQuotaDraft(page: Page): Promise<void> {
+  await kv.admin.setQuota("row/", { keysMax: 5 });
+  await open(page, "quotas");
+  await page.getByLabel("Prefix").fill("typed/");
+  await button(page, "Change: row/").click();
+  await button(page, "Keep my draft").waitFor();
+  await assertFits(page, "quota-draft");
+  await button(page, "Keep my draft").click();
+  assert.equal(await page.getByLabel("Prefix").inputValue(), "typed/");
+  await button(page, "Change: row/").click();
+  await button(page, "Discard my draft").click();
+  await page.getByRole("heading", { name: "Change a quota" }).waitFor();
+  assert.equal(await page.getByLabel("Prefix").inputValue(), "row/");
+}
+
+async function knowsOwnQuota(page: Page): Promise<void> {
+  const saveUnanswered = async (limit: string): Promise<void> => {
+    await button(page, "Change: own/").click();
+    await page.getByLabel("Max keys").fill(limit);
+    await loseNextAnswer(page);
+    await button(page, "Set the quota").click();
+    await page.getByText("It is not known whether it was written.").waitFor();
+    await page.getByRole("cell", { name: `0 of ${limit}`, exact: true }).waitFor();
+  };
+  await kv.admin.setQuota("own/", { keysMax: 5 });
+  await open(page, "quotas");
+  await saveUnanswered("61");
+  await button(page, "Set the quota").click();
+  await page.getByRole("heading", { name: "Set a quota" }).waitFor();
+  await saveUnanswered("71");
+  await page.getByLabel("Max keys").fill("81");
+  await button(page, "Set the quota").click();
+  await page.getByText("perhaps by your own write").waitFor();
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -460,4 +542,8 @@ describe("a form of the dashboard", { skip }, () => {
   test("keeps the state at which the editor opened", () => browse(keepsOpenedState));
   test("replaces a binary value only with a text or a file", () => browse(sparesBinaryValue));
   test("shows the keys of a lease, and asks again about a new one", () => browse(showsLeasedKeys));
+  test("keeps what is typed while a write is on its way", () => browse(keepsLaterText));
+  test("keeps what is typed while a key is created", () => browse(keepsLaterTextOfNewKey));
+  test("asks before another quota replaces a draft", () => browse(asksAboutQuotaDraft));
+  test("blames nobody for its own write of a quota", () => browse(knowsOwnQuota));
 });

@@ -44,7 +44,8 @@ interface EditorProps {
 
 export function editor(props: EditorProps): ComponentChild {
   const { target, draftName, present, ttl } = props;
-  const [draft, setDraft] = useValueDraft(draftName);
+  const [draft, setDraft, latest] = useValueDraft(draftName);
+  const [, setKeyDraft] = useValueDraft(target ?? draftName);
   const writer = useWrite<KeyState>();
   // The user reads and selects before the first keystroke, so the text must not follow the key.
   const [opened] = useState(present);
@@ -71,6 +72,16 @@ export function editor(props: EditorProps): ComponentChild {
       takeTheirs: state.kind === "value" ? closing(props.written) : undefined,
     }),
     done: closing(props.written),
+    later: {
+      isTyped: () => isTypedSince(draft, latest()),
+      rebase: (state) => {
+        const now = latest();
+        if (!now || file || state.kind !== "value" || state.value.text !== own()) return;
+        // The draft of a new key goes on in the view of that key.
+        if (draftName !== target) closing(props.written)();
+        setKeyDraft(() => ({ ...now, seen: state }));
+      },
+    },
   };
   // The field is empty because it cannot show the value, and not because the user has emptied it.
   const isBlank = original.obstacle !== undefined && text === "" && file === undefined;
@@ -82,22 +93,12 @@ export function editor(props: EditorProps): ComponentChild {
     edit({});
     writer.run(change);
   };
-  const field = {
-    value: text,
-    onInput: onText((typed) => edit({ text: typed })),
-    onKeyDown: (event: KeyboardEvent) =>
-      event.key === "Enter" && (event.ctrlKey || event.metaKey) && onSubmit(event),
-    spellcheck: false,
-    "aria-label": "Value",
-    disabled: file !== undefined,
-    rows: 14,
-  };
   const label = value ? `Write if still at ${grouped(seen.revision)}` : "Write the new key";
   return h(
     "form",
     { class: "editor", onSubmit },
     original.obstacle && hint(original.obstacle),
-    h("textarea", field),
+    valueField(text, file !== undefined, (typed) => edit({ text: typed }), onSubmit),
     writer.outcome(change),
     h(
       "footer",
@@ -108,6 +109,24 @@ export function editor(props: EditorProps): ComponentChild {
       h("button", { class: "main", disabled }, label),
     ),
   );
+}
+
+function isTypedSince(sent: Draft | undefined, now: Draft | undefined): boolean {
+  const parts = ["text", "type", "file"] as const;
+  return now !== undefined && parts.some((part) => now[part] !== sent?.[part]);
+}
+
+function valueField(
+  value: string,
+  disabled: boolean,
+  take: (text: string) => void,
+  submit: (event: Event) => void,
+): ComponentChild {
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) submit(event);
+  };
+  const looks = { spellcheck: false, "aria-label": "Value", rows: 14 };
+  return h("textarea", { ...looks, value, disabled, onInput: onText(take), onKeyDown });
 }
 
 interface Original {

@@ -9,6 +9,8 @@ import { type ElementState, fieldChange } from "./element-state.ts";
 import { bytesOf } from "./elements.ts";
 
 interface Draft {
+  /** Identifies the form, whose `seen` moves on if the user types during a write. */
+  readonly form: symbol;
   readonly seen: ElementState;
   readonly name: string;
   readonly value: string;
@@ -22,7 +24,8 @@ export const useFieldDrafts = draftsOf<readonly Draft[]>((all) =>
 /** Opens the form for a field, and closes those in which the user has typed nothing. */
 export function withForm(drafts: readonly Draft[] = [], seen: ElementState): readonly Draft[] {
   const { name = "", value = "" } = seen.kind === "element" ? seen.element : {};
-  const opened = { seen, name: shown(bytesOf(name)), value: shown(bytesOf(value)), isTyped: false };
+  const texts = { name: shown(bytesOf(name)), value: shown(bytesOf(value)) };
+  const opened = { form: Symbol(), seen, ...texts, isTyped: false };
   const kept = drafts.filter(({ isTyped }) => isTyped);
   return kept.some((draft) => idOf(draft) === idOf(opened)) ? kept : [...kept, opened];
 }
@@ -32,22 +35,24 @@ function idOf({ seen, name }: Draft): string {
 }
 
 export function fieldForms({ target }: { readonly target: ByteString }): ComponentChild {
-  const [drafts = [], setDrafts] = useFieldDrafts(target);
+  const [drafts = [], setDrafts, latestDrafts] = useFieldDrafts(target);
   return drafts.map((draft) => {
     const replace = (next: readonly Draft[]): void =>
-      setDrafts((all = []) => all.flatMap((each) => (each.seen === draft.seen ? next : [each])));
-    return h(fieldForm, { target, draft, replace, key: draft.seen });
+      setDrafts((all = []) => all.flatMap((each) => (each.form === draft.form ? next : [each])));
+    const latest = () => latestDrafts()?.find((each) => each.form === draft.form);
+    return h(fieldForm, { target, draft, latest, replace, key: draft.form });
   });
 }
 
 interface FieldProps {
   readonly target: ByteString;
   readonly draft: Draft;
+  readonly latest: () => Draft | undefined;
   /** Without a draft, it closes the form. */
   readonly replace: (drafts: readonly Draft[]) => void;
 }
 
-function fieldForm({ target, draft, replace }: FieldProps): ComponentChild {
+function fieldForm({ target, draft, latest, replace }: FieldProps): ComponentChild {
   const { seen, name, value } = draft;
   const writer = useWrite<ElementState>();
   const form = useRef<HTMLFormElement>(null);
@@ -57,7 +62,15 @@ function fieldForm({ target, draft, replace }: FieldProps): ComponentChild {
     [],
   );
   const close = (): void => replace([]);
-  const change = { ...fieldChange(target, seen, typed(name), typed(value)), done: close };
+  const later = {
+    isTyped: () => (latest()?.value ?? value) !== value,
+    rebase: (state: ElementState): void => {
+      const now = latest();
+      const isOwn = state.kind === "element" && bytesOf(state.element.value ?? "") === typed(value);
+      if (now !== undefined && isOwn) replace([{ ...now, seen: state }]);
+    },
+  };
+  const change = { ...fieldChange(target, seen, typed(name), typed(value)), done: close, later };
   const disabled = writer.at === "sending";
   const onSubmit = (event: Event): void => {
     event.preventDefault();

@@ -46,6 +46,7 @@ export function quotaChange(
 ): Change<QuotaState> {
   return {
     ...guarded(place, seen, (state) => JSON.stringify(limitsOver(state))),
+    isDone: (present) => present !== undefined && textOf(present) === textOf(limitsOver(present)),
     explain: (present) => {
       const limits = limitsOver(present);
       const evicts = limits.evict === undefined ? "" : " and evict";
@@ -65,6 +66,7 @@ export function quotaChange(
 export function quotaRemoval(seen: QuotaInfo): Change<QuotaState> {
   return {
     ...guarded(placeOf(seen), seen),
+    isDone: (present) => present === undefined,
     explain: (present) =>
       present === undefined
         ? { text: GONE }

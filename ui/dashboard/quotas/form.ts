@@ -13,6 +13,8 @@ import { LIMITS, placeOf, type QuotaState, quotaChange, WHEN_FULL } from "./chan
 type FieldName = "prefix" | "db" | keyof QuotaLimits;
 
 interface Draft {
+  /** Identifies a form that "Change" has opened. Its `seen` moves on if the user types on. */
+  readonly form?: symbol;
   readonly seen: QuotaState;
   readonly typed: Readonly<Partial<Record<FieldName, string>>>;
 }
@@ -21,25 +23,39 @@ const BLANK: Draft = { seen: undefined, typed: {} };
 const EVICTS =
   "Keys beyond the limits are deleted at once. An empty prefix stands for the whole database.";
 
-export const useQuotaDraft = draftsOf<Draft>(({ typed }) => Object.keys(typed).length > 0);
+export function isTyped({ typed }: Draft): boolean {
+  return Object.keys(typed).length > 0;
+}
+
+export const useQuotaDraft = draftsOf(isTyped);
 
 export function quotaForm(): ComponentChild {
-  const [draft = BLANK, setDraft] = useQuotaDraft();
+  const [draft = BLANK, setDraft, latest] = useQuotaDraft();
   const writer = useWrite<QuotaState>();
-  const { seen, typed } = draft;
+  const { form, seen, typed } = draft;
   const { prefix = shownText(seen?.prefix ?? ""), db = `${seen?.db ?? 0}` } = typed;
   const place = seen ? placeOf(seen) : { db: Number(db), prefix: bytesTyped(prefix) };
-  const close = (): void => setDraft((now) => (now?.seen === seen ? undefined : now));
+  const close = (): void => setDraft((now) => (now?.form === form ? undefined : now));
   // A new quota takes nothing from the quota that it replaces.
   const limitsOver = (state: QuotaState) => limitsOf(typed, seen && (state ?? seen));
-  const change = { ...quotaChange(place, seen, limitsOver), done: close };
+  const ofQuota = quotaChange(place, seen, limitsOver);
+  const later = {
+    isTyped: (): boolean => {
+      const now = latest();
+      return now !== undefined && now.form === form && now.typed !== typed;
+    },
+    rebase: (state: QuotaState): void => {
+      if (ofQuota.isDone?.(state)) setDraft((now) => now && { ...now, seen: state });
+    },
+  };
+  const change = { ...ofQuota, done: close, later };
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     writer.run(change);
   };
   const onInput = (name: FieldName) =>
     onText((text) => {
-      setDraft((now = BLANK) => ({ seen, typed: { ...now.typed, [name]: text } }));
+      setDraft((now = BLANK) => ({ ...now, typed: { ...now.typed, [name]: text } }));
       if (name === "prefix" || name === "db") writer.reset();
     });
   const disabled = writer.at === "sending";

@@ -1,5 +1,6 @@
 /** Shows the quotas, and how well those that evict work as a cache. */
 import { type ComponentChild, h } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { ClusterResponse, QuotaInfo } from "../../../clients/contract.ts";
 import { shownText } from "../bytes.ts";
 import type { World } from "../model.ts";
@@ -17,17 +18,26 @@ import {
   readQuotas,
   whenFullText,
 } from "./change.ts";
-import { quotaForm, useQuotaDraft } from "./form.ts";
+import { isTyped, quotaForm, useQuotaDraft } from "./form.ts";
 
 export function quotasView({ world }: { readonly world: World }): ComponentChild {
   const { data: quotas, refused } = useLive(readQuotas, []);
   const [draft, setDraft] = useQuotaDraft();
   const writer = useWrite<QuotaState>();
   const remove = (seen: QuotaInfo): void => writer.run(quotaRemoval(seen));
+  const [wanted, setWanted] = useState<QuotaInfo>();
+  const hasText = draft !== undefined && isTyped(draft);
+  const open = (seen: QuotaInfo): void => {
+    setDraft(() => ({ form: Symbol(), seen, typed: {} }));
+    setWanted(undefined);
+  };
   const edit = (seen: QuotaInfo): void => {
-    setDraft(() => ({ seen, typed: {} }));
+    if (hasText) setWanted(seen);
+    else open(seen);
     document.querySelector(".quota-form")?.scrollIntoView({ block: "nearest" });
   };
+  // The question ends with the draft, and must not come back with the next one.
+  useLayoutEffect(() => setWanted(undefined), [hasText]);
   return h(
     "div",
     { class: "view" },
@@ -36,8 +46,36 @@ export function quotasView({ world }: { readonly world: World }): ComponentChild
     writer.outcome(),
     world.cluster && cacheCard(world.cluster),
     quotas && quotaCard(quotas, remove, edit),
-    card(draft?.seen ? "Change a quota" : "Set a quota", h(quotaForm, { key: draft?.seen })),
+    card(
+      draft?.seen ? "Change a quota" : "Set a quota",
+      wanted &&
+        draftQuestion(
+          wanted,
+          () => setWanted(undefined),
+          () => open(wanted),
+        ),
+      h(quotaForm, { key: draft?.form }),
+    ),
   );
+}
+
+function draftQuestion(wanted: QuotaInfo, keep: () => void, discard: () => void): ComponentChild {
+  const text = `This form has a draft. Discard it to change ${nameOf(wanted)}?`;
+  return h(
+    "div",
+    {},
+    h("p", { class: "banner", role: "alert" }, text),
+    h(
+      "p",
+      { class: "choice" },
+      h("button", { type: "button", onClick: keep }, "Keep my draft"),
+      h("button", { type: "button", class: "danger", onClick: discard }, "Discard my draft"),
+    ),
+  );
+}
+
+function nameOf({ prefix }: QuotaInfo): string {
+  return prefix === "" ? "(all keys)" : shownText(prefix);
 }
 
 function card(title: string, ...content: ComponentChild[]): ComponentChild {
@@ -64,8 +102,8 @@ function quotaCard(
   edit: (quota: QuotaInfo) => void,
 ): ComponentChild {
   const rows = quotas.map((quota) => {
-    const { db = 0, prefix, bytes, bytesMax, keys, keysMax, warned } = quota;
-    const name = prefix === "" ? "(all keys)" : shownText(prefix);
+    const { db = 0, bytes, bytesMax, keys, keysMax, warned } = quota;
+    const name = nameOf(quota);
     const cells = [
       String(db),
       usageText(bytesText, bytes, bytesMax, quota.bytesWarn),
