@@ -34,11 +34,13 @@ export function ago(time: number): string {
 
 /** Such as "in 2 h (14:30:00)". The date is on this machine's clock. */
 export function ahead(ms: number): string {
-  const date = new Date(wallMs() + ms);
-  const text = isToday(date)
+  return `in ${duration(ms)} (${dateText(new Date(wallMs() + ms))})`;
+}
+
+export function dateText(date: Date): string {
+  return isToday(date)
     ? date.toLocaleTimeString("en-GB")
     : date.toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
-  return `in ${duration(ms)} (${text})`;
 }
 
 export function bytesText(bytes: number): string {

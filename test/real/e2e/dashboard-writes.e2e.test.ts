@@ -517,6 +517,24 @@ async function knowsOwnQuota(page: Page): Promise<void> {
   await page.getByText("perhaps by your own write").waitFor();
 }
 
+async function showsChangedExpiry(page: Page): Promise<void> {
+  await kv.put("timed", "same");
+  await open(page, "keys//timed");
+  await button(page, "Edit").click();
+  await valueField(page).fill("mine");
+  await kv.put("timed", "same", { ttl: "3h" });
+  await button(page, /^Write if still at/u).click();
+  await theirChange(page).getByText("− (no expiry)").waitFor();
+  await theirChange(page).getByText("+ (expires ").waitFor();
+  const mine = page.getByRole("region", { name: "What your version would change now" });
+  assert.doesNotMatch(await mine.innerText(), /[−+] \(/u);
+  const lease = await kv.lease({ ttl: "1h" });
+  await kv.put("timed", "same", { lease });
+  await button(page, /^Write mine over/u).click();
+  await theirChange(page).getByText(`+ (ends with lease ${lease.id})`).waitFor();
+  await lease.revoke();
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -546,4 +564,5 @@ describe("a form of the dashboard", { skip }, () => {
   test("keeps what is typed while a key is created", () => browse(keepsLaterTextOfNewKey));
   test("asks before another quota replaces a draft", () => browse(asksAboutQuotaDraft));
   test("blames nobody for its own write of a quota", () => browse(knowsOwnQuota));
+  test("shows a conflict in the expiry or the lease alone", () => browse(showsChangedExpiry));
 });

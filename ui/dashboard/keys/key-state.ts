@@ -2,12 +2,13 @@
 import type { JsonDescription } from "../../../clients/contract.ts";
 import { isRefused, type Refused } from "../api.ts";
 import type { ByteString } from "../bytes.ts";
+import { wallMs } from "../clock.ts";
 import type { Once } from "../once.ts";
 import type { Conflict } from "../outcome.ts";
-import { bytesText, grouped } from "../words.ts";
+import { bytesText, dateText, grouped } from "../words.ts";
 import { type Change, OUTDATED, type Outcome } from "../writing.ts";
 import { describe, setExpiry } from "./elements.ts";
-import { countText, typeText } from "./facts.ts";
+import { countText, expiryText, typeText } from "./facts.ts";
 import { deleteValue, readValue, type Value, type Written, writeValue } from "./record.ts";
 import { linesOf } from "./value-view.ts";
 
@@ -16,6 +17,8 @@ interface Existing {
   readonly revision: number;
   /** True without a leader: then this is the node's own data. */
   readonly isStale: boolean;
+  /** When the key expires, on this machine's clock. The time left differs in every read. */
+  readonly endsAt: number | undefined;
 }
 
 export type KeyState =
@@ -31,12 +34,13 @@ export async function readKey(key: ByteString, last?: KeyState): Promise<KeyStat
   if (isRefused(found)) return found;
   const { about, isStale } = found;
   if (about === undefined) return ABSENT;
-  const { revision } = about;
-  if (about.length !== undefined) return { kind: "collection", about, revision, isStale };
-  if (last?.kind === "value" && last.revision === revision) return { ...last, about, isStale };
+  const { revision, ttlMs } = about;
+  const facts = { about, isStale, endsAt: ttlMs === undefined ? undefined : wallMs() + ttlMs };
+  if (about.length !== undefined) return { kind: "collection", ...facts, revision };
+  if (last?.kind === "value" && last.revision === revision) return { ...last, ...facts };
   const value = await readValue(key);
   if (isRefused(value)) return value.status === 404 ? ABSENT : value;
-  return { kind: "value", about, revision: value.revision, isStale, value };
+  return { kind: "value", ...facts, revision: value.revision, value };
 }
 
 /** A value keeps its expiry or its lease, unless `written` has a `ttl`. */
@@ -60,7 +64,9 @@ export function valueChange(
         return { text: `This key is a ${typeText(present.about)}, which a value cannot replace.` };
       }
       const insist = `Write mine over ${grouped(present.revision)}`;
-      return { ...conflictOf(seen, present, insist), mine: mine() };
+      // The write keeps the present expiry or lease.
+      const kept = changedEnds(seen, present)?.present;
+      return { ...conflictOf(seen, present, insist), mine: withEnd(mine(), kept) };
     },
   };
 }
@@ -113,7 +119,37 @@ function conflictOf(seen: KeyState, present: KeyState, insist: string): Conflict
   if (present.kind === "absent") return { text: GONE };
   const what = seen.kind === "absent" ? "This key exists already." : "Someone else wrote first.";
   const text = `${what} The key is at revision ${grouped(present.revision)} now.`;
-  return { text, seen: textOf(seen), present: textOf(present), insist };
+  const ends = changedEnds(seen, present);
+  const before = withEnd(textOf(seen), ends?.seen);
+  return { text, seen: before, present: withEnd(textOf(present), ends?.present), insist };
+}
+
+/** Two reads of one deadline differ by the times that their answers took. */
+const DEADLINE_JITTER_MS = 2_000;
+
+/** Describes how both states end, unless their expiry and their lease are the same. */
+function changedEnds(
+  seen: KeyState,
+  present: KeyState,
+): { readonly seen: string; readonly present: string } | undefined {
+  if (seen.kind === "absent" || present.kind === "absent") return undefined;
+  const ends = { seen: endText(seen), present: endText(present) };
+  const isNear = Math.abs((seen.endsAt ?? 0) - (present.endsAt ?? 0)) < DEADLINE_JITTER_MS;
+  const isSame = isLeased(seen) || isLeased(present) ? ends.seen === ends.present : isNear;
+  return isSame ? undefined : ends;
+}
+
+function isLeased({ about }: Existing): boolean {
+  return (about.leaseId ?? about.lease) !== undefined;
+}
+
+function endText(state: Existing): string {
+  if (isLeased(state)) return expiryText(state.about);
+  return state.endsAt === undefined ? "no expiry" : `expires ${dateText(new Date(state.endsAt))}`;
+}
+
+function withEnd(text: string | undefined, end: string | undefined): string | undefined {
+  return text === undefined || end === undefined ? text : `${text}\n(${end})`;
 }
 
 function textOf(state: KeyState): string | undefined {
