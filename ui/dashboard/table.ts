@@ -19,6 +19,9 @@ export function scrollingTable(
   label?: string,
 ): ComponentChild {
   const region = label === undefined ? {} : { role: "region" as const, "aria-label": label };
-  const table = h("table", {}, headOf(columns), h("tbody", {}, rows));
+  // On a phone, buttons would be out of sight, so page.css stacks the cells under these names.
+  const names = columns.names.map((name, at) => [`--name-${at + 1}`, JSON.stringify(name)]);
+  const looks = columns.hasActs ? { class: "stacked", style: Object.fromEntries(names) } : {};
+  const table = h("table", looks, headOf(columns), h("tbody", {}, rows));
   return h("div", { class: "scroll", tabIndex: 0, ...region }, table);
 }

@@ -14,7 +14,7 @@ import { matches, type Search, shownSearch, typedSearch } from "./keys/search.ts
 import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
 import { keysHash, watchHash } from "./route.ts";
 import { type Place, streamWhileSeen } from "./seen.ts";
-import { clockTime, grouped } from "./words.ts";
+import { clockTime, counted, grouped } from "./words.ts";
 
 const KEPT = 500;
 const DRAW_MS = 200;
@@ -72,8 +72,11 @@ export function watchView({ search }: { readonly search: Search }): ComponentChi
     h(
       "p",
       { class: "note" },
-      isPaused ? `Paused. ${grouped(waiting)} changes have come since. ` : `${state} `,
-      leftOut > 0 && `${grouped(leftOut)} changes were too fast to show. `,
+      isPaused
+        ? `Paused. ${counted(waiting, "change")} ${waiting === 1 ? "has" : "have"} come since. `
+        : `${state} `,
+      leftOut > 0 &&
+        `${counted(leftOut, "change")} ${leftOut === 1 ? "was" : "were"} too fast to show. `,
       h("button", { ...pause, onClick: () => setPaused(!isPaused) }, "Pause"),
     ),
     h(

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { assertAccessible, skip, withPage } from "../support/browser.ts";
 import { clientOf, serverScript } from "../support/cluster-process.ts";
+import { assertFits, PHONE } from "../support/dashboard.ts";
 
 /** Resolves with the exit code. `words` are the arguments of `raft-kv`. */
 async function type(words: readonly string[], env: Readonly<Record<string, string>>) {
@@ -56,6 +57,10 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
     assert.notEqual(await type(["backup", "--to", place], env), 0);
     await kept.getByText(/^Failed .* ago: .*EEXIST/u).waitFor();
     await assertAccessible(page);
+    await assertFits(page, "backup");
+    await page.setViewportSize(PHONE);
+    const box = await kept.getByText(/^Failed /u).boundingBox();
+    assert.ok(box !== null && box.x + box.width <= PHONE.width, "the last try is in sight");
     const secrets = {
       AWS_ACCESS_KEY_ID: "its-name",
       AWS_SECRET_ACCESS_KEY: "its-secret",

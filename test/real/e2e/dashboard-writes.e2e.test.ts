@@ -5,7 +5,14 @@ import type { Locator, Page, Route } from "playwright-core";
 import type { KvClient } from "../../../clients/index.ts";
 import { assertAccessible, browse, skip } from "../support/browser.ts";
 import { PATIENCE_MS, until } from "../support/cluster-process.ts";
-import { assertFits, button, hide, type SharedNode, withSharedNode } from "../support/dashboard.ts";
+import {
+  assertFits,
+  button,
+  hide,
+  PHONE,
+  type SharedNode,
+  withSharedNode,
+} from "../support/dashboard.ts";
 
 let kv: KvClient;
 let open: SharedNode["open"];
@@ -535,6 +542,26 @@ async function showsChangedExpiry(page: Page): Promise<void> {
   await lease.revoke();
 }
 
+async function fitsButtonsOnPhone(page: Page): Promise<void> {
+  const body = JSON.stringify({ owner: "a-worker-with-a-long-name", ttl: "1h" });
+  await fetch(`${url}/v1/locks/wide`, { method: "POST", body });
+  await open(page, "locks");
+  await button(page, "Take it away: wide").waitFor();
+  await assertFits(page, "locks");
+  await page.setViewportSize(PHONE);
+  const box = await button(page, "Take it away: wide").boundingBox();
+  assert.ok(box !== null && box.x + box.width <= PHONE.width);
+  await assertAccessible(page);
+}
+
+async function countsOneChange(page: Page): Promise<void> {
+  await open(page, "watch/single");
+  await page.getByText(/^Watching/u).waitFor();
+  await button(page, "Pause").click();
+  await kv.put("single", "x");
+  await page.getByText("1 change has come since.").waitFor();
+}
+
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -565,4 +592,6 @@ describe("a form of the dashboard", { skip }, () => {
   test("asks before another quota replaces a draft", () => browse(asksAboutQuotaDraft));
   test("blames nobody for its own write of a quota", () => browse(knowsOwnQuota));
   test("shows a conflict in the expiry or the lease alone", () => browse(showsChangedExpiry));
+  test("has the buttons of a table in sight on a phone", () => browse(fitsButtonsOnPhone));
+  test("counts one change in the singular", () => browse(countsOneChange));
 });
