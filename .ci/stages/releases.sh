@@ -11,7 +11,7 @@ upgrade_from() {
 }
 
 # Needs --same-level while this build has the feature level of the last release.
-stage_upgrade() { upgrade_from $LAST_RELEASE --same-level; }
+stage_upgrade() { upgrade_from $LAST_RELEASE; }
 
 stage_roll_back() { upgrade_from $LAST_RELEASE --roll-back; }
 

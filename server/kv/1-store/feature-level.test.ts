@@ -18,6 +18,7 @@ import {
   LEVEL_10,
   LEVEL_11,
   LEVEL_12,
+  LEVEL_13,
 } from "../testing/levels.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
@@ -60,6 +61,7 @@ for (const [level, own] of [
   [LEVEL_10, 1001],
   [LEVEL_11, 1102],
   [LEVEL_12, 1201],
+  [LEVEL_13, 1301],
 ] as const) {
   test(`level ${level} is refused with any other meaning than ${own}`, () => {
     assert.equal(swapProvisional(level), own);

@@ -17,3 +17,5 @@ export const LEVEL_10 = 10;
 export const LEVEL_11 = 11;
 /** The level of release 1.1.0. */
 export const LEVEL_12 = 12;
+/** The level of release 2.0.0. */
+export const LEVEL_13 = 13;

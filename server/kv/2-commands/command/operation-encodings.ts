@@ -57,6 +57,7 @@ export const LEVEL_FLAGS = {
   10: 0x2_0000,
   11: 0x4_0000,
   12: 0x8_0000,
+  13: 0x10_0000,
 } as const;
 
 interface Encoding<One> {
