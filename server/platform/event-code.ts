@@ -88,7 +88,6 @@ export type EventCode =
   | "tokens-restored"
   | "journal-left-out"
   | "journal-unchecked"
-  | "clock-restored"
   | "etcd-users-left-out"
   | "restored-before"
   | "engine-not-shrunk"

@@ -16,8 +16,8 @@ import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 const PATIENCE_MS = 3_000;
 const LOOK_MS = 10;
 const WAITING_MAX = 10_000;
-/** Programs write tickets and notes of backups all the time. Neither is a right or a limit. */
-const ROUTINE_RECORD = /^(?:ticket|backup)\//u;
+/** Tickets, notes of backups and the clock's offset change often, and are no rights or limits. */
+const ROUTINE_RECORD = /^(?:ticket\/|backup\/|setting\/clock-)/u;
 
 /** Whether a command may change the rights or limits by which a node judges requests. */
 export function changesAccess(command: Uint8Array): boolean {

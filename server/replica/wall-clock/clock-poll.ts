@@ -1,5 +1,6 @@
 /**
- * Asks the voters for their wall clocks, until those of a majority agree.
+ * Asks the voters for their wall clocks, until those of a majority agree. If none do, the majority
+ * whose clocks are closest counts.
  *
  * A voter reads its clock at some moment between question and answer, so each reading is an
  * interval. The result covers the intervals of a whole majority. If only a minority of the clocks
@@ -16,6 +17,11 @@ const ASK_AGAIN_MS = 100;
 export interface Interval {
   readonly earliestMs: number;
   readonly latestMs: number;
+}
+
+export interface Polled extends Interval {
+  /** False if the clocks of every majority are further apart than `SKEW_MS_MAX`. */
+  readonly isAgreed: boolean;
 }
 
 export interface PollDeps {
@@ -47,7 +53,7 @@ export class ClockPoll {
   }
 
   /** Returns the wall-clock time at `nowMs`, or undefined while the poll goes on. */
-  advance(nowMs: MonotonicMs): Interval | "disagreement" | undefined {
+  advance(nowMs: MonotonicMs): Polled | undefined {
     const { node, patienceMs } = this.#deps;
     const voters = node.configuration.members.filter(({ role }) => role === "voter");
     if (nowMs >= this.#askAtMs) {
@@ -58,12 +64,12 @@ export class ClockPoll {
     const majority = majorityOf(voters.length);
     if (readings.length < majority) return undefined;
     const agreed = agreementOf(readings, majority);
-    if (agreed !== undefined) {
-      return { earliestMs: nowMs + agreed.earliestMs, latestMs: nowMs + agreed.latestMs };
-    }
     this.#endsAtMs ??= nowMs + patienceMs;
     const isOver = readings.length === voters.length || nowMs >= this.#endsAtMs;
-    return isOver ? "disagreement" : undefined;
+    if (agreed === undefined && !isOver) return undefined;
+    const { earliestMs, latestMs } = agreed ?? closestOf(readings, majority);
+    const isAgreed = agreed !== undefined;
+    return { earliestMs: nowMs + earliestMs, latestMs: nowMs + latestMs, isAgreed };
   }
 
   #ask(to: NodeId, askedAtMs: MonotonicMs): void {
@@ -84,11 +90,24 @@ function agreementOf(readings: readonly Interval[], majority: number): Interval 
     const near = readings.filter(
       ({ earliestMs, latestMs }) => earliestMs <= atMs && atMs <= latestMs + SKEW_MS_MAX,
     );
-    if (near.length < majority) continue;
-    return {
-      earliestMs: Math.min(...near.map(({ earliestMs }) => earliestMs)),
-      latestMs: Math.max(...near.map(({ latestMs }) => latestMs)),
-    };
+    if (near.length >= majority) return coverOf(near);
   }
   return undefined;
+}
+
+/** Returns the shortest interval that covers `majority` neighbours among the readings. */
+function closestOf(readings: readonly Interval[], majority: number): Interval {
+  const sorted = readings.toSorted((one, other) => one.earliestMs - other.earliestMs);
+  const covers = sorted
+    .slice(majority - 1)
+    .map((_, at) => coverOf(sorted.slice(at, at + majority)));
+  const widthOf = ({ earliestMs, latestMs }: Interval): number => latestMs - earliestMs;
+  return covers.reduce((best, cover) => (widthOf(cover) < widthOf(best) ? cover : best));
+}
+
+function coverOf(readings: readonly Interval[]): Interval {
+  return {
+    earliestMs: Math.min(...readings.map(({ earliestMs }) => earliestMs)),
+    latestMs: Math.max(...readings.map(({ latestMs }) => latestMs)),
+  };
 }

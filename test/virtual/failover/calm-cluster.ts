@@ -12,14 +12,9 @@ const DOWN_MS = 300;
 /** A busy follower may be silent for this long. */
 const AWAY_MS = 600;
 
-export function calmCluster(
-  seed: number,
-  nodes = 3,
-  times: Partial<ReplicaTiming> = {},
-  hasSetClocks = false,
-): Cluster {
+export function calmCluster(seed: number, nodes = 3, times: Partial<ReplicaTiming> = {}): Cluster {
   const { timing, ...drawn } = drawShape(1);
-  const shape = { ...drawn, nodes, diskMsMax: 2, pieceMs: 0, usesWire: false, hasSetClocks };
+  const shape = { ...drawn, nodes, diskMsMax: 2, pieceMs: 0, usesWire: false };
   return new Cluster(seed, { ...shape, timing: { ...timing, tickMs: 10, ...times } }, false);
 }
 

@@ -1,7 +1,7 @@
 /** A cluster in virtual time with things that expire, and the outages that can strike it. */
 
 import assert from "node:assert/strict";
-import type { KvReader, KvResult } from "../../../server/kv/index.ts";
+import { FEATURE_LEVEL_MAX, type KvReader, type KvResult } from "../../../server/kv/index.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { fork } from "../simulation/environment/chance.ts";
@@ -13,6 +13,8 @@ import { encode } from "../simulation/workload/translation.ts";
 export const TTL_MS = 20_000;
 export const OUTAGE_MS = 30_000;
 export const ETCD_LEASE = 77;
+/** What `alive` names while only the key has ended. */
+export const LEASES: readonly string[] = ["lease", "etcdLease", "lock", "waiter"];
 
 export function send(cluster: Cluster, wish: StoreWish, done: (result?: KvResult) => void): void {
   const intent = { ...wish, stamp: undefined };
@@ -45,11 +47,12 @@ export class Holders {
   readonly cluster: Cluster;
   readonly #lease: number | bigint;
 
-  constructor(seed: number, nodes = 3, countsOutages = false) {
-    const cluster = calmCluster(seed, nodes, {}, countsOutages);
+  constructor(seed: number, nodes = 3, level = FEATURE_LEVEL_MAX, clock?: "wall") {
+    const cluster = calmCluster(seed, nodes);
+    for (const node of cluster.nodes) node.featureLevelMax = level;
     this.cluster = cluster;
     runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
-    if (countsOutages) this.setClock("wall");
+    if (clock !== undefined) this.setClock(clock);
     const request = { kind: "lease-grant", ttlMs: TTL_MS } as const;
     const granted = write(cluster, { kind: "coordination", request });
     assert.ok(granted.kind === "lease");
@@ -96,9 +99,12 @@ export class Holders {
     for (const node of nodes) node.start();
   }
 
-  /** Asserts that everything ends between these times from now. */
-  assertEnds(earliestMs: number, latestMs: number): void {
-    const all = ["lease", "etcdLease", "lock", "waiter", "key"];
+  /** Asserts that these are alive, and end between these times from now. */
+  assertEnds(
+    earliestMs: number,
+    latestMs: number,
+    all: readonly string[] = [...LEASES, "key"],
+  ): void {
     nextLeader(this.cluster);
     this.run(earliestMs);
     // A write ends whatever is due.

@@ -1,4 +1,4 @@
-/** Tests that nothing expires while nobody can renew it, and that everything expires afterwards. */
+/** Tests that an outage counts for keys, and that no lease ends while nobody can renew it. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,11 +9,13 @@ import {
   packFields,
   type QueueChange,
 } from "../../../server/kv/index.ts";
+import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import { type Slowness, slowDown } from "../simulation/faults/slowness.ts";
 import {
   Holders,
   hangDisks,
+  LEASES,
   OUTAGE_MS,
   OUTAGES,
   put,
@@ -30,9 +32,20 @@ const NOTICE_MS = 1_500;
 const UNLOGGED_MS = 5_000;
 
 for (const [name, outage] of Object.entries(OUTAGES)) {
-  test(`leases, locks, waiters and keys keep their time when ${name}`, () => {
+  test(`a key ends, and leases, locks and waiters keep their time when ${name}`, () => {
     for (const seed of SEEDS) {
       const holders = new Holders(seed);
+      holders.run(TTL_MS / 2);
+      outage(holders);
+      write(holders.cluster, put("free 2"));
+      assert.deepEqual(holders.alive(), LEASES);
+      holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_MS + NOTICE_MS, LEASES);
+    }
+  });
+
+  test(`until the upgrade is finished, keys also keep their time when ${name}`, () => {
+    for (const seed of SEEDS) {
+      const holders = new Holders(seed, 3, LEVEL_12);
       holders.run(TTL_MS / 2);
       outage(holders);
       holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_MS + NOTICE_MS);
@@ -40,12 +53,12 @@ for (const [name, outage] of Object.entries(OUTAGES)) {
   });
 }
 
-test("a single node that is suspended, or whose disk hangs, expires nothing meanwhile", () => {
+test("a single node that is suspended, or whose disk hangs, ends no lease meanwhile", () => {
   const holders = new Holders(1, 1);
   suspend(holders);
   holders.run(100);
   hangDisks(holders, holders.cluster.nodes);
-  holders.assertEnds(TTL_MS - NOTICE_MS, TTL_MS);
+  holders.assertEnds(TTL_MS - NOTICE_MS, TTL_MS, LEASES);
 });
 
 test("repeated outages each cost only the time until they are noticed", () => {
@@ -58,7 +71,7 @@ test("repeated outages each cost only the time until they are noticed", () => {
       holders.run(1_000);
     }
     const leftMs = TTL_MS - outages * 1_000;
-    holders.assertEnds(leftMs - outages * NOTICE_MS, leftMs + NOTICE_MS);
+    holders.assertEnds(leftMs - outages * NOTICE_MS, leftMs + NOTICE_MS, LEASES);
   }
 });
 
@@ -66,7 +79,7 @@ test("a restart of all nodes gives back no more time than the log was behind", (
   const holders = new Holders(1);
   holders.run(TTL_MS - 3_000);
   holders.kill(holders.cluster.nodes, OUTAGE_MS);
-  holders.assertEnds(3_000 - NOTICE_MS, 3_000 + UNLOGGED_MS);
+  holders.assertEnds(3_000 - NOTICE_MS, 3_000 + UNLOGGED_MS, LEASES);
 });
 
 test("a node that missed the leader of an idle cluster does not turn the time back", () => {
@@ -74,7 +87,12 @@ test("a node that missed the leader of an idle cluster does not turn the time ba
     const holders = new Holders(seed);
     const leader = nextLeader(holders.cluster);
     holders.cutOff(holders.followers.slice(1), TTL_MS - 3_000, () => leader.crash("everything"));
-    holders.assertEnds(3_000 - NOTICE_MS, 3_000 + NOTICE_MS);
+    nextLeader(holders.cluster);
+    holders.run(3_000);
+    assert.deepEqual(holders.alive(), LEASES, "the key has ended at its date");
+    // A leader's first entry gives leases the time back that the log was behind.
+    holders.run(UNLOGGED_MS + NOTICE_MS);
+    assert.deepEqual(holders.alive(), []);
   }
 });
 

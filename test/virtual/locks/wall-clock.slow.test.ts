@@ -1,7 +1,11 @@
-/** Tests `clock=wall`. In each test, the ledger also checks that no deadline can end early. */
+/**
+ * Tests how a leader counts outages by the clocks, with `clock=wall` at level 12, where that ends
+ * leases, too. In each test, the ledger also checks that no deadline can end early.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, wallClockOf } from "../../../raft/index.ts";
+import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import { additionOf } from "../simulation/faults/membership-faults.ts";
 import { handOver } from "../simulation/faults/sickness.ts";
@@ -25,7 +29,7 @@ const TICKS_MS = 200;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 function counting(nodes = 3): Holders {
-  return new Holders(1, nodes, true);
+  return new Holders(1, nodes, LEVEL_12, "wall");
 }
 
 /** Reads at every running node until it answers. Returns all that these first reads have seen. */
@@ -274,6 +278,7 @@ test("New voters whose clocks are ahead of a single one expire nothing", () => {
   const { cluster } = holders;
   for (const node of [cluster.join(), cluster.join()]) {
     node.wallClockErrorMs = HOUR_MS;
+    node.featureLevelMax = LEVEL_12;
     runUntil(cluster, () => node.process !== undefined);
     changeMembers(holders, additionOf(node));
     changeMembers(holders, { kind: "promote", id: node.id });

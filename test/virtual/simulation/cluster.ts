@@ -324,7 +324,7 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
   const { mixesEngines, promotesLearners, long, stateBytesMax, hasImages = false } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  const { hasAmpleDisk = false, hasSetClocks = false } = shape;
-  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk, hasSetClocks };
+  const { hasAmpleDisk = false } = shape;
+  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk };
   return { initialConfiguration, timing, hasImages, ...sizes, ...limits };
 }

@@ -51,8 +51,6 @@ export interface Shape {
   readonly hasLargeValues?: boolean;
   /** Whether the disks report so much room that retired segments are kept as spares. */
   readonly hasAmpleDisk?: boolean;
-  /** Whether the wall clocks show the true time, apart from their errors, as `clock=wall` needs. */
-  readonly hasSetClocks?: boolean;
   /** Whether nodes with the store in memory save an image of it at each stop, and in pauses. */
   readonly hasImages?: boolean;
   /** As `--state-bytes-max`. Undefined means no limit. */

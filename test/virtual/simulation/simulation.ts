@@ -93,7 +93,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
   const hasImages = chance(fork(seed, "images"), 0.5);
   const hasAmpleDisk = sizes.hasLargeValues || chance(fork(seed, "ample disk"), 0.4);
-  const machines = { hasImages, hasAmpleDisk, hasSetClocks: faults.includes("counted-outages") };
+  const machines = { hasImages, hasAmpleDisk };
   // An ample disk then keeps the log of members that are away.
   const largeSnapshotBytes = chance(fork(seed, "kept log"), 0.5) ? 0 : undefined;
   const snapshots = { ...drawn.snapshots, largeSnapshotBytes };

@@ -1,4 +1,5 @@
-/** With `clock=wall`, an outage can make the log forget a request's name before any timer fires. */
+/** With `clock=wall` at level 12, an outage can make the log forget a request's name at once. */
+import { featuresAt } from "../../../platform/features.ts";
 import { countsOutages } from "../../access/settings.ts";
 import type { TakeParts } from "./takes.ts";
 
@@ -9,6 +10,8 @@ export function jumpCheck({ store }: TakeParts, ms: number): () => boolean {
     const { clocks, reader } = store;
     // This node may hear of the jump only later.
     const passedMs = Math.max(clocks.clusterTime - clusterTime, clocks.wallTimeMs - wallTimeMs);
-    return passedMs >= ms && countsOutages(reader.system);
+    return (
+      passedMs >= ms && countsOutages(reader.system) && !featuresAt(reader.featureLevel).hasUptime
+    );
   };
 }

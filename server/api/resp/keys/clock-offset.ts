@@ -16,7 +16,7 @@ export class ClockOffset {
   #ms = Number.NaN;
   readonly #storedMs: () => number | undefined;
 
-  /** `storedMs` is the offset of `clock=wall`, to which the cluster time returns by a jump. */
+  /** `storedMs` is the offset in the state, to which the cluster time returns by a jump. */
   constructor(storedMs: () => number | undefined = () => undefined) {
     this.#storedMs = storedMs;
   }

@@ -82,6 +82,8 @@ export class Collections {
   readonly deadlines: Deadlines;
   /** The size of the parts of a long command (5-machine/staging.ts), if this process saw them. */
   stagedBytes = 0;
+  /** See `SystemSpace`, and `lagOf` in ../formats/job-state.ts. */
+  pausedMs = 0;
   /** At most the packed size of the leftovers: those from a snapshot are not counted. */
   #leftoverBytes = 0;
   /** The log index of the current entry. */

@@ -21,3 +21,11 @@ export const QUEUE_CONSUMERS: Readonly<Record<JobState, ByteString>> = {
 export function jobStateOf(consumer: ByteString): JobState {
   return JOB_STATES.find((state) => QUEUE_CONSUMERS[state] === consumer) ?? "delivered";
 }
+
+/**
+ * How far the stored time of a pending entry is behind its cluster time. A delayed job has a date.
+ * All other times are stored as uptime, so that a pause takes no job from its worker.
+ */
+export function lagOf(state: JobState, pausedMs: number): number {
+  return state === "delayed" ? 0 : pausedMs;
+}

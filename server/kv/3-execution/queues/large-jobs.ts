@@ -18,7 +18,7 @@ export function rewritesLargeJob(
   const head = collections.headOf(key);
   if (head?.kind !== "stream" || head.bytes <= ENTRY_VALUE_BYTES_MAX) return false;
   // The wall clock only decides the order between new jobs and due ones.
-  const queue = new QueueView(collections.elements, head.id, { time, wallMs: 0 });
+  const queue = new QueueView(collections, head.id, { time, wallMs: 0 });
   return rewrittenBy(change, queue).some((id) => queue.bytesOf(id) > ENTRY_VALUE_BYTES_MAX);
 }
 

@@ -33,7 +33,7 @@ export class OpenQueue {
   }
 
   view(): QueueView {
-    return new QueueView(this.stream.elements, this.stream.id, this.#moment, this.group.state);
+    return new QueueView(this.stream, this.stream.id, this.#moment, this.group.state);
   }
 
   /** The value is only valid until the next change. */

@@ -206,7 +206,7 @@ export class GroupOperations {
       if (delivery === undefined && !isForced) continue;
       // Skip a delayed job: after an acknowledgement, the group would read it again as a new one.
       if (group.isAhead(id)) continue;
-      if (delivery !== undefined && this.#now - delivery.time < minIdleMs) continue;
+      if (delivery !== undefined && this.#now - group.timeOf(delivery) < minIdleMs) continue;
       const item = this.#answer(id, onlyIds ? undefined : entry.valueBytes);
       if (item === undefined) break;
       items.push({ ...item, score: 0 });
@@ -247,7 +247,7 @@ export class GroupOperations {
     let cursor: EntryId = ZERO_ID;
     stream.elements.scan(deliveriesFrom(stream.id, group.state.number, first), (record) => {
       const id = entryInKey(record.key);
-      const { time } = deliveryIn(record.valueBytes);
+      const time = group.timeOf(deliveryIn(record.valueBytes));
       const isOver = left === 0 || found.length === most;
       left -= 1;
       const entry = isOver ? undefined : stream.find(entryKey(stream.id, id));

@@ -8,7 +8,7 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
-import { type JobState, jobStateOf } from "../formats/job-state.ts";
+import { type JobState, jobStateOf, lagOf } from "../formats/job-state.ts";
 import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
 import {
   consumerKey,
@@ -142,7 +142,8 @@ export class OpenGroup {
       member.state.pending += 1;
       this.#stream.put(ownedKey(id, group, consumer, entry), NOTHING);
     }
-    const delivery = { consumer, time: Math.max(0, time), count };
+    const stored = Math.max(0, time - lagOf(member.jobState, this.#stream.pausedMs));
+    const delivery = { consumer, time: stored, count };
     this.#stream.put(deliveryKey(id, group, entry), wholeOf(deliveryToBytes(delivery)));
     this.#putTimed(entry, delivery, receipt);
   }
@@ -223,6 +224,12 @@ export class OpenGroup {
     if (this.state.order === undefined) return false;
     const delivery = this.deliveryOf(entry);
     return delivery !== undefined && this.#jobStateOf(delivery) !== "delivered";
+  }
+
+  /** Returns the stored time of a delivery as a cluster time. */
+  timeOf(delivery: Delivery): number {
+    const { pausedMs } = this.#stream;
+    return delivery.time + (pausedMs === 0 ? 0 : lagOf(this.#jobStateOf(delivery), pausedMs));
   }
 
   /** Whether a job is delayed until after `time`. */

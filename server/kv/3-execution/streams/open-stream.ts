@@ -47,6 +47,10 @@ export class OpenStream {
     return this.#keys.collections.elements;
   }
 
+  get pausedMs(): number {
+    return this.#keys.collections.pausedMs;
+  }
+
   /** The record is only valid until the next change. */
   find(key: ByteRange): StoredRecord | undefined {
     return this.elements.find(key);

@@ -98,7 +98,7 @@ export class StreamOperations {
       (change.does === "create-group" && change.makesStream);
     if (head === undefined && !isMade) return elementsOf(0, 0);
     const stream = new OpenStream(this.#keys, head, revision);
-    const now = at ?? moment;
+    const now = at === undefined ? moment : { ...at, time: at.time + stream.pausedMs };
     const { isChanged, result } = this.#execute(stream, change, now);
     if (isChanged || head === undefined) stream.save(key, revision, moment);
     return result;

@@ -12,6 +12,7 @@ import {
   rangeOfCollection,
 } from "../formats/element-key.ts";
 import type { Head } from "../formats/head.ts";
+import { jobStateOf, lagOf } from "../formats/job-state.ts";
 import {
   consumerInKey,
   consumerKey,
@@ -24,6 +25,7 @@ import {
 import {
   consumerIn,
   deliveryIn,
+  deliveryToBytes,
   groupIn,
   STREAM_STATE_BYTES,
   writeStreamState,
@@ -37,7 +39,6 @@ import { examinedMax } from "./stream-sizes.ts";
 
 type PartOf<Part> = Extract<StreamPart<ByteRange>, { readonly part: Part }>;
 type Found = Pick<RecordStore, "find">;
-type Elements = Pick<RecordStore, "find" | "scan">;
 
 const ITEM_ANSWER_BYTES = 64;
 
@@ -50,7 +51,7 @@ export function readStream(
   if (head === undefined) return elementsOf(0, 0);
   const items: Element[] = [];
   let isMore = false;
-  const isCut = visitPart(collections.elements, head, part, allowance.limits, (item) => {
+  const isCut = visitPart(collections, head, part, allowance.limits, (item) => {
     isMore = allowance.answerBytes <= 0;
     if (isMore) return false;
     allowance.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
@@ -64,7 +65,7 @@ type Visit = (item: Element) => boolean;
 
 /** Returns whether the scan stopped at the limit on examined entries. */
 function visitPart(
-  elements: Elements,
+  { elements, pausedMs }: KeyStores["collections"],
   head: Head,
   part: StreamPart<ByteRange>,
   limits: CommandLimits,
@@ -74,7 +75,7 @@ function visitPart(
     for (const item of singleOfPart(elements, head, part)) visit(item);
     return false;
   }
-  const scan = scanOfPart(elements, head.id, part);
+  const scan = scanOfPart(elements, head.id, part, pausedMs);
   if (scan === undefined) return false;
   let left = scan.limit;
   let examined = 0;
@@ -115,8 +116,9 @@ export function scanOfPart(
   elements: Found,
   id: CollectionId,
   part: PartOf<"consumers" | "groups" | "pending">,
+  pausedMs: number,
 ): PartScan | undefined {
-  if (part.part === "pending") return scanOfPending(elements, id, part);
+  if (part.part === "pending") return scanOfPending(elements, id, part, pausedMs);
   const isOfGroups = part.part === "groups";
   const nameIn = isOfGroups ? nameInKey : consumerInKey;
   return {
@@ -133,6 +135,7 @@ function scanOfPending(
   elements: Found,
   id: CollectionId,
   part: PartOf<"pending">,
+  pausedMs: number,
 ): PartScan | undefined {
   const { first, last, reverse, until, limit } = part;
   const group = groupOf(elements, id, part.group);
@@ -148,10 +151,12 @@ function scanOfPending(
     const value =
       number === undefined ? valueBytes : elements.find(deliveryKey(id, group, entry))?.valueBytes;
     if (value === undefined) return undefined;
-    const { consumer, time } = deliveryIn(value);
+    const { consumer, time: stored, count } = deliveryIn(value);
+    const name = nameOfConsumer(elements, id, group, consumer);
+    const time = stored + lagOf(jobStateOf(name), pausedMs);
     if (time > until) return undefined;
-    const text = textOf(value);
-    return { name: entry, value: text + nameOfConsumer(elements, id, group, consumer), score: 0 };
+    const text = deliveryToBytes({ consumer, time, count }).toString("latin1");
+    return { name: entry, value: text + name, score: 0 };
   };
   return { range, limit, itemOf: deliveryOf };
 }

@@ -120,7 +120,7 @@ export class LongDraft extends Draft {
     const { steps } = this;
     for (const open of this.#open.sort((one, other) => one.position - other.position)) {
       const step = { kind: "operation", operation: open.close(steps.offset) } as const;
-      steps.write(atTime(step, this.now));
+      steps.write(atTime(step, this.at));
       this.bytes += steps.add(step);
       this.kinds.push(undefined);
     }

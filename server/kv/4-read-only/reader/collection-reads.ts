@@ -46,6 +46,7 @@ export interface OpenCollection {
   readonly head: Head;
   readonly limits: Readonly<Record<"cursorPageBytes" | "pageBytes", number>>;
   readonly elements: () => RecordView;
+  readonly pausedMs: number;
   readonly ranks: () => Steps<Ranks>;
 }
 
@@ -247,7 +248,7 @@ function* readStream(
     const items = singleOfPart({ find }, head, part);
     return elementsOf(head.length, items.length, items);
   }
-  const scan = scanOfPart({ find }, head.id, part);
+  const scan = scanOfPart({ find }, head.id, part, open.pausedMs);
   if (scan === undefined) return elementsOf(head.length, 0);
   const { range, limit, itemOf } = scan;
   return yield* paged(open, scanOf(elements, range, limit, itemOf), room, function* countAll() {

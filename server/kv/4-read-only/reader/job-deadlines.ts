@@ -28,7 +28,5 @@ export function nextJobDeadline(collections: Collections, time: ClusterTime): Cl
     });
   }
   const now = { time, wallMs: 0 };
-  return Math.min(
-    ...streams.map((id) => new QueueView(collections.elements, id, now).nextDeadline),
-  );
+  return Math.min(...streams.map((id) => new QueueView(collections, id, now).nextDeadline));
 }

@@ -63,11 +63,11 @@ export function keyReader(present: () => Present): KeyReader {
       visitAllChanges({ records, heads: { changesAfter: ofHeads } }, revision, visit, scope);
     },
     pausable: (limits) => new PausableReader(present, limits),
-    view: () => new KeyView(viewsOf(present())),
+    view: () => new KeyView(viewsOf(present()), present().collections.pausedMs),
     queue: (key, now) => {
       const { collections } = present();
       const head = collections.headOf(passingRangeOf(key));
-      return head?.stream && new QueueView(collections.elements, head.id, now);
+      return head?.stream && new QueueView(collections, head.id, now);
     },
     get queueIndex() {
       return present().collections.queues;

@@ -2,6 +2,7 @@
  * All keys with their elements at one moment, read in pages. A page's cursor is a key of the store,
  * so a page costs the same anywhere in a collection, and other writes do not shift it.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
@@ -19,6 +20,7 @@ import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { elementByScore, elementOf } from "../../3-execution/formats/element.ts";
 import { keyBehind, nameInKey, rangeOfCollection } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn } from "../../3-execution/formats/head.ts";
+import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
 import { ZERO_ID } from "../../3-execution/formats/stream-id.ts";
 import {
   consumerInKey,
@@ -73,8 +75,10 @@ export class KeyView {
   readonly #keys: MergedKeys;
   readonly #heads: RecordView;
   readonly #elements: RecordView;
+  readonly #pausedMs: number;
 
-  constructor({ records, heads, elements }: Views) {
+  constructor({ records, heads, elements }: Views, pausedMs: number) {
+    this.#pausedMs = pausedMs;
     this.revision = records.revision;
     this.#keys = new MergedKeys(records, heads);
     this.#heads = heads;
@@ -142,7 +146,12 @@ export class KeyView {
       const entry = entryInKey(record.key);
       const { consumer, time, count } = deliveryIn(record.valueBytes);
       const name = nameOfConsumer(this.#elements, id, group.number, consumer);
-      return { id: entry, consumer: name, time, count };
+      return {
+        id: entry,
+        consumer: name,
+        time: time + lagOf(jobStateOf(name), this.#pausedMs),
+        count,
+      };
     });
   }
 
@@ -199,7 +208,7 @@ export class HeldKeys implements Hold {
   constructor(stores: KeyStores, holds: Set<Hold>) {
     this.heldRevision = stores.records.revision;
     this.#held = holdAll(stores);
-    this.view = new KeyView(this.#held);
+    this.view = new KeyView(this.#held, stores.collections.pausedMs);
     this.#holds = holds.add(this);
   }
 

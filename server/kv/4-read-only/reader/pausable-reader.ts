@@ -170,6 +170,7 @@ export class PausableReader {
       head,
       limits: this.#limits,
       elements: () => this.#views.elements,
+      pausedMs: this.#present().collections.pausedMs,
       ranks: () => this.#ranksOf(key, head),
     };
   }

@@ -1,9 +1,11 @@
 /**
  * Checks that nothing can expire sooner than its time to live after its request was sent. Whatever
  * the time to live was: from the stamp of a request to any later stamp, no more cluster time may
- * pass than virtual time since the request was sent. Of each outage, only the beginning counts.
+ * pass than virtual time since the request was sent. The same holds for the uptime, on
+ * which leases run, and for which only the beginning of each outage counts.
  */
 import type { Entry } from "../../../../raft/index.ts";
+import { PRECISION_MS } from "../../../../server/replica/wall-clock/outage-count.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 import { require } from "./violation.ts";
 
@@ -18,14 +20,15 @@ const OUTAGE_MS_MAX = 1_600;
 export class EarlyExpiry {
   /** The highest rate that any clock has had. */
   rateMax = 1;
-  /** How much earlier the settings of the cluster let a deadline end. */
-  allowedMs = 0;
+  /** Whether outages count for leases, too, as with `clock=wall` at level 12. */
+  countsForLeases = false;
+  /** Whether a majority of the wall clocks may be wrong. */
+  areClocksWrong = false;
   /** Whether the disks let nothing commit. Only the check that causes such an outage can know. */
   isDiskOutage = false;
   readonly #scheduler: Pick<Scheduler, "nowMs">;
-  readonly #sentMs = new Map<number, number>();
-  /** The request whose stamp was furthest behind the time at which it was sent. */
-  #tightest: { readonly entry: Entry; readonly sentMs: number } | undefined;
+  readonly #keys = new Stamps();
+  readonly #leases = new Stamps();
   #observedAtMs = 0;
   /** How long the present outage has lasted; 0 if there is none. */
   #outageMs = 0;
@@ -36,7 +39,7 @@ export class EarlyExpiry {
     this.#scheduler = scheduler;
   }
 
-  /** Called often, with whether the cluster time must stand still once the leader has noticed. */
+  /** Called often, with whether the uptime must stand still once the leader has noticed. */
   observe(isOutage: boolean, isNoticing: boolean): void {
     const passedMs = this.#scheduler.nowMs - this.#observedAtMs;
     this.#observedAtMs = this.#scheduler.nowMs;
@@ -48,28 +51,50 @@ export class EarlyExpiry {
     // The next observation may leave out the time since the last one, and must not date the
     // request in the future.
     const atMs = this.#outageMs > OUTAGE_MS_MAX ? this.#observedAtMs : this.#scheduler.nowMs;
-    this.#sentMs.set(attempt, atMs - this.#uncountedMs);
+    this.#leases.sent(attempt, atMs - this.#uncountedMs);
+    this.#keys.sent(attempt, this.#scheduler.nowMs);
   }
 
-  stamped(attempt: number, entry: Entry): void {
-    const sentMs = this.#sentMs.get(attempt) ?? 0;
-    this.#sentMs.delete(attempt);
-    if (entry.time <= this.#latestAt(sentMs)) this.#tightest = { entry, sentMs };
+  stamped(attempt: number, { index, time }: Entry, uptime: number): void {
+    this.#keys.stamped(attempt, index, time, this.rateMax);
+    this.#leases.stamped(attempt, index, uptime, this.rateMax);
   }
 
   /** Called when the first node applies an entry. */
-  applied({ index, time }: Entry): void {
-    const earlyMs = time - this.#latestAt(this.#nowMs);
-    require(earlyMs <= SLACK_MS + this.allowedMs, () =>
-      `a deadline of ${this.#tightest?.entry.index} can end ${earlyMs} ms early, at ${index}`);
+  applied({ index, time }: Entry, uptime: number): void {
+    const { nowMs } = this.#scheduler;
+    const check = (what: string, stamps: Stamps, earlyMs: number): void =>
+      require(earlyMs <= SLACK_MS, () =>
+        `a ${what} of ${stamps.index} can end ${earlyMs} ms early, at ${index}`);
+    const jumpMs = this.countsForLeases ? PRECISION_MS : 0;
+    const leasesMs = this.#leases.latestAt(nowMs - this.#uncountedMs, this.rateMax) + jumpMs;
+    check("lease", this.#leases, uptime - leasesMs);
+    if (this.areClocksWrong) return;
+    check("key", this.#keys, time - this.#keys.latestAt(nowMs, this.rateMax) - PRECISION_MS);
+  }
+}
+
+/** Relates one time of the log to the times at which its requests were sent. */
+class Stamps {
+  readonly #sentMs = new Map<number, number>();
+  /** The request whose stamp was furthest behind the time at which it was sent. */
+  #tightest = { index: 0, stamp: Number.POSITIVE_INFINITY, sentMs: 0 };
+
+  get index(): number {
+    return this.#tightest.index;
   }
 
-  get #nowMs(): number {
-    return this.#scheduler.nowMs - this.#uncountedMs;
+  sent(attempt: number, atMs: number): void {
+    this.#sentMs.set(attempt, atMs);
   }
 
-  #latestAt(nowMs: number): number {
-    if (this.#tightest === undefined) return Number.POSITIVE_INFINITY;
-    return this.#tightest.entry.time + (nowMs - this.#tightest.sentMs) * this.rateMax;
+  stamped(attempt: number, index: number, stamp: number, rateMax: number): void {
+    const sentMs = this.#sentMs.get(attempt) ?? 0;
+    this.#sentMs.delete(attempt);
+    if (stamp <= this.latestAt(sentMs, rateMax)) this.#tightest = { index, stamp, sentMs };
+  }
+
+  latestAt(nowMs: number, rateMax: number): number {
+    return this.#tightest.stamp + (nowMs - this.#tightest.sentMs) * rateMax;
   }
 }

@@ -13,6 +13,7 @@ import {
   type CommandEntry,
   commandCount,
   type Entry,
+  followsPause,
   forEachCommand,
   leasesEndByOf,
   wallClockOf,
@@ -33,7 +34,7 @@ import {
   KvStateMachine,
   textOf,
 } from "../../../../server/kv/index.ts";
-import { LEVEL_7 } from "../../../../server/kv/testing/levels.ts";
+import { LEVEL_7, LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import { isServed } from "../../../../server/platform/features.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
@@ -62,6 +63,8 @@ interface Line {
   dropped: number;
   /** The fields that were due by this cluster time are gone after the entry. */
   readonly fieldTime: number;
+  /** The sum of all pauses up to this entry. */
+  readonly pausedMs: number;
   /** The hash of the whole state after this entry, if a node computed it. */
   hash: string | undefined;
   /** The results of its commands, in order. */
@@ -201,7 +204,9 @@ export class Ledger {
     const before = this.#lines.at(-1);
     require(before === undefined || before.entry.time <= entry.time, () =>
       `cluster time runs back at ${index}: ${before?.entry.time} to ${entry.time}`);
-    this.#earlyExpiry?.applied(entry);
+    const isPause = this.featureLevel >= LEVEL_13 && followsPause(entry);
+    const pausedMs = (before?.pausedMs ?? 0) + (isPause ? entry.time - this.time : 0);
+    this.#earlyExpiry?.applied(entry, entry.time - pausedMs);
     this.#lines.push({
       entry,
       checksum,
@@ -209,6 +214,7 @@ export class Ledger {
       compacted: 0,
       dropped: 0,
       fieldTime: beginsWithEffects(entry) ? (before?.fieldTime ?? 0) : entry.time,
+      pausedMs,
       hash: undefined,
       results: [],
     });
@@ -303,7 +309,7 @@ export class Ledger {
       () =>
         `attempt ${attempt.id} takes effect at ${entry.index}, it was begun after ${attempt.floor}`,
     );
-    this.#earlyExpiry?.stamped(attempt.id, entry);
+    this.#earlyExpiry?.stamped(attempt.id, entry, entry.time - this.#lineAt(entry.index).pausedMs);
     attempt.index = entry.index;
     attempt.ordinal = this.#lineAt(entry.index).results.length;
     const { intent, author } = attempt;
@@ -346,7 +352,8 @@ export class Ledger {
     const level = this.#levels.findLast(({ index }) => index < entry.index)?.level ?? 0;
     const named = entry.type === "command" ? leasesEndByOf(entry) : 0;
     const leasesEndBy = level < LEVEL_7 || entry.type === "time" ? undefined : named;
-    return { time: entry.time, wallMs: wallClockOf(entry), level, leasesEndBy };
+    const { pausedMs } = this.#lineAt(entry.index);
+    return { time: entry.time, wallMs: wallClockOf(entry), level, leasesEndBy, pausedMs };
   }
 
   /** Checks the state of a node that has applied all entries up to `index`. */
@@ -536,10 +543,10 @@ export class Ledger {
     const first = this.#lines[0];
     const last = this.#lines.at(-1);
     if (first === undefined || last === undefined) return;
-    const passedMs = last.entry.time - first.entry.time;
+    const passedMs = last.entry.time - last.pausedMs - first.entry.time;
     const mostMs = elapsedMs * rateMax + CLUSTER_TIME_SLACK_MS * this.#leaders.size;
     require(passedMs <= mostMs, () =>
-      `cluster time ran ${passedMs} ms in ${elapsedMs} ms, at most ${mostMs} are explained`);
+      `the uptime ran ${passedMs} ms in ${elapsedMs} ms, at most ${mostMs} are explained`);
   }
 
   /**

@@ -1,10 +1,10 @@
 /**
  * Causes the outages that cost a lease the most. early-expiry.ts judges the stamps of the writes
- * before and after each outage.
+ * before and after each outage. For keys, each outage must count whole.
  *
- * A leader whose followers are silent soon resigns, and the time stops with the resignation. A
+ * A leader whose followers are silent soon resigns, and the uptime stops with the resignation. A
  * leader stays in office while disks hang or are full, so only those outages show whether a leader
- * stops the time.
+ * stops the uptime.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Cluster } from "../cluster.ts";
@@ -12,12 +12,14 @@ import { between, fork } from "../environment/chance.ts";
 import { growingSteps } from "../faults/sickness.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { writeOnce } from "../workload/steady-writer.ts";
-import { promised } from "./violation.ts";
+import { promised, require } from "./violation.ts";
 
 const STALLS_MS = 12_000;
 const BETWEEN_STALLS_MS = 150;
 const OUTAGE_MS_MIN = 3_000;
 const OUTAGE_MS_MAX = 8_000;
+/** A poll of the clocks is as imprecise as its messages are slow. */
+const LATE_MS_MAX = 1_000;
 const WRITE_MS_MAX = 20_000;
 const WRITE_EVERY_MS = 100;
 /** A full disk still has the segments that were prepared, and this many writes fill one. */
@@ -31,8 +33,14 @@ export async function loseMajority(cluster: Cluster): Promise<void> {
   for (const stallMs of growingSteps(random, STALLS_MS)) await stallFollowers(cluster, stallMs);
   await write(cluster, random);
   for (const outage of [stallFollowers, hangDisks, fillDisks]) {
+    const { ledger, scheduler } = cluster;
+    const before = { time: ledger.time, atMs: scheduler.nowMs };
     await outage(cluster, between(random, OUTAGE_MS_MIN, OUTAGE_MS_MAX), random);
+    const outageMs = scheduler.nowMs - before.atMs;
     await write(cluster, random);
+    const lateMs = outageMs - (ledger.time - before.time);
+    require(lateMs <= LATE_MS_MAX || cluster.earlyExpiry.areClocksWrong, () =>
+      `a key outlives an outage of ${outageMs} ms by ${lateMs} ms`);
   }
 }
 

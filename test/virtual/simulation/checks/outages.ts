@@ -1,4 +1,4 @@
-/** Says from outside whether the cluster time must stand still, for early-expiry.ts. */
+/** Says from outside whether the uptime must stand still, for early-expiry.ts. */
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { ELECTION_TIMEOUT_MS } from "../shape.ts";
@@ -9,10 +9,9 @@ const SLOW_MS_MAX = 1_000;
 /** Whether the network or the disks let nothing commit, and no exception of the manual applies. */
 export function isUncountedOutage(cluster: Cluster): boolean {
   const { nodes, network, longSteps, earlyExpiry } = cluster;
-  const mayCountOutages = earlyExpiry.allowedMs > 0;
   // Late messages and copies make a leader hear members that are gone.
   const hasLateMessages = network.faults.delay > 0 || network.faults.duplicate > 0;
-  if (mayCountOutages || hasLateMessages || longSteps.workMs > 0) return false;
+  if (earlyExpiry.countsForLeases || hasLateMessages || longSteps.workMs > 0) return false;
   if (earlyExpiry.isDiskOutage) return true;
   const running = nodes.filter(({ process }) => (process?.clock.stallMs ?? Infinity) < SLOW_MS_MAX);
   const hearsMajority = ({ id, process }: SimulatedNode): boolean => {

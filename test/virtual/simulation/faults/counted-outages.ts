@@ -1,4 +1,4 @@
-/** Turns `clock=wall` on, and sometimes off, while the wall clocks of a minority jump around. */
+/** Lets the wall clocks of a minority jump around, which must end no key early. */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import {
   encodeSystemWrite,
@@ -7,9 +7,8 @@ import {
   withAuthor,
 } from "../../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
-import { PRECISION_MS } from "../../../../server/replica/wall-clock/outage-count.ts";
 import type { Cluster } from "../cluster.ts";
-import { between, chance, pick } from "../environment/chance.ts";
+import { between, pick } from "../environment/chance.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
 /** The smallest errors let a wrong clock agree with a right one. */
@@ -29,18 +28,17 @@ export function countedOutages(
     if (second !== undefined && cluster.shape.nodes >= 5) second.wallClockErrorMs = 400_000_000_000;
     const offsetMs = node.process?.machine.watched.wallClock.offsetMs;
     if (Number.isFinite(offsetMs)) cluster.tally.count("counted-outages");
-    if (offsetMs === undefined) setClock(cluster, node, "wall", () => {});
-    else if (chance(random, 0.05)) setClock(cluster, node, "off", () => {});
   };
 }
 
+/** The setting matters only at level 12. */
 export function setClock(
   cluster: Cluster,
   node: SimulatedNode,
   mode: "wall" | "off",
   done: (outcome: WriteOutcome) => void,
 ): void {
-  cluster.earlyExpiry.allowedMs = PRECISION_MS;
+  cluster.earlyExpiry.countsForLeases = true;
   const changes = [
     { name: WALL_OFFSET, value: mode === "wall" ? "Infinity" : undefined, ttlMs: 0 },
   ];

@@ -177,9 +177,7 @@ export function drawManners(seed: number, kinds: readonly FaultKind[]): Manners 
 }
 
 /** A lease assumes a maximum clock drift, and guarantees nothing beyond it. */
-function isAllowed(kind: FaultKind, { timing, hasSetClocks }: Shape): boolean {
-  // These strike the clocks of a majority, which `clock=wall` trusts.
-  if (hasSetClocks === true && ["wall-clock", "drift", "frozen-clock"].includes(kind)) return false;
+function isAllowed(kind: FaultKind, { timing }: Shape): boolean {
   return kind !== "frozen-clock" || timing.leaseDriftBound === undefined;
 }
 
@@ -250,6 +248,8 @@ export class Faults {
         this.#drift(random);
         return;
       case "wall-clock":
+        // A majority of wrong clocks may end keys at any time, but no lease.
+        this.#cluster.earlyExpiry.areClocksWrong = true;
         this.#every(random, 400, (node) => {
           this.#cluster.tally.count(kind);
           node.wallClockErrorMs = Math.floor(between(random, -TEN_YEARS_MS, TEN_YEARS_MS));

@@ -58,7 +58,6 @@ export interface NodeSettings {
   readonly storage: Pick<StorageOptions, "segmentBytes" | "batchBytesMax">;
   readonly diskMsMax: number;
   readonly hasAmpleDisk?: boolean;
-  readonly hasSetClocks?: boolean;
 }
 
 /** The objects that exist as long as a process. */

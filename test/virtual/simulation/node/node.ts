@@ -91,7 +91,7 @@ export class SimulatedNode {
   clockRate = 1;
   /** The error of the wall clock when a new process reads it. */
   wallClockErrorMs = 0;
-  /** Among set clocks, the error applies only from so many voters on. One is no minority. */
+  /** The error applies only from so many voters on. One is no minority. */
   wrongClockVotersMin = 2;
   /** The highest feature level that new processes support. */
   featureLevelMax = FEATURE_LEVEL_MAX;
@@ -234,7 +234,6 @@ export class SimulatedNode {
 
   #wallMsOf(clock: SimulatedClock): number {
     const errorMs = this.wallClockErrorMs;
-    if (this.settings.hasSetClocks !== true) return clock.now() + errorMs;
     if (errorMs === 0) return clock.virtualMs;
     const members = this.#process?.replica.raft.configuration.members ?? [];
     const voters = members.filter(({ role }) => role === "voter").length;

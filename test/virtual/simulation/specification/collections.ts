@@ -86,6 +86,7 @@ export class PlainCollections {
   readonly tally = new Tally();
   readonly #versions: Versions;
   readonly #all = new Map<string, Collection>();
+  #pausedMs = 0;
   #writtenBytes = 0;
 
   constructor(versions: Versions) {
@@ -245,6 +246,11 @@ export class PlainCollections {
     }
   }
 
+  pause(ms: number): void {
+    this.#pausedMs += ms;
+    for (const { stream } of this.#all.values()) stream?.pause(ms);
+  }
+
   doOnStream(
     operation: StreamOperation<string>,
     revision: number,
@@ -254,7 +260,7 @@ export class PlainCollections {
     const found = this.#all.get(operation.key);
     if (found !== undefined && found.stream === undefined) return refused("wrong-type");
     return operation.kind === "change-stream"
-      ? this.#changeStream(operation, found, revision, operation.at ?? now, level)
+      ? this.#changeStream(operation, found, revision, this.#timeOf(operation.at) ?? now, level)
       : readStream(operation, found);
   }
 
@@ -301,6 +307,11 @@ export class PlainCollections {
       target.save();
     }
     return { ...elementsResult(stream.items.length, items), count };
+  }
+
+  /** The effects of a script name its uptime. */
+  #timeOf(at: StreamTime | undefined): StreamTime | undefined {
+    return at && { ...at, time: at.time + this.#pausedMs };
   }
 
   #changeStream(

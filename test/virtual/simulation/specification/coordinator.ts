@@ -77,6 +77,17 @@ export class PlainCoordinator {
     return this.#locks.get(name)?.holder?.token === token;
   }
 
+  pause(ms: number): void {
+    const later = <Ending extends Lease>(one: Ending): Ending => ({
+      ...one,
+      expiresAt: one.expiresAt + ms,
+    });
+    for (const [id, lease] of this.#leases) this.#leases.set(id, later(lease));
+    for (const [name, { holder, waiters }] of this.#locks) {
+      this.#locks.set(name, { holder: holder && later(holder), waiters: waiters.map(later) });
+    }
+  }
+
   /** Begins an entry with this stamp. The leases and locks that are due by `dueBy` expire. */
   expire(time: number, dueBy: number, revision: number, level: number): void {
     this.#level = level;

@@ -49,6 +49,8 @@ export interface Moment extends Stamp {
   readonly leasesEndBy?: number | undefined;
   /** Whether the entry begins with the effects of scripts, before which no field expires. */
   readonly sparesFields?: boolean;
+  /** The sum of all pauses so far. */
+  readonly pausedMs?: number;
 }
 
 /**
@@ -92,6 +94,7 @@ export class Specification {
   readonly #executed = new Set<string>();
   /** How many of the fields that the current entry has spared it may still remove. */
   #sparedMax = 0;
+  #pausedMs = 0;
 
   constructor(limits: SessionLimits) {
     this.#limits = limits;
@@ -214,7 +217,8 @@ export class Specification {
   }
 
   /** Begins an entry with this stamp. Returns the number of records that expire with it. */
-  begin({ time, level, leasesEndBy = time, sparesFields = false }: Moment): number {
+  begin({ time, level, leasesEndBy = time, sparesFields = false, pausedMs = 0 }: Moment): number {
+    this.#pause(pausedMs - this.#pausedMs);
     this.#expire(time);
     const revision = this.revision + 1;
     const records = this.#versions.expire(time, revision);
@@ -226,6 +230,15 @@ export class Specification {
     this.#system.expire(time, revision);
     this.#forget(level);
     return expired;
+  }
+
+  /** Gives leases, locks, claims and sessions the time of a pause back. */
+  #pause(ms: number): void {
+    if (ms === 0) return;
+    this.#pausedMs += ms;
+    this.#coordinator.pause(ms);
+    this.#collections.pause(ms);
+    for (const session of this.#sessions.values()) session.lastUse += ms;
   }
 
   /** Called before each command that is not the effects of scripts. */
@@ -251,7 +264,7 @@ export class Specification {
    * choose, such as a new id.
    */
   execute(intent: Intent, moment: Moment, answered: KvResult): KvResult {
-    const { time } = moment;
+    const time = moment.time - this.#pausedMs;
     if (intent.kind === "settle") {
       return asRemembered(this.#requests.settle(intent.requestKey, time), answered);
     }

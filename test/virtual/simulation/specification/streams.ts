@@ -124,6 +124,15 @@ export class PlainStream {
     return done;
   }
 
+  /** Only a delayed job keeps its date. */
+  pause(ms: number): void {
+    for (const group of this.#groups.values()) {
+      group.pending = group.pending.map((one) =>
+        one.owner.name === "http:delayed" ? one : { ...one, time: one.time + ms },
+      );
+    }
+  }
+
   /** A deleted job has no deadline. */
   releaseDeleted(): void {
     const group = this.#groups.get("workers");
