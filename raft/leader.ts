@@ -125,7 +125,9 @@ export function advanceCommit(state: NodeState, leader: LeaderRole): void {
   log.commitTo(reached);
   for (let index = before + 1; index <= reached; index++) {
     const entry = log.entry(index);
-    if (entry !== undefined) leader.uncommittedBytes -= entryBytes(entry);
+    if (entry === undefined) continue;
+    leader.uncommittedBytes -= entryBytes(entry);
+    leader.pauses?.committed(entry);
   }
   if (!configurations.isVoter(state.id) && configurations.currentIndex <= reached) {
     stepDownAfterRemoval(state, leader);

@@ -66,6 +66,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   whole: same({ kind: "trusted" }),
   transferLeadership: other("hands over"),
   stopTime: other("stops the time"),
+  namePauses: other("names its pauses"),
   keepTimeRunning: other("keeps the time running"),
   jumpTime: other("lets the time jump"),
   worked: other("has worked"),

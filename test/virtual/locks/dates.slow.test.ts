@@ -41,9 +41,16 @@ function processOf(cluster: Cluster) {
   return nextLeader(cluster).process ?? assert.fail();
 }
 
+/** Runs until the moment at which the leader would open its ports. */
+function newCluster(nodes: number): Cluster {
+  const cluster = calmCluster(1, nodes);
+  runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
+  return cluster;
+}
+
 test("The first write of a new cluster ends at its date, although an outage follows at once", () => {
   for (const nodes of [1, 3]) {
-    const cluster = calmCluster(1, nodes);
+    const cluster = newCluster(nodes);
     write(cluster, put("first"));
     for (const node of cluster.nodes) node.crash("nothing");
     cluster.scheduler.runFor(OUTAGE_MS);
@@ -54,7 +61,7 @@ test("The first write of a new cluster ends at its date, although an outage foll
 });
 
 test("Clocks and outages use no revision", () => {
-  const cluster = calmCluster(1);
+  const cluster = newCluster(3);
   write(cluster, put("first", HOUR_MS));
   for (const node of cluster.nodes) node.crash("everything");
   cluster.scheduler.runFor(OUTAGE_MS);
@@ -88,7 +95,7 @@ for (const [name, outage] of Object.entries(OUTAGES)) {
     const claimed = (limit: number, hasReceipts: boolean): number => {
       const rest = { bytesMax: 1_000, onlyPending: false, deadLetter: undefined };
       const result = change({ does: "claim", visibilityMs: TTL_MS, hasReceipts, limit, ...rest });
-      return result.kind === "elements" ? result.count : assert.fail(result.kind);
+      return result.kind === "elements" ? result.items.length : assert.fail(result.kind);
     };
     for (const delayMs of [0, 0, TTL_MS]) {
       change({ does: "add", value: packFields(["value", "job"]), delayMs });

@@ -30,6 +30,8 @@ const SEEDS = [1, 2, 3].slice(0, sized(1, 3));
 const NOTICE_MS = 1_500;
 /** How far the log may be behind the cluster time. */
 const UNLOGGED_MS = 5_000;
+/** The same while a lease is near its end. */
+const UNLOGGED_LEASE_MS = 1_000;
 
 for (const [name, outage] of Object.entries(OUTAGES)) {
   test(`a key ends, and leases, locks and waiters keep their time when ${name}`, () => {
@@ -39,7 +41,11 @@ for (const [name, outage] of Object.entries(OUTAGES)) {
       outage(holders);
       write(holders.cluster, put("free 2"));
       assert.deepEqual(holders.alive(), LEASES);
-      holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_MS + NOTICE_MS, LEASES);
+      holders.assertEnds(
+        TTL_MS / 2 - NOTICE_MS,
+        TTL_MS / 2 + UNLOGGED_LEASE_MS + NOTICE_MS,
+        LEASES,
+      );
     }
   });
 
@@ -48,7 +54,7 @@ for (const [name, outage] of Object.entries(OUTAGES)) {
       const holders = new Holders(seed, 3, LEVEL_12);
       holders.run(TTL_MS / 2);
       outage(holders);
-      holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_MS + NOTICE_MS);
+      holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_LEASE_MS + NOTICE_MS);
     }
   });
 }
@@ -71,7 +77,11 @@ test("repeated outages each cost only the time until they are noticed", () => {
       holders.run(1_000);
     }
     const leftMs = TTL_MS - outages * 1_000;
-    holders.assertEnds(leftMs - outages * NOTICE_MS, leftMs + NOTICE_MS, LEASES);
+    holders.assertEnds(
+      leftMs - outages * NOTICE_MS,
+      leftMs + outages * UNLOGGED_LEASE_MS + NOTICE_MS,
+      LEASES,
+    );
   }
 });
 
@@ -79,7 +89,7 @@ test("a restart of all nodes gives back no more time than the log was behind", (
   const holders = new Holders(1);
   holders.run(TTL_MS - 3_000);
   holders.kill(holders.cluster.nodes, OUTAGE_MS);
-  holders.assertEnds(3_000 - NOTICE_MS, 3_000 + UNLOGGED_MS, LEASES);
+  holders.assertEnds(3_000 - NOTICE_MS, 3_000 + UNLOGGED_LEASE_MS + 100, LEASES);
 });
 
 test("a node that missed the leader of an idle cluster does not turn the time back", () => {
@@ -87,12 +97,7 @@ test("a node that missed the leader of an idle cluster does not turn the time ba
     const holders = new Holders(seed);
     const leader = nextLeader(holders.cluster);
     holders.cutOff(holders.followers.slice(1), TTL_MS - 3_000, () => leader.crash("everything"));
-    nextLeader(holders.cluster);
-    holders.run(3_000);
-    assert.deepEqual(holders.alive(), LEASES, "the key has ended at its date");
-    // A leader's first entry gives leases the time back that the log was behind.
-    holders.run(UNLOGGED_MS + NOTICE_MS);
-    assert.deepEqual(holders.alive(), []);
+    holders.assertEnds(3_000 - NOTICE_MS, 3_000 + NOTICE_MS);
   }
 });
 
@@ -133,7 +138,7 @@ for (const state of ["delayed", "claimed"] as const) {
     cluster.scheduler.runFor(TTL_MS - 2_000);
     for (const node of cluster.nodes) node.crash("everything");
     for (const node of cluster.nodes) node.start();
-    cluster.scheduler.runFor(2_000 + UNLOGGED_MS + NOTICE_MS);
+    cluster.scheduler.runFor(2_000 + 2 * UNLOGGED_MS + NOTICE_MS);
     write(cluster, { kind: "operation", operation: { kind: "get", key: "free 1" } });
     assert.ok(reader().clusterTime >= hiddenAt + TTL_MS, "the job is due");
 

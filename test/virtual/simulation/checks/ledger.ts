@@ -13,9 +13,9 @@ import {
   type CommandEntry,
   commandCount,
   type Entry,
-  followsPause,
   forEachCommand,
   leasesEndByOf,
+  pauseBefore,
   wallClockOf,
 } from "../../../../raft/index.ts";
 import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
@@ -204,8 +204,8 @@ export class Ledger {
     const before = this.#lines.at(-1);
     require(before === undefined || before.entry.time <= entry.time, () =>
       `cluster time runs back at ${index}: ${before?.entry.time} to ${entry.time}`);
-    const isPause = this.featureLevel >= LEVEL_13 && followsPause(entry);
-    const pausedMs = (before?.pausedMs ?? 0) + (isPause ? entry.time - this.time : 0);
+    const pauseMs = this.featureLevel >= LEVEL_13 ? pauseBefore(entry, this.time) : 0;
+    const pausedMs = (before?.pausedMs ?? 0) + pauseMs;
     this.#earlyExpiry?.applied(entry, entry.time - pausedMs);
     this.#lines.push({
       entry,

@@ -123,7 +123,8 @@ export class PlainSystem {
     const succeeded = compares.every(
       ({ name, revision }) => (this.#notes.get(name)?.revision ?? 0) === revision,
     );
-    if (succeeded) {
+    // The leader's note about the clocks uses no revision.
+    if (succeeded && changes[0]?.name !== "setting/clock-offset-ms") {
       const revision = this.#versions.revision + 1;
       for (const { name, value, ttlMs } of changes) {
         if (value === undefined) this.#notes.delete(name);
