@@ -19,6 +19,11 @@ export class Pauses {
     this.#after = lastIndex;
   }
 
+  /** The ended pauses that no committed entry names. */
+  get uncommittedMs(): number {
+    return this.#uncommittedMs + this.#unnamedMs;
+  }
+
   begin(now: ClusterTime): void {
     this.#since ??= now;
   }
@@ -54,6 +59,6 @@ export class Pauses {
 
   /** Returns the pauses that have ended since the first uncommitted entry was appended. */
   after(first: Entry): number {
-    return this.#uncommittedMs - (first.index > this.#after ? pauseOf(first) : 0) + this.#unnamedMs;
+    return this.uncommittedMs - (first.index > this.#after ? pauseOf(first) : 0);
   }
 }

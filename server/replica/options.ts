@@ -33,6 +33,8 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   readonly hash: StateHash;
   /** The feature level, which determines the effect of entries, and which an entry can raise. */
   readonly featureLevel: number;
+  /** `pauseMs`: a pause that is not applied yet, and will move the deadlines of leases. */
+  nextDeadline(pauseMs?: number): ClusterTime | undefined;
   /** Returns the commands that the state machine needs at this time. Called on a leader. */
   wanted?(now: ClusterTime): readonly Uint8Array[];
   /** `roomBytes`: how much of the result of a long entry is needed on this node. */

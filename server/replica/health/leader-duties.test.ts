@@ -43,6 +43,7 @@ class Bench {
         status: () => ({ id: SELF, progress: [followerAt(2, 5), followerAt(3, 6)] }),
         clusterTime: () => 100,
         lastTime: 0,
+        uncommittedPauseMs: 0,
         stopTime: () => {
           this.timesStopped += 1;
         },

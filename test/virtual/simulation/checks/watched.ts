@@ -170,8 +170,8 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#machine.nextPassiveDeadline(after);
   }
 
-  nextDeadline(): number | undefined {
-    return this.#machine.nextDeadline();
+  nextDeadline(pauseMs?: number): number | undefined {
+    return this.#machine.nextDeadline(pauseMs);
   }
 
   wanted(now: ClusterTime): readonly Uint8Array[] {
