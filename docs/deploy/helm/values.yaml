@@ -4,7 +4,7 @@
 found: false
 # Creates a new cluster from this backup, s3://BUCKET/NAME. Only `helm install` acts on this.
 restore: ""
-# Turns the backup's clock=wall off, so that keys get back the time that they had left.
+# Gives keys back the time that they had left in the backup, also those that have expired since.
 restoreClockOff: false
 
 # 1 to 7. Remove the members with `raft-kv member remove` before you lower it.

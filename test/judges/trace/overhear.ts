@@ -36,7 +36,7 @@ type Getter =
   | "hasGivenUpTransfer"
   | ("configurationIndex" | "isCommitUntold" | "awaitsCommit" | "isReplicating")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
-  | ("lastTime" | "snapshotMetadata" | "status" | "maySkipTo");
+  | ("lastTime" | "snapshotMetadata" | "status" | "maySkipTo" | "uncommittedPauseMs");
 type InputOf = (args: readonly unknown[], result: unknown) => Input;
 
 const other = (name: string): InputOf => {

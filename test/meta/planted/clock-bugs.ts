@@ -1,7 +1,8 @@
-/** Bugs in the counting of outages under `clock=wall`. */
+/** Bugs in the counting of outages. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 const TESTS = testFile("test/virtual/locks/wall-clock.slow.test.ts");
+const DATES = testFile("test/virtual/locks/dates.slow.test.ts");
 
 export const CLOCK_BUGS: readonly PlantedBug[] = [
   {
@@ -22,23 +23,23 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/wall-clock/outage-count.ts",
-        find: "highestMs - offsetMs <= PRECISION_MS || this.#store(highestMs, nowMs)",
-        replace: "highestMs !== offsetMs || this.#store(highestMs, nowMs)",
+        find: " && highestMs - storedMs <= PRECISION_MS",
+        replace: "",
       },
     ],
     finders: [TESTS],
   },
   {
     number: 215,
-    title: "an outage without agreeing clocks counts later",
+    title: "clocks that disagree count an outage by the one that is ahead",
     edits: [
       {
-        file: "server/replica/wall-clock/outage-count.ts",
-        find: " && this.#store(Number.POSITIVE_INFINITY, nowMs)",
-        replace: "",
+        file: "server/replica/wall-clock/clock-poll.ts",
+        find: "earliestMs: nowMs + earliestMs,",
+        replace: "earliestMs: nowMs + (isAgreed ? earliestMs : latestMs),",
       },
     ],
-    finders: [TESTS],
+    finders: [DATES],
   },
   {
     number: 216,
@@ -63,5 +64,29 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [TESTS],
+  },
+  {
+    number: 280,
+    title: "an outage ends a lease",
+    edits: [
+      {
+        file: "server/kv/3-execution/transaction/executor.ts",
+        find: "this.system.addPause(ms, this.revision);",
+        replace: "",
+      },
+    ],
+    finders: [simulation("lost-majority")],
+  },
+  {
+    number: 281,
+    title: "a key outlives an outage",
+    edits: [
+      {
+        file: "server/replica/wall-clock/outage-count.ts",
+        find: "if (this.isMeasuring && behindMs > 0) this.#jump(behindMs, nowMs);",
+        replace: "",
+      },
+    ],
+    finders: [simulation("lost-majority")],
   },
 ];

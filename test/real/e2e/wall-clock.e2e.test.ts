@@ -1,4 +1,4 @@
-/** `clock=wall` across a restore, with a real process and the commands that an operator types. */
+/** Dates across a restore, with a real process and the commands that an operator types. */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -19,10 +19,6 @@ test("A restore counts the time since the backup, unless it turns the clock off"
   await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
     const { directory } = cluster.node(1);
     const file = join(dirname(directory), "old.backup");
-    assert.equal(
-      (await type(cluster, "settings", "clock=wall")).output,
-      "tokens=off\nclock=wall\n",
-    );
     const writer = clientOf(cluster);
     await writer.put("token", "ann", { ttlMs: TTL_MS });
     const dueMs = await dateOfToken(cluster);
@@ -35,17 +31,12 @@ test("A restore counts the time since the backup, unless it turns the clock off"
       rmSync(directory, { recursive: true });
       cluster.start(1, ["--restore", file, ...flags]);
       const { clusterId } = await cluster.settled(PATIENCE_MS);
-      const kv = clientOf(cluster);
       const lateMs = (await dateOfToken(cluster)) - dueMs;
-      const { clock } = await kv.admin.settings();
-      await kv.close();
-      return { clusterId, clock, lateMs };
+      return { clusterId, lateMs };
     };
     const kept = await restored();
-    assert.equal(kept.clock, "wall");
     assert.ok(Math.abs(kept.lateMs) < 1_000, `the token is late by ${kept.lateMs} ms`);
     const off = await restored("--restore-clock", "off");
-    assert.equal(off.clock, undefined);
     assert.ok(off.lateMs >= 2_000, `the token is late by ${off.lateMs} ms`);
     assert.notEqual(off.clusterId, kept.clusterId, "members with different modes must not mix");
   });

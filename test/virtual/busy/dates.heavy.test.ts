@@ -1,13 +1,8 @@
 /** A date keeps its place in the cluster's time while its write waits, and never comes earlier. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  encodeRun,
-  encodeSystemWrite,
-  NODE_AUTHOR,
-  WALL_OFFSET,
-  withAuthor,
-} from "../../../server/kv/index.ts";
+import { encodeRun } from "../../../server/kv/index.ts";
+import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { MIB } from "../../../server/platform/limits.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, pushOf, resultOf, submit } from "../limits/long-work.ts";
@@ -104,7 +99,7 @@ test("A key whose date passes while its write waits expires at once", () => {
   assert.equal(leader.machine.reader.withCollections.get("dated"), undefined);
 });
 
-test("With clock=wall, only the node that has computed a deadline trusts it", () => {
+test("Only the node that has computed a deadline trusts it", () => {
   const cluster = new BusyCluster();
   const { leader, follower, scheduler } = cluster;
   const tick = (): void => {
@@ -112,8 +107,6 @@ test("With clock=wall, only the node that has computed a deadline trusts it", ()
     scheduler.after(5, tick);
   };
   tick();
-  const changes = [{ name: WALL_OFFSET, value: "Infinity", ttlMs: 0 }];
-  resultOf(cluster, leader, withAuthor(encodeSystemWrite({ compares: [], changes }), NODE_AUTHOR));
   cluster.until("the offset is known", () => Number.isFinite(follower.machine.wallClock.offsetMs));
   const lateMsOf = (deadline: number): number => write(cluster, follower, { deadline }).lateMs;
   assert.equal(lateMsOf(deadlineAt(follower) - 1_500), 0);
@@ -123,8 +116,8 @@ test("With clock=wall, only the node that has computed a deadline trusts it", ()
   assert.ok(lateMs >= 1_500 && lateMs < 1_800, `${lateMs} ms after the deadline`);
 });
 
-test("Without clock=wall, an outage still delays a date", () => {
-  const cluster = new BusyCluster();
+test("At level 12 without clock=wall, an outage delays a date", () => {
+  const cluster = new BusyCluster(3, LEVEL_12);
   const { leader } = cluster;
   const deadline = deadlineAt(leader);
   write(cluster, leader, { deadline });

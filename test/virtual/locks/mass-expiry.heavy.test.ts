@@ -1,4 +1,4 @@
-/** Under `clock=wall`, a leader must remove many keys before it serves, and each commit is slow. */
+/** With `clock=wall` at level 12, a leader removes many keys before it serves, by slow commits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -12,6 +12,7 @@ import {
   WALL_OFFSET,
   withAuthor,
 } from "../../../server/kv/index.ts";
+import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import type { GuardedCluster, GuardedNode } from "../divergence/guarded-cluster.ts";
 import { resultOf } from "../limits/long-work.ts";
 import { RedisCluster } from "../limits/redis-cluster.ts";
@@ -30,7 +31,7 @@ interface Answer {
 
 class ExpiringCluster extends RedisCluster {
   constructor() {
-    super(1);
+    super(1, LEVEL_12);
     this.#runWallClocks();
     this.setSystem(WALL_OFFSET, "Infinity");
     const sets = Array.from({ length: KEYS }, (_, at) => ["SET", `${at}`, "v", "PX", `${TTL_MS}`]);

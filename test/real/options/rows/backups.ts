@@ -15,11 +15,10 @@ import { assertTokensNeeded, get, put, writeEachWay } from "../writes.ts";
 
 const ADMIN = { token: ADMIN_TOKEN };
 
-/** A lost cluster with tokens and `clock=wall`. Its last write is not in the backup. */
+/** A lost cluster with tokens. Its last write is not in the backup. */
 const lost = shared(async (bench) => {
   const node = await bench.single({ adminTokenFile: writeAdminToken(bench) }, ADMIN);
   const door = node.doors.http;
-  await node.set({ clock: "wall" });
   await put(door, "saved", "in the backup");
   const dueMs = await putExpiring(door);
   const file = join(node.home, "store.backup");

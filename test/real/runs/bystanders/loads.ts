@@ -25,13 +25,13 @@ interface Needs {
   readonly mbitPerSecond?: number;
   /** A command of `raft-kv` that prepares the cluster. */
   readonly command?: readonly string[];
-  /** Whether a key must keep its date. Without `clock=wall`, slow commits may delay it. */
+  /** Whether a key must keep its date. */
   readonly keepsDates?: boolean;
 }
 
 export const NEEDS: Readonly<Partial<Record<LoadName, Needs>>> = {
   "thin-link": { mbitPerSecond: 8 },
-  dates: { mbitPerSecond: 28, command: ["settings", "clock=wall"], keepsDates: true },
+  dates: { mbitPerSecond: 28, keepsDates: true },
   cache: { command: ["quota", "page:", "--max-bytes", "20000000", "--evict", "allkeys"] },
 };
 
