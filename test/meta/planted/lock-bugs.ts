@@ -82,8 +82,8 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/health/leader-duties.ts",
-        find: "time < deadline && time - node.lastTime < unloggedMsMax",
-        replace: "time < deadline",
+        find: " || unloggedMs >= Math.max(leastMs, UNLOGGED_PART * (deadline - time))",
+        replace: "",
       },
     ],
     finders: [OUTAGES],

@@ -101,12 +101,7 @@ test("A key whose date passes while its write waits expires at once", () => {
 
 test("Only the node that has computed a deadline trusts it", () => {
   const cluster = new BusyCluster();
-  const { leader, follower, scheduler } = cluster;
-  const tick = (): void => {
-    for (const node of cluster.nodes) node.wallMs += 5;
-    scheduler.after(5, tick);
-  };
-  tick();
+  const { leader, follower } = cluster;
   cluster.until("the offset is known", () => Number.isFinite(follower.machine.wallClock.offsetMs));
   const lateMsOf = (deadline: number): number => write(cluster, follower, { deadline }).lateMs;
   assert.equal(lateMsOf(deadlineAt(follower) - 1_500), 0);

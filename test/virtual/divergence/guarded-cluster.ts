@@ -76,8 +76,7 @@ export class GuardedNode {
   readonly divergences: Divergence[] = [];
   /** The log lines about errors and changes of role. */
   readonly lines: string[] = [];
-  /** The wall clock stands still unless a test moves it. */
-  wallMs = WALL_CLOCK_MS;
+  wallClockErrorMs = 0;
   /** While this is set, the lock is in doubt, and each check waits here for its answer. */
   lockChecks: (() => void)[] | undefined;
   readonly #lock: ReplicaParts["lock"] = {
@@ -106,6 +105,10 @@ export class GuardedNode {
     this.#random = random;
     this.drive = new Drive(cluster.scheduler, random, 1);
     this.replica = this.#start();
+  }
+
+  get wallMs(): number {
+    return this.#cluster.wallMs + this.wallClockErrorMs;
   }
 
   /** The clock of the current process. */
@@ -346,6 +349,10 @@ export class GuardedCluster {
     this.nodes = ids.map((id) => new GuardedNode(id, this, random, this.members));
     this.until("a leader is elected", () => this.#leaders().length === 1);
     this.write(3);
+  }
+
+  get wallMs(): number {
+    return WALL_CLOCK_MS + Math.floor(this.scheduler.nowMs);
   }
 
   get stateBytesMax(): number {

@@ -32,7 +32,6 @@ interface Answer {
 class ExpiringCluster extends RedisCluster {
   constructor() {
     super(1, LEVEL_12);
-    this.#runWallClocks();
     this.setSystem(WALL_OFFSET, "Infinity");
     const sets = Array.from({ length: KEYS }, (_, at) => ["SET", `${at}`, "v", "PX", `${TTL_MS}`]);
     this.askAll(this.leader, sets);
@@ -41,11 +40,6 @@ class ExpiringCluster extends RedisCluster {
 
   override get logSizes(): GuardedCluster["logSizes"] {
     return { snapshotEntries: 1e9, segmentBytes: 4 * 1024 * 1024 };
-  }
-
-  #runWallClocks(): void {
-    for (const node of this.nodes) node.wallMs += 5;
-    this.scheduler.after(5, () => this.#runWallClocks());
   }
 
   setSystem(name: string, value: string, ttlMs = 0): void {
@@ -73,7 +67,7 @@ class ExpiringCluster extends RedisCluster {
 
   /** All machines sleep until the keys have expired. */
   sleep(): void {
-    for (const node of this.nodes) node.wallMs += 2 * TTL_MS;
+    for (const node of this.nodes) node.wallClockErrorMs += 2 * TTL_MS;
   }
 
   transferWhileKeysExpire(): void {
