@@ -20,6 +20,7 @@ import {
 import { encodePut, KvStateMachine, openMemoryStore } from "../../kv/index.ts";
 import { commandEntry, LogWriter } from "../../kv/testing/entries.ts";
 import { SystemClock } from "../../platform/clock.ts";
+import { RESTORED_LEVEL } from "../../platform/features.ts";
 import { readSurvivor } from "../repair/survivor-state.ts";
 import { backupFiles } from "./backup-files.ts";
 import { journalName } from "./journal.ts";
@@ -125,6 +126,16 @@ test("A restored directory has the backup's index and time, and the new members"
   const { index, term, time, configuration } = survey.snapshot?.metadata ?? assert.fail();
   assert.deepEqual([index, term, time], [INDEX, 0, CLUSTER_TIME]);
   assert.deepEqual(configuration.members, MEMBERS);
+});
+
+test("An older backup gets its dates from its time, unless the restore turns the clock off", async () => {
+  const file = saved("a.backup", archive(2));
+  await restore(file);
+  const { machine } = stateOf();
+  assert.equal(machine.featureLevel, RESTORED_LEVEL);
+  assert.equal(machine.wallClock.offsetMs, Date.parse("2026-01-31T12:00:02Z") - CLUSTER_TIME);
+  await restore(file, storageAt("off"), "off");
+  assert.equal(stateOf(storageAt("off")).machine.wallClock.offsetMs, Number.POSITIVE_INFINITY);
 });
 
 test("Members share an id and a log only if they restore the same backup alike", async () => {
