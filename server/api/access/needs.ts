@@ -52,6 +52,7 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
     case "evict":
     case "part":
       return first(["admin"], isMet);
+    case "expire":
     case "open-session":
     case "close-session":
     case "settle":

@@ -136,6 +136,7 @@ export type ExecutableCommand =
           | "coordination"
           | "drop-values"
           | "evict"
+          | "expire"
           | "lease"
           | "nested"
           | "part"

@@ -13,13 +13,13 @@ import { encodeDelete, encodeOperation, encodeRun, withRequestFingerprint } from
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
-import { encodeEviction } from "./wide-command.ts";
+import { encodeEviction, encodeExpiry } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "968981e2b388ee97" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "681045822c363808" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "6819b9fef5f696de" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "5cee80bc788c8f17" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "d2ace53893aa3021" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ec4cf4119786f6d1" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -78,6 +78,19 @@ test("the operations on queues keep their format of feature level 7 (seed 7)", (
 test("an eviction keeps its format of feature level 8", () => {
   const command = encodeEviction([{ key: keyIn(1, "k"), revision: 7 }]);
   assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");
+});
+
+test("an expiry of scopes keeps its format of feature level 13", () => {
+  const command = encodeExpiry([
+    { kind: "key", key: keyIn(1, "k") },
+    { kind: "fields", key: "h", names: ["f"] },
+    { kind: "whole", key: "h" },
+    { kind: "range", start: "a", end: "b", withFields: true },
+  ]);
+  assert.equal(
+    command.toString("hex"),
+    "040d00000000030e40040000000001086b0101006801000000010000006602010068030101006101010062",
+  );
 });
 
 test("a failure and a move of single jobs keep their format of feature level 8", () => {

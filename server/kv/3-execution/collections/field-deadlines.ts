@@ -8,7 +8,7 @@
  */
 
 import { type ByteRange, newRange, pooledCopyOf } from "../../1-store/bytes/byte-range.ts";
-import type { KeyRange } from "../../1-store/records/record-store.ts";
+import { type KeyRange, nthByScan, type RecordView } from "../../1-store/records/record-store.ts";
 import { deadlineOfField, scoreBytes } from "../formats/element.ts";
 import {
   boundOfScore,
@@ -63,6 +63,13 @@ export function removeDueFields(
   }
   head.length -= due.length;
   return due.length;
+}
+
+/** Whether every field of a hash is due. The number of fields does not affect the cost. */
+export function areAllDue(elements: RecordView, head: Head, now: number): boolean {
+  if (head.deadlines?.count !== head.length) return false;
+  const later = { start: boundOfScore(head.id, now, true), end: dueBy(head, Infinity).end };
+  return nthByScan(elements, later, 0) === undefined;
 }
 
 /** Makes the head's `earliest` exact. */

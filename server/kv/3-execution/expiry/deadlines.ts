@@ -22,7 +22,12 @@ export interface Expiring {
   countIn(database: number): number;
 }
 
-export class Deadlines implements EndingRecords, Expiring {
+export interface DueIndex extends Expiring {
+  /** Returns copies of a database's first keys that are due or have a due field, by deadline. */
+  dueIn(database: number, now: number, weightMax: number): readonly ByteRange[];
+}
+
+export class Deadlines implements EndingRecords, DueIndex {
   /** The usage of quotas, which counts all records, whether they expire or not. */
   readonly usage: Usage;
   readonly wantedLength: number | undefined;
@@ -78,8 +83,18 @@ export class Deadlines implements EndingRecords, Expiring {
   }
 
   countIn(database: number): number {
-    const found = [this, ...this.#others].find((one) => one.#database === database);
+    const found = this.#indexOf(database);
     return found === undefined ? 0 : (found.#counted?.size ?? found.#count);
+  }
+
+  dueIn(database: number, now: number, weightMax: number): readonly ByteRange[] {
+    const found = this.#indexOf(database);
+    const names = found === undefined ? [] : found.#byDeadline.upTo(now, weightMax);
+    return names.map((name) => rangeIn(database, name));
+  }
+
+  #indexOf(database: number): Deadlines | undefined {
+    return [this, ...this.#others].find((one) => one.#database === database);
   }
 
   get wantsAll(): boolean {

@@ -35,10 +35,12 @@ import {
   type Rows,
   zero,
 } from "./row.ts";
+import { touchesFields, touchesKey, touchesPicked, touchesWritten } from "./touched.ts";
 
 export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   elements: {
     ...READING,
+    touched: touchesPicked,
     refusal(keys, { key, of, pick }, head, limits) {
       if (isOtherThan(of, keys, key, head)) return "wrong-type";
       return namesIn(pick) > limits.elementsMax ? "too-many-keys" : undefined;
@@ -49,6 +51,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
   rank: {
     ...READING,
+    touched: ({ key, of }) => [{ kind: of === "hash" ? "whole" : "key", key }],
     refusal: (keys, { key, of }, head) =>
       isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
     bound: oneRank,
@@ -57,6 +60,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
   describe: {
     ...READING,
+    touched: touchesKey,
     refusal: none,
     bound: oneRecord,
     cost: NO_COST,
@@ -65,6 +69,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   "set-elements": {
     ...EDITING,
     named: ({ elements }) => elements.length,
+    touched: (operation) => touchesWritten(operation, operation.elements),
     refusal(keys, operation, head, limits) {
       const { key, of, replaces, elements } = operation;
       if (isOtherThan(of, keys, key, head) && replaces !== true) return "wrong-type";
@@ -86,6 +91,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   "add-to-element": {
     ...EDITING,
     named: one,
+    touched: ({ key, name }) => touchesFields(key, [name]),
     refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
       if (isOtherThan(of, keys, key, head) || !isWritableByName(operation)) return "wrong-type";
@@ -110,6 +116,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   take: {
     ...EDITING,
     named: ({ pick }) => (pick.by === "name" ? pick.names.length : 1),
+    touched: touchesPicked,
     refusal(keys, { key, of, pick }, head, limits) {
       // Streams are only changed by operations of their own.
       if (isOtherThan(of, keys, key, head) || of === "stream") return "wrong-type";

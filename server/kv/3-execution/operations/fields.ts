@@ -25,6 +25,7 @@ import { boundOfElements } from "./bound.ts";
 import { isTooLarge } from "./collections.ts";
 import { grownByRemoval } from "./grown.ts";
 import { EDITING, NO_COST, OVERDRAWN, type Rows, zero } from "./row.ts";
+import { touchesFields, touchesWritten } from "./touched.ts";
 
 /** The field itself, and the records of its old and its new deadline. */
 const CHANGES_PER_FIELD = 1 + 2 * RECORDS_PER_DEADLINE;
@@ -33,6 +34,7 @@ export const FIELD_ROWS: Rows<FieldOperation<unknown>["kind"]> = {
   "set-fields": {
     ...EDITING,
     named: ({ fields }) => fields.length,
+    touched: (operation) => touchesWritten(operation, operation.fields),
     refusal(keys, { key, replaces, fields }, head, limits) {
       if (isOtherThan("hash", keys, key, head) && !replaces) return "wrong-type";
       if (fields.length > limits.elementsMax) return "too-many-keys";
@@ -60,6 +62,7 @@ export const FIELD_ROWS: Rows<FieldOperation<unknown>["kind"]> = {
   "expire-fields": {
     ...EDITING,
     named: ({ names }) => names.length,
+    touched: ({ key, names }) => touchesFields(key, names),
     refusal(keys, { key, names }, head, limits) {
       if (isOtherThan("hash", keys, key, head)) return "wrong-type";
       return names.length > limits.elementsMax ? "too-many-keys" : undefined;

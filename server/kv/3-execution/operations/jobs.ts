@@ -14,12 +14,14 @@ import { refusalOfKey } from "../queues/queue-limits.ts";
 import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
 import { unbounded } from "./bound.ts";
 import { EDITING, NO_COST, one, ownKey, type Rows, zero } from "./row.ts";
+import { touchesKey } from "./touched.ts";
 
 export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   "add-job": {
     rights: ({ key }) => [{ right: "add", keys: { key } }],
     writtenKeys: ownKey,
     named: one,
+    touched: touchesKey,
     refusal: (keys, { key, value }, _head, limits) =>
       lengthOf(value) > limits.elementBytesMax ? "too-large" : refusalOfKey(keys, key, true),
     bound: unbounded,
@@ -34,6 +36,7 @@ export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
   "acknowledge-job": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: (keys, operation) => (heldJob(keys, operation) ? undefined : "claim-lost"),
     bound: unbounded,
     createdBytes: zero,

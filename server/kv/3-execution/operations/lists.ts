@@ -28,6 +28,7 @@ import {
   type Rows,
   zero,
 } from "./row.ts";
+import { touchesBoth, touchesKey } from "./touched.ts";
 
 type Move = MoveItemOperation<ByteRange>;
 
@@ -35,6 +36,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   push: {
     ...EDITING,
     named: ({ values }) => values.length,
+    touched: touchesKey,
     refusal(keys, { key, values }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       if (values.length > limits.elementsMax) return "too-many-keys";
@@ -53,6 +55,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     rights: movesKey,
     writtenKeys: bothKeys,
     named: one,
+    touched: touchesBoth,
     refusal(keys, { key, to }, head) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       if (head === undefined) return undefined;
@@ -67,6 +70,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   "set-item": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
       if (head === undefined) return "no-such-key";
@@ -85,6 +89,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   "insert-item": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal(keys, { key, value }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
       return isTooLarge(value, limits) ? "too-large" : undefined;
@@ -101,6 +106,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   "remove-items": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: (keys, { key }, head) =>
       isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
     bound: unbounded,
@@ -119,6 +125,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   trim: {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
       const isPossible =

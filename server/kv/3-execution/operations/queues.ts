@@ -7,12 +7,14 @@ import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
 import { unbounded } from "./bound.ts";
 import { writesAndReadsKey } from "./rights.ts";
 import { NO_COST, one, type Rows, zero } from "./row.ts";
+import { touchesKey } from "./touched.ts";
 
 export const QUEUE_ROWS: Rows<"change-queue"> = {
   "change-queue": {
     rights: (operation) => keysOfQueue(operation).flatMap((key) => writesAndReadsKey({ key })),
     writtenKeys: keysOfQueue,
     named: one,
+    touched: (operation) => keysOfQueue(operation).flatMap((key) => touchesKey({ key })),
     refusal: refusalInQueue,
     bound: unbounded,
     // No run has this operation. As a command of its own, see queues/large-jobs.ts.

@@ -7,6 +7,7 @@
  */
 
 import type { Features } from "../../../platform/features.ts";
+import type { DueScope } from "../../2-commands/command/due-scope.ts";
 import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
@@ -30,6 +31,8 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
   /** The single keys that the operation may write, the source before the target. */
   readonly writtenKeys: <Text>(operation: OperationOf<Kind, Text>) => readonly Text[];
+  /** Every key and field whose presence affects the operation. Due ones are removed before it. */
+  readonly touched: <Text>(operation: OperationOf<Kind, Text>) => readonly DueScope<Text>[];
   /** How many elements the operation lists for a change; 1 if it has no such list. */
   readonly named: <Text>(operation: OperationOf<Kind, Text>) => number;
   /** Why the operation is refused. Called before any change; `head` is the key's collection. */

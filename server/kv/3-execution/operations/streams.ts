@@ -5,11 +5,13 @@ import { refusalOfRead, refusalOfWrite } from "../streams/stream-refusals.ts";
 import { changedInStream, examinedInStream, grownByStream } from "../streams/stream-sizes.ts";
 import { boundInStream, unbounded } from "./bound.ts";
 import { EDITING, NO_COST, READING, type Rows, zero } from "./row.ts";
+import { touchesKey } from "./touched.ts";
 
 export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
   "change-stream": {
     ...EDITING,
     named: ({ change }) => ("ids" in change ? change.ids.length : 1),
+    touched: touchesKey,
     refusal: refusalOfWrite,
     bound: boundInStream,
     createdBytes: zero,
@@ -20,6 +22,7 @@ export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
   },
   "read-stream": {
     ...READING,
+    touched: touchesKey,
     refusal: refusalOfRead,
     bound: unbounded,
     cost: { ...NO_COST, compared: examinedInStream },

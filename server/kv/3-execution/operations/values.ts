@@ -46,6 +46,7 @@ import {
   wouldWrite,
   zero,
 } from "./row.ts";
+import { touchesBoth, touchesKey, touchesRange } from "./touched.ts";
 
 /** The length of -9223372036854775808. */
 const INTEGER_BYTES_MAX = 20;
@@ -55,6 +56,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: overwritesKey,
     writtenKeys: ownKey,
     named: one,
+    touched: touchesKey,
     refusal: previousNeedsValue,
     bound: boundOfWrite,
     createdBytes: zero,
@@ -70,6 +72,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: overwritesKey,
     writtenKeys: ownKey,
     named: one,
+    touched: touchesKey,
     refusal: previousNeedsValue,
     bound: boundOfWrite,
     createdBytes: zero,
@@ -81,6 +84,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: ({ start, end }) => [{ right: "write", keys: { start, end } }],
     writtenKeys: noKey,
     named: one,
+    touched: touchesRange,
     refusal: none,
     bound: unbounded,
     createdBytes: zero,
@@ -91,6 +95,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   },
   get: {
     ...READING,
+    touched: touchesKey,
     refusal: needsValue,
     bound: oneValue,
     cost: NO_COST,
@@ -99,6 +104,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   range: {
     ...READING,
     rights: ({ start, end }) => [{ right: "read", keys: { start, end } }],
+    touched: touchesRange,
     refusal: none,
     bound: unbounded,
     cost: { ...NO_COST, ofValues: wouldScan },
@@ -107,6 +113,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   add: {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: needsValue,
     bound: oneRecord,
     createdBytes: zero,
@@ -126,6 +133,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   append: {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: needsValue,
     bound: growingValue,
     createdBytes: zero,
@@ -141,6 +149,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   "add-decimal": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: needsValue,
     bound: oneValue,
     createdBytes: zero,
@@ -155,6 +164,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   "set-range": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: needsValue,
     bound: growingValue,
     createdBytes: (keys, { key, offset }) => largeGap(keys, key, offset),
@@ -171,6 +181,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: writesKey,
     writtenKeys: ownKey,
     named: one,
+    touched: touchesKey,
     refusal: (_, { expiry }, head) =>
       head !== undefined && expiry.kind === "lease" ? "wrong-type" : undefined,
     bound: oneValue,
@@ -183,6 +194,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: copiesKey,
     writtenKeys: ({ to }) => [to],
     named: one,
+    touched: ({ key, to }) => [{ kind: "whole", key }, ...touchesKey({ key: to })],
     refusal(_keys, _operation, head, limits) {
       if (head === undefined) return undefined;
       const { elementsMax, writtenBytesMax } = limits;
@@ -204,6 +216,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: movesKey,
     writtenKeys: bothKeys,
     named: one,
+    touched: touchesBoth,
     refusal: none,
     bound: oneValue,
     createdBytes: lengthOfValue,
@@ -214,6 +227,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   "set-bit": {
     ...EDITING,
     named: one,
+    touched: touchesKey,
     refusal: needsValue,
     bound: growingValue,
     createdBytes: (keys, { key, offset }) => largeGap(keys, key, bytesUpTo(offset)),

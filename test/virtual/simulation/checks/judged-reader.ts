@@ -115,6 +115,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.countKeys(start, end);
   }
 
+  findDue(...asked: Parameters<KvReader["findDue"]>): ReturnType<KvReader["findDue"]> {
+    return this.#reader.findDue(...asked);
+  }
+
   evaluate(transaction: Transaction): ReturnType<KvReader["evaluate"]> {
     return this.#reader.evaluate(transaction);
   }

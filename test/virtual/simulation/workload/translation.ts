@@ -136,6 +136,7 @@ export function intentOf(command: Command): Intent {
       return { kind: command.kind, run: runOf(command.run) };
     case "compact":
     case "drop-values":
+    case "expire":
     case "evict":
     case "part":
     case "malformed":
