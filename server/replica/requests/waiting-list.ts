@@ -67,10 +67,11 @@ export class WaitingList<Result> {
     this.#deps.askTurn();
   }
 
-  /** Returns writes that were taken to the front. */
+  /** Returns taken writes to the front. Late ones are refused, since a tick may miss them. */
   putBack(writes: readonly Waiting<Result>[]): void {
     this.#writes = [...writes, ...this.#writes];
     for (const { command } of writes) this.#bytes += command.length;
+    this.refuseLate(this.#deps.requestClock.now());
     this.#deps.askTurn();
   }
 
