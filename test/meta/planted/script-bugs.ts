@@ -8,8 +8,8 @@ export const SCRIPT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/4-read-only/draft/draft.ts",
-        find: "postponed.execute(key);\n    return this.#execute(",
-        replace: "postponed.lastOf(key);\n    return this.#execute(",
+        find: "postponed.execute(key);\n    const step = ",
+        replace: "postponed.lastOf(key);\n    const step = ",
       },
     ],
     finders: [simulation()],

@@ -3,9 +3,9 @@
  * (docs/design/kv.md). From feature level 13 on.
  */
 
-import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, type Bytes, rangeOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer } from "../../1-store/bytes/bytes.ts";
 import { FLAG, type Format, list, optional, U32, union } from "../../1-store/bytes/format.ts";
-import type { ByteString } from "../../1-store/records/record.ts";
 import { BOUND, KEY, VALUE } from "./field-formats.ts";
 import type { Range } from "./operation.ts";
 
@@ -28,7 +28,7 @@ const DUE_SCOPE: Format<DueScope> = union("kind", {
 
 export const DUE_SCOPES: Format<readonly DueScope[]> = list(U32, DUE_SCOPE);
 
-export function scopeInRanges(scope: DueScope<ByteString | ByteRange>): DueScope {
+export function scopeInRanges(scope: DueScope<Bytes>): DueScope {
   if (scope.kind === "range") {
     const end = scope.end === undefined ? undefined : asRange(scope.end);
     return { ...scope, start: asRange(scope.start), end };
@@ -38,6 +38,7 @@ export function scopeInRanges(scope: DueScope<ByteString | ByteRange>): DueScope
   return { kind: "fields", key, names: scope.names.map(asRange) };
 }
 
-function asRange(text: ByteString | ByteRange): ByteRange {
-  return typeof text === "string" ? rangeOf(text) : text;
+function asRange(text: Bytes): ByteRange {
+  if (typeof text === "string") return rangeOf(text);
+  return text instanceof Uint8Array ? wholeOf(asBuffer(text)) : text;
 }

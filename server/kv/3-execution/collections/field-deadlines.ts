@@ -9,7 +9,7 @@
 
 import { type ByteRange, newRange, pooledCopyOf } from "../../1-store/bytes/byte-range.ts";
 import { type KeyRange, nthByScan, type RecordView } from "../../1-store/records/record-store.ts";
-import { deadlineOfField, scoreBytes } from "../formats/element.ts";
+import { deadlineOfField, partsOf, scoreBytes } from "../formats/element.ts";
 import {
   boundOfScore,
   keyByName,
@@ -63,6 +63,21 @@ export function removeDueFields(
   }
   head.length -= due.length;
   return due.length;
+}
+
+/** Returns copies of the names of the first fields that are due. */
+export function namesOfDueFields(
+  elements: RecordView,
+  head: Head,
+  now: number,
+  countMax: number,
+): readonly ByteRange[] {
+  const due: ByteRange[] = [];
+  elements.scan(dueBy(head, now), ({ key }) => due.push(pooledCopyOf(key)) < countMax);
+  return due.flatMap((byTime) => {
+    const field = elements.find(keyInOrder(head.id, "name", byTime));
+    return field === undefined ? [] : [pooledCopyOf(partsOf(field).name)];
+  });
 }
 
 /** Whether every field of a hash is due. The number of fields does not affect the cost. */

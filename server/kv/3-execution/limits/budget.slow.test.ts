@@ -14,9 +14,9 @@ import {
   encodeRun,
   encodeSystemWrite,
 } from "../../2-commands/command/wide-command.ts";
+import { NEEDS_LONG_ENTRY } from "../../2-commands/results/deferrals.ts";
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { Overlay } from "../../4-read-only/dry-run/overlay.ts";
-import { NEEDS_LONG_ENTRY } from "../../5-machine/budgeted-commands.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { inOnePart, partsOf } from "../../5-machine/staging.ts";
 import { captureChunks, commandEntry, LogWriter, restoreFrom } from "../../testing/entries.ts";

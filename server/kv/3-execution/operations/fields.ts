@@ -81,7 +81,8 @@ export const FIELD_ROWS: Rows<FieldOperation<unknown>["kind"]> = {
       const { keys, allowance, revision, head = newHead("hash", revision) } = execution;
       if (allowance.isOverdrawn) return OVERDRAWN;
       allowance.elements -= operation.names.length;
-      return new OpenHash(keys, operation.key, head, execution).expire(operation);
+      const hash = new OpenHash(keys, operation.key, head, execution);
+      return hash.expire(operation, keys.features.hasRemovalOnUse);
     },
   },
 };

@@ -9,7 +9,7 @@ import type {
   NestedOperation,
   NestedTransaction,
 } from "../../2-commands/command/nested-transaction.ts";
-import type { Operation, Transaction } from "../../2-commands/command/operation.ts";
+import type { Block, Operation, Step, Transaction } from "../../2-commands/command/operation.ts";
 import { rowOf } from "../operations/table.ts";
 import { touchesKey, touchesRange } from "../operations/touched.ts";
 
@@ -24,6 +24,15 @@ export function scopesOfTransaction<Text>(
   return [
     ...compares.flatMap((compare) => scopesOfKeys<Text>(compare)),
     ...[...whenMet, ...otherwise].flatMap((operation) => scopesOfOperation(operation)),
+  ];
+}
+
+export function scopesOfPart<Text>(part: Step<Text> | Block<Text>): readonly DueScope<Text>[] {
+  if (part.kind === "operation") return scopesOfOperation(part.operation);
+  if (part.kind === "transaction") return scopesOfTransaction(part.transaction);
+  return [
+    ...part.compares.flatMap((compare) => scopesOfKeys<Text>(compare)),
+    ...part.steps.flatMap((step) => scopesOfPart(step)),
   ];
 }
 

@@ -9,10 +9,12 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   LoadedStore,
   RecordNumbers,
+  RecordView,
   StoredRecord,
   Written,
 } from "../../1-store/records/record-store.ts";
 import { Collections } from "../../3-execution/collections/collections.ts";
+import { hasEnded } from "../../3-execution/collections/due-search.ts";
 import type { Deadlines } from "../../3-execution/expiry/deadlines.ts";
 import { type Head, headBytes, writeHead } from "../../3-execution/formats/head.ts";
 import { DraftRecord } from "./draft-record.ts";
@@ -43,6 +45,14 @@ class DecodedHead extends DraftRecord {
 }
 
 export class DraftHeads extends DraftStore {
+  /** The elements of the state. If they are given, a hash whose fields are all due is due. */
+  baseElements: RecordView | undefined;
+
+  protected override isDue(record: StoredRecord, now: number): boolean {
+    const elements = this.baseElements;
+    return elements === undefined ? super.isDue(record, now) : hasEnded(elements, record, now);
+  }
+
   putHead(key: ByteRange, head: Head, written: Written): StoredRecord {
     this.meterChange(key);
     return this.write(key, written, (numbers, text) => new DecodedHead(text, head, numbers));

@@ -33,6 +33,7 @@ import {
   type Written,
 } from "../../1-store/records/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../../1-store/records/version.ts";
+import { hasDeadlinePassed } from "../../3-execution/collections/due-search.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
 import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
@@ -299,9 +300,13 @@ export class DraftStore implements LoadedStore {
     throw new Error("a draft begins with the records of another store");
   }
 
+  protected isDue(record: StoredRecord, now: ClusterTime): boolean {
+    return hasDeadlinePassed(record, now);
+  }
+
   #alive(record: StoredRecord | undefined): StoredRecord | undefined {
     if (record === undefined) return undefined;
-    const isDue = record.expiresAt !== 0 && record.expiresAt <= this.#now;
+    const isDue = this.isDue(record, this.#now);
     this.hasSeenDue ||= isDue;
     return isDue ? undefined : record;
   }

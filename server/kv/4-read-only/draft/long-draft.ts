@@ -59,6 +59,7 @@ export class LongDraft extends Draft {
     const key = keyOf(step);
     if (step.kind !== "operation" || key === undefined) return false;
     const { operation } = step;
+    if (this.mayMeetDueFields(operation)) return false;
     const bytes = contentBytesOf(operation);
     const last = this.postponed.lastOf(key);
     if (last instanceof MergedStep && last.canJoin(operation, bytes)) {

@@ -26,6 +26,7 @@ import { budgetAt, DEFAULT_BUDGET } from "../../3-execution/limits/budget.ts";
 import { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { emptyRecords } from "../../3-execution/transaction/record-state.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
+import { DueRemovals } from "../../5-machine/due-removals.ts";
 import { LEVEL_6, LEVEL_8 } from "../../testing/levels.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { boundOf, namedIn } from "./bounds.ts";
@@ -65,7 +66,8 @@ class Recorder {
     if (command.kind !== "run" && command.kind !== "nested") return undefined;
     const executor = this.#executor;
     const index = ++this.#index;
-    const commands = Object.assign(new BudgetedCommands({ executor }), { isLong });
+    const due = new DueRemovals({ executor });
+    const commands = Object.assign(new BudgetedCommands({ executor }, due), { isLong });
     executor.begin({ time: index, wallMs: index, index, author: 0 });
     const result =
       command.kind === "run" ? commands.run(command) : commands.nested(command.transaction, 0);
