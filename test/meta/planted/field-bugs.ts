@@ -1,4 +1,4 @@
-/** Bugs in the deadlines of fields. */
+/** Bugs in the deadlines of fields, and in the removal of due keys. */
 import { type PlantedBug, simulation } from "./planted-bug.ts";
 
 export const FIELD_BUGS: readonly PlantedBug[] = [
@@ -42,8 +42,8 @@ export const FIELD_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/collections/field-deadlines.ts",
-        find: "dueBy(head, now)",
-        replace: "dueBy(head, now + 100)",
+        find: "collections.elements.scan(dueBy(head, now)",
+        replace: "collections.elements.scan(dueBy(head, now + 100)",
       },
     ],
     finders: [simulation()],
@@ -56,6 +56,18 @@ export const FIELD_BUGS: readonly PlantedBug[] = [
         file: "server/api/resp/fields/arguments.ts",
         find: 'untimed: "KEEPTTL", expiry: { kind: "keep" }',
         replace: 'untimed: "KEEPTTL", expiry: { kind: "none" }',
+      },
+    ],
+    finders: [simulation()],
+  },
+  {
+    number: 260,
+    title: "a write revives a due key",
+    edits: [
+      {
+        file: "server/kv/5-machine/due-removals.ts",
+        find: "return this.beforePart(command, isLong);",
+        replace: "return undefined;",
       },
     ],
     finders: [simulation()],

@@ -44,6 +44,7 @@ import { PlainStaging } from "../specification/staging.ts";
 import type { Page, PageRequest, ShownPage, ShownRecord } from "../specification/versions.ts";
 import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
 import { BANK, requireBalance } from "../workload/store-wishes.ts";
+import { scopesIn } from "../workload/wording.ts";
 import { AppliedBytes } from "./applied-bytes.ts";
 import type { EarlyExpiry } from "./early-expiry.ts";
 import { type Executing, GuardedRetries } from "./guarded-retries.ts";
@@ -255,6 +256,7 @@ export class Ledger {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     const victims = victimsIn(command);
+    const scopes = scopesIn(command);
     const own =
       closed === undefined
         ? ownSystemWriteIn(command)
@@ -262,6 +264,7 @@ export class Ledger {
     if (compaction?.kind === "compact") this.specification.compact(compaction.revision);
     else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
+    else if (scopes !== undefined) this.specification.removeDue(scopes, this.#momentOf(entry));
     else if (own === undefined) this.#judge(node, entry, command, result);
     else {
       const expected = this.specification.execute(own, this.#momentOf(entry), result);
@@ -296,7 +299,12 @@ export class Ledger {
       attempt.index === 0,
       () => `attempt ${attempt.id} stands in the log twice: ${attempt.index} and ${entry.index}`,
     );
-    if (result.kind === "deferred") return;
+    const { intent, author } = attempt;
+    const moment = { ...this.#momentOf(entry), isEffects: isEffects(command) };
+    if (result.kind === "deferred") {
+      this.specification.defer(author, intent, moment);
+      return;
+    }
     promised(
       "not-linearizable",
       attempt.outcome !== "not-applied",
@@ -312,8 +320,6 @@ export class Ledger {
     this.#earlyExpiry?.stamped(attempt.id, entry, entry.time - this.#lineAt(entry.index).pausedMs);
     attempt.index = entry.index;
     attempt.ordinal = this.#lineAt(entry.index).results.length;
-    const { intent, author } = attempt;
-    const moment = this.#momentOf(entry);
     const expected = this.specification.executeFor(author, intent, moment, result);
     promised(
       "not-linearizable",

@@ -149,6 +149,26 @@ export class PlainCollections {
     return gone.size;
   }
 
+  /** The keys that are due, or have a due field. */
+  dueKeys(time: number): readonly string[] {
+    return [...this.#all].flatMap(([key, one]) => (earliestOf(one) <= time ? [key] : []));
+  }
+
+  /** Removes a collection that has ended, or else the due fields that are meant. See due.ts. */
+  removeDue(key: string, isMeant: (name: string) => boolean, time: number, revision: number) {
+    const found = this.#all.get(key);
+    if (found === undefined || earliestOf(found) > time) return 0;
+    const due = deadlinesOf(found).filter(({ score }) => score <= time);
+    if ((found.expiresAt || Infinity) <= time || due.length === found.elements.length) {
+      this.remove(key, revision);
+      return 1;
+    }
+    const gone = new Set(due.filter(({ name }) => isMeant(name)));
+    const elements = found.elements.filter((one) => !gone.has(one));
+    if (gone.size > 0) this.#put(key, { ...found, elements }, revision);
+    return gone.size;
+  }
+
   remove(key: string, revision: number): void {
     if (this.#all.get(key)?.kind === "hash") this.hashes.note(key, [], revision);
     this.#all.delete(key);

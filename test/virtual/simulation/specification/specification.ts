@@ -11,11 +11,13 @@ import type { Run } from "../../../../server/kv/2-commands/command/operation.ts"
 import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import { ANSWER_BYTES_MAX } from "../../../../server/kv/3-execution/sessions/whole-answer.ts";
 import type { KvRecord, KvResult, SessionStamp } from "../../../../server/kv/index.ts";
+import { LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import { promised, require } from "../checks/violation.ts";
 import type { Tally } from "../tally.ts";
 import { bodyOf, type Intent, jsonOf } from "../workload/operation.ts";
 import { PlainCollections } from "./collections.ts";
 import { PlainCoordinator } from "./coordinator.ts";
+import { removeDue, type Scopes, scopesOf, scopesOfPart } from "./due.ts";
 import { PlainExecutor, type Stamp } from "./executor.ts";
 import type { HashHistory } from "./hash-history.ts";
 import { LIMITED_HASHES, withinQuota } from "./hash-quota.ts";
@@ -51,6 +53,8 @@ export interface Moment extends Stamp {
   readonly sparesFields?: boolean;
   /** The sum of all pauses so far. */
   readonly pausedMs?: number;
+  /** Whether the command is the effects of scripts. */
+  readonly isEffects?: boolean;
 }
 
 /**
@@ -226,8 +230,11 @@ export class Specification {
     const { collections, left } = this.#collections.expire(time, revision, most, sparesFields);
     const expired = records + collections;
     this.#sparedMax = sparesFields ? left : 0;
-    this.#coordinator.expire(time, leasesEndBy, revision, level);
-    this.#system.expire(time, revision);
+    // Keys and fields may use up all removals of the entry.
+    if (left > 0) {
+      this.#coordinator.expire(time, leasesEndBy, revision, level);
+      this.#system.expire(time, revision);
+    }
     this.#forget(level);
     return expired;
   }
@@ -249,12 +256,35 @@ export class Specification {
     this.fieldTally.count("fields: expired behind effects", fields);
   }
 
+  /** Removes what is due in the scopes, as before a command or for a read. */
+  removeDue(scopes: Scopes, { time, level }: Moment): KvResult {
+    const deleted =
+      level < LEVEL_13 ? 0 : removeDue(this.#versions, this.#collections, scopes, time);
+    this.fieldTally.count("due: removed on use", deleted);
+    return { kind: "deleted", deleted, revision: this.revision };
+  }
+
+  /** Only commands with a budget are deferred after the removals that precede them. */
+  defer(author: number, intent: Intent, moment: Moment): void {
+    if (!this.#mayWrite(author, moment)) return;
+    if (intent.kind === "nested") this.removeDue(scopesOf(intent), moment);
+    else if (intent.kind === "run") this.#removeDueFor(intent.run[0], moment);
+  }
+
+  #removeDueFor(part: Run<string>[number] | undefined, moment: Moment): void {
+    if (part !== undefined) this.removeDue(scopesOfPart(part, moment.isEffects === true), moment);
+  }
+
+  #mayWrite(author: number, { time, level }: Moment): boolean {
+    return this.#system.mayWrite(author, level < LEVEL_13 ? 0 : time);
+  }
+
   /**
    * Executes a command for the client with this token. The client must have one if the cluster
    * requires tokens.
    */
   executeFor(author: number, intent: Intent, moment: Moment, answered: KvResult): KvResult {
-    if (!this.#system.mayWrite(author)) return { kind: "refused", reason: "no-token", at: 0 };
+    if (!this.#mayWrite(author, moment)) return { kind: "refused", reason: "no-token", at: 0 };
     this.#versions.author = author;
     return this.execute(intent, moment, answered);
   }
@@ -265,6 +295,7 @@ export class Specification {
    */
   execute(intent: Intent, moment: Moment, answered: KvResult): KvResult {
     const time = moment.time - this.#pausedMs;
+    this.removeDue(scopesOf(intent), moment);
     if (intent.kind === "settle") {
       return asRemembered(this.#requests.settle(intent.requestKey, time), answered);
     }
@@ -343,7 +374,11 @@ export class Specification {
     const steps = run
       .slice(0, count)
       .map((step) => deliveringAtMost(this.#system.deliveredMax, step));
-    const { results } = this.#executor.run(steps, moment);
+    const results = steps.flatMap((step) => {
+      this.#removeDueFor(step, moment);
+      return this.#executor.run([step], moment).results;
+    });
+    this.#removeDueFor(run[count], moment);
     this.#forget(moment.level);
     return { kind: "run", results: [...results, ...refused] };
   }

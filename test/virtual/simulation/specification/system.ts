@@ -51,9 +51,13 @@ export class PlainSystem {
     return this.#notes.has("setting/tokens");
   }
 
-  mayWrite(author: number): boolean {
+  /** A token that is due at `time` does not count. */
+  mayWrite(author: number, time: number): boolean {
     if (!this.needsTokens) return true;
-    return [...this.#notes.keys()].some((name) => name.startsWith(`token/${author}/`));
+    return [...this.#notes].some(
+      ([name, { expiresAt }]) =>
+        name.startsWith(`token/${author}/`) && (expiresAt || Infinity) > time,
+    );
   }
 
   get #quotas(): readonly PlainQuota[] {

@@ -268,6 +268,11 @@ export class Versions {
     return expired.length;
   }
 
+  dueKeys(time: number): readonly string[] {
+    if (this.#nextDeadline > time) return [];
+    return [...this.#deadlines].flatMap(([key, deadline]) => (deadline <= time ? [key] : []));
+  }
+
   put(key: string, content: Content, revision: number): KvRecord {
     const current = this.find(key);
     const createRevision = current?.createRevision ?? revision;
@@ -343,7 +348,7 @@ export class Versions {
   }
 }
 
-function isBehind(key: string, { start, end }: Span): boolean {
+export function isBehind(key: string, { start, end }: Span): boolean {
   return end === undefined ? databaseOf(key) > databaseOf(start) : key >= end;
 }
 

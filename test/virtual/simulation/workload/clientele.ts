@@ -15,6 +15,7 @@ import { EarlyCaller } from "./early-caller.ts";
 import { FieldClient } from "./field-client.ts";
 import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
+import { MassClient } from "./mass-client.ts";
 import { Onlooker } from "./onlooker.ts";
 import { PipeClient } from "./pipe-client.ts";
 import { RedisClient } from "./redis-client.ts";
@@ -47,6 +48,8 @@ export interface Clientele {
   readonly scriptClients?: number;
   /** Whether a further client lets fields expire with the commands of Redis. */
   readonly hasFieldClient?: boolean;
+  /** Whether a further client lets more expire at once than an entry removes. */
+  readonly hasMassClient?: boolean;
 }
 
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
@@ -54,6 +57,7 @@ const LIBRARY_CHANCE = 1 / 6;
 const TOKENS_CHANCE = 0.15;
 const CACHE_CHANCE = 0.12;
 const FIELD_CLIENT_CHANCE = 0.4;
+const MASS_CLIENT_CHANCE = 0.1;
 const LARGE_CLIENTS = 2;
 /** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
 const PIPED_BYTES_MAX = 1024;
@@ -68,6 +72,7 @@ export function drawClientele(seed: number, clients: number): Clientele {
     hasCache: !usesTokens && chance(fork(seed, "cache"), CACHE_CHANCE),
     hasEarlyCaller: !usesTokens,
     hasFieldClient: !usesTokens && chance(fork(seed, "field client"), FIELD_CLIENT_CHANCE),
+    hasMassClient: !usesTokens && chance(fork(seed, "mass client"), MASS_CLIENT_CHANCE),
     habits: {
       lists: pick(random, [0, 0.1, 0.3]),
       store: pick(store, [0.2, 0.4, 0.6, 0.8]),
@@ -149,8 +154,9 @@ export function createClients(
   const earlyId = cacheId + 1 + scripts.length;
   const early = clientele.hasEarlyCaller === true ? [new EarlyCaller(earlyId, cluster, front)] : [];
   const fields = clientele.hasFieldClient === true ? [new FieldClient(earlyId + 1, cluster)] : [];
+  const mass = clientele.hasMassClient === true ? [new MassClient(earlyId + 2, cluster)] : [];
   const special = [redis, contenders, offices, workers, large, caches, scripts, early].flat();
-  return [others, pipes, watching, special, fields].flat();
+  return [others, pipes, watching, special, fields, mass].flat();
 }
 
 function scriptClientsOf(

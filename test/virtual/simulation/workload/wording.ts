@@ -1,7 +1,10 @@
 /** Operations and compares as in the log, but with strings instead of bytes. */
+
 import { unreachable } from "../../../../raft/index.ts";
 import { type ByteRange, textOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
 import type { ElementPick } from "../../../../server/kv/2-commands/command/collection-operation.ts";
+import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
+import type { DueScope } from "../../../../server/kv/2-commands/command/due-scope.ts";
 import type {
   Keys,
   NestedOperation,
@@ -176,4 +179,16 @@ function compareOf(compare: Compare): Compare<string> {
 
 function spanOf({ start, end }: Range<ByteRange>): Range<string> {
   return { start: textOf(start), end: end === undefined ? undefined : textOf(end) };
+}
+
+/** Returns undefined unless the command only removes what is due. */
+export function scopesIn(command: Uint8Array): readonly DueScope<string>[] | undefined {
+  const decoded = decodeCommand(command);
+  if (decoded.kind !== "expire") return undefined;
+  return decoded.scopes.map((scope) => {
+    if (scope.kind === "range") return { ...scope, ...spanOf(scope) };
+    const key = textOf(scope.key);
+    if (scope.kind !== "fields") return { kind: scope.kind, key };
+    return { kind: "fields", key, names: scope.names.map(textOf) };
+  });
 }
