@@ -126,6 +126,8 @@ export function serveMachine(
     status: statusSource({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
     alwaysForwards: isEmbedded,
+    clock,
+    timeoutMs: config.requestTimeoutMs,
   });
   return {
     gateway,

@@ -1,12 +1,13 @@
 /** The gateway of one mode: its replica, and the state on that replica. */
 import type { Member } from "../../raft/index.ts";
+import { type DueReadParts, DueReads } from "../api/due/due-reads.ts";
+import type { ClientRead } from "../api/due/shown.ts";
 import type { NodeGateway, ReadLog } from "../api/gateway.ts";
 import type { Clocks, KvReader, KvResult } from "../kv/index.ts";
 import type { MemberAnswer, MemberQuestion, Replica } from "../replica/index.ts";
 import type {
   ClientWrite,
   ReadOutcome,
-  ReadRequest,
   SharedConnection,
   WriteOutcome,
 } from "../replica/outcome.ts";
@@ -23,7 +24,9 @@ export type Answering = Pick<
     >
   >;
 
-interface Parts extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "status"> {
+interface Parts
+  extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "status">,
+    Pick<DueReadParts, "clock" | "timeoutMs"> {
   readonly replica: Answering;
   /** Absent where no entry is applied. */
   readonly onHandOver?: NodeGateway["onHandOver"];
@@ -39,6 +42,7 @@ export class ReplicaGateway implements NodeGateway {
   readonly status: NodeGateway["status"];
   readonly onHandOver: NodeGateway["onHandOver"];
   readonly #alwaysForwards: boolean;
+  readonly #reads: DueReads;
 
   constructor(parts: Parts) {
     this.replica = parts.replica;
@@ -48,6 +52,7 @@ export class ReplicaGateway implements NodeGateway {
     this.status = parts.status;
     this.onHandOver = parts.onHandOver ?? (() => {});
     this.#alwaysForwards = parts.alwaysForwards;
+    this.#reads = new DueReads({ ...parts, log: parts.replica });
   }
 
   submit(write: ClientWrite, done: (outcome: WriteOutcome) => void): void {
@@ -63,9 +68,9 @@ export class ReplicaGateway implements NodeGateway {
     this.replica.connectionAccepted?.();
   }
 
-  read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {
+  read(request: ClientRead, done: (outcome: ReadOutcome) => void): void {
     const mustForward = this.#alwaysForwards && !request.forward;
-    this.replica.read(mustForward ? { ...request, forward: true } : request, done);
+    this.#reads.read(mustForward ? { ...request, forward: true } : request, done);
   }
 
   askMembers(question: MemberQuestion, done: (answer: MemberAnswer) => void): void {

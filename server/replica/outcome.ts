@@ -126,9 +126,10 @@ export const WITHDRAWN = { kind: "not-applied", reason: "overloaded", leader: un
 
 /**
  * "beyond": the cluster has not reached `minRevision`. "behind": it could have reached it shortly,
- * but did not while the read waited.
+ * but did not while the read waited. "expiring": the due keys of the read were not all removed in
+ * time. "unremoved": the disk has no room for their removal (server/api/due/).
  */
-export type ReadRefusal = Refusal | "timeout" | "beyond" | "behind";
+export type ReadRefusal = Refusal | "timeout" | "beyond" | "behind" | "expiring" | "unremoved";
 
 export type ReadOutcome =
   /** `reader` may only be used now, during this turn. */

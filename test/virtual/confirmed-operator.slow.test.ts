@@ -6,6 +6,7 @@ import { EVERYBODY, Keyring } from "../../server/api/access/keyring.ts";
 import { memberStatus } from "../../server/node/member-status.ts";
 import { ReplicaGateway } from "../../server/node/replica-gateway.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
+import { ManualClock } from "../../storage/testing/manual-clock.ts";
 import {
   GuardedCluster,
   type GuardedNode,
@@ -26,6 +27,8 @@ function remove(id: number, through: GuardedNode): readonly MemberAnswer[] {
     clocks: through.clocks,
     status: () => memberStatus(through),
     alwaysForwards: false,
+    clock: new ManualClock(),
+    timeoutMs: 5_000,
   });
   const answers: MemberAnswer[] = [];
   new GuardedGateway(gateway, new Keyring(gateway), EVERYBODY).askMembers(

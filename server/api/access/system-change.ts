@@ -11,6 +11,7 @@ import {
   withAuthor,
 } from "../../kv/index.ts";
 import { countOverload, type ReadOutcome, type WriteOutcome } from "../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../due/shown.ts";
 import type { Gateway } from "../gateway.ts";
 
 const TRIES_MAX = 10;
@@ -47,7 +48,7 @@ export function changeSystem<Refusal>(
   done: (changed: Changed<Refusal>) => void,
   triesLeft = TRIES_MAX,
 ): void {
-  gateway.read({ consistency: "linearizable", minRevision: 0, forward }, (read) => {
+  gateway.read({ ...READ_OF_NO_KEYS, forward }, (read) => {
     if (read.kind !== "granted") return done(read);
     const write = decide(gateway.reader.system);
     if ("refusal" in write) return done({ kind: "decided-not-to", refusal: write.refusal });

@@ -95,6 +95,8 @@ export interface Listed {
 }
 
 export class Methods {
+  /** Such as `KV/Range`. */
+  readonly names: string[] = [];
   readonly #activity: Activity;
   readonly #byPath = new Map<string, Listed>();
 
@@ -118,6 +120,7 @@ export class Methods {
 
   #add(service: string, own: string, method: Method): void {
     const name = `${service}/${own}`;
+    this.names.push(name);
     const effect = WRITES.test(name) ? "write" : name.startsWith("KV/Range") ? "read" : "none";
     const listed = { method, meter: this.#activity.meters.named("etcd", name, effect) };
     this.#byPath.set(grpcPathOf(name), listed);

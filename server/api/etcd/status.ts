@@ -229,6 +229,8 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, Status>> = {
   timeout: TIMED_OUT,
   beyond: TIMED_OUT,
   behind: TIMED_OUT,
+  expiring: TIMED_OUT,
+  unremoved: NO_SPACE,
 };
 
 export const SATURATED = tooManyRequests(OVERLOAD_ADVICE.saturated);

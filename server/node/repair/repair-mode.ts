@@ -116,6 +116,8 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
       uptimeMs: clock.now() - startedAtMs,
     }),
     alwaysForwards: context.isEmbedded,
+    clock: context.clock,
+    timeoutMs: context.config.requestTimeoutMs,
   });
   return {
     gateway,

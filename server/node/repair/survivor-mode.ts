@@ -17,7 +17,7 @@ import { NoReplica } from "./no-replica.ts";
 import { statusOfSurvey } from "./survey-status.ts";
 import { readSurvivor } from "./survivor-state.ts";
 
-export function serveSurvivor({ storage, clock, log, isEmbedded }: NodeContext): Mode {
+export function serveSurvivor({ storage, clock, config, log, isEmbedded }: NodeContext): Mode {
   const { survey, machine, lastIndex } = readSurvivor(storage);
   for (const { file, offset, reason } of survey.places)
     log.error({ event: "damaged", file, offset, reason }, "damage");
@@ -42,6 +42,8 @@ export function serveSurvivor({ storage, clock, log, isEmbedded }: NodeContext):
     },
     status: () => ({ ...status, uptimeMs: clock.now() - startedAtMs }),
     alwaysForwards: isEmbedded,
+    clock,
+    timeoutMs: config.requestTimeoutMs,
   });
   return {
     gateway,

@@ -5,7 +5,7 @@
  */
 
 import type { ByteString } from "../../../kv/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { rangeScope, readShowing } from "../../due/shown.ts";
 import type { Caller, Encoded } from "../method.ts";
 import { CODES, GIVEN_UP, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
@@ -45,7 +45,8 @@ export function findContenders(
     done(refusal);
     return;
   }
-  gateway.read(LINEARIZABLE, (outcome) => {
+  const request = readShowing(() => [rangeScope({ start, end })]);
+  gateway.read(request, (outcome) => {
     if (outcome.kind === "refused") return done(statusOfRefusal(outcome.reason));
     const { reader } = gateway;
     const { items, next } = reader.list({ start, end, ...CONTENDERS_MAX, reverse: false });

@@ -2,7 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Identity } from "../identity.ts";
 import { SMALL_BYTES } from "../limits.ts";
 import { type Inlet, type Method, type Outlet, type Respond, read, unary } from "../method.ts";
@@ -61,7 +61,7 @@ export function leaseMethods(parts: RangeParts): Record<string, Method> {
       timeToLive(parts, visitor, asked, answer),
     ),
     LeaseLeases: unary(NOTHING, LEASES_RESPONSE, ({ gateway }, _asked, answer) => {
-      gateway.read(LINEARIZABLE, (outcome) => {
+      gateway.read(READ_OF_NO_KEYS, (outcome) => {
         if (outcome.kind === "refused") answer(statusOfRefusal(outcome.reason));
         else answer({ header: identity.header(), leases: leasesIn(gateway.reader) });
       });
@@ -100,7 +100,7 @@ function timeToLive(
   { ID, keys: wantsKeys }: TimeToLiveRequest,
   answer: Respond<TimeToLiveResponse>,
 ): void {
-  gateway.read(LINEARIZABLE, (outcome) => {
+  gateway.read(READ_OF_NO_KEYS, (outcome) => {
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
     const header = identity.header();
     const lease = gateway.reader.lease(ID);

@@ -1,7 +1,7 @@
 /** How a node is doing, and what an administrator asks of it. */
 
 import type { MemberAnswer } from "../../../replica/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Method, type Respond, refused, unary } from "../method.ts";
 import {
@@ -99,7 +99,7 @@ function hash(
     answer(PERMISSION_DENIED);
     return;
   }
-  gateway.read(LINEARIZABLE, (outcome) => {
+  gateway.read(READ_OF_NO_KEYS, (outcome) => {
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
     const { reader } = gateway;
     const records = recordsAt(reader, revision);

@@ -7,8 +7,8 @@ import type { Clock } from "../../../../raft/index.ts";
 import { withChecksum } from "../../../kv/index.ts";
 import type { Logger } from "../../../platform/logger.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import { BACKUPS_MAX, type Backup, beginBackup } from "../../backup.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Identity } from "../identity.ts";
 import type { Inlet, Outlet, StreamMethod } from "../method.ts";
 import { CODES, OK, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
@@ -73,7 +73,7 @@ class Sending implements Inlet {
       outlet.end(PERMISSION_DENIED);
       return;
     }
-    gateway.read(LINEARIZABLE, (outcome) => {
+    gateway.read(READ_OF_NO_KEYS, (outcome) => {
       if (this.#isClosed) return;
       if (outcome.kind === "refused") return outlet.end(statusOfRefusal(outcome.reason));
       if (underWay.size >= BACKUPS_MAX) return outlet.end(BUSY);

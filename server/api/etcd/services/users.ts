@@ -3,10 +3,10 @@
  * etcd, only an admin gets the lists, and any other caller sees its own user and its own roles.
  */
 import { databaseOf, prefixEnd, type SystemReader } from "../../../kv/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
 import { namedRolesIn, rightsOfRole } from "../../access/named-roles.ts";
 import type { Role } from "../../access/principal.ts";
 import { tokensIn } from "../../access/tokens.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Identity } from "../identity.ts";
 import { type Method, unary } from "../method.ts";
 import { CODES, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
@@ -40,7 +40,7 @@ export function userMethods(identity: Identity): Record<string, Method> {
   ): Method =>
     unary(request, response, (visitor, asked, answer) => {
       const { gateway } = visitor;
-      gateway.read(LINEARIZABLE, (outcome) => {
+      gateway.read(READ_OF_NO_KEYS, (outcome) => {
         if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
         const shown = show(visitor, gateway.reader.system, asked);
         answer(shown instanceof Status ? shown : { ...shown, header: identity.header() });

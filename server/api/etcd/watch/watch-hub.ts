@@ -13,7 +13,8 @@
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { KvReader } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
-import { isOver, LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
+import { isOver, STALE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { Bookmark, InterestIndex, isOfInterest, type Place, readOn } from "../../watch/index.ts";
 import { PROGRESS_MS, SMALL_BYTES } from "../limits.ts";
@@ -103,7 +104,7 @@ export class EtcdWatchHub {
   /** Tells the stream how far it is, once that is at least as far as the cluster is now. */
   askProgress(stream: WatchStream): void {
     const { gateway } = this.#parts;
-    gateway.read(LINEARIZABLE, () => {
+    gateway.read(READ_OF_NO_KEYS, () => {
       this.#waitingForProgress.set(stream, gateway.reader.revision);
       this.#wake();
     });

@@ -11,9 +11,9 @@ import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
 import type { GateRefusal, StateGate } from "../../access/state-gate.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import { isToken } from "../../access/token.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
-import { DEFAULT_READ } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type PlainResponse, plainHeaders } from "../response/answer.ts";
 import {
@@ -148,7 +148,7 @@ export class Door {
     if (tooMany !== undefined) return tooMany;
     if (!isTicket && !isToken(token)) return refuse(request, refusal);
     return new Promise((resolve) => {
-      this.#gateway.read(DEFAULT_READ, (outcome) => {
+      this.#gateway.read(READ_OF_NO_KEYS, (outcome) => {
         const found = this.#find(request);
         if (found !== undefined) resolve(found);
         else if (outcome.kind === "granted") resolve(refuse(request, refusal));

@@ -1,6 +1,7 @@
 /** `GET /v1/backup`: a backup (server/api/backup.ts), sent as fast as the client reads it. */
 import { ARCHIVE_TYPE, type KvReader } from "../../../kv/index.ts";
 import { type Backup, beginBackup } from "../../backup.ts";
+import { NO_KEYS } from "../../due/shown.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import { READING } from "../openapi/call.ts";
 import { readQuery } from "../request/parameters.ts";
@@ -32,7 +33,9 @@ backupRoutes.add(
   },
   (c) => {
     const { gateway, query } = c.var;
-    return respond(runRead(gateway, readOf(query), (reader, used) => answer(c.var, reader, used)));
+    return respond(
+      runRead(gateway, readOf(query, NO_KEYS), (reader, used) => answer(c.var, reader, used)),
+    );
   },
 );
 

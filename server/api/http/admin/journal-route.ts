@@ -4,8 +4,9 @@
  * names the previous one, so a gap is always noticed.
  */
 import type { AppliedEntries } from "../../../replica/index.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
-import { DEFAULT_READ, runRead } from "../keys/read.ts";
+import { runRead } from "../keys/read.ts";
 import { UNSERVED } from "../openapi/call.ts";
 import { forwardQuery, integer } from "../request/parameters.ts";
 import { type PlainResponse, plainHeaders, respond } from "../response/answer.ts";
@@ -45,7 +46,7 @@ journalRoutes.add(
   (c) => {
     const { gateway, query } = c.var;
     // An empty answer must prove that there was no newer entry at the time of the request.
-    const read = { ...DEFAULT_READ, forward: query.forward };
+    const read = { ...READ_OF_NO_KEYS, forward: query.forward };
     return respond(runRead(gateway, read, () => entriesAfter(gateway, query.after)));
   },
 );

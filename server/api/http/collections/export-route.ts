@@ -19,11 +19,12 @@ import {
   type Paged,
   type PageQuery,
 } from "../../../kv/index.ts";
+import { EVERYTHING, rangeScope, type Shown } from "../../due/shown.ts";
 import type { Range } from "../keys/cursor.ts";
 import { ONE_RANGE, rangeAsked, rangeQuery } from "../keys/list-request.ts";
 import { largeBytesOf, linesOf } from "../keys/list-stream.ts";
 import { readOf, runRead, toRead } from "../keys/read.ts";
-import { READING } from "../openapi/call.ts";
+import { READING_KEYS } from "../openapi/call.ts";
 import { flag, readQuery } from "../request/parameters.ts";
 import { readHeaders, toResponse } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
@@ -85,11 +86,14 @@ exportRoutes.add(
         content: { "application/x-ndjson": "text" },
       },
     ],
-    errors: ["BAD_KEY", "TOO_MANY_LISTS", ...READING],
+    errors: ["BAD_KEY", "TOO_MANY_LISTS", ...READING_KEYS],
   },
   async (c) => {
     const { deps, gateway, request, query } = c.var;
-    const exported = await runRead(gateway, readOf(query), (reader, used) => {
+    const shows: Shown = query.allDatabases
+      ? EVERYTHING
+      : () => [rangeScope(rangeAsked(query), true)];
+    const exported = await runRead(gateway, readOf(query, shows), (reader, used) => {
       const held = reader.holdKeys();
       const answer = deps.answers.begin(request, "list", EXPORT_BYTES, {
         ended: () => held.giveUp(),

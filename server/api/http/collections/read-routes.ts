@@ -14,11 +14,12 @@ import {
   keyIn,
   type PageQuery,
 } from "../../../kv/index.ts";
+import { rangeScope, wholeKeyScope } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { pageEndParts } from "../keys/list-page.ts";
 import { listingQuery, ONE_RANGE, withListing } from "../keys/list-request.ts";
 import { readOf, runRead, toRead, toReadKey } from "../keys/read.ts";
-import { json, READING } from "../openapi/call.ts";
+import { json, READING_KEYS } from "../openapi/call.ts";
 import { collectionPage, keyPage } from "../openapi/collection-answers.ts";
 import { keyInPath, limitOf, QUERY, readQuery } from "../request/parameters.ts";
 import { readHeaders, recordHeaders, toResponse } from "../response/answer.ts";
@@ -77,13 +78,14 @@ collectionRoutes.add(
     right: ({ query }) => [toRead(query.listing)],
     query: keysQuery,
     answers: [json(keyPage, "A page, as of now.")],
-    errors: ["BAD_KEY", ...READING],
+    errors: ["BAD_KEY", ...READING_KEYS],
   },
   async (c) => {
     const { gateway } = c.var;
     const { listing, given } = c.var.query;
     const { limit } = given;
-    const answer = await runRead(gateway, readOf(given), ({ withCollections, revision }, used) => {
+    const read = readOf(given, () => [rangeScope(listing, true)]);
+    const answer = await runRead(gateway, read, ({ withCollections, revision }, used) => {
       const grouping = listing.grouping && { ...listing.grouping, isAnyByte: true };
       const page = withCollections.list({
         ...listing,
@@ -121,13 +123,14 @@ collectionRoutes.add(
     ...COLLECTION_KEY,
     query: elementsQuery,
     answers: [json(collectionPage, "A page, as of now.")],
-    errors: ["BAD_KEY", "NOT_FOUND", "WRONG_TYPE", ...READING],
+    errors: ["BAD_KEY", "NOT_FOUND", "WRONG_TYPE", ...READING_KEYS],
   },
   async (c) => {
     const { gateway, param, query } = c.var;
     const key = keyIn(query.db, param);
     const asked = { from: query.cursor, limit: query.limit, reverse: query.reverse === true };
-    const answer = await runRead(gateway, readOf(query), (reader, used) => {
+    const read = readOf(query, () => [wholeKeyScope(key)]);
+    const answer = await runRead(gateway, read, (reader, used) => {
       const { withCollections, revision } = reader;
       const view = withCollections.view();
       const record = view.get(key);

@@ -1,6 +1,7 @@
 /** Common parts of the calls for leases and locks, each of which is one command. */
 import type * as z from "zod";
 import type { KvReader, KvResult } from "../../../kv/index.ts";
+import { NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import { type ForwardedCall, submit } from "../keys/write.ts";
@@ -44,7 +45,7 @@ export function listHeld(
   find: (reader: KvReader, limit: number) => readonly object[],
 ): Answering {
   const { limit } = query;
-  return runRead(gateway, readOf(query), (reader, used) => {
+  return runRead(gateway, readOf(query, NO_KEYS), (reader, used) => {
     const found = find(reader, limit + 1);
     const { revision } = reader;
     const body = { [name]: found.slice(0, limit), revision, more: found.length > limit };

@@ -14,6 +14,7 @@ import {
   type LockResult,
 } from "../../../kv/index.ts";
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
+import { NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import * as schemas from "../openapi/answers.ts";
@@ -99,7 +100,7 @@ lockRoutes.add(
   },
   async (c) => {
     const { gateway, param: name, query } = c.var;
-    const answer = await runRead(gateway, readOf(query), (reader, used) => {
+    const answer = await runRead(gateway, readOf(query, NO_KEYS), (reader, used) => {
       const { revision } = reader;
       const lock = reader.lock(name);
       return lock === undefined

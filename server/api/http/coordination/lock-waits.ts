@@ -7,7 +7,7 @@
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, encodeCoordination, type HandOver } from "../../../kv/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 
 /** A client keeps its place for two seconds after its wait, and needs those to ask again. */
@@ -85,7 +85,7 @@ export class LockWaits {
     const command = encodeCoordination({ kind: "lock-leave", name, place, revision: NO_REVISION });
     // The leader's answer may arrive before this node has applied the command.
     this.#gateway.submit({ command, forward: true }, () => {
-      this.#gateway.read(LINEARIZABLE, () => this.#later(giveUp));
+      this.#gateway.read(READ_OF_NO_KEYS, () => this.#later(giveUp));
     });
   }
 

@@ -11,7 +11,7 @@ import {
   keyToJsonFields,
   principalToJson,
 } from "../../../kv/index.ts";
-import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { ClientRead } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
@@ -24,7 +24,7 @@ import { runReadAt } from "./read.ts";
 
 interface HistoryRequest {
   readonly key: ByteString;
-  readonly read: ReadRequest;
+  readonly read: ClientRead;
   /** Later versions are omitted; 0 for none. */
   readonly revision: number;
   readonly versionsMax: number;

@@ -1,14 +1,14 @@
 /** The query of a range or a listing: its bounds, its order, and the position in a cursor. */
 import * as z from "zod";
 import { type ByteString, databaseOf, keyIn, prefixEnd } from "../../../kv/index.ts";
-import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { ClientRead } from "../../due/shown.ts";
 import { booleanText, bound, keyInQuery, keyPart, QUERY } from "../request/parameters.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 import { DELIMITER_BYTES_MAX, decodeCursor, type Listing, type Range } from "./cursor.ts";
 
 export interface ListRequest {
   readonly listing: Listing;
-  readonly read: ReadRequest;
+  readonly read: ClientRead;
   /** The contents of the answer: records, keys or their number. */
   readonly shown: "records" | "keys" | "count";
   /**

@@ -18,7 +18,7 @@ import {
   recordToJsonPieces,
   recordToLinePieces,
 } from "../../../kv/index.ts";
-import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { ClientRead } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { compactedJson, droppedJson } from "../response/error-response.ts";
 import { type Cut, LARGE_BYTES, type Piece } from "../response/large-answers.ts";
@@ -76,7 +76,7 @@ export function largeBytesOf({ items }: ListPage): number {
 }
 
 /** Returns the current state, if this node may still show it. */
-function readerNow(gateway: Gateway, request: ReadRequest): KvReader | undefined {
+function readerNow(gateway: Gateway, request: ClientRead): KvReader | undefined {
   let isGranted = false;
   gateway.read(request, ({ kind }) => {
     isGranted = kind === "granted";

@@ -45,6 +45,8 @@ export const READING: readonly ErrorCode[] = [
   "UNKNOWN_REVISION",
   "FORBIDDEN",
 ];
+/** A read of keys may need the log to remove those that are due. */
+export const READING_KEYS: readonly ErrorCode[] = [...READING, "DISK_FULL", "STATE_DISPUTED"];
 export const WRITING: readonly ErrorCode[] = [
   ...UNSERVED,
   "FORBIDDEN",

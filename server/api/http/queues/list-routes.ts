@@ -12,9 +12,10 @@ import {
   valueToJsonFields,
   ZERO_ID,
 } from "../../../kv/index.ts";
+import { keyScope, prefixScope } from "../../due/shown.ts";
 import { visitQueues } from "../../queue-list.ts";
 import { readOf, runRead } from "../keys/read.ts";
-import { json, READING } from "../openapi/call.ts";
+import { json, READING_KEYS } from "../openapi/call.ts";
 import { described } from "../openapi/described.ts";
 import {
   isAnswer,
@@ -55,9 +56,13 @@ queueListRoutes.add(
         "Repeat the call with the last name while there are more.",
       ),
     ],
-    errors: ["BAD_KEY", ...READING],
+    errors: ["BAD_KEY", ...READING_KEYS],
   },
-  (c) => respond(runRead(c.var.gateway, readOf(c.var.query), (_, used) => queuesPage(c.var, used))),
+  (c) => {
+    const { gateway, query } = c.var;
+    const read = readOf(query, () => [prefixScope(keyIn(query.db, query.prefix))]);
+    return respond(runRead(gateway, read, (_, used) => queuesPage(c.var, used)));
+  },
 );
 
 queueListRoutes.add(
@@ -75,11 +80,12 @@ queueListRoutes.add(
         "Repeat the call with the cursor while there are more. Large values are cut to 4 KiB.",
       ),
     ],
-    errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
+    errors: ["BAD_KEY", "WRONG_TYPE", ...READING_KEYS],
   },
   (c) => {
     const { gateway, query } = c.var;
-    return respond(runRead(gateway, readOf(query), (_, used) => jobsPage(c.var, used)));
+    const read = readOf(query, () => [keyScope(keyOfList(c.var))]);
+    return respond(runRead(gateway, read, (_, used) => jobsPage(c.var, used)));
   },
 );
 

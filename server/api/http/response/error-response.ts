@@ -160,6 +160,13 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
       return ["FORBIDDEN", "The token does not allow this."];
     case "timeout":
       return ["READ_TIMEOUT", "No majority confirmed the read in time, or this node lags."];
+    case "expiring":
+      return ["READ_TIMEOUT", "Many expired keys of this read are still being removed. Try again."];
+    case "unremoved":
+      return [
+        "DISK_FULL",
+        "This read includes an expired key, which cannot be removed until the disk has room again. Other keys can be read.",
+      ];
     case "beyond":
       return [
         "UNKNOWN_REVISION",

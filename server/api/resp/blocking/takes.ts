@@ -10,7 +10,8 @@
  */
 
 import type { ByteString } from "../../../kv/index.ts";
-import { LINEARIZABLE, OVERLOADS, type ReadRefusal } from "../../../replica/outcome.ts";
+import { OVERLOADS, type ReadRefusal } from "../../../replica/outcome.ts";
+import { keyScope, readShowing } from "../../due/shown.ts";
 import type { Elements, Take } from "../action.ts";
 import { unchanged } from "../commands/derived.ts";
 import type { PatientStore } from "../execution/patience.ts";
@@ -31,6 +32,7 @@ const PASSING: ReadonlySet<string> = new Set([
   "timeout",
   "behind",
   "beyond",
+  "expiring",
 ]);
 
 export interface TakeParts extends PendingParts {
@@ -96,7 +98,8 @@ export class TakeCall {
   }
 
   #look(after: () => void): void {
-    this.#parts.store.read(LINEARIZABLE, (outcome) => {
+    const request = readShowing(() => this.#action.keys.map(keyScope));
+    this.#parts.store.read(request, (outcome) => {
       if (this.#pending.isOver) return after();
       // A client that has just come can still go to another node.
       if (outcome.kind === "refused") {

@@ -15,7 +15,8 @@ import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, type CollectionKind, databaseOf } from "../../../kv/index.ts";
 import { inMicrotask } from "../../../platform/clock.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
-import { LINEARIZABLE, STALE } from "../../../replica/outcome.ts";
+import { STALE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type ChangeListener, type FeedParts } from "../../watch/index.ts";
 import type { OtherNodes } from "../channels/other-nodes.ts";
@@ -306,7 +307,7 @@ export class Waiting {
   #checkCluster(wasLost: boolean): void {
     this.#check = undefined;
     if (this.#all.size === 0) return;
-    this.#gateway.read(LINEARIZABLE, (outcome) => {
+    this.#gateway.read(READ_OF_NO_KEYS, (outcome) => {
       const isLost = outcome.kind === "refused";
       if (isLost) this.#onLost?.();
       if (!isLost) for (const key of [...this.#lines.keys()]) this.#serveKey(key);

@@ -3,7 +3,8 @@
  * events. Libraries repair a gap only when they reconnect (docs/design/redis.md).
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import { isOver, LINEARIZABLE } from "../../../replica/outcome.ts";
+import { isOver } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { ClientInfo } from "../connection/session.ts";
 import { hasRedisOutages } from "../execution/reply-settings.ts";
@@ -53,7 +54,7 @@ export class Gaps implements GapListener {
   #reportAfterRead(): void {
     const { gateway, clock, tellOthers } = this.#parts;
     const writesBefore = this.#uncertainWrites;
-    gateway.read(LINEARIZABLE, (outcome) => {
+    gateway.read(READ_OF_NO_KEYS, (outcome) => {
       if (outcome.kind === "granted" || isOver(outcome)) {
         this.missed();
         tellOthers();

@@ -1,5 +1,6 @@
 /** Commands for the connection itself: authentication, names, the protocol version. */
 import type { ByteString } from "../../../kv/index.ts";
+import { NO_KEYS } from "../../due/shown.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import type { Session } from "../connection/session.ts";
 import { safeInteger } from "../wire/numbers.ts";
@@ -87,6 +88,7 @@ function introduction(
   if (token === undefined || !account.mayBeNew(token)) return { kind: "now", isLast: true, answer };
   return {
     kind: "long",
+    shows: NO_KEYS,
     start: ({ newReply }, done) => {
       const reply = newReply();
       answer(reply);

@@ -3,6 +3,7 @@
  * their lengths, so this is limited, and the work is done in steps.
  */
 import type { ByteString } from "../../../kv/index.ts";
+import { keyScope } from "../../due/shown.ts";
 import {
   type Action,
   fail,
@@ -157,7 +158,7 @@ function lcs([keyA = "", keyB = "", ...words]: readonly ByteString[]): Action {
       return true;
     });
   };
-  return { kind: "long", start };
+  return { kind: "long", start, shows: () => [keyA, keyB].map(keyScope) };
 }
 
 function answer(comparison: Comparison, a: ByteString, options: Options, reply: Reply): void {

@@ -1,11 +1,19 @@
 /** Commands that visit keys: KEYS, SCAN, RANDOMKEY. */
 
-import type { ByteString, KvReader, Steps } from "../../../kv/index.ts";
-import { keyIn, nameOf, prefixEnd } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  type KvReader,
+  keyIn,
+  nameOf,
+  prefixEnd,
+  type Steps,
+} from "../../../kv/index.ts";
 import { TextSet } from "../../../platform/text-map.ts";
+import { keyScope, prefixScope, type Scope, type Shown } from "../../due/shown.ts";
 import {
   type Action,
   fail,
+  type Long,
   type LongDone,
   type LongSurroundings,
   type Looked,
@@ -86,11 +94,19 @@ function* piecesOf(reader: Listing, pattern: ByteString, count: number): Generat
   }
 }
 
+/** For a command that may show any key that matches the pattern. */
+function keysLike(pattern: ByteString, database: number): Pick<Long, "keysLike" | "shows"> {
+  return {
+    keysLike: keyIn(database, pattern),
+    shows: () => [prefixScope(keyIn(database, literalPrefix(pattern)))],
+  };
+}
+
 /** Visits the same state twice, because clients need the number before the first key. */
 function listKeys(pattern: ByteString, database: number): Action {
   return {
     kind: "long",
-    keysLike: keyIn(database, pattern),
+    ...keysLike(pattern, database),
     start: ({ reader, work }, done) => {
       const pinned = reader.pin();
       const names = namesIn(database, pinned);
@@ -125,7 +141,7 @@ function collectKeys(pattern: ByteString, database: number): Action {
       yield 0;
     }
   }
-  return { kind: "look", keysLike: keyIn(database, pattern), look };
+  return { kind: "look", ...keysLike(pattern, database), look };
 }
 
 /**
@@ -189,6 +205,18 @@ function parseScan(options: readonly ByteString[]): ScanOptions | Action {
   return { pattern, count: Math.min(count, keysFor(pattern, COUNT_MAX)), type, showsTypes };
 }
 
+/** A page waits only for those of its own keys that may match. */
+function scopesOfPage(
+  reader: Listing,
+  start: ByteString,
+  { pattern, count }: ScanOptions,
+  database: number,
+): readonly Scope[] {
+  const prefix = literalPrefix(pattern);
+  const { keys } = keysIn(reader, { start, end: undefined }, count);
+  return keys.filter((key) => key.startsWith(prefix)).map((key) => keyScope(keyIn(database, key)));
+}
+
 type Answer = Pick<Reply, "list" | "bulk" | "bulks" | "error">;
 
 class Scans {
@@ -203,7 +231,9 @@ class Scans {
     if (start === undefined) return this.#search(cursor, options, database);
     const look = ({ withCollections }: Looked, reply: Reply): void =>
       this.#answer(namesIn(database, withCollections), start, options, reply);
-    return { kind: "look", keysLike: keyIn(database, options.pattern), look };
+    const shows: Shown = ({ withCollections }) =>
+      scopesOfPage(namesIn(database, withCollections), start, options, database);
+    return { kind: "look", keysLike: keyIn(database, options.pattern), shows, look };
   }
 
   #answer(reader: Listing, start: ByteString, options: ScanOptions, reply: Answer): void {
@@ -246,14 +276,14 @@ class Scans {
         return true;
       });
     };
-    return { kind: "long", keysLike: keyIn(database, options.pattern), start };
+    return { kind: "long", ...keysLike(options.pattern, database), start };
   }
 }
 
 function randomKey(database: number): Action {
   const look = ({ withCollections }: Looked, reply: Reply): void =>
     reply.bulkOrNone(drawKey(namesIn(database, withCollections), Math.random));
-  return { kind: "look", keysLike: keyIn(database, "*"), look };
+  return { kind: "look", ...keysLike("*", database), look };
 }
 
 export function scanCommands(): Commands {

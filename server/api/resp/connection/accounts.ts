@@ -23,6 +23,7 @@ import type { Waiting } from "../blocking/waiting.ts";
 import type { GapListener } from "../channels/other-nodes.ts";
 import { mayUseChannels, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
 import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
+import { CommandTime } from "../execution/command-time.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
 import { Outage, PatientStore } from "../execution/patience.ts";
 import { Runs } from "../execution/runs.ts";
@@ -79,6 +80,7 @@ export class Accounts {
   readonly tracked: TrackingTable;
   readonly watched: WatchTable;
   readonly outage: Outage;
+  readonly time: CommandTime;
   readonly #gateways = new WeakMap<Principal, Gateway>();
   readonly #everybodys: Gateway;
 
@@ -88,6 +90,7 @@ export class Accounts {
     this.tracked = new TrackingTable(parts);
     this.watched = new WatchTable(parts);
     this.outage = new Outage(gateway, clock);
+    this.time = new CommandTime(gateway);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }
 
@@ -114,6 +117,7 @@ export class Accounts {
       hasGone,
       touchesKeys,
       lookups: this.lookups,
+      time: this.time,
       gaps: this.parts.gaps,
     });
   }

@@ -10,7 +10,7 @@
 import { type ByteString, databaseOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { UNSEEN, type Watched } from "../action.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -130,7 +130,7 @@ export class WatchedKeys implements Watched {
       return;
     }
     const { feed, parts } = this.#table;
-    parts.gateway.read(LINEARIZABLE, ({ kind }) => {
+    parts.gateway.read(READ_OF_NO_KEYS, ({ kind }) => {
       const { revision, compactedRevision } = parts.gateway.reader;
       const isCompacted = [...this.revisions.values()].some((one) => one < compactedRevision);
       if (kind !== "granted" || !isCompacted) return done(false);

@@ -10,12 +10,8 @@
  *   log goes on.
  */
 import type { Clock, MonotonicMs } from "../../../../raft/index.ts";
-import type {
-  ClientWrite,
-  ReadOutcome,
-  ReadRequest,
-  WriteOutcome,
-} from "../../../replica/outcome.ts";
+import type { ClientWrite, ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
+import type { ClientRead } from "../../due/shown.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 
 /** Counted from the first refusal, which takes a second if there is no leader. */
@@ -123,7 +119,7 @@ export class PatientStore implements Store {
     this.#submit(command, forward, done, undefined);
   }
 
-  read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {
+  read(request: ClientRead, done: (outcome: ReadOutcome) => void): void {
     this.#read(request, done, undefined);
   }
 
@@ -148,7 +144,7 @@ export class PatientStore implements Store {
   }
 
   #read(
-    request: ReadRequest,
+    request: ClientRead,
     done: (outcome: ReadOutcome) => void,
     untilMs: MonotonicMs | undefined,
   ): void {

@@ -10,13 +10,12 @@ import {
   OVERLOAD_ADVICE,
   type Overload,
   type ReadRefusal,
-  type Refusal,
 } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 
 const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
 
-const REFUSALS: Readonly<Record<Exclude<Refusal, Overload>, string>> = {
+const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, string>> = {
   "no-leader": DOWN,
   "not-leader": DOWN,
   "leader-silent": "TRYAGAIN two leaders failed while they had this script; nothing was done",
@@ -34,13 +33,18 @@ const REFUSALS: Readonly<Record<Exclude<Refusal, Overload>, string>> = {
   "no-token": "NOAUTH Authentication required.",
   forbidden: "NOPERM this token does not allow this; nothing was done",
   upgrading: "TRYAGAIN not all nodes run a version that supports this; nothing was done",
+  timeout: DOWN,
+  beyond: DOWN,
+  behind: DOWN,
+  expiring: "TRYAGAIN many expired keys of this command are still being removed; nothing was done",
+  unremoved:
+    "MISCONF the disk has no room to remove an expired key of this command; nothing was done",
 };
 
 export function refusalText(reason: ReadRefusal): string {
   if (isOverload(reason))
     return `TRYAGAIN overloaded: ${OVERLOAD_ADVICE[reason]}; nothing was done`;
-  const isUnconfirmed = reason === "timeout" || reason === "beyond" || reason === "behind";
-  return isUnconfirmed ? DOWN : REFUSALS[reason];
+  return REFUSALS[reason];
 }
 
 /** A read also times out at a node that has a leader. */

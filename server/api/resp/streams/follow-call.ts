@@ -4,7 +4,7 @@
  */
 
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { keyScope, readShowing } from "../../due/shown.ts";
 import type { Follow } from "../action.ts";
 import { type OnWait, PendingReply, type WriteReply } from "../blocking/pending-reply.ts";
 import type { TakeParts } from "../blocking/takes.ts";
@@ -80,7 +80,8 @@ export class FollowCall {
   }
 
   #read(work: () => void, after: () => void): void {
-    this.#parts.store.read(LINEARIZABLE, (outcome) => {
+    const request = readShowing(() => this.#action.keys.map(keyScope));
+    this.#parts.store.read(request, (outcome) => {
       if (outcome.kind === "refused")
         this.#pending.fail(readRefusalText(outcome.reason, this.#parts.store));
       else if (!this.#pending.isOver) work();

@@ -12,7 +12,7 @@ import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { TextMap, TextSet } from "../../../platform/text-map.ts";
-import { LINEARIZABLE } from "../../../replica/outcome.ts";
+import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { ChangeFeed, type FeedParts } from "../../watch/index.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
@@ -179,7 +179,7 @@ export class TrackingTable {
     const askedMs = this.#nowMs();
     this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
     if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) this.#invalidateAll();
-    gateway.read(LINEARIZABLE, ({ kind }) => {
+    gateway.read(READ_OF_NO_KEYS, ({ kind }) => {
       if (kind !== "granted") return;
       this.#confirmedMs = Math.max(this.#confirmedMs, askedMs);
       this.#feed.catchUp();

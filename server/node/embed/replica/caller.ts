@@ -3,8 +3,9 @@
  * is executed at most once, even if leaders and connections change.
  */
 import type { Clock } from "../../../../raft/index.ts";
+import { READ_OF_NO_KEYS } from "../../../api/due/shown.ts";
 import type { Gateway } from "../../../api/gateway.ts";
-import { LINEARIZABLE, type ReadOutcome, type WriteOutcome } from "../../../replica/outcome.ts";
+import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
 import { encodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { MachineError, ReplicaError } from "./errors.ts";
 import { answerOf } from "./hosted-machine.ts";
@@ -66,7 +67,7 @@ export class Caller {
 
   #look<Seen>(look: () => Seen): Promise<Read<Seen>> {
     return new Promise((resolve, reject) => {
-      this.#gateway().read(LINEARIZABLE, (outcome) => {
+      this.#gateway().read(READ_OF_NO_KEYS, (outcome) => {
         if (outcome.kind === "refused") {
           resolve(outcome);
           return;

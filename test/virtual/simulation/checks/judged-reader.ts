@@ -48,6 +48,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.expiring;
   }
 
+  get nextDue(): number {
+    return this.#reader.nextDue;
+  }
+
   get system(): SystemReader {
     return this.#reader.system;
   }
