@@ -1,15 +1,18 @@
 /** How connections notice that a field expires. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
 
 let client: Talker;
 let other: Talker;
 
-beforeEach(() => {
-  client = new Talker();
+beforeEach(() => connectAt(FEATURE_LEVEL_MAX));
+
+function connectAt(level: number): void {
+  client = Talker.at(level);
   other = client.beside();
-});
+}
 
 function send(lines: string, talker = client): Promise<string> {
   return talker.say(`${lines.replaceAll(";", "\r\n")}\r\n`);
@@ -77,7 +80,8 @@ for (const [before, read, reply] of [
   [MIXED, "HKEYS k", "*1\r\n$1\r\ng\r\n"],
   [TIMED, "EXISTS k", ":0\r\n"],
 ] as const) {
-  test(`${read} waits until a due field is removed`, async () => {
+  test(`${read} waits at level 12 until a due field is removed`, async () => {
+    connectAt(12);
     await send(before);
     wait(10);
     assert.equal(await send(read), "");
@@ -93,7 +97,8 @@ test("A read that would not show the due field does not wait", async () => {
   assert.equal(await send("HGET k g;HSTRLEN k absent;EXISTS k"), "$1\r\n2\r\n:0\r\n:1\r\n");
 });
 
-test("A read does not wait for a field that was due only after its arrival", async () => {
+test("A read at level 12 does not wait for a field that was due only after its arrival", async () => {
+  connectAt(12);
   await send(`${MIXED};HSETEX k PX 11 FIELDS 1 later 1`);
   wait(10);
   assert.equal(await send("HLEN k"), "");
