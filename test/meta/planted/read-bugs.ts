@@ -92,4 +92,18 @@ export const READ_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("raft/thesis-reads.test.ts"), SWARM],
   },
+  {
+    number: 270,
+    title: "a read shows a due field",
+    edits: [
+      {
+        file: "server/api/resp/execution/scopes.ts",
+        find: "action.operations.flatMap((operation) => scopesOfOperation(inRanges(operation)))",
+        replace: `action.operations
+          .flatMap((operation) => scopesOfOperation(inRanges(operation)))
+          .map((scope) => ("key" in scope ? { kind: "key", key: scope.key } : scope))`,
+      },
+    ],
+    finders: [simulation()],
+  },
 ];

@@ -8,6 +8,8 @@
  * because Hono would treat a violation, or the end of the process, as a failed handler.
  */
 import type { Clock, Member, SeededRandom, Timer } from "../../../../raft/index.ts";
+import { DueReads } from "../../../../server/api/due/due-reads.ts";
+import type { ClientRead } from "../../../../server/api/due/shown.ts";
 import type {
   HandOverListener,
   NodeGateway,
@@ -32,6 +34,8 @@ import { type Intent, jsonOf } from "../workload/operation.ts";
 import { encode, intentOf } from "../workload/translation.ts";
 import type { Process } from "./node-parts.ts";
 
+const REMOVAL_TIMEOUT_MS = 5_000;
+
 export class ProcessGateway implements NodeGateway {
   readonly reader: KvReader;
   /** The Redis port keeps this object, so it must show the present time. */
@@ -39,6 +43,7 @@ export class ProcessGateway implements NodeGateway {
   readonly #cluster: Cluster;
   readonly #process: Process;
   readonly #random: SeededRandom;
+  readonly #reads: DueReads;
 
   constructor(cluster: Cluster, process: Process, random: SeededRandom) {
     this.#cluster = cluster;
@@ -51,14 +56,25 @@ export class ProcessGateway implements NodeGateway {
       },
       wallTimeMs: 0,
     };
+    this.#reads = new DueReads({
+      log: {
+        read: (request, done) => process.clock.deliver(() => this.#read(request, done)),
+        // A removal is no attempt of a client: the ledger takes it from the log.
+        submit: (write, done) => process.clock.deliver(() => process.replica.submit(write, done)),
+      },
+      reader: this.reader,
+      clocks: this.clocks,
+      clock: new WakingClock(process.clock, () => cluster.scheduler.wake()),
+      timeoutMs: REMOVAL_TIMEOUT_MS,
+    });
   }
 
   submit({ command, forward }: ClientWrite, done: (outcome: WriteOutcome) => void): void {
     this.#process.clock.deliver(() => this.#write(command, forward, done));
   }
 
-  read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {
-    this.#process.clock.deliver(() => this.#read(request, done));
+  read(request: ClientRead, done: (outcome: ReadOutcome) => void): void {
+    this.#reads.read(request, done);
   }
 
   doLongWork(work: () => void): void {

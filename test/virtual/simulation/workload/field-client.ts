@@ -6,9 +6,11 @@
 import { createHash } from "node:crypto";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
+import { noteReadStart } from "../checks/read-start.ts";
 import { promised } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick, pickAny } from "../environment/chance.ts";
+import type { Process } from "../node/node-parts.ts";
 import type { Client } from "./client.ts";
 import { type Exchange, OwnHashes } from "./own-hashes.ts";
 import { Line } from "./redis-line.ts";
@@ -30,6 +32,14 @@ for _, call in ipairs(cjson.decode(ARGV[1])) do
 end
 return replies`;
 const SHA = createHash("sha1").update(SCRIPT).digest("hex");
+
+/** The commands of own-hashes.ts that a node answers from its own state. */
+const READS = /^(?:HP?TTL|HP?EXPIRETIME|HGETALL|HLEN|EXISTS)$/u;
+
+interface Judge {
+  readonly onArrival: (process: Process) => void;
+  readonly judgeAll: (exchanges: readonly Exchange[]) => void;
+}
 
 export class FieldClient implements Client {
   readonly id: number;
@@ -97,14 +107,21 @@ export class FieldClient implements Client {
   }
 
   /** Must be called before the request is sent. */
-  #newJudge(way: string): (exchanges: readonly Exchange[]) => void {
+  #newJudge(way: string): Judge {
     const { ledger, tally } = this.#cluster;
-    const from = ledger.seenFieldTime;
-    return (exchanges) => {
-      const fault = this.#own.faultOf(exchanges, { from, to: ledger.time });
+    const seenTime = ledger.seenFieldTime;
+    let readStart = (): number => 0;
+    const onArrival = (process: Process): void => {
+      readStart = noteReadStart(ledger, process);
+    };
+    const judgeAll: Judge["judgeAll"] = (exchanges) => {
+      const isRead = exchanges.every(([[name = ""]]) => READS.test(name));
+      const from = Math.max(seenTime, isRead ? readStart() : 0);
+      const fault = this.#own.faultOf(exchanges, { from, to: Math.max(from, ledger.time) });
       promised("not-linearizable", fault === undefined, () => `in ${way}, ${fault}`);
       tally.count(`fields: commands in ${way}`, exchanges.length);
     };
+    return { onArrival, judgeAll };
   }
 
   // ---- Connections -----------------------------------------------------------------------------
@@ -135,18 +152,21 @@ export class FieldClient implements Client {
 
   #sendPipeline(commands: readonly Words[]): void {
     const line = this.#connect();
-    const judgeAll = this.#newJudge("a pipeline");
+    const { judgeAll, onArrival } = this.#newJudge("a pipeline");
     const judge = (words: Words, reply: Reply): void => {
       if (isUnknown(reply) && line !== undefined) this.#hangUp(line, true);
       else if (!isRefusal(reply)) judgeAll([[words, reply]]);
     };
-    line?.send(commands.map((words) => ({ words, judge: (reply) => judge(words, reply) })));
+    line?.send(
+      commands.map((words) => ({ words, judge: (reply) => judge(words, reply) })),
+      onArrival,
+    );
   }
 
   #sendTransaction(commands: readonly Words[]): void {
     const line = this.#connect();
     if (line === undefined) return;
-    const judgeAll = this.#newJudge("MULTI");
+    const { judgeAll, onArrival } = this.#newJudge("MULTI");
     // A node that is behind does not know yet that the cluster has level 12.
     const queued = (reply: Reply): void => {
       if (isRefusal(reply)) this.#hangUp(line, true);
@@ -156,7 +176,7 @@ export class FieldClient implements Client {
       else if (!isRefusal(reply)) judgeAll(commands.map((words, at) => [words, itemOf(reply, at)]));
     };
     const queuing = [["MULTI"], ...commands].map((words) => ({ words, judge: queued }));
-    line.send([...queuing, { words: ["EXEC"], judge }]);
+    line.send([...queuing, { words: ["EXEC"], judge }], onArrival);
   }
 
   // ---- Scripts ---------------------------------------------------------------------------------
@@ -173,7 +193,7 @@ export class FieldClient implements Client {
       return { words, isIgnored: words[0] !== "RENAME" && chance(this.#random, ignoredChance) };
     });
     const heard = calls.filter(({ isIgnored }) => !isIgnored);
-    const judgeAll = this.#newJudge("a script");
+    const { judgeAll } = this.#newJudge("a script");
     const words = ["evalsha", SHA, "2", ...this.#own.keys, JSON.stringify(calls)];
     this.#isInScript = true;
     this.#cluster.submit(node, callOf(SCRIPT, words), true, (outcome) => {

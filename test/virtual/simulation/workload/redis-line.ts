@@ -52,15 +52,19 @@ export class Line {
     );
   }
 
-  send(commands: readonly Asked[]): void {
+  /** `onArrival` is called inside the process, before the first of the commands begins. */
+  send(commands: readonly Asked[], onArrival?: (process: Process) => void): void {
     this.asked.push(...commands);
     const bytes = commands.map(({ words }) => encodeWords(words)).join("");
     for (let from = 0; from < bytes.length; ) {
       const length = chance(this.#random, 0.5) ? bytes.length : 1 + this.#random.below(40);
       const chunk = Buffer.from(bytes.slice(from, from + length), "latin1");
-      this.#carry("there", () =>
-        this.#process.clock.deliver(() => this.#connection?.receive(chunk)),
-      );
+      const isFirst = from === 0;
+      const arrive = (): void => {
+        if (isFirst) onArrival?.(this.#process);
+        this.#connection?.receive(chunk);
+      };
+      this.#carry("there", () => this.#process.clock.deliver(arrive));
       from += length;
     }
   }
