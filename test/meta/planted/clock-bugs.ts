@@ -66,7 +66,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     finders: [TESTS],
   },
   {
-    number: 280,
+    number: 239,
     title: "an outage ends a lease",
     edits: [
       {
@@ -78,7 +78,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     finders: [simulation("lost-majority")],
   },
   {
-    number: 281,
+    number: 240,
     title: "a key outlives an outage",
     edits: [
       {

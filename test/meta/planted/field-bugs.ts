@@ -61,7 +61,7 @@ export const FIELD_BUGS: readonly PlantedBug[] = [
     finders: [simulation()],
   },
   {
-    number: 260,
+    number: 237,
     title: "a write revives a due key",
     edits: [
       {

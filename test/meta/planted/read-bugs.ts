@@ -93,7 +93,7 @@ export const READ_BUGS: readonly PlantedBug[] = [
     finders: [testFile("raft/thesis-reads.test.ts"), SWARM],
   },
   {
-    number: 270,
+    number: 238,
     title: "a read shows a due field",
     edits: [
       {
