@@ -22,6 +22,11 @@ const THINK_MS = [20, 120] as const;
 const LOOK_MS = 100;
 /** So many commands stay within the tiny budget of large-client.ts. */
 const COMMANDS_MAX = 4;
+/**
+ * A leader removes a field within milliseconds, so random reads rarely meet a due one. Now and then
+ * the client reads a hash in quick succession around a deadline.
+ */
+const POLL = { chance: 0.08, ttlMs: 12, thinkMs: 1, reads: 16 } as const;
 
 /** The leader may postpone the writes whose replies are ignored. */
 const SCRIPT = `
@@ -49,6 +54,7 @@ export class FieldClient implements Client {
   #line: Line | undefined;
   #own: OwnHashes;
   #generation = 0;
+  #pollsLeft = 0;
   #isInScript = false;
   #isStopped = false;
 
@@ -84,7 +90,8 @@ export class FieldClient implements Client {
   }
 
   #next(): void {
-    this.#cluster.scheduler.after(exponential(this.#random, this.#thinkMs), () => {
+    const thinkMs = this.#pollsLeft > 0 && this.#line !== undefined ? POLL.thinkMs : this.#thinkMs;
+    this.#cluster.scheduler.after(exponential(this.#random, thinkMs), () => {
       if (this.#isStopped) return;
       if (this.underWay === 0 && this.#cluster.ledger.isServed) this.#act();
       this.#next();
@@ -92,6 +99,20 @@ export class FieldClient implements Client {
   }
 
   #act(): void {
+    const [key] = this.#own.keys;
+    if (this.#pollsLeft > 0) {
+      this.#pollsLeft -= 1;
+      this.#sendPipeline([["HGETALL", key]]);
+    } else if (chance(this.#random, POLL.chance)) {
+      this.#pollsLeft = POLL.reads;
+      this.#sendTransaction([
+        ["HSET", key, "b", "0"],
+        ["HSETEX", key, "PX", `${POLL.ttlMs}`, "FIELDS", "1", "a", "0"],
+      ]);
+    } else this.#sendAny();
+  }
+
+  #sendAny(): void {
     const random = this.#random;
     const length = 1 + random.below(COMMANDS_MAX);
     const commands = Array.from({ length }, () => this.#own.draw(random));
