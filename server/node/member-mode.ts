@@ -19,7 +19,7 @@ import { floorShareFor, STATE_SHARE } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
-import { ReplicaGateway } from "./replica-gateway.ts";
+import { gatewayPartsOf, ReplicaGateway } from "./replica-gateway.ts";
 
 /**
  * Members that know this node call it at least every half second, and a handshake takes two round
@@ -125,9 +125,7 @@ export function serveMachine(
     readLog: (from, done) => replica.readLog(from, done),
     status: statusSource({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
-    alwaysForwards: isEmbedded,
-    clock,
-    timeoutMs: config.requestTimeoutMs,
+    ...gatewayPartsOf(context),
   });
   return {
     gateway,

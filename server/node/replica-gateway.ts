@@ -11,6 +11,7 @@ import type {
   SharedConnection,
   WriteOutcome,
 } from "../replica/outcome.ts";
+import type { NodeContext } from "./mode.ts";
 
 /** The functions of the replica that clients need. A node that is not a member has a substitute. */
 export type Answering = Pick<
@@ -32,6 +33,15 @@ interface Parts
   readonly onHandOver?: NodeGateway["onHandOver"];
   /** Overrides the `forward` of each request. `NodeContext.isEmbedded` says why. */
   readonly alwaysForwards: boolean;
+}
+
+/** The parts that are the same in all modes of a node. */
+export function gatewayPartsOf({
+  isEmbedded,
+  clock,
+  config,
+}: NodeContext): Pick<Parts, "alwaysForwards" | "clock" | "timeoutMs"> {
+  return { alwaysForwards: isEmbedded, clock, timeoutMs: config.requestTimeoutMs };
 }
 
 export class ReplicaGateway implements NodeGateway {

@@ -28,8 +28,8 @@ export interface ScopedRead extends ReadRequest {
 export type ClientRead = ScopedRead | (ReadRequest & { readonly consistency: "stale" | "past" });
 
 /**
- * For the system space, leases, locks and backups, and for a read that only awaits the log. The keys
- * of a lease have no deadlines of their own.
+ * For the system space, leases, locks and backups, and for a read that only awaits the log. The
+ * keys of a lease have no deadlines of their own.
  */
 export const NO_KEYS: Shown = () => [];
 

@@ -26,7 +26,7 @@ import type { Logger } from "../../platform/logger.ts";
 import type { Mode, NodeContext } from "../mode.ts";
 import { PeerPort } from "../peer-port.ts";
 import { endAsRemoved } from "../removal.ts";
-import { ReplicaGateway } from "../replica-gateway.ts";
+import { gatewayPartsOf, ReplicaGateway } from "../replica-gateway.ts";
 import { NoReplica } from "./no-replica.ts";
 import { configurationOf, RepairingReplica, rebuildOf } from "./repairing-replica.ts";
 import { statusOfSurvey } from "./survey-status.ts";
@@ -115,9 +115,7 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
       members: replica.configuration.members,
       uptimeMs: clock.now() - startedAtMs,
     }),
-    alwaysForwards: context.isEmbedded,
-    clock: context.clock,
-    timeoutMs: context.config.requestTimeoutMs,
+    ...gatewayPartsOf(context),
   });
   return {
     gateway,

@@ -12,12 +12,13 @@ import type { KvReader } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { Mode, NodeContext } from "../mode.ts";
-import { ReplicaGateway } from "../replica-gateway.ts";
+import { gatewayPartsOf, ReplicaGateway } from "../replica-gateway.ts";
 import { NoReplica } from "./no-replica.ts";
 import { statusOfSurvey } from "./survey-status.ts";
 import { readSurvivor } from "./survivor-state.ts";
 
-export function serveSurvivor({ storage, clock, config, log, isEmbedded }: NodeContext): Mode {
+export function serveSurvivor(context: NodeContext): Mode {
+  const { storage, clock, log } = context;
   const { survey, machine, lastIndex } = readSurvivor(storage);
   for (const { file, offset, reason } of survey.places)
     log.error({ event: "damaged", file, offset, reason }, "damage");
@@ -41,9 +42,7 @@ export function serveSurvivor({ storage, clock, config, log, isEmbedded }: NodeC
       },
     },
     status: () => ({ ...status, uptimeMs: clock.now() - startedAtMs }),
-    alwaysForwards: isEmbedded,
-    clock,
-    timeoutMs: config.requestTimeoutMs,
+    ...gatewayPartsOf(context),
   });
   return {
     gateway,

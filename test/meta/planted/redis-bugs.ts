@@ -8,8 +8,8 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/execution/runs.ts",
-        find: "import { LINEARIZABLE",
-        replace: "import { STALE as LINEARIZABLE",
+        find: ").read(request, (outcome)",
+        replace: ').read({ ...request, consistency: "stale" }, (outcome)',
       },
     ],
     finders: [simulation()],

@@ -11,7 +11,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/watch/hub.ts",
-        find: ": LINEARIZABLE;",
+        find: ': readShowing(start.kind === "snapshot" ? existing : NO_KEYS);',
         replace: ": STALE;",
       },
     ],

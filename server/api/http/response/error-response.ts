@@ -105,6 +105,12 @@ function overloadMessage(cause: Overload): string {
   return `Too many requests are waiting: ${OVERLOAD_ADVICE[cause]}.`;
 }
 
+const UNREMOVED =
+  "This read includes an expired key, which cannot be removed until the disk has room again. " +
+  "Other keys can be read.";
+const NOT_REACHED =
+  "That revision was not reached before the timeout. Repeat the request to wait longer.";
+
 /** Explains why a node cannot serve a request now, and what the client can do. */
 function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
   if (isOverload(reason)) return ["OVERLOADED", overloadMessage(reason)];
@@ -163,20 +169,14 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     case "expiring":
       return ["READ_TIMEOUT", "Many expired keys of this read are still being removed. Try again."];
     case "unremoved":
-      return [
-        "DISK_FULL",
-        "This read includes an expired key, which cannot be removed until the disk has room again. Other keys can be read.",
-      ];
+      return ["DISK_FULL", UNREMOVED];
     case "beyond":
       return [
         "UNKNOWN_REVISION",
         "That revision is higher than any committed revision. It may come from another cluster.",
       ];
     case "behind":
-      return [
-        "UNKNOWN_REVISION",
-        "That revision was not reached before the timeout. Repeat the request to wait longer.",
-      ];
+      return ["UNKNOWN_REVISION", NOT_REACHED];
     default:
       return unreachable(reason);
   }
