@@ -88,7 +88,9 @@ describe("the deadline of a field over HTTP", () => {
     await redis("HPEXPIRE h 5 FIELDS 1 due");
     await redis(`HPEXPIREAT h ${2 ** 46 - 1} FIELDS 1 far`);
     wait(gateway, 10);
-    const [due, far] = (await fieldsOf("h")) ?? [];
+    // Only a stale read shows a due field.
+    const page = await store.kv.elements("h", { consistency: "stale" });
+    const [due, far] = page?.type === "hash" ? page.elements : [];
     assert.ok(due?.ttlMs === 0 && far !== undefined);
     await redis("HSET copy due old");
     await add("copy", [due, far]);
