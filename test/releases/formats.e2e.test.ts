@@ -28,7 +28,14 @@ import {
   verified,
   WITHOUT_USABLE_ENGINE,
 } from "./reported.ts";
-import { extract, RELEASES_FOLDER, scratchFolder, storedCluster, unpack } from "./stored-node.ts";
+import {
+  extract,
+  RELEASES_FOLDER,
+  restoring,
+  scratchFolder,
+  storedCluster,
+  unpack,
+} from "./stored-node.ts";
 
 function databasesIn({ values }: Contents): readonly number[] {
   return [...new Set(Object.keys(values).map((name) => Number.parseInt(name, 10)))];
@@ -84,7 +91,7 @@ for (const folder of RECORDED) {
     assert.deepEqual(await verified(file), directoryHashOf(folder));
     // A survivor serves no export, so a side node takes its backup, as in docs/backup.md.
     const side = await storedCluster(context);
-    side.start(1, ["--restore", file]);
+    side.start(1, restoring(file));
     assert.deepEqual(await contentsOf(side, contents), contents);
     const lines = await outputOf(["export", "-e", side.node(1).client]);
     await assertImports(await storedCluster(context), lines, contents);
@@ -98,7 +105,7 @@ for (const folder of RECORDED) {
     const file = join(home, "newest.backup");
     await outputOf(["rewind", join(home, "backups"), file, "--time", "latest"]);
     const cluster = await storedCluster(context);
-    cluster.start(1, ["--restore", file]);
+    cluster.start(1, restoring(file));
     assert.deepEqual(await contentsOf(cluster, contents), contents);
   });
 

@@ -14,7 +14,14 @@ import { etcdProblems, redisProblems } from "./protocols.ts";
 import { leavesUpgradeUnfinished } from "./reported.ts";
 import { requestProblems } from "./requests.ts";
 import { settingProblems } from "./settings.ts";
-import { foldersWith, INTERFACE, RELEASES_FOLDER, storedCluster, unpack } from "./stored-node.ts";
+import {
+  foldersWith,
+  INTERFACE,
+  RELEASES_FOLDER,
+  restoring,
+  storedCluster,
+  unpack,
+} from "./stored-node.ts";
 
 test("The programs, commands and requests of the last release still work", async (context) => {
   const programs = new Programs();
@@ -59,7 +66,7 @@ for (const stored of foldersWith("write.sh")) {
       const cluster = await storedCluster(context);
       const node = cluster.node(1);
       if (source === "backup") {
-        cluster.start(1, ["--restore", backup]);
+        cluster.start(1, restoring(backup));
       } else {
         unpack(cluster, stored);
         cluster.start(1);

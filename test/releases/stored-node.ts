@@ -90,3 +90,8 @@ export async function backupOf(
   await recover(join(home, "node1"), file);
   return file;
 }
+
+/** By default, keys and delays end at their dates, so the checks would depend on the day. */
+export function restoring(file: string): readonly string[] {
+  return ["--restore", file, "--restore-clock", "off"];
+}
