@@ -13,6 +13,15 @@ test("time passes to the millisecond, and only when it is moved", async () => {
   assert.equal(await kv.get("a"), undefined);
 });
 
+test("Nobody finds the last of many keys that expire together", async () => {
+  const kv = openKv(":memory:");
+  for (let at = 0; at < 1_200; at += 1) await kv.put(`cache/${at}`, "", { ttlMs: 1_000 });
+  await kv.put("code", "4711", { ttlMs: 1_001 });
+  await kv.advance(1_001);
+  assert.equal(await kv.get("code"), undefined);
+  assert.equal(await kv.count("cache/"), 0);
+});
+
 test("time passes and waiting calls end under fake timers", { timeout: 60_000 }, async (t) => {
   t.mock.timers.enable();
   const kv = openKv(":memory:");
