@@ -33,7 +33,7 @@ const CAN_BE_CUT = [
 
 test("a removal is one revision within the budget, and is done in parts beyond it", () => {
   const cluster = open();
-  const { follower, leader } = cluster;
+  const { follower } = cluster;
   for (const [fill, line, counting] of CAN_BE_CUT) {
     const [command = [], count = []] = [line, counting].map((one) => one.split(" "));
     for (const size of [BUDGET / 2, 2 * BUDGET]) {
@@ -43,11 +43,13 @@ test("a removal is one revision within the budget, and is done in parts beyond i
         assert.match(String(refusal), /more than 20 keys or elements.*command-elements/u, line);
         assert.equal(cluster.ask(follower, count), `:${size}`, line);
       }
-      const { revision } = leader.machine;
+      // A reply may come from either node, before the other one has applied the write.
+      cluster.until("all nodes are equal", () => cluster.areEqual());
+      const { revision } = follower.machine;
       const [reply, , left] = cluster.askAll(follower, [command, ["SET", "later", "v"], count]);
       assert.match(String(reply), new RegExp(`^(?::${size}|\\+OK|\\$9+-0)$`, "u"), line);
       assert.equal(left, line === "FLUSHALL" ? ":1" : ":0", line);
-      assert.equal(leader.machine.revision === revision + 2, size < BUDGET, line);
+      assert.equal(follower.machine.revision === revision + 2, size < BUDGET, line);
     }
   }
 });

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeSystemWrite, QUOTAS, quotaToValue, WALL_OFFSET } from "../../../kv/index.ts";
+import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 
-function clients(count: number): readonly Talker[] {
-  const gateway = new FakeGateway();
+function clients(count: number, level?: number): readonly Talker[] {
+  const gateway = new FakeGateway(undefined, undefined, level);
   const first = new Talker(gateway);
   const others = Array.from({ length: count - 1 }, () => new Talker(gateway, first.accounts));
   return [first, ...others];
@@ -217,8 +218,12 @@ test("all waiters of silent nodes are skipped at once", async () => {
 });
 
 /** Returns a client that is about to get an item, with a gateway that holds back its command. */
-async function almostServed(...command: readonly string[]) {
-  const [waiting, pushing] = clients(2);
+function almostServed(...command: readonly string[]) {
+  return almostServedAt(undefined, command);
+}
+
+async function almostServedAt(level: number | undefined, command: readonly string[]) {
+  const [waiting, pushing] = clients(2, level);
   assert(waiting && pushing);
   const { gateway } = waiting;
   await waiting.command(...command);
@@ -320,8 +325,8 @@ test("a client gets its element although the leader dies with the pop", async ()
 });
 
 /** Returns a client whose pop was done by a leader that died, and whose node finds no other. */
-async function leftInDoubt() {
-  const [taking, other] = clients(2);
+async function leftInDoubt(level?: number) {
+  const [taking, other] = clients(2, level);
   assert(taking && other);
   const { gateway } = taking;
   await other.command("RPUSH", "jobs", "1", "2");
@@ -366,7 +371,7 @@ test("a pop stays unknown if no leader comes while the log remembers it", async 
   assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
 });
 
-/** With `clock=wall`, the log forgets all names at once, and no timer of the node has fired. */
+/** With `clock=wall` at level 12, the log forgets all names at once, and no timer of the node has fired. */
 async function jumpAnHour({ gateway }: Talker): Promise<void> {
   gateway.clocks.clusterTime += 3_600_000;
   const changes = [{ name: WALL_OFFSET, value: "0", ttlMs: 0 }];
@@ -375,7 +380,7 @@ async function jumpAnHour({ gateway }: Talker): Promise<void> {
 }
 
 test("a pop in doubt stays unknown after a jump of the time, and is not done twice", async () => {
-  const { taking, gateway, pass } = await leftInDoubt();
+  const { taking, gateway, pass } = await leftInDoubt(LEVEL_12);
   gateway.writeOutcome = undefined;
   await jumpAnHour(taking);
   await pass(500);
@@ -383,7 +388,7 @@ test("a pop in doubt stays unknown after a jump of the time, and is not done twi
 });
 
 test("an element is not given back twice after a jump of the time", async () => {
-  const { waiting, pushing, gateway } = await almostServed("BLPOP", "jobs", "0");
+  const { waiting, pushing, gateway } = await almostServedAt(LEVEL_12, ["BLPOP", "jobs", "0"]);
   gateway.release();
   await waiting.say("");
   waiting.connection.closed();
