@@ -82,7 +82,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/health/leader-duties.ts",
-        find: " || unloggedMs >= Math.max(leastMs, UNLOGGED_PART * (deadline - time))",
+        find: " || isBehind(deadline, leastMs)",
         replace: "",
       },
     ],

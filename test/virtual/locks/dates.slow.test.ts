@@ -5,6 +5,7 @@ import { FEATURE_LEVEL_MAX, packFields, type QueueChange } from "../../../server
 import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
+import { handOver } from "../simulation/faults/sickness.ts";
 import { Holders, LEASES, OUTAGE_MS, OUTAGES, put, send, TTL_MS, write } from "./holders.ts";
 
 const HOUR_MS = 3_600_000;
@@ -81,6 +82,17 @@ test("The first read after an outage finds a lock with the time that it had left
     return (machine.reader.lock("lock")?.expiresAt ?? 0) - replica.clusterTime;
   });
   assert.ok(leftMs > TTL_MS - 1_000 && leftMs <= TTL_MS, `${leftMs} ms`);
+});
+
+test("Frequent changes of leader keep no dead holder's lease or lock", () => {
+  const holders = new Holders(1);
+  const { cluster } = holders;
+  const endMs = cluster.scheduler.nowMs + 2 * TTL_MS;
+  while (cluster.scheduler.nowMs < endMs) {
+    handOver(cluster, holders.followers[0]?.id ?? 0);
+    holders.run(700);
+  }
+  assert.deepEqual(holders.alive(), []);
 });
 
 for (const [name, outage] of Object.entries(OUTAGES)) {

@@ -110,7 +110,8 @@ test("an idle cluster logs the time rarely for a distant deadline, and never wit
     return cluster.ledger.lastIndex - before;
   };
   cluster.scheduler.runFor(1_000);
-  assert.equal(entriesIn(20_000), 0);
+  // A new leader logs the time more often.
+  assert.equal(entriesIn(150_000), 0);
   write(cluster, put("free 1", 3_600_000));
   assert.equal(entriesIn(80_000), 2);
 });

@@ -281,7 +281,11 @@ test("New voters whose clocks are ahead of a single one expire nothing", () => {
     node.featureLevelMax = LEVEL_12;
     runUntil(cluster, () => node.process !== undefined);
     changeMembers(holders, additionOf(node));
-    changeMembers(holders, { kind: "promote", id: node.id });
+    runUntil(cluster, () => {
+      const members = cluster.leader?.process?.replica.raft.configuration.members ?? [];
+      return members.some(({ id, role }) => id === node.id && role === "voter");
+    });
+    holders.run(TICKS_MS);
   }
   holders.run(3_000);
   assert.equal(holders.alive().length, 5);
