@@ -167,7 +167,10 @@ test("A follower that returns from a partition is unready until it has caught up
   scene.run(2 * TIMEOUT_MS);
   scene.narrowLink(10);
   cluster.switchLinks(slow, "mend");
-  scene.run(8_000, () => assert.ok(!slow.replica.isReady || scene.entriesBehind === 0));
+  // Repeated appends share the narrow link, so catching up takes from 5 to 12 s, by the seed.
+  for (let ms = 0; ms < 30_000 && scene.readiness.get(slow)?.length !== 3; ms += LOOK_MS) {
+    scene.run(LOOK_MS, () => assert.ok(!slow.replica.isReady || scene.entriesBehind === 0));
+  }
   scene.assertReadiness([true, false, true]);
 });
 

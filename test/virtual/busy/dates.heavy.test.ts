@@ -64,7 +64,8 @@ for (const role of ["leader", "follower"] as const) {
   });
 
   test(`A deadline from an old reading at the ${role} shortens no life, also after a wait`, () => {
-    const cluster = new BusyCluster();
+    // From level 13 on, a deadline follows from the stored offset, and from no reading.
+    const cluster = new BusyCluster(3, LEVEL_12);
     const node = cluster[role];
     fillThrottle(cluster, node);
     const deadline = deadlineAt(node) - 3_000;
