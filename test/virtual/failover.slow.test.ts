@@ -29,8 +29,8 @@ for (const [how, level, isCounted] of [
     const times = cluster.nodes.map(({ process }) => process?.replica.clusterTime ?? 0);
     for (const time of times) {
       const behindMs = passedMs - (time - startTime) - (isCounted ? 0 : leaderlessMs);
-      // Each loss adds an error of up to one heartbeat interval, because the last heartbeat may have
-      // been that long ago.
+      // Each loss adds an error of up to one heartbeat interval, because the last heartbeat may
+      // have been that long ago.
       assert.ok(
         Math.abs(behindMs) < 20 * HEARTBEAT_MS,
         `${behindMs} of ${passedMs} ms are missing`,

@@ -371,7 +371,7 @@ test("a pop stays unknown if no leader comes while the log remembers it", async 
   assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
 });
 
-/** With `clock=wall` at level 12, the log forgets all names at once, and no timer of the node has fired. */
+/** With `clock=wall` at level 12, the log forgets all names at once, before any timer fires. */
 async function jumpAnHour({ gateway }: Talker): Promise<void> {
   gateway.clocks.clusterTime += 3_600_000;
   const changes = [{ name: WALL_OFFSET, value: "0", ttlMs: 0 }];
