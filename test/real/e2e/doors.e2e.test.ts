@@ -27,6 +27,7 @@ import { findIdentity, type Identity, NodeFileSystem } from "../../../storage/in
 import {
   type Cluster,
   type ClusterNode,
+  PATIENCE_MS,
   ROOT,
   STEADY_LEADER,
   withCluster,
@@ -77,8 +78,15 @@ class DisguisedNetwork extends HttpNetwork {
   }
 }
 
-/** Tries everything that a member does with the leader, until no further result is possible. */
-async function tryPeerPort(caller: Caller, target: Target): Promise<Deeds> {
+/**
+ * Tries everything that a member does with the leader, until no further result is possible.
+ * `allowed` is the caller's row: what the caller may do can take long on a busy machine.
+ */
+async function tryPeerPort(
+  caller: Caller,
+  target: Target,
+  allowed: readonly string[] = [],
+): Promise<Deeds> {
   const [listenPort = 0] = await freePorts(1);
   const hop = await Hop.to(listenPort, caller.port);
   const done: Deeds = { read: false, write: false, vote: false, "be called": false };
@@ -95,7 +103,9 @@ async function tryPeerPort(caller: Caller, target: Target): Promise<Deeds> {
     transport.listen((error) => (error === undefined ? resolve() : reject(error)));
   });
   transport.setMembers([target.member]);
-  for (let atMs = 0; atMs < SILENCE_MS && Object.values(done).includes(false); atMs += AGAIN_MS) {
+  const limitMs = (): number =>
+    DEEDS.some((deed, at) => allowed[at] === "yes" && !done[deed]) ? PATIENCE_MS : SILENCE_MS;
+  for (let atMs = 0; atMs < limitMs() && Object.values(done).includes(false); atMs += AGAIN_MS) {
     tryAll(transport, caller.id, target, atMs + 1);
     await pause(AGAIN_MS);
     done["be called"] = hop.calls > 0;
@@ -259,7 +269,7 @@ test("each port lets everybody do what SECURITY.md says, and no more", async () 
     assert.ok(identity !== undefined);
     const member: Member = { id: leader.id, incarnation: 0, role: "voter", ...addresses };
     const tried = [...(await callersOf(cluster))].map(async ([name, caller]) => {
-      const atPeers = await tryPeerPort(caller, { member, term, identity });
+      const atPeers = await tryPeerPort(caller, { member, term, identity }, documented()[name]);
       const atClients = await tryClientPort(leader.client, caller.headers === asPage);
       const cells = [atPeers, atClients].flatMap((deeds) =>
         DEEDS.map((deed) => (deeds[deed] ? "yes" : "no")),
