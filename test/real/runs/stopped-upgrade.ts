@@ -54,9 +54,11 @@ export const RUN = program({
       await operator.startsOneByMistake(last, () => operator.makesItLead());
       // The old release would refuse the data if the mistake had raised the level.
       await operator.replacesAll(old);
-      const errors = errorsOf(workload);
+      // Some of these are still under way, so their outcomes are read at the end.
+      const begun = workload.recorder.history().length;
       await operator.upgradesWithoutOne();
       await workload.stop();
+      const errors = errorsOf(workload, begun);
       console.log(`seed ${seed}: ${workload.pulse.count} writes of clients`);
       return report({ "errors before the stop": errors, ...(await audit(cluster, workload)) });
     } finally {

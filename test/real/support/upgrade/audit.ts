@@ -7,8 +7,9 @@ import { type Cluster, type OwnState, readAll } from "../cluster-process.ts";
 /** The problems that were found, by kind. */
 export type Problems = Readonly<Record<string, readonly string[]>>;
 
-export function errorsOf(workload: Workload): readonly string[] {
-  return workload.recorder.history().flatMap(({ outcome, input }, at) => {
+export function errorsOf(workload: Workload, operations = Infinity): readonly string[] {
+  const history = workload.recorder.history().slice(0, operations);
+  return history.flatMap(({ outcome, input }, at) => {
     return outcome === "ok" ? [] : [`operation ${at}, ${input.kind}: ${outcome}`];
   });
 }
