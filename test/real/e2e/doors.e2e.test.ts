@@ -157,7 +157,8 @@ function tryAll(transport: PeerTransport, from: number, target: Target, sequence
   transport.tell({ kind: "repair-request", ...ids, ...entries });
   const command = encodePut({ key: `by ${from}`, value: Buffer.from("x"), type: "text" });
   const origin = { leaderTerm: term, originIncarnation: 1, sequence, fence: 0 };
-  transport.forward({ kind: "forward", ...ids, ...origin, requests: [{ id: 1, command }] });
+  // Each attempt has a new id, because the leader fences off the writes whose answers may be lost.
+  transport.forward({ kind: "forward", ...ids, ...origin, requests: [{ id: sequence, command }] });
   // A pre-vote changes nothing, and nodes answer one for a transfer even while there is a leader.
   const message = { kind: "request-vote", phase: "pre-vote", transfer: true } as const;
   const log = { lastLogIndex: 1_000_000, lastLogTerm: term + 1 };
