@@ -166,11 +166,13 @@ export const OVER_HTTP: readonly Table[] = [
   },
 ];
 
-const MOST_USED = [
+const MOST_USED: readonly (readonly [id: string, name: string, load: Load])[] = [
   ["put", "HTTP PUT", overHttpLoad],
   ["get", "HTTP GET", { ...overHttpLoad, operation: "read" }],
   ["set", "SET", SMALL],
-] as const;
+  ["set-ex", "SET EX", { ...SMALL, command: ["SET", "key:__rand_int__", "xxx", "EX", "3600"] }],
+  ["redis-get", "GET", { ...SMALL, operation: "read" }],
+];
 
 /** This build beside another one: `npm run bench -- builds --beside FILE`. */
 export const BUILDS: readonly Table[] = MOST_USED.map(([id, name, load]) => ({
