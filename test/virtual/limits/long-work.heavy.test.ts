@@ -312,9 +312,11 @@ test("Each part of a large command follows as soon as a slower follower has the 
 
 test("A follower that is much slower delays a large command for a limited time", () => {
   for (const delayMs of [150, 2_000]) {
-    // A single run varies by 30 ms, with the phases of ticks and heartbeats.
+    // The command may also wait for the next heartbeat, which tells the late follower the commit.
     const runs = [1, 2, 3, 4].map((seed) => stageBesideLateFollower(delayMs, seed));
-    for (const { lackedParts } of runs) assert.ok(lackedParts > 1, `${lackedParts} parts`);
+    for (const { lackedParts, tookMs } of runs) {
+      assert.ok(lackedParts > 1 && tookMs < 320, `${lackedParts} parts, ${tookMs} ms`);
+    }
     const meanMs = runs.reduce((sum, { tookMs }) => sum + tookMs, 0) / runs.length;
     assert.ok(meanMs < 300, `${meanMs} ms`);
   }
