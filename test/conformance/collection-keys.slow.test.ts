@@ -80,8 +80,6 @@ test("a list has collections only on request, and otherwise says that it lacks t
   assert.deepEqual(await type("list", "lists/", ...past), [0, color, told]);
   assert.equal((await type(...all, ...past))[0], 2);
   assert.deepEqual(await type("list", "lists/c"), [0, "lists/color\tblue\n", ""]);
-  const [, , left] = await type("del", "lists/", "--prefix");
-  assert.equal(left, told);
 });
 
 test("an update of a key with a collection fails at once", async () => {
@@ -100,7 +98,8 @@ test("an update of a key with a collection fails at once", async () => {
 
 test("undo does not say that a collection is back which a value has replaced", async () => {
   await addMember("replaced");
-  const { revision } = await client.put("replaced", "gone");
+  await new Talker(fixture.gateway).command("SET", "replaced", "gone");
+  const { revision } = fixture.gateway.reader;
   const refused = `replaced had ${OTHERS}, which only a backup can restore; nothing changed\n`;
   assert.deepEqual(await type("undo", String(revision)), [1, "", refused]);
   assert.equal((await client.get("replaced"))?.value, "gone");

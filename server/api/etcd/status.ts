@@ -283,6 +283,12 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "future-revision": FUTURE_REVISION,
   "lease-exists": LEASE_EXISTS,
   "wrong-type": invalid("raft-kv: the key has a collection of Redis clients, and no value"),
+  "has-collection": invalid(
+    "raft-kv: the key has a collection, such as a queue or a hash, which a put does not replace; " +
+      "delete it with raft-kv del",
+  ),
+  "not-comparable": KEY_NOT_FOUND,
+  "range-cut": TOO_MANY_KEYS,
   "out-of-range": KEY_NOT_FOUND,
   "no-such-group": KEY_NOT_FOUND,
 };

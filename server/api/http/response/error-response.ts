@@ -306,6 +306,18 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "BAD_REQUEST",
     "The key has a collection, such as a hash or a list, which is changed by POST /v1/collections/{key}.",
   ],
+  "has-collection": [
+    "WRONG_TYPE",
+    "The key has a queue or another collection, which a put does not replace. Delete the key first, or use another one.",
+  ],
+  "not-comparable": [
+    "NOT_A_NUMBER",
+    "A condition compares a number with a key that has no decimal number. To compare bytes, give a string.",
+  ],
+  "range-cut": [
+    "TOO_MANY_KEYS",
+    "The response has no room for all of a range: 2,000 keys, and 4 MiB of values. Give the range a limit.",
+  ],
   "out-of-range": ["NOT_FOUND", "The list has no item with this rank."],
   "no-such-group": ["NOT_FOUND", "The stream has no group with this name."],
 };

@@ -9,7 +9,13 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { keyIn } from "../../1-store/records/database.ts";
 import { QueueDraws } from "../../3-execution/queues/testing/queue-draws.ts";
-import { encodeDelete, encodeOperation, encodeRun, withRequestFingerprint } from "../../index.ts";
+import {
+  encodeDelete,
+  encodeOperation,
+  encodeRun,
+  encodeTransaction,
+  withRequestFingerprint,
+} from "../../index.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
@@ -17,7 +23,7 @@ import { encodeEviction, encodeExpiry } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "5cee80bc788c8f17" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "fcecf0e063bddb00" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "d2ace53893aa3021" }],
   [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ec4cf4119786f6d1" }],
 ] as const;
@@ -90,6 +96,25 @@ test("an expiry of scopes keeps its format of feature level 13", () => {
   assert.equal(
     command.toString("hex"),
     "040d00000000030e40040000000001086b0101006801000000010000006602010068030101006101010062",
+  );
+});
+
+test("the options of a put and a comparison of numbers keep their format of level 13", () => {
+  const plain = { kind: "put", key: "k", value: "v", type: "text", wantPrevious: false } as const;
+  const put = { ...plain, condition: { kind: "none" }, expiry: { kind: "ttl", ttlMs: 5 } } as const;
+  const compares = [{ kind: "number", key: "k", operator: ">=", operand: "10" }] as const;
+  const commands = [
+    encodeOperation({ ...put, withCollections: true }, {}),
+    encodeOperation({ ...put, keepsExpiry: true }, {}),
+    encodeTransaction({ compares, whenMet: [], otherwise: [] }, {}),
+  ];
+  assert.deepEqual(
+    commands.map((command) => command.toString("hex")),
+    [
+      "040d0000000003010001900105000000000000000201006b0100000076",
+      "040d0000000003010001900205000000000000000201006b0100000076",
+      "040d000000000302000100070501006b02000000313000000000",
+    ],
   );
 });
 

@@ -22,6 +22,8 @@ import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import { ENCODINGS, LEVEL_FLAGS } from "./operation-encodings.ts";
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
+  if (operation.kind === "put" && (operation.withCollections || operation.keepsExpiry))
+    return LEVEL_FLAGS[13] | (hasDate(operation) ? LEVEL_FLAGS[6] : 0);
   // The flag of level 6 also tells a leader that the command may have dates (dates.ts).
   if (hasDate(operation)) return LEVEL_FLAGS[6] | (isOfFields(operation) ? LEVEL_FLAGS[12] : 0);
   if (operation.kind === "get" && operation.part !== undefined) return LEVEL_FLAGS[8];

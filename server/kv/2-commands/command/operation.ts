@@ -50,6 +50,10 @@ export interface PutOperation<Text> {
   readonly condition: Condition;
   readonly expiry: Expiry;
   readonly wantPrevious: boolean;
+  /** Also replaces a collection. Every put does that in a run, and below feature level 13. */
+  readonly withCollections?: boolean | undefined;
+  /** `expiry` applies only to a new key. From feature level 13 on. */
+  readonly keepsExpiry?: boolean | undefined;
 }
 
 export interface DeleteOperation<Text> {
@@ -187,9 +191,12 @@ export type Compare<Text = ByteRange> =
       readonly operator: CompareOperator;
       readonly operand: number;
     }
-  /** Compares byte by byte. For an absent key only `!=` is true. */
+  /**
+   * `value` compares byte by byte, and for an absent key only `!=` is true. `number`, from feature
+   * level 13 on, compares decimal numbers, and is false for an absent key.
+   */
   | {
-      readonly kind: "value";
+      readonly kind: "value" | "number";
       readonly key: Text;
       readonly operator: CompareOperator;
       readonly operand: Text;

@@ -37,6 +37,7 @@ const COMPARE: Format<Compare> = openUnion("kind", unknown("compare"), {
   value: [4, { operator: OPERATOR, key: KEY, operand: VALUE }],
   exists: [5, { operand: LENIENT_FLAG, key: KEY }],
   "unchanged-since": [6, UNCHANGED_SINCE],
+  number: [7, { operator: OPERATOR, key: KEY, operand: VALUE }],
 });
 
 const COMPARES = list(COUNT, COMPARE);

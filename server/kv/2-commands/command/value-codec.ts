@@ -1,7 +1,7 @@
 /**
  * The formats of the operations that use their byte of flags, or have a range. The flags say which
  * condition (bits 0 to 2) and which expiry (bits 3 and 4) follow, and whether the previous record
- * is requested (bit 5).
+ * is requested (bit 5). From feature level 13 on, a put can have a second byte of flags (bit 7).
  */
 import { unreachable } from "../../../../raft/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -37,15 +37,21 @@ const EXPIRY_SHIFT = 3;
 const EXPIRY_MASK = 0b11;
 const WANT_PREVIOUS = 0b10_0000;
 const WITH_DEADLINE = 0b100_0000;
-/** The only flag of a `delete-range`. */
+const WITH_MORE_FLAGS = 0b1000_0000;
+/** The only flag of a `delete-range`, and the first one in the second byte of a put. */
 const WITH_COLLECTIONS = 1;
+const KEEPS_EXPIRY = 2;
 /** The flags of `get`. `append` and `set-range` have the first one. */
 const ONLY_LENGTH = 1;
 const WITH_POSITIONS = 2;
 
 export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {
-  flagsOf: ({ condition, expiry, wantPrevious }) => flagsOf(condition, expiry, wantPrevious),
-  write(writer, { condition, expiry, type, key, value }) {
+  flagsOf: (put) =>
+    flagsOf(put.condition, put.expiry, put.wantPrevious) |
+    (put.withCollections === true || put.keepsExpiry === true ? WITH_MORE_FLAGS : 0),
+  write(writer, { condition, expiry, type, key, value, withCollections, keepsExpiry }) {
+    const more = (withCollections ? WITH_COLLECTIONS : 0) | (keepsExpiry ? KEEPS_EXPIRY : 0);
+    if (more !== 0) writer.u8(more);
     writeCondition(writer, condition);
     writeExpiry(writer, expiry);
     VALUE_TYPE.write(writer, type);
@@ -53,12 +59,18 @@ export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {
     VALUE.write(writer, value);
   },
   read(reader, flags) {
+    const more = (flags & WITH_MORE_FLAGS) === 0 ? 0 : reader.u8();
+    if (more > (WITH_COLLECTIONS | KEEPS_EXPIRY)) throw unsupportedCommand("flags", more);
     const condition = readCondition(reader, flags);
     const expiry = readExpiry(reader, flags);
     const type = VALUE_TYPE.read(reader);
     const wantPrevious = (flags & WANT_PREVIOUS) !== 0;
     const key = KEY.read(reader);
-    return { kind: "put", key, value: VALUE.read(reader), type, condition, expiry, wantPrevious };
+    const value = VALUE.read(reader);
+    const put = { kind: "put", key, value, type, condition, expiry, wantPrevious } as const;
+    if (more === 0) return put;
+    const withCollections = (more & WITH_COLLECTIONS) !== 0;
+    return { ...put, withCollections, keepsExpiry: (more & KEEPS_EXPIRY) !== 0 };
   },
 };
 

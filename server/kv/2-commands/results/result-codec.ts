@@ -114,6 +114,9 @@ const REASON = choice(
   "no-such-group",
   "over-budget",
   "claim-lost",
+  "has-collection",
+  "not-comparable",
+  "range-cut",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

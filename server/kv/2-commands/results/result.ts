@@ -138,6 +138,9 @@ export type Element = ElementOf<ByteString>;
  * - `future-revision`: a range is read at a revision that does not exist yet.
  * - `wrong-type`: the key has a collection of another kind, or a value where one is needed, or the
  *   other way around.
+ * - `has-collection`: a put would replace a collection.
+ * - `not-comparable`: a condition compares a number with a key that has none.
+ * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
  * - `out-of-range`: the list has no item with this rank.
  * - `no-such-group`: the stream has no group with this name.
  * - `claim-lost`: the job of a receipt is gone, was released, or belongs to another claim.
@@ -164,6 +167,9 @@ export interface Refused {
     | "lease-exists"
     | "no-such-group"
     | "out-of-range"
+    | "has-collection"
+    | "not-comparable"
+    | "range-cut"
     | "wrong-type";
   /** The position of the operation or condition, from 0. */
   readonly at: number;

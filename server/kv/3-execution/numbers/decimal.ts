@@ -1,12 +1,12 @@
 /**
- * Adds decimal fractions exactly. Replicas must agree to the last digit, so the state never depends
- * on floating-point numbers or their output format.
+ * Adds and compares decimal fractions exactly. Replicas must agree to the last digit, so the state
+ * never depends on floating-point numbers or their output format.
  */
 
 /** Digits before and after the point, and an exponent. */
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,3}))?$/;
 /** Longer texts are refused. */
-const LENGTH_MAX = 128;
+export const DECIMAL_LENGTH_MAX = 128;
 const FRACTION_DIGITS_MAX = 17;
 
 /** digits / 10^scale. */
@@ -28,8 +28,29 @@ export function addDecimals(a: string, b: string): string | undefined {
   return print(rounded({ digits, scale }));
 }
 
+/** Returns the sign of `a - b`, or undefined if one of the two is not a decimal. */
+export function compareDecimals(a: string, b: string): number | undefined {
+  const left = parse(a);
+  const right = parse(b);
+  if (left === undefined || right === undefined) return undefined;
+  const scale = Math.max(left.scale, right.scale);
+  return Math.sign(Number(scaled(left, scale) - scaled(right, scale)));
+}
+
+export function isDecimal(text: string): boolean {
+  return parse(text) !== undefined;
+}
+
+/** Returns undefined unless the text is a whole number in some spelling, such as 9000.0 or 9e3. */
+export function wholeDecimal(text: string): bigint | undefined {
+  const decimal = parse(text);
+  if (decimal === undefined) return undefined;
+  const unit = 10n ** BigInt(decimal.scale);
+  return decimal.digits % unit === 0n ? decimal.digits / unit : undefined;
+}
+
 function parse(text: string): Decimal | undefined {
-  if (text.length > LENGTH_MAX) return undefined;
+  if (text.length > DECIMAL_LENGTH_MAX) return undefined;
   const match = DECIMAL.exec(text);
   if (match === null) return undefined;
   const [, sign, whole = "", fraction = "", exponent = "0"] = match;

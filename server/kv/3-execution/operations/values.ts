@@ -285,9 +285,10 @@ function previousNeedsValue(_: KeyStores, operation: Overwrite, head?: Head): Re
 
 function attachRefusal(
   { records, leases, left }: TransactionCheck,
-  { key, expiry }: OperationOf<"put">,
+  { key, expiry, keepsExpiry }: OperationOf<"put">,
 ): Reason | undefined {
   if (expiry.kind !== "lease") return undefined;
+  if (keepsExpiry === true && records.find(key) !== undefined) return undefined;
   const { lease } = expiry;
   const isAttached = records.find(key)?.lease === lease;
   const more = (left.attached.get(lease) ?? 0) + (isAttached ? 0 : 1);

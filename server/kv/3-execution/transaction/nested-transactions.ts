@@ -9,6 +9,7 @@
 
 import { unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
+import type { Features } from "../../../platform/features.ts";
 import {
   type ByteRange,
   compareRanges,
@@ -49,6 +50,7 @@ import type { Usage } from "../system/usage.ts";
 import { isOrdered } from "../values/compare.ts";
 
 type Plain = Exclude<NestedOperation, { readonly kind: "transaction" }>;
+type Store = KeyStores & { readonly features: Features };
 type Reason = Refused["reason"];
 
 /** A transaction after its conditions were checked. */
@@ -84,13 +86,13 @@ interface NestedSpent {
 export class NestedTransactions {
   /** What the last transaction used, up to its refusal if it was refused. */
   spent: NestedSpent = { keys: 0, answerBytes: 0, writtenBytes: 0 };
-  readonly #keys: KeyStores;
+  readonly #keys: Store;
   readonly #records: RecordStore;
   readonly #whole: WholeKeys;
   readonly #leases: Leases;
   readonly #usage: () => Usage;
 
-  constructor(keys: KeyStores, leases: Leases, usage: () => Usage) {
+  constructor(keys: Store, leases: Leases, usage: () => Usage) {
     this.#keys = keys;
     this.#records = keys.records;
     this.#whole = new WholeKeys(keys);
@@ -183,7 +185,7 @@ export class NestedTransactions {
 
   /** The first operation that cannot be executed decides the reason, as in etcd. */
   #impossible(operation: Plain): Reason | undefined {
-    if (operation.kind === "put") return this.#missingFor(operation);
+    if (operation.kind === "put") return this.#missingFor(operation) ?? this.#lossBy(operation);
     return operation.kind === "read" ? this.#unreadable(operation.revision) : undefined;
   }
 
@@ -191,6 +193,12 @@ export class NestedTransactions {
     const isKeeping = value === undefined || lease === "keep";
     if (isKeeping && this.#records.find(key) === undefined) return "no-such-key";
     return lease === 0 || lease === "keep" ? undefined : this.#leases.refusalOf(lease, 0);
+  }
+
+  #lossBy({ key }: NestedPut): Reason | undefined {
+    const { features, collections } = this.#keys;
+    if (!features.hasLossChecks || collections.size === 0) return undefined;
+    return collections.find(key) === undefined ? undefined : "has-collection";
   }
 
   #unreadable(revision: number): Reason | undefined {

@@ -1,6 +1,6 @@
 /** Checks the conditions of commands. */
 import { unreachable } from "../../../../raft/index.ts";
-import { type ByteRange, compareRanges, textOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, compareRanges, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { KeysLeft, StoredRecord } from "../../1-store/records/record-store.ts";
 import type {
   Compare,
@@ -10,6 +10,7 @@ import type {
 } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import { compareDecimals, DECIMAL_LENGTH_MAX } from "../numbers/decimal.ts";
 
 /** Checks the condition of a single write. `head` is given if the key holds a collection. */
 export function isMet(
@@ -58,6 +59,13 @@ export function holds(
       if (current === undefined) return compare.operator === "!=";
       return isOrdered(compareRanges(current.valueBytes, compare.operand), compare);
     }
+    case "number": {
+      const current = records.find(compare.key);
+      if (current === undefined)
+        return collections.find(compare.key) === undefined ? false : "not-comparable";
+      const order = orderOfNumber(current, compare.operand);
+      return order === undefined ? "not-comparable" : isOrdered(order, compare);
+    }
     case "exists":
       return (numbersOf(compare.key) !== undefined) === compare.operand;
     case "unchanged-since":
@@ -65,6 +73,13 @@ export function holds(
     default:
       return unreachable(compare);
   }
+}
+
+/** JSON is stored as it was sent, so a number may have white space around it. */
+function orderOfNumber({ valueBytes, type }: StoredRecord, operand: ByteRange): number | undefined {
+  if (lengthOf(valueBytes) > DECIMAL_LENGTH_MAX) return undefined;
+  const text = textOf(valueBytes);
+  return compareDecimals(type === "json" ? text.trim() : text, textOf(operand));
 }
 
 export function isOrdered(

@@ -17,7 +17,7 @@ import type {
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvRecord, KvResult, ValuePart } from "../../../../server/kv/index.ts";
-import { LEVEL_9 } from "../../../../server/kv/testing/levels.ts";
+import { LEVEL_9, LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
 import { isLarge, named, type Span, type Versions } from "./versions.ts";
@@ -49,6 +49,8 @@ export class PlainExecutor {
   #keys = 0;
   /** Within a run from level 9 on: a failed condition shows no record unless it is asked for. */
   #omitsUnasked = false;
+  /** From level 13 on, only the puts of a run replace a collection without saying so. */
+  #isInRun = false;
 
   constructor(versions: Versions, coordinator: PlainCoordinator, collections: PlainCollections) {
     this.#versions = versions;
@@ -63,6 +65,7 @@ export class PlainExecutor {
   /** Executes each part as a separate transaction. */
   run(run: Run<string>, stamp: Stamp): Extract<KvResult, { readonly kind: "run" }> {
     this.#omitsUnasked = stamp.level >= LEVEL_9;
+    this.#isInRun = true;
     const results = run.map((part) => {
       if (part.kind !== "block") return this.#step(part, stamp);
       this.#keys = 0;
@@ -73,6 +76,7 @@ export class PlainExecutor {
       return { kind: "block", succeeded, results: done } as const;
     });
     this.#omitsUnasked = false;
+    this.#isInRun = false;
     return { kind: "run", results };
   }
 
@@ -103,6 +107,8 @@ export class PlainExecutor {
     const operations = succeeded ? whenMet : otherwise;
     const refusal = this.#refusalOf(operations);
     if (refusal !== undefined) return refusal;
+    const spared = operations.findIndex((operation) => this.#isSpared(operation, stamp));
+    if (spared !== -1) return { kind: "refused", reason: "has-collection", at: spared };
     const results = operations.map((operation) => this.#do(operation, revision, stamp));
     // Clients use one operation on a stream at a time, so nothing was done before it.
     const [first] = results;
@@ -128,6 +134,13 @@ export class PlainExecutor {
         return current === undefined
           ? compare.operator === "!="
           : isSo(current.value.toString(), compare);
+      }
+      case "number": {
+        const current = this.#versions.find(compare.key);
+        if (current === undefined) return this.#exists(compare.key) ? "not-comparable" : false;
+        const [is, operand] = [current.value.toString(), compare.operand].map(scaledDecimal);
+        if (is === undefined || operand === undefined) return "not-comparable";
+        return isSo(is, { operator: compare.operator, operand });
       }
       case "exists":
         return this.#exists(compare.key) === compare.operand;
@@ -174,11 +187,20 @@ export class PlainExecutor {
     if (operation.kind === "append") {
       return this.#lengthAfter(operation) > VALUE_BYTES_MAX ? "too-large" : undefined;
     }
-    if (operation.kind === "put") return this.#leaseRefusal(operation.expiry);
+    if (operation.kind === "put") return this.#leaseRefusal(this.#expiryOf(operation));
     if (operation.kind !== "add") return undefined;
     const number = integerIn(this.#versions.find(operation.key)?.value.toString() ?? "0");
     if (number === undefined) return "not-a-number";
     return isInteger(number + operation.by) ? undefined : "overflow";
+  }
+
+  #isSpared(operation: Operation<string>, { level }: Stamp): boolean {
+    if (operation.kind !== "put" || operation.withCollections === true) return false;
+    return level >= LEVEL_13 && !this.#isInRun && this.#collections.has(operation.key);
+  }
+
+  #expiryOf({ key, expiry, keepsExpiry }: Extract<Operation<string>, { kind: "put" }>): Expiry {
+    return keepsExpiry === true && this.#exists(key) ? { kind: "keep" } : expiry;
   }
 
   #leaseRefusal(expiry: Expiry): Reason | undefined {
@@ -272,13 +294,15 @@ export class PlainExecutor {
     revision: number,
     stamp: Stamp,
   ): OperationResult {
-    const { key, value, type, condition, expiry, wantPrevious } = operation;
+    const { key, value, type, condition, wantPrevious } = operation;
     const previous = this.#versions.find(key);
     if (!isMet(condition, previous))
       return this.#conditionFailed(previous, this.#omitsUnasked && !wantPrevious);
-    const reason = this.#reasonAgainst(operation);
+    const reason = this.#isSpared(operation, stamp)
+      ? "has-collection"
+      : this.#reasonAgainst(operation);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
-    const ending = endingOf(expiry, previous, stamp.time);
+    const ending = endingOf(this.#expiryOf(operation), previous, stamp.time);
     const content = { value, type, ...ending, time: stamp.wallMs };
     const { createRevision, version } = this.#versions.put(key, content, revision);
     return {
@@ -439,7 +463,7 @@ interface Comparison<Operand> {
   readonly operand: Operand;
 }
 
-function isSo<Operand extends number | string>(
+function isSo<Operand extends bigint | number | string>(
   is: Operand,
   { operator, operand }: Comparison<Operand>,
 ): boolean {
@@ -516,12 +540,14 @@ function typed(value: string): Pick<KvRecord, "value" | "type"> {
 /** The number of decimal places in these calculations. Simulated clients use few of them. */
 const PLACES = 17;
 
+function scaledDecimal(text: string): bigint | undefined {
+  const [, sign = "", whole = "", part = ""] = /^([+-]?)(\d*)\.?(\d*)$/u.exec(text) ?? [];
+  return whole + part === "" ? undefined : BigInt(sign + whole + part.padEnd(PLACES, "0"));
+}
+
 /** Adds decimals without exponents. */
 function sumOfDecimals(a: string, b: string): string | undefined {
-  const [one, other] = [a, b].map((text) => {
-    const [, sign = "", whole = "", part = ""] = /^([+-]?)(\d*)\.?(\d*)$/u.exec(text) ?? [];
-    return whole + part === "" ? undefined : BigInt(sign + whole + part.padEnd(PLACES, "0"));
-  });
+  const [one, other] = [a, b].map(scaledDecimal);
   if (one === undefined || other === undefined) return undefined;
   const sum = one + other;
   const digits = `${sum < 0n ? -sum : sum}`.padStart(PLACES + 1, "0");

@@ -152,7 +152,7 @@ export class BareClient implements Client {
       return;
     }
     if (chance(this.#storeRandom, this.#habits.store)) {
-      this.#askStore(this.#storeWishes.draw(ledger.isServed));
+      this.#askStore(this.#storeWishes.draw(ledger.isServed, ledger.featureLevel));
       return;
     }
     if (chance(this.#listRandom, this.#habits.lists)) {

@@ -25,6 +25,7 @@ import type {
 import type { RequestKey } from "../../../../server/kv/2-commands/command/request-key.ts";
 import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
+import { LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import type { AppendHistory, AppendOperation } from "../../../judges/appends/append-history.ts";
 import { promised } from "../checks/violation.ts";
 import { chance, pick } from "../environment/chance.ts";
@@ -91,6 +92,7 @@ export class StoreWishes {
   readonly #keyOf: KeyOf;
   #values = 0;
   #hasDatabases = false;
+  #level = 0;
   #seenRevision = 0;
 
   constructor(client: number, random: SeededRandom, keyOf: KeyOf) {
@@ -105,7 +107,8 @@ export class StoreWishes {
     return { kind: "operation", operation: drawEdit(this.#random, key) };
   }
 
-  draw(hasDatabases: boolean): StoreWish {
+  draw(hasDatabases: boolean, level: number): StoreWish {
+    this.#level = level;
     this.#hasDatabases = hasDatabases;
     if (this.#deleted !== undefined && chance(this.#random, 0.5))
       return this.#lookBack(this.#deleted);
@@ -299,7 +302,9 @@ export class StoreWishes {
         const condition = this.#condition();
         const expiry = this.#expiry();
         const wantPrevious = chance(random, 0.2);
-        return { ...put(key, this.#value()), condition, expiry, wantPrevious };
+        const drawn = { ...put(key, this.#value()), condition, expiry, wantPrevious };
+        const keepsExpiry = this.#level >= LEVEL_13 && limit % 2 === 0;
+        return keepsExpiry ? { ...drawn, keepsExpiry, withCollections: false } : drawn;
       }
       case "add":
         return { kind, key, by: pick(random, [1n, -7n, 2n ** 62n]) };
@@ -394,11 +399,12 @@ export class StoreWishes {
     const key = this.#freeKey();
     const operator = pick<CompareOperator>(random, ["=", "!=", "<", ">", "<=", ">="]);
     const revision = this.#recentRevision();
+    const isOfNumbers = this.#level >= LEVEL_13 && revision % 2 === 0;
     return pick<Compare<string>>(random, [
       { kind: "revision", key, operator, operand: revision },
       { kind: "create-revision", key, operator, operand: revision },
       { kind: "version", key, operator, operand: random.below(4) },
-      { kind: "value", key, operator, operand: this.#value() },
+      { kind: isOfNumbers ? "number" : "value", key, operator, operand: this.#value() },
       { kind: "exists", key, operand: chance(random, 0.5) },
       { kind: "unchanged-since", start: FREE, end: FREE + LAST, revision },
     ]);

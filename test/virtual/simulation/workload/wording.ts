@@ -169,6 +169,7 @@ function compareOf(compare: Compare): Compare<string> {
     case "exists":
       return { ...compare, key: textOf(compare.key) };
     case "value":
+    case "number":
       return { ...compare, key: textOf(compare.key), operand: textOf(compare.operand) };
     case "unchanged-since":
       return { ...compare, ...spanOf(compare) };
