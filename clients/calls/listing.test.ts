@@ -75,14 +75,14 @@ async function scanned(keys: AsyncIterable<Key>): Promise<readonly unknown[]> {
   return seen;
 }
 
-test("a scan that outlives history goes on with what is there by then", async () => {
+test("a scan that outlives history goes on with what is there by then, if told so", async () => {
   const { client, queries } = answering(
     page(["a"], "p2"),
     compacted,
     page(["b"], "p3"),
     page(["c"]),
   );
-  assert.deepEqual(await scanned(client.keys()), ["a", "b", "c"]);
+  assert.deepEqual(await scanned(client.keys({ whenCompacted: "continue" })), ["a", "b", "c"]);
   assert.deepEqual(queries, [
     "?keys=true",
     "?keys=true&cursor=p2",
@@ -91,8 +91,8 @@ test("a scan that outlives history goes on with what is there by then", async ()
   ]);
 });
 
-test("or it ends with an error that says where to go on, if its caller chose so", async () => {
-  for (const options of [{ whenCompacted: "fail" }, { revision: 9 }] as const) {
+test("by default such a scan ends with an error that says where to go on", async () => {
+  for (const options of [{}, { whenCompacted: "fail" }, { revision: 9 }] as const) {
     const { client } = answering(page(["a", "b"], "p2"), compacted);
     const [a, b, error] = await scanned(client.keys(options));
     assert.deepEqual([a, b], ["a", "b"]);
@@ -101,11 +101,12 @@ test("or it ends with an error that says where to go on, if its caller chose so"
   }
 });
 
-test("who asks for page after page by himself goes on, too", async () => {
-  const { client, queries } = answering(page(["a"], "p2"), compacted, page(["b"]));
+test("a single page fails, too, unless its caller lets it go on", async () => {
+  const { client, queries } = answering(page(["a"], "p2"), compacted, compacted, page(["b"]));
   const { cursor } = await client.listKeys({ prefix: "x" });
-  assert.deepEqual((await client.listKeys({ prefix: "x", cursor })).items, ["b"]);
-  assert.equal(queries[2], "?keys=true&prefix=x&cursor=now");
+  await assert.rejects(client.listKeys({ prefix: "x", cursor }), { code: "COMPACTED" });
+  const { items } = await client.listKeys({ prefix: "x", cursor, whenCompacted: "continue" });
+  assert.deepEqual([items, queries[3]], [["b"], "?keys=true&prefix=x&cursor=now"]);
 });
 
 test("the history of a key has its values and its deletions", async () => {

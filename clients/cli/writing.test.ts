@@ -8,8 +8,8 @@ import { EXIT } from "./context.ts";
 function deleting(parts: number, fault: Fault): CommandLine {
   const line = commandLine();
   let done = 0;
-  line.cluster.fault = ({ path }) => {
-    if (!path.startsWith("/v1/kv")) return undefined;
+  line.cluster.fault = ({ method, path }) => {
+    if (method !== "DELETE" || !path.startsWith("/v1/kv")) return undefined;
     if (done === parts) return fault;
     done += 1;
     return { status: 200, body: { deleted: 2_000, revision: 10 + done, more: true } };

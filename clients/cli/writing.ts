@@ -1,6 +1,6 @@
 /** The commands that write: put, del, txn and lock. */
 import { existsSync } from "node:fs";
-import { deletedBefore } from "../calls/listing.ts";
+import { deletedBefore, UndecidedDeletionError } from "../calls/listing.ts";
 import { whereabouts } from "../calls/whereabouts.ts";
 import { durationText } from "../contract/duration.ts";
 import type { Key } from "../encoding/key.ts";
@@ -15,7 +15,7 @@ import {
   type Values,
 } from "./arguments.ts";
 import { quoted } from "./bulk.ts";
-import { A_COLLECTION, hasCollection, tellOfCollections } from "./collections.ts";
+import { A_COLLECTION, hasCollection } from "./collections.ts";
 import {
   type ClientIo,
   type Context,
@@ -73,6 +73,9 @@ export async function del(context: Context, [typed]: readonly string[], values: 
     }
     return await delRange(context, typed, values);
   }
+  if (collectionsOf(values) !== undefined) {
+    throw new UsageError("--collections and --strings-only need --prefix or --all");
+  }
   const key = typedKey(typed);
   const result = await client.delete(key, { ...conditionOf(values), lock, signal });
   if (!result.ok) return await conditionFailed(result, key, context);
@@ -83,17 +86,24 @@ export async function del(context: Context, [typed]: readonly string[], values: 
   return EXIT.ok;
 }
 
+function collectionsOf({ collections, "strings-only": stringsOnly }: Values): boolean | undefined {
+  if (collections && stringsOnly) throw new UsageError("give --collections or --strings-only");
+  return stringsOnly ? false : collections;
+}
+
 /** Without a prefix, all keys are deleted. */
 async function delRange(context: Context, typed: string | undefined, values: Values) {
   const { client, io, isJson } = context;
   const prefix = typed === undefined ? undefined : typedPrefix(typed);
+  const collections = collectionsOf(values);
   const signal = context.signal ?? io.interrupted?.({ endsBySignal: true });
   const options = { lock: lockOf(values, io.env), signal };
   const undo = (revisions: readonly number[]): string =>
-    undoAdvice(typed ?? "", revisions, placeOf(context, values));
+    undoAdvice(typed ?? "", revisions, placeOf(context, values)) +
+    (collections ? "\nonly a backup restores queues and other collections" : "");
   try {
     const { deleted, revision, revisions } = await client.deleteRange(
-      prefix ?? { all: true },
+      prefix === undefined ? { all: true, collections } : { prefix, collections },
       options,
     );
     const text = isJson
@@ -101,9 +111,13 @@ async function delRange(context: Context, typed: string | undefined, values: Val
       : `${deleted} deleted, revision ${revision}`;
     await write(io.stdout, `${text}\n`);
     if (revisions !== undefined && !isJson) await say(io, undo(revisions));
-    await tellOfCollections(context, prefix);
     return deleted > 0 ? EXIT.ok : EXIT.absent;
   } catch (error) {
+    if (error instanceof UndecidedDeletionError) {
+      throw new UsageError(
+        `nothing was deleted, because ${error.why}; add --collections to delete such keys, too, or --strings-only to keep them`,
+      );
+    }
     const parts = deletedBefore.get(Object(error));
     if (parts === undefined || !(error instanceof KvClientError)) throw error;
     const gone = `the deletion is only partly done: at least ${parts.deleted} keys are gone`;
@@ -118,7 +132,7 @@ async function delRange(context: Context, typed: string | undefined, values: Val
  * `undo` would refuse a whole revision if one of its keys has been written again. The export goes
  * to a file first, because the import may push the deleted values out of the history. The file may
  * then be their only copy, so a second attempt gets a new one. The export skips the collections,
- * which the deletion has spared and which an earlier revision does not have.
+ * which an earlier revision does not have.
  */
 function undoAdvice(prefix: string, revisions: readonly number[], place: string): string {
   const [first = 1] = revisions;

@@ -120,6 +120,8 @@ export class FakeCluster {
       this.sessions.delete(url.pathname.slice("/v1/sessions/".length));
       return { status: 200, body: {} };
     }
+    if (url.searchParams.has("count") && this.records.size === 0)
+      return { status: 200, body: { count: 0, revision: this.#revision } };
     if (request.method === "GET") return this.#read(keyOf(url));
     return this.#inSession(request, () => this.#write(request, keyOf(url)));
   }

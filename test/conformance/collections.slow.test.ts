@@ -374,7 +374,7 @@ describe("a database", () => {
     assert.equal((await kv.database(2).history("b")).versions.length, 1);
     await assert.rejects(other.watch("a").next(), /Unknown parameter db/u);
     await assert.rejects(other.deleteRange(""), /all=true/u);
-    assert.equal((await other.deleteRange({ all: true })).deleted, 3);
+    assert.equal((await other.deleteRange({ all: true, collections: false })).deleted, 3);
     assert.deepEqual(
       (await kv.describeKeys()).items.map(({ key, bytes }) => [key, bytes]),
       [["a/1", 4]],

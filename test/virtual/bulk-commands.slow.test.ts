@@ -262,7 +262,7 @@ for (const words of ["--db 0 --prefix -- -k", "--db 0 --all", "--db 1 --prefix -
     await run(["import", "--fast", ...db], MANY);
     // The deletion spares a collection, which the history does not have.
     assert.equal((await run(["import", ...db], LIST))[0], 0);
-    const [, text, advice] = await run(["del", ...words.split(" ")]);
+    const [, text, advice] = await run(["del", "--strings-only", ...words.split(" ")]);
     assert.match(text, /^2001 deleted, revision \d+\n$/u);
     await run(["put", ...db, "--", "-k1", "later"]);
     const commands = THROUGH_FILE.exec(advice.replaceAll("'", ""));

@@ -38,6 +38,8 @@ test("a transaction is typed line by line and sent as one", async () => {
     "if a exists",
     "if b = 'x y'",
     "if c revision 7",
+    "if d >= 10",
+    "if d < 007",
     "put a 1",
     'put j {"n":1e400}',
     "add n -2",
@@ -54,6 +56,8 @@ test("a transaction is typed line by line and sent as one", async () => {
         { key: "a", target: "exists", value: true },
         { key: "b", target: "value", op: "=", value: "x y" },
         { key: "c", target: "revision", value: 7 },
+        { key: "d", target: "value", op: ">=", value: 10 },
+        { key: "d", target: "value", op: "<", value: "007" },
       ],
       then: [
         { op: "put", key: "a", value: "1" },

@@ -11,7 +11,7 @@ import { typedKey } from "../text.ts";
 export const TRANSACTION_LINES = [
   ["if KEY exists", "a condition; if one does not hold, the lines after `else` are executed"],
   ["if KEY absent", ""],
-  ["if KEY = VALUE", "also != < > <= >="],
+  ["if KEY = VALUE", "also != < > <= >=; the last four compare a number as a number"],
   ["if KEY revision N", "the key is still at revision N"],
   ["put KEY VALUE", "write a value"],
   ["add KEY N", "add to a number"],
@@ -23,6 +23,7 @@ export const TRANSACTION_LINES = [
 ] as const;
 
 const COMPARISONS = new Set(["=", "!=", "<", ">", "<=", ">="]);
+const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/iu;
 
 export class TypedTransaction {
   readonly #compare: string[] = [];
@@ -38,7 +39,7 @@ export class TypedTransaction {
     }
     if (key === "") throw new UsageError(`${name}: which key?`);
     const subject = jsonKey(typedKey(key));
-    if (name === "if") this.#compare.push(JSON.stringify({ ...subject, ...condition(rest) }));
+    if (name === "if") this.#compare.push(conditionJson(subject, rest));
     else this.#branch.push(operation(name, subject, rest));
   }
 
@@ -48,6 +49,14 @@ export class TypedTransaction {
     const list = (steps: readonly string[]) => `[${steps.join(",")}]`;
     return `{"compare":${list(this.#compare)},"then":${list(this.#then)},"else":${list(this.#else)}}`;
   }
+}
+
+function conditionJson(subject: object, words: readonly string[]): string {
+  const json = JSON.stringify({ ...subject, ...condition(words) });
+  const [word = "", value = ""] = words;
+  if (!/^[<>]/u.test(word) || !JSON_NUMBER.test(value)) return json;
+  // The number is sent as typed, with all its digits.
+  return `${JSON.stringify({ ...subject, target: "value", op: word }).slice(0, -1)},"value":${value}}`;
 }
 
 function condition([word = "", value, ...rest]: readonly string[]): object {

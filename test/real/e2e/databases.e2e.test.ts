@@ -84,7 +84,7 @@ test("all databases survive a snapshot, a kill, a backup and a rewind on the eng
     );
     revision = await write(kv, round);
     const second = await stateOf(cluster, leader, revision);
-    await kv.database(9).deleteRange({ all: true });
+    await kv.database(9).deleteRange({ all: true, collections: false });
     job.kill("SIGTERM");
     await once(job, "exit");
     await kv.close();

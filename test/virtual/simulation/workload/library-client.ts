@@ -299,7 +299,7 @@ export class LibraryClient implements Client {
         const { minRevision, floor } = this.#demand(consistency === "linearizable");
         const options = { ...callOptions, consistency, minRevision, prefix, limit, cursor };
         const isAnswered = await this.#answered(`${consistency} list`, undefined, async () => {
-          const answer = await this.#kv.list(options);
+          const answer = await this.#kv.list({ ...options, whenCompacted: "continue" });
           ({ cursor } = answer);
           // From feature level 3 on, all pages have the revision of the first one.
           const isPinned = answer.revision === pinned;

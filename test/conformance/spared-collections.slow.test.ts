@@ -1,0 +1,147 @@
+/** No put replaces a collection, and no deletion of a range overlooks one, unless it says so. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { withPort } from "../../server/api/etcd/testing/etcd-port.ts";
+import { LEVEL_12, LEVEL_13 } from "../../server/kv/testing/levels.ts";
+import { SERVED_LEVELS, storeAt } from "./served-level.ts";
+
+const KEYS = ["c/hash", "c/list", "c/queue", "c/set", "c/sorted", "c/stream"];
+
+async function filled(context: TestContext, level: number) {
+  const store = await storeAt(context, level);
+  await store.redis.command("HSET", "c/hash", "a", "1");
+  await store.redis.command("RPUSH", "c/list", "a");
+  await store.redis.command("SADD", "c/set", "a");
+  await store.redis.command("ZADD", "c/sorted", "1", "a");
+  await store.redis.command("XADD", "c/stream", "*", "a", "1");
+  await store.kv.queue("c/queue").add(1);
+  const collections = () => store.kv.admin.countCollections({ prefix: "c/" });
+  return { ...store, collections };
+}
+
+test("No put of the client, HTTP or the command line replaces a collection", async (context) => {
+  const { kv, http, type, gateway, collections } = await filled(context, LEVEL_13);
+  const lease = await kv.lease();
+  const before = gateway.reader.revision;
+  for (const key of KEYS) {
+    const ifRevision = gateway.reader.withCollections.get(key)?.revision ?? 0;
+    for (const put of [
+      () => kv.put(key, "v"),
+      () => kv.put(key, "v", { ttl: "1m" }),
+      () => kv.put(key, "v", { lease }),
+      () => kv.put(key, "v", { keepExpiry: true }),
+      () => kv.put(key, "v", { ifExists: true }),
+      () => kv.put(key, "v", { ifRevision }),
+      () => kv.batch(Object.entries({ first: "v", [key]: "v" })),
+      () => kv.txn().ifAbsent(key).else().put(key, "v").commit(),
+      () => kv.txn().putItem(kv.collection("c"), key.slice(2), 1).commit(),
+    ])
+      await assert.rejects(put, { code: "WRONG_TYPE", outcome: "not_applied" }, String(put));
+    assert.equal((await kv.put(key, "v", { ifAbsent: true })).ok, false);
+    assert.equal((await http("PUT", `/v1/kv/${key}`, "v")).error.code, "WRONG_TYPE");
+    assert.match((await type("put", key, "v")).text, /Delete the key first/u);
+  }
+  assert.deepEqual([gateway.reader.revision, await collections()], [before, KEYS.length]);
+  const other = await kv.txn().ifAbsent("c/set").put("c/set", "v").commit();
+  assert.equal(other.succeeded, false, "a put in the other branch is not refused");
+});
+
+test("No put of etcd replaces a collection, and its DeleteRange skips them", async (context) => {
+  const { gateway, collections } = await filled(context, LEVEL_13);
+  const check = async ({ url }: { readonly url: string }) => {
+    const post = async (path: string, body: object) =>
+      (await fetch(`${url}/v3/kv/${path}`, { method: "POST", body: JSON.stringify(body) })).text();
+    for (const key of KEYS) {
+      const put = { key: btoa(key), value: btoa("v") };
+      const success = [{ request_txn: { success: [{ request_put: put }] } }];
+      assert.match(await post("put", put), /has a collection/u);
+      assert.match(await post("txn", { success }), /has a collection/u);
+    }
+    assert.match(await post("deleterange", { key: btoa("c/"), range_end: btoa("c0") }), /header/u);
+  };
+  await withPort(check, {}, gateway);
+  assert.equal(await collections(), KEYS.length);
+});
+
+test("At level 12 a put still replaces a collection, as in release 1.1.0", async (context) => {
+  const { kv, collections } = await filled(context, LEVEL_12);
+  await kv.put("c/hash", "v");
+  await kv.batch([["c/list", "v"]]);
+  assert.equal(await collections(), KEYS.length - 2);
+});
+
+for (const level of SERVED_LEVELS) {
+  test(`Redis's SET replaces a collection at level ${level}`, async (context) => {
+    const { redis } = await storeAt(context, level);
+    for (const database of ["0", "1"]) {
+      await redis.command("SELECT", database);
+      for (const key of ["short", "long".repeat(1_000)]) {
+        for (const words of [["SET"], ["SET", "EX", "9"], ["SET", "XX"], ["MSET"]]) {
+          const [name = "", ...options] = words;
+          await redis.command("DEL", key);
+          await redis.command("SADD", key, "a");
+          assert.equal(await redis.command(name, key, "v", ...options), "+OK\r\n");
+          assert.equal(await redis.command("GET", key), "$1\r\nv\r\n");
+        }
+      }
+    }
+  });
+
+  test(`An import that overwrites replaces collections at level ${level}`, async (context) => {
+    const { kv, collections } = await filled(context, level);
+    const values = KEYS.map((_, at) => (at === 0 ? "x".repeat(2 ** 20 + 1) : "v"));
+    const lines = async function* () {
+      for (const [at, key] of KEYS.entries())
+        yield `${JSON.stringify({ key, value: values[at] })}\n`;
+    };
+    let written = 0;
+    for await (const done of kv.importLines(lines(), { existing: "overwrite", fast: true }))
+      ({ written } = done);
+    assert.deepEqual([written, await collections(), await kv.count("c/")], [6, 0, 6]);
+  });
+
+  test(`A range with collections is deleted only as told at level ${level}`, async (context) => {
+    const { kv, type, collections } = await filled(context, level);
+    await kv.put("c/value", "v");
+    const refused = { outcome: "not_applied", message: /collections: true.*collections: false/u };
+    for (const range of [{ prefix: "c/" }, { start: "c/s" }, { start: "c/", end: "d" }]) {
+      await assert.rejects(kv.deleteRange(range), refused);
+      await assert.rejects(kv.txn().put("b", "v").deleteRange(range).commit(), refused);
+    }
+    await assert.rejects(kv.deleteRange({ all: true }), refused);
+    for (const words of [["c/", "--prefix"], ["--all"]]) {
+      const { code, text } = await type("del", ...words);
+      assert.deepEqual([code, /--collections.*--strings-only/u.test(text)], [2, true], text);
+    }
+    assert.equal((await type("del", "--all", "--collections", "--strings-only")).code, 2);
+    assert.equal((await type("del", "c/value", "--collections")).code, 2);
+    assert.deepEqual([await kv.count(), await collections()], [1, 6]);
+
+    for (const skip of [
+      () => kv.deleteRange("c/v"),
+      () => kv.txn().deleteRange({ prefix: "c/v" }).commit(),
+      () => kv.deleteRange({ prefix: "c/", collections: false }),
+      () => kv.txn().deleteRange({ prefix: "c/", collections: false }).commit(),
+      () => type("del", "c/", "--prefix", "--strings-only"),
+    ]) {
+      await kv.put("c/value", "v");
+      await skip();
+      assert.deepEqual([await kv.count(), await collections()], [0, 6], String(skip));
+    }
+    assert.equal((await kv.deleteRange({ prefix: "c/s", collections: true })).deleted, 3);
+    assert.equal((await type("del", "--all", "--collections")).code, 0);
+    assert.equal(await collections(), 0);
+  });
+}
+
+test("A transaction deletes all collections of a range, or nothing", async (context) => {
+  const { kv, redis, txn, gateway, collections } = await filled(context, LEVEL_12);
+  const early = await txn('{"then":[{"op":"delete","prefix":"c/","collections":true}]}');
+  assert.equal(early.error.code, "UPGRADING");
+  gateway.raiseLevel(LEVEL_13);
+  await redis.command("EVAL", "for i = 1, 1995 do redis.call('SADD', 'c/' .. i, 'a') end", "0");
+  const remove = () => kv.txn().deleteRange({ prefix: "c/", collections: true }).commit();
+  await assert.rejects(remove, { code: "TOO_MANY_KEYS" });
+  await kv.delete("c/1");
+  assert.deepEqual([(await remove()).results, await collections()], [[2_000], 0]);
+});
