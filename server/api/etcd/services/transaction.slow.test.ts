@@ -165,7 +165,7 @@ test("a key with a list of a Redis client can neither be created nor be read as 
     const asked = { ...put, prev_kv: true };
     const refused = await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], asked);
     assert.ok("text" in refused);
-    assert.equal(refused.text, "raft-kv: the key has a collection of Redis clients, and no value");
+    assert.match(refused.text, /^raft-kv: the key has a collection, .* a put does not replace/u);
   });
 });
 

@@ -22,7 +22,8 @@ export function hasExpiryForNewKey(transaction: Transaction): boolean {
 
 /**
  * Level 12 has no put whose expiry applies only to a new key. So the node chooses the expiry by the
- * state that it has just read. It repeats a ttl, or a key that expires meanwhile would stay for ever.
+ * state that it has just read. It repeats a ttl, or a key that expires meanwhile would stay for
+ * ever.
  */
 export function withChosenExpiries(
   transaction: Transaction,
