@@ -68,4 +68,28 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/api/etcd/services/transaction.slow.test.ts")],
   },
+  {
+    number: 241,
+    title: "a put replaces a queue",
+    edits: [
+      {
+        file: "server/kv/3-execution/transaction/losses.ts",
+        find: "return head !== undefined && isMet(",
+        replace: "return head === null && isMet(",
+      },
+    ],
+    finders: [testFile("test/conformance/spared-collections.slow.test.ts")],
+  },
+  {
+    number: 242,
+    title: "a transaction deletes the part of a range that its answer has cut",
+    edits: [
+      {
+        file: "server/kv/3-execution/transaction/losses.ts",
+        find: "if (this.#bytesLeft <= 0) return false;",
+        replace: "",
+      },
+    ],
+    finders: [testFile("test/conformance/exact-transactions.slow.test.ts")],
+  },
 ];
