@@ -136,8 +136,7 @@ test("Each option of each method changes the request, or is refused", async () =
         silent.push(`${method} ${name}`);
     }
   }
-  // That limit changes only the result, which rate-limit.test.ts checks.
-  assert.deepEqual(silent, ["kv.rateLimit limit"]);
+  assert.deepEqual(silent, []);
 });
 
 test("The refusal of an option says what to use", async () => {

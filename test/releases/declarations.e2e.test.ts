@@ -32,6 +32,10 @@ const ACCEPTED: readonly string[] = [
   'raft-kv MembersResponse.obstacle: new member "no-commit"',
   'raft-kv TokenRole.may: new member "add"',
   "raft-kv Admin.createToken().roles.may: object became ReadonlyArray",
+  // A condition takes numbers, and the array of a range has `more`.
+  "raft-kv Transaction.if(operand): new member number",
+  "raft-kv Transaction.if(operand): new member bigint",
+  "raft-kv Transaction.range(): ReadonlyArray became intersection",
   // These fields are always there.
   "raft-kv ImportProgress.unit: unit became required",
   "raft-kv ImportProgress.form: form became required",

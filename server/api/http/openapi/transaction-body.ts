@@ -49,6 +49,14 @@ const condition = z.union([
   z
     .strictObject({
       ...oneKey,
+      target: z.literal("value"),
+      op: z.enum(["<", ">", "<=", ">="]),
+      value: z.number(),
+    })
+    .describe("Compares a value as a decimal number. An absent key fails the condition."),
+  z
+    .strictObject({
+      ...oneKey,
       target: z.literal("exists"),
       op: z.enum(["=", "!="]).optional(),
       value: z.boolean(),
@@ -64,9 +72,21 @@ const condition = z.union([
 
 const ttlMs = z.int().min(1).max(LIMITS.ttlMsMax);
 
+const collections = z.boolean().optional().describe("Also remove a queue or another collection.");
+const put = {
+  op: z.literal("put"),
+  ...oneKey,
+  value,
+  keepExpiry: z
+    .boolean()
+    .optional()
+    .describe("An existing key keeps its expiry; a ttl or a lease applies only to a new key."),
+  collections,
+};
+
 const operation = z.union([
-  z.strictObject({ op: z.literal("put"), ...oneKey, value, ttlMs: ttlMs.optional() }),
-  z.strictObject({ op: z.literal("put"), ...oneKey, value, lease: z.int().min(1) }),
+  z.strictObject({ ...put, ttlMs: ttlMs.optional() }),
+  z.strictObject({ ...put, lease: z.int().min(1) }),
   z
     .strictObject({
       op: z.literal("put"),
@@ -77,8 +97,8 @@ const operation = z.union([
     .describe("With type binary the string is base64; with type json it is JSON."),
   z.strictObject({ op: z.literal("get"), ...oneKey }),
   z.strictObject({ op: z.literal("delete"), ...oneKey }),
-  z.strictObject({ op: z.literal("delete"), ...byPrefix }),
-  z.strictObject({ op: z.literal("delete"), ...bySpan }),
+  z.strictObject({ op: z.literal("delete"), ...byPrefix, collections }),
+  z.strictObject({ op: z.literal("delete"), ...bySpan, collections }),
   z.strictObject({
     op: z.literal("range"),
     ...byPrefix,

@@ -128,11 +128,13 @@ export class ValueOperations {
       value,
       type,
       expiry,
-    }: Pick<PutOperation<ByteRange>, "key" | "value" | "type" | "expiry">,
+      keepsExpiry,
+    }: Pick<PutOperation<ByteRange>, "key" | "value" | "type" | "expiry" | "keepsExpiry">,
     revision: number,
     editBytes?: number,
   ): OperationResult {
-    const ending = expiry.kind === "none" ? ENDLESS : this.#endingOf(key, expiry);
+    const chosen = keepsExpiry === true && this.#records.find(key) !== undefined ? KEEP : expiry;
+    const ending = chosen.kind === "none" ? ENDLESS : this.#endingOf(key, chosen);
     if (typeof ending === "string") return { kind: "refused", reason: ending, at: 0 };
     const { wallMs: time, author: principal } = this.#moment;
     const { lease, expiresAt } = ending;
@@ -444,6 +446,7 @@ interface Ending {
 }
 
 const NO_VALUE = rangeOf("");
+const KEEP: Expiry = { kind: "keep" };
 const ENDLESS: Ending = { lease: 0, expiresAt: 0 };
 const NO_SUCH_KEY: Refused = { kind: "refused", reason: "no-such-key", at: 0 };
 const TOO_LARGE: Refused = { kind: "refused", reason: "too-large", at: 0 };
