@@ -477,27 +477,22 @@ test("the help of lock has its options before the program, which has its own", a
   assert.match(text, /^Usage: raft-kv lock NAME \[options\] -- PROGRAM\.\.\.$/mu);
 });
 
-test("a time has a unit, and a lone number of milliseconds is called that", async () => {
+test("a time that is stored needs a unit, and a time to wait does not", async () => {
   const { run, cluster } = commandLine();
-  const asked = () => /ttlMs=(\d+)/u.exec(cluster.seen.at(-2)?.path ?? "")?.[1];
-  for (const [typed, ms, told] of [
-    ["30s", "30000", ""],
-    ["1h", "3600000", ""],
-    ["60000", "60000", ""],
-    ["30", "30", "expires in 30 ms; for seconds, write --ttl 30s\n"],
-    ["3600", "3600", "expires in 3600 ms; for seconds, write --ttl 3600s\n"],
-  ]) {
-    const [code, output, said] = await run(`put a 1 --ttl ${typed}`);
-    assert.deepEqual([code, asked(), said], [EXIT.ok, ms, told], output);
+  const why = "raft-kv: --ttl needs a unit: write 3000s for seconds, or 3000ms\n";
+  for (const line of ["put a 1 TTL", "lock a TTL -- true", "token create a --admin TTL"]) {
+    assert.deepEqual(await run(line.replace("TTL", "--ttl 3000")), [EXIT.usage, "", why]);
   }
-  const [, json, said] = await run("put a 1 --ttl 30 -o json");
-  assert.deepEqual([JSON.parse(json).ttlMs, said], [30, ""]);
+  assert.equal((await run("put a 1 --ttl 30 -o json"))[0], EXIT.usage);
+  assert.equal(cluster.seen.length, 0);
+  const asked = () => /ttlMs=(\d+)/u.exec(cluster.seen.at(-2)?.path ?? "")?.[1];
+  for (const [typed, ms] of Object.entries({ "30ms": "30", "30s": "30000", "1h": "3600000" })) {
+    const [code, output, said] = await run(`put a 1 --ttl ${typed} --timeout 3000`);
+    assert.deepEqual([code, asked(), said], [EXIT.ok, ms, ""], output);
+  }
   for (const line of ["put a 1 --ttl soon", "lock a --wait 5w -- true", "get a --timeout 5x"]) {
     assert.equal((await run(line))[0], EXIT.usage, line);
   }
-  const [code, , refused] = await run("lock a --ttl 30 -- true");
-  const why = "raft-kv: --ttl 30 is 30 ms; write 30s for seconds\n";
-  assert.deepEqual([code, refused], [EXIT.usage, why]);
   assert.match((await run("put a 1 --ttl soon"))[2], /ttl is a time such as 30s, 5m or 1h/u);
 });
 

@@ -4,7 +4,7 @@ import { RIGHTS, type TokenInfo, type TokenLimits, type TokenRole } from "../con
 import { KvClientError } from "../errors.ts";
 import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
-import { tellOfMilliseconds, timeMs } from "./durations.ts";
+import { ttlMsOf } from "./durations.ts";
 import { jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { shown } from "./text.ts";
@@ -67,7 +67,7 @@ async function create(context: Context, name: string, values: Values): Promise<n
       "give the token permissions with --allow RIGHTS:PREFIX, --role, --backup or --admin",
     );
   }
-  const ttlMs = timeMs("ttl", ttl);
+  const ttlMs = ttlMsOf(ttl);
   const own = allow.length === 0 ? {} : { roles: allow.map(roleOf) };
   const shared = roleNames.length === 0 ? {} : { roleNames };
   const grant = admin === true ? { admin } : { ...own, ...shared, ...(backup ? { backup } : {}) };
@@ -75,7 +75,6 @@ async function create(context: Context, name: string, values: Values): Promise<n
   const limits = limitsOf(values);
   const made = await client.admin.createToken({ name, ...grant, limits, ttlMs });
   await write(io.stdout, `${isJson ? jsonLine(made) : made.token}\n`);
-  await tellOfMilliseconds(context, ttl);
   if (!isJson && roleNames.length > 0) await tellOfMissingRoles(context, roleNames);
   return EXIT.ok;
 }

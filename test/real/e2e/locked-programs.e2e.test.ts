@@ -32,7 +32,7 @@ interface Locked {
 
 function lock(cluster: Cluster, name: string, script: string, starter = "env"): Locked {
   const program = [...starter.split(" "), "sh", "-c", script];
-  const words = [serverScript(), "lock", name, "--ttl", "3000", "--", ...program];
+  const words = [serverScript(), "lock", name, "--ttl", "3s", "--", ...program];
   return watched(spawn(process.execPath, words, surroundings(cluster)));
 }
 

@@ -46,7 +46,7 @@ test("a program ends when its lock is lost, and the exit code says so", async ()
     machine.stall(5_000);
     return new Promise((resolve) => signal.addEventListener("abort", () => resolve(0)));
   });
-  const code = type(["lock", "a", "--ttl", "2000", "--", "sleeper"]);
+  const code = type(["lock", "a", "--ttl", "2s", "--", "sleeper"]);
   assert.equal(await world.clock.settle(code), EXIT.unknown);
   assert.match(complaints.text, /the lock a was lost/);
 });
