@@ -4,13 +4,15 @@
  * Invariant: a message has no key, value or token. `tracePromise` would add the result and the
  * error, which can contain all three, so this file publishes the events itself.
  */
-import { KvClientError } from "../errors.ts";
+import { AbortedError, ClientClosedError, KvClientError } from "../errors.ts";
 import { type TracingChannel, tracingChannelOf } from "./connections/runtime.ts";
 
 /** The message of the channel `raft-kv:call`. All events of a call get the same object. */
 export interface CallTrace {
   /** Such as "get" or "queue.add". */
   readonly operation: string;
+  /** The number of the client's database. */
+  readonly database: number;
   /** The URL of the node that was tried last; undefined before the first try. */
   readonly node: string | undefined;
   readonly tries: number;
@@ -25,6 +27,8 @@ export interface Traced {
   readonly name: string;
   /** Set if the request belongs to calls that are traced already. */
   readonly onTry?: OnTry | undefined;
+  /** The codes of the errors after which the call goes on, so that they are no failure. */
+  readonly handled?: ReadonlySet<string> | undefined;
 }
 
 type Run<Result> = (onTry: OnTry | undefined) => Promise<Result>;
@@ -33,30 +37,44 @@ type Run<Result> = (onTry: OnTry | undefined) => Promise<Result>;
 let channel: TracingChannel | null | undefined;
 
 /** Without a subscriber, this returns the promise of `run` itself. */
-export function traced<Result>({ name, onTry }: Traced, run: Run<Result>): Promise<Result> {
+export function traced<Result>(call: Traced, database: number, run: Run<Result>): Promise<Result> {
+  const { onTry } = call;
   if (channel === undefined) channel = tracingChannelOf("raft-kv:call") ?? null;
   if (channel === null || onTry !== undefined || !hasSubscribers(channel)) return run(onTry);
-  return publish(channel, name, run);
+  return publish(channel, call, database, run);
 }
 
 /** Not every runtime has `hasSubscribers` on the TracingChannel itself. */
 function hasSubscribers({ start, end, asyncStart, asyncEnd, error }: TracingChannel): boolean {
   return (
-    start.hasSubscribers ||
-    end.hasSubscribers ||
-    asyncStart.hasSubscribers ||
-    asyncEnd.hasSubscribers ||
-    error.hasSubscribers
+    isSubscribed(start) ||
+    isSubscribed(end) ||
+    isSubscribed(asyncStart) ||
+    isSubscribed(asyncEnd) ||
+    isSubscribed(error)
   );
+}
+
+/** Cloudflare Workers have a method here, before the compatibility date 2026-05-19. */
+export function isSubscribed(one: Pick<TracingChannel["start"], "hasSubscribers">): boolean {
+  return typeof one.hasSubscribers === "function" ? one.hasSubscribers() : one.hasSubscribers;
+}
+
+/** A close, or an `abort()` without a reason, stops a call. Other reasons name a fault. */
+function isStop(error: unknown): boolean {
+  const reason = error instanceof AbortedError ? error.cause : error;
+  return reason instanceof ClientClosedError || Object(reason).name === "AbortError";
 }
 
 async function publish<Result>(
   events: TracingChannel,
-  operation: string,
+  { name, handled }: Traced,
+  database: number,
   run: Run<Result>,
 ): Promise<Result> {
   const trace: { -readonly [Name in keyof CallTrace]: CallTrace[Name] } = {
-    operation,
+    operation: name,
+    database,
     node: undefined,
     tries: 0,
     error: undefined,
@@ -72,8 +90,11 @@ async function publish<Result>(
       return running;
     });
   } catch (error) {
-    trace.error = { code: error instanceof KvClientError ? error.code : "UNKNOWN" };
-    events.error.publish(trace);
+    const code = error instanceof KvClientError ? error.code : "UNKNOWN";
+    if (!handled?.has(code) && !isStop(error)) {
+      trace.error = { code };
+      events.error.publish(trace);
+    }
     throw error;
   } finally {
     events.asyncStart.publish(trace);

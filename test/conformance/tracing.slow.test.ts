@@ -6,7 +6,7 @@ import { describe, type TestContext, test } from "node:test";
 import type { CallTrace } from "../../clients/index.ts";
 import { harness } from "../../clients/testing/harness.ts";
 import { tracingChannelOf } from "../../clients/transport/connections/runtime.ts";
-import { traced } from "../../clients/transport/tracing.ts";
+import { isSubscribed, traced } from "../../clients/transport/tracing.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { ObservedClient } from "./observed-client.ts";
 
@@ -24,6 +24,43 @@ function endedIn(t: TestContext): readonly CallTrace[] {
   listen(t, "asyncEnd", (trace) => traces.push(trace));
   return traces;
 }
+
+/** Calls that succeed although a node refuses one of their requests, and clean stops. */
+const SUCCESSES: Readonly<Record<string, (client: ObservedClient) => Promise<unknown>>> = {
+  "a putItem of a new item": ({ kv }) => kv.txn().putItem(kv.collection("c"), "k", 1).commit(),
+  "a getMany of a queue's key": async ({ kv }) => {
+    await kv.queue("q").add(1);
+    await kv.getMany(["q"]);
+  },
+  "a long wait for a lock": async ({ store }) => {
+    const first = await store.elect("l");
+    const second = store.another().elect("l");
+    await store.advance(50_000);
+    await first.release();
+    await (await second).release();
+  },
+  "the close during a wait for a lock": async (client) => {
+    await client.store.elect("l");
+    const waiting = assert.rejects(client.kv.elect("l"), { code: "CLIENT_CLOSED" });
+    await client.pass(100);
+    await client.clock.settle(Promise.all([waiting, client.kv.close()]));
+  },
+  "the stop of an idle worker": async (client) => {
+    const worker = await client.kv.queue("q").work(() => {});
+    await client.pass(100);
+    await client.clock.settle(worker.stop());
+  },
+  "the close with an idle worker and a schedule": async (client) => {
+    await client.kv.queue("q").work(() => {});
+    await client.kv.queue("q").schedule("s", 1, { every: "1h" });
+    await client.pass(100);
+  },
+  "the close during a renewal": async (client) => {
+    await client.kv.lease({ ttl: "3s" });
+    client.beforeAnswer = (url) => (url.endsWith("keepalive") ? client.sleep(500) : undefined);
+    await client.pass(1_100);
+  },
+};
 
 describe("with a subscriber", { skip }, () => {
   test("a call has the events of a traced promise, and a result is no error", async (t) => {
@@ -45,8 +82,8 @@ describe("with a subscriber", { skip }, () => {
     await assert.rejects(kv.counter("secret key").add(), { code: "NOT_A_NUMBER" });
     const [node] = kv.endpoints;
     assert.deepEqual(traces, [
-      { operation: "put", node, tries: 1, error: undefined },
-      { operation: "txn", node, tries: 1, error: { code: "NOT_A_NUMBER" } },
+      { operation: "put", database: 0, node, tries: 1, error: undefined },
+      { operation: "txn", database: 0, node, tries: 1, error: { code: "NOT_A_NUMBER" } },
     ]);
   });
 
@@ -56,7 +93,45 @@ describe("with a subscriber", { skip }, () => {
     cluster.leader = "n3:8003";
     await clock.settle(client.get("k"));
     const trace = { operation: "get", node: "http://n3:8003", tries: 2, error: undefined };
-    assert.deepEqual(traces, [trace]);
+    assert.deepEqual(traces, [{ ...trace, database: 0 }]);
+  });
+
+  test("a trace names its database", async (t) => {
+    const traces = endedIn(t);
+    const kv = openKv(":memory:").database(3);
+    await kv.get("k");
+    await kv.put("k", "1");
+    await kv.queue("q").add(1);
+    await kv.queue("q").counts();
+    assert.deepEqual(new Set(traces.map(({ database }) => database)), new Set([3]));
+  });
+
+  for (const [name, run] of Object.entries(SUCCESSES)) {
+    test(`no trace fails at ${name}`, async (t) => {
+      const traces = endedIn(t);
+      const client = new ObservedClient();
+      await run(client);
+      await client.clock.settle(client.kv.close());
+      assert.notEqual(traces.length, 0);
+      assert.deepEqual(
+        traces.filter(({ error }) => error !== undefined),
+        [],
+      );
+    });
+  }
+
+  test("a wait that runs out, and a signal that fires for a fault, are failures", async (t) => {
+    const kv = openKv(":memory:");
+    await kv.elect("l");
+    const traces = endedIn(t);
+    await assert.rejects(kv.elect("l", { waitMs: 0 }), { code: "LOCK_HELD" });
+    const signal = AbortSignal.abort(new DOMException("too late", "TimeoutError"));
+    await assert.rejects(kv.get("k", { signal }), { code: "ABORTED" });
+    assert.deepEqual(
+      traces.map(({ error }) => error?.code),
+      ["LOCK_HELD", "ABORTED"],
+    );
+    await kv.close();
   });
 
   test("each kind of call has its name", async (t) => {
@@ -113,7 +188,20 @@ describe("with a subscriber", { skip }, () => {
 test("Without a subscriber, a call gets no further promise and no listener", () => {
   const result = Promise.resolve();
   const run = (onTry: unknown) => (onTry === undefined ? result : assert.fail("it is traced"));
-  assert.equal(traced({ name: "get" }, run), result);
+  assert.equal(traced({ name: "get" }, 0, run), result);
+});
+
+test("A channel whose hasSubscribers is a method, as in Cloudflare Workers, is asked", () => {
+  for (const answer of [false, true]) {
+    const channel = {
+      answer,
+      hasSubscribers() {
+        return this.answer;
+      },
+    };
+    assert.equal(isSubscribed(channel), answer);
+    assert.equal(isSubscribed({ hasSubscribers: answer }), answer);
+  }
 });
 
 test("A runtime without the module has no channel", () => {
