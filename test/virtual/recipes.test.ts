@@ -157,10 +157,13 @@ for (const next of [undefined, "bob"]) {
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
   const kv = openKv(":memory:");
   const signals: AbortSignal[] = [];
-  const fetch = async (_url: string, { signal }: { signal: AbortSignal }) => {
+  const failing = () => Promise.reject(new Error("no dump"));
+  await assert.rejects(run('kv.lock("backup"', { kv, makeDump: failing }), /no dump/u);
+  assert.equal(await kv.get("backup/last"), undefined);
+  const makeDump = async (signal: AbortSignal) => {
     signals.push(signal);
   };
-  await run('kv.lock("backup"', { kv, fetch });
+  await run('kv.lock("backup"', { kv, makeDump });
   assert.equal(signals[0]?.aborted, false);
   assert.match(String((await kv.get("backup/last"))?.value), /^\d{4}-\d\d-\d\dT/u);
   await kv.close();

@@ -23,6 +23,7 @@ const GIVEN = `
   declare const cert: string, key: string, ca: string;
   declare const id: number, cents: number, address: string, token: string, user: string;
   declare function render(page: number, signal: AbortSignal): Promise<string>;
+  declare function makeDump(signal: AbortSignal): Promise<void>;
   declare function sleep(ms: number): Promise<void>;
   declare function scheduleOnce(term: { signal: AbortSignal }): Promise<void>;`;
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -45,7 +46,7 @@ const GIVEN = `
     tell("holds", value);
     return once(process, "message", { signal }).catch(() => signal.throwIfAborted());
   };
-  const fetch = async (_, { signal }) => hold((await kv.get("backup/last")) !== undefined, signal);
+  const makeDump = async (signal) => hold((await kv.get("backup/last")) !== undefined, signal);
   const scheduleOnce = async (term) => {
     await hold(term.token, term.signal);
     throw new Error("the leader has failed");
@@ -214,6 +215,34 @@ test("A relay delays the job of a busy receiver, and gives up that of a missing 
   );
 });
 
+test("A relay keeps the job of a redirect, and obeys a Retry-After that is a date", async (t) => {
+  const inAnHour = new Date(Date.now() + 3_600_000).toUTCString();
+  const headers = { location: "/200", "retry-after": inAnHour };
+  const receiver = createServer(({ url = "" }, response) => {
+    response.writeHead(Number(url.slice(1)), headers).end();
+  }).listen(0, "127.0.0.1");
+  t.after(() => receiver.close().closeAllConnections());
+  await once(receiver, "listening");
+  const origin = `http://127.0.0.1:${Object(receiver.address()).port}`;
+  const moved = kv.queue("moved");
+  await moved.addMany([301, 302, 303, 429].map((status) => ({ url: `${origin}/${status}` })));
+  const options = '"moved", { maxDeliveries: 1 }';
+  runTwice([queues.block("DelayedError").replace(/"hooks", \{.*?\}/u, options)]);
+  await eventually("the jobs are decided", async () => {
+    const { waiting, claimed } = await moved.counts();
+    return waiting + claimed === 0;
+  });
+  const [delayed, dead] = await Promise.all([moved.list("delayed"), moved.list("dead")]);
+  assert.deepEqual(
+    delayed.map(({ dueInMs = 0 }) => dueInMs > 3_000_000),
+    [true],
+  );
+  assert.deepEqual(
+    new Set(dead.map(({ failure }) => /status (\d+)/u.exec(failure?.error ?? "")?.[1])),
+    new Set(["301", "302", "303"]),
+  );
+});
+
 const SPANS = block("@opentelemetry/api");
 const skip = skipWithout("@opentelemetry/sdk-trace-node");
 
@@ -234,12 +263,14 @@ test("Each call becomes a span below the span of its caller", { skip }, async ()
     const all = exporter.getFinishedSpans();
     const below = (parent) => all.filter((span) => span.parentSpanContext?.spanId === parent.spanContext().spanId);
     const shown = ({ name, status, attributes }) =>
-      [name, status.code, attributes["error.type"], attributes["raft_kv.node"], attributes["raft_kv.tries"] > 0].join();
+      [name, status.code, attributes["error.type"], attributes["db.namespace"],
+        "http://" + attributes["server.address"] + ":" + attributes["server.port"],
+        attributes["raft_kv.tries"] > 0].join();
     tell("value", [all.length, ...all.filter(({ name }) => name === "request").map((span) => below(span).map(shown))]);`;
   const { told, both } = runTwice([sdk, recipe, requests]);
   await both("value");
   const calls = ["queue.add,0,", "get,0,", "put,2,NO_SUCH_LEASE"];
-  const spans = calls.map((call) => `${call},${cluster.urlOf(1)},true`);
+  const spans = calls.map((call) => `${call},0,${cluster.urlOf(1)},true`);
   for (const { value } of told("value")) assert.deepEqual(value, [240, ...Array(60).fill(spans)]);
 });
 
