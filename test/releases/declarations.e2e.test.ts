@@ -27,6 +27,11 @@ const ACCEPTED: readonly string[] = [
   // Each type of options has taken in its twin.
   'raft-kv KvClientOptions.edition: new member "2027b"',
   "raft-kv CollectionOptions.serializer: new member false",
+  // A trace names its database.
+  "raft-kv CallTrace: new required field database",
+  // A schedule's function may return the SKIP of either package.
+  "raft-kv Queue.schedule(job)(): lost member unique symbol",
+  "raft-kv Queue.schedule(job)(): new member symbol",
   // The types list all values that a node sends.
   'raft-kv ClusterMember.lacks: new member "flushes"',
   'raft-kv MembersResponse.obstacle: new member "no-commit"',

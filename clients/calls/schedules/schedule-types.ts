@@ -3,8 +3,11 @@
 /** A schedule's function returns this for a date that needs no job, such as a holiday. */
 export const SKIP: unique symbol = Symbol.for("raft-kv.SKIP");
 
-/** Makes the job of a date. Several processes may call it for one date, and one result is added. */
-export type JobOfDate<Value> = (date: Date) => Value | typeof SKIP | Promise<Value | typeof SKIP>;
+/**
+ * Makes the job of a date. Several processes may call it for one date, and one result is added.
+ * The symbol is `SKIP`, whose own type would differ between `raft-kv` and `raft-kv-client`.
+ */
+export type JobOfDate<Value> = (date: Date) => Value | symbol | Promise<Value | symbol>;
 
 export interface Schedule {
   /** Resolves when this process adds no more jobs. Other processes go on. */

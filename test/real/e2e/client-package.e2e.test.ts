@@ -1,6 +1,7 @@
 /** Tests `raft-kv-client` as a user finds it after the installation in an empty folder. */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { build } from "esbuild";
@@ -13,6 +14,11 @@ import { pageOf } from "../support/snippets.ts";
 
 const BYTES_MAX = 1_500_000;
 const BLOCK_BYTES = 4_096;
+const COMPILING = [
+  join(ROOT, "node_modules", "typescript", "bin", "tsc"),
+  ..."--noEmit --strict --module node16 --target es2022 --lib es2022,dom --types".split(" "),
+  "",
+];
 
 const [, packing = ""] =
   /^npm (.*) --pack-destination/u.exec(pageOf("docs/install.md").block("pack-client")) ?? [];
@@ -83,9 +89,33 @@ test("The client's package has all its types in both formats", () => {
     export const tries = (trace: CallTrace): number => trace.tries;`;
   writeFileSync(join(home, "required.cts"), required);
   writeFileSync(join(home, "imported.mts"), imported);
-  const options = "--noEmit --strict --module node16 --target es2022 --lib es2022,dom --types";
-  const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-  assert.equal(node(compiler, ...options.split(" "), "", "imported.mts"), "");
+  assert.equal(node(...COMPILING, "imported.mts"), "");
+});
+
+test("A store of the whole package fits the types of the client's package", () => {
+  const whole = projectWithPackage();
+  after(whole.dispose);
+  cpSync(installed, join(whole.home, "node_modules", "raft-kv-client"), { recursive: true });
+  const program = `
+    import { openKv } from "raft-kv/memory";
+    import { type Collection, type KvClient, type Queue, SKIP } from "raft-kv-client";
+    const store = openKv(":memory:");
+    export const kv: KvClient = store;
+    export const users: Collection<string> = store.collection<string>("users");
+    const mails: Queue<string> = store.queue<string>("mails");
+    await mails.schedule("never", () => SKIP, { every: "1h" });
+    // @ts-expect-error
+    export const other: KvClient = users;`;
+  writeFileSync(join(whole.home, "program.mts"), program);
+  assert.equal(whole.node(...COMPILING, "program.mts"), "");
+});
+
+test("The page's pattern for the whole package does not match the client's file", () => {
+  const pattern = pageOf("docs/install.md").block("--ignore-scripts").trim().split(" ").at(-1);
+  const { version } = manifestIn(ROOT);
+  writeFileSync(join(home, `raft-kv-${version}.tgz`), "");
+  const matches = execFileSync("sh", ["-c", `ls ${pattern}`], { cwd: home, encoding: "utf8" });
+  assert.equal(matches, `./raft-kv-${version}.tgz\n`);
 });
 
 test("A bundle of the client's package builds for a browser", async () => {
