@@ -1,6 +1,7 @@
 /** Downloads the bytes of a backup, without interpreting them. */
 
 import { API_PREFIX } from "../contract.ts";
+import { integerOf } from "../encoding/any-value.ts";
 import { withQuery } from "../encoding/key.ts";
 import { ConnectionError, UnexpectedResponseError } from "../errors.ts";
 import type { BackupOptions, CallOptions } from "../options.ts";
@@ -38,7 +39,7 @@ export async function downloadJournal(
   after: number,
   options: CallOptions,
 ): Promise<Uint8Array> {
-  const path = withQuery(`${API_PREFIX}/journal`, [["after", String(after)]]);
+  const path = withQuery(`${API_PREFIX}/journal`, [["after", integerOf("the index", after)]]);
   const answer = await caller.readNode({ name: "journal", path, expects: "bytes" }, options);
   if (answer?.body instanceof Uint8Array) return answer.body;
   throw new UnexpectedResponseError("the answer has no body", { outcome: "not_applied" });

@@ -18,7 +18,10 @@ export function toJsonBytes(value: object): string {
     ) {
       return { base64: toBase64(keyBytes(given)) };
     }
-    return given === Infinity ? "inf" : given === -Infinity ? "-inf" : plain;
+    if (given === Infinity || given === -Infinity) return given === Infinity ? "inf" : "-inf";
+    if (typeof given === "bigint" || Number.isNaN(given))
+      throw new InvalidArgumentError(`${name}: JSON cannot hold ${given}`);
+    return plain;
   });
 }
 

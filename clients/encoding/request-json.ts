@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from "../errors.ts";
 import type { PutOptions, Range, Value } from "../options.ts";
-import { isBytes, refuseValue } from "./any-value.ts";
+import { isBytes, refuseValue, requireObject } from "./any-value.ts";
 import { type Key, keyBytes, wellFormed } from "./key.ts";
 
 export function keyMember(key: Key): string {
@@ -11,7 +11,9 @@ export function keyMember(key: Key): string {
 }
 
 /** Both ends of the range have the same encoding. */
-export function rangeMembers({ prefix, start, end }: Range): string {
+export function rangeMembers(range: Range): string {
+  requireObject("a range", range);
+  const { prefix, start, end } = range;
   const keys = Object.entries({ prefix, start, end });
   const isText = keys.every(([, key]) => key === undefined || typeof key === "string");
   const members = keys.flatMap(([name, key]) => {
@@ -30,22 +32,31 @@ export function valueMembers(value: Value, type?: PutOptions["type"]): string {
     if (type === undefined || type === "binary") {
       return `"value":"${toBase64(value)}","type":"binary"`;
     }
-    // A byte order mark is part of a text, but JSON may not have one.
-    const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: type !== "json" });
-    return valueMembers(decoder.decode(value), type);
+    return valueMembers(textOf(value, type), type);
   }
   if (type === "binary") return valueMembers(keyBytes(value));
   if (type !== "json") return `"value":${JSON.stringify(wellFormed(value))}`;
-  checkJson(value);
-  return `"value":${value},"type":"json"`;
+  // The text is checked, because it becomes part of a larger JSON text.
+  return `"value":${jsonTextOf(value)},"type":"json"`;
 }
 
-/** Checks the text, because it becomes part of a larger JSON text. */
-function checkJson(text: string): void {
+function textOf(bytes: Uint8Array, type: "text" | "json"): string {
   try {
-    JSON.parse(text);
+    // A byte order mark is part of a text, but JSON may not have one.
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: type !== "json" }).decode(bytes);
   } catch (cause) {
-    throw new InvalidArgumentError("the value is not JSON", cause);
+    throw new InvalidArgumentError(`a value of the type ${type} must be UTF-8`, cause);
+  }
+}
+
+/** Returns the text of a value that must be JSON. */
+export function jsonTextOf(value: Value, refusal = "the value is not JSON"): string {
+  try {
+    const text = typeof value === "string" ? value : textOf(value, "json");
+    JSON.parse(text);
+    return text;
+  } catch (cause) {
+    throw new InvalidArgumentError(refusal, cause);
   }
 }
 

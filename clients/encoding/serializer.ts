@@ -8,19 +8,8 @@ import type { Serializer } from "../options.ts";
 import { shown } from "./any-value.ts";
 import { differenceOf } from "./difference.ts";
 import { wellFormed } from "./key.ts";
-import { toJson } from "./value-body.ts";
 
 export const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
-
-/** Like `toJson`, for a caller that could have a serializer. */
-export function toJsonOrAdvise(value: unknown): string {
-  try {
-    return toJson(value);
-  } catch (error) {
-    if (!(error instanceof InvalidArgumentError)) throw error;
-    throw new InvalidArgumentError(`${error.message}; ${USE_SERIALIZER}`, error.cause);
-  }
-}
 
 /**
  * Returns the text to store. Refuses a value whose text the serializer could not parse, or would

@@ -1,5 +1,7 @@
 /** Decodes the text of a file in any common encoding, with any line ends. */
+import { isBytes, shown } from "../encoding/any-value.ts";
 import { joined } from "../encoding/bytes.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import { badPlace, invalid, type Place, RECORD_CHARACTERS_MAX } from "./record.ts";
 
 export type Bytes = AsyncIterable<Uint8Array>;
@@ -42,6 +44,8 @@ async function* inUtf8(
   let decode: Decode | undefined;
   for await (const chunk of source) {
     const bytes: Uint8Array = typeof chunk === "string" ? encoder.encode(chunk) : chunk;
+    if (!isBytes(bytes))
+      throw new InvalidArgumentError(`a file consists of strings or bytes, not of ${shown(bytes)}`);
     if (bytes.length === 0) continue;
     if (head === undefined) {
       yield decode === undefined ? bytes : encoder.encode(decode(bytes));

@@ -4,6 +4,7 @@
  */
 
 import type { ClientClock } from "../clock.ts";
+import { parseAnswer } from "../encoding/rounded-numbers.ts";
 import { onAbort } from "./aborts.ts";
 import type { StreamReader } from "./http-try.ts";
 
@@ -82,7 +83,7 @@ function parseEvent(block: string): ServerEvent | undefined {
   const data = field("data: ");
   if (name === undefined || data === undefined) return undefined;
   try {
-    return { name, data: JSON.parse(data) };
+    return { name, data: parseAnswer(data) };
   } catch {
     return undefined;
   }

@@ -63,7 +63,7 @@ const ARGUMENTS: readonly (readonly [RegExp, ...unknown[]])[] = [
   [/\.deleteItem$/u, ITEMS, "k"],
   [/^collection\.(get|delete)$/u, "k"],
   [/^collection\.update$/u, "k", () => 2],
-  [/^(kv|txn)\.(get|getBytes|delete|history|elements|elect|counter)$/u, "c/k"],
+  [/^(kv|txn)\.(get|getJson|getBytes|delete|history|elements|elect|counter)$/u, "c/k"],
   [/\.(put|putJson|append)$|^txn\.add$/u, "c/k", "2"],
   [/\.(update|updateJson|lock)$/u, "c/k", () => "2"],
   [/\.deleteRange$/u, RANGE],

@@ -87,7 +87,7 @@ async function textAndBytes(trip: Trip): Promise<void> {
 
 async function json(trip: Trip): Promise<void> {
   const { kv, key, random } = trip;
-  const converted = [new Date(0), Number.NaN, undefined, "\ud800"];
+  const converted = [new Date(0), { absent: undefined }, -0, "\ud800"];
   const given = random.oneOf([random.json(), [random.json(), random.oneOf(converted)]]);
   const text = JSON.stringify(given);
   const value: unknown = JSON.parse(text);

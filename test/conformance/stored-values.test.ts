@@ -144,9 +144,9 @@ test("Concurrent calls of updateJson each return the value that they wrote", asy
   assert.deepEqual([entry?.type, entry?.value, entry?.version], ["json", { n: 3 }, 3]);
 });
 
-test("update stores a string as text, which updateJson refuses to change", async () => {
+test("update can turn JSON into text, which updateJson refuses to change", async () => {
   await kv.putJson("config", {});
-  await kv.update("config", () => "{}");
+  await kv.update("config", () => "{}", { type: "text" });
   await assert.rejects(
     kv.updateJson("config", () => 1),
     { outcome: "not_applied", message: /its type is text/u },
@@ -187,10 +187,11 @@ test("No value that JSON changes passes for plain JSON", async () => {
   const changed = [Number.NaN, Infinity, [undefined], Array(1), () => 1, Symbol(), Object(1)];
   for (const field of changed) {
     const put = items.put("a", { list: [{ field }] });
-    await assert.rejects(put, refusal(/list\.0\.field.* would change/u), String(field));
+    await assert.rejects(put, refusal(/list\.0\.field.*: JSON cannot hold/u), String(field));
   }
   const cycle: unknown[] = [];
   cycle.push(cycle, cycle);
-  for (const value of [cycle, [1n], undefined])
+  for (const value of [cycle, [1n]])
     await assert.rejects(items.put("a", value), refusal(/cannot be represented/u));
+  await assert.rejects(items.put("a", undefined), refusal(/cannot hold undefined/u));
 });

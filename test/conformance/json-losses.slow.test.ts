@@ -1,0 +1,200 @@
+/** No call writes JSON that has lost a part of its value, and `update` keeps the type JSON. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { KvClient } from "../../clients/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+
+type Write = (kv: KvClient, value: unknown) => Promise<unknown>;
+
+const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
+
+/** These write the key `c/k`, and return a `Date` as a string. */
+const PUTS: Readonly<Record<string, Write>> = {
+  putJson: (kv, value) => kv.putJson("c/k", value),
+  updateJson: (kv, value) => kv.updateJson("c/k", () => value),
+  "txn.putJson": async (kv, value) => kv.txn().putJson("c/k", value).commit(),
+};
+
+const WRITES: Readonly<Record<string, Write>> = {
+  ...PUTS,
+  "collection.put": (kv, value) => kv.collection("c").put("k", value),
+  "collection.update": (kv, value) => kv.collection("c").update("k", () => value),
+  "txn.putItem": (kv, value) => kv.txn().putItem(kv.collection("c"), "k", value).commit(),
+  "txn.enqueue": async (kv, value) => kv.txn().enqueue("q", value).commit(),
+  "queue.add": (kv, value) => kv.queue("q").add(value),
+  "queue.addMany": (kv, value) => kv.queue("q").addMany([value]),
+  "queue.addOnce": (kv, value) => kv.queue("q").addOnce("once", value, { ttl: "1m" }),
+};
+
+async function storedText(kv: KvClient, key = "c/k"): Promise<string> {
+  return new TextDecoder().decode(await kv.getBytes(key));
+}
+
+test("Each call refuses each part that JSON would lose, and names its place", async () => {
+  const kv = openKv(":memory:");
+  const parts: readonly unknown[] = [
+    new Set([1]),
+    new Map([[1, 2]]),
+    Object.assign(new Map([[1, 2]]), { name: "with a field" }),
+    runInNewContext("new Set([1])"),
+    Number.NaN,
+    Number.NEGATIVE_INFINITY,
+    new Date(Number.NaN),
+    Promise.resolve(1),
+    Object.assign(new Error("with a field"), { code: 1 }),
+    /a/u,
+    new Uint8Array([1]),
+    new URLSearchParams("a=1"),
+    [1].values(),
+    () => 1,
+    Symbol("a"),
+    { toJSON: () => new Set([1]) },
+  ];
+  for (const [name, write] of Object.entries(WRITES)) {
+    for (const [at, part] of parts.entries()) {
+      const refusal = { ...INVALID, message: /^a\.1\.b: JSON cannot hold / };
+      await assert.rejects(write(kv, { a: [0, { b: part }] }), refusal, `${name}, part ${at}`);
+    }
+    for (const value of [Number.NaN, new Set([1]), [undefined], { big: 1n }]) {
+      await assert.rejects(write(kv, value), INVALID, name);
+    }
+  }
+  assert.deepEqual((await kv.describeKeys()).items, []);
+});
+
+test("Each call takes what JSON keeps, and an undefined field", async () => {
+  const kv = openKv(":memory:");
+  const values: readonly unknown[] = [
+    null,
+    { a: undefined, b: null, c: {}, d: [[], {}], e: "NaN" },
+    { constructor: 1, toJSON: 2 },
+    Object.assign(Object.create(null), { a: 1 }),
+    runInNewContext("({ a: [{}] })"),
+    [1e18, 2 ** 70, 6.02214076e23, Number.MAX_VALUE, Number.MAX_SAFE_INTEGER],
+  ];
+  for (const [name, write] of Object.entries(WRITES)) {
+    for (const value of values) {
+      await write(kv, value);
+      if (!/queue/u.test(name)) assert.equal(await storedText(kv), JSON.stringify(value), name);
+    }
+  }
+});
+
+test("A Date and an instance of a class stay allowed in puts, and a job refuses a Date", async () => {
+  const kv = openKv(":memory:");
+  class Point {
+    readonly x = 1;
+  }
+  const inherited = Object.assign(Object.create({ method: () => 1 }), { own: 1 });
+  const value = [new Date(0), new URL("http://a/"), new Point(), inherited];
+  for (const [name, write] of Object.entries(PUTS)) {
+    await write(kv, value);
+    assert.equal(await storedText(kv), JSON.stringify(value), name);
+  }
+  await assert.rejects(kv.queue("q").add({ at: new Date(0) }), INVALID);
+});
+
+test("The calls of an admin refuse a NaN, which would remove a limit as null", async () => {
+  const kv = openKv(":memory:");
+  const { NaN: nan } = Number;
+  for (const call of [
+    () => kv.admin.changeSettings({ historyMs: nan }),
+    () => kv.admin.setQuota("a", { bytesMax: nan }),
+    () => kv.admin.createToken({ name: "a", admin: true, ttlMs: nan }),
+    () => kv.members.transfer(nan),
+    () => kv.changeElements("z", { type: "sorted-set", add: [{ name: "a", score: nan }] }),
+  ]) {
+    await assert.rejects(call(), { ...INVALID, message: /JSON cannot hold NaN/u }, String(call));
+  }
+});
+
+test("Each call refuses a large number that a read has rounded", async () => {
+  const kv = openKv(":memory:");
+  for (const [at, [name, write]] of Object.entries(WRITES).entries()) {
+    for (const number of [
+      `${at + 10}34567890123456789`,
+      `-${at + 10}6242075399214372653`,
+      `${at + 10}0282366920938463463374607431768211455`,
+      `${at + 10}34567890123456700.25`,
+    ]) {
+      const text = `{"note":"\\"\\\\", "id": ${number},"unread":1}`;
+      await kv.put("c/k", text, { type: "json" });
+      const changed = { ...Object((await kv.get("c/k"))?.value), unread: 0 };
+      const message = new RegExp(`${number.replace("-", "")}.*json: "text"`, "u");
+      await assert.rejects(write(kv, changed), { ...INVALID, message }, name);
+      assert.equal(await storedText(kv), text);
+    }
+  }
+});
+
+test("Each kind of read tells the writes what it has rounded", async () => {
+  const kv = openKv(":memory:");
+  const reads: readonly (() => Promise<unknown>)[] = [
+    async () => (await kv.getMany(["k"]))[0]?.value,
+    async () => (await kv.list()).items[0]?.value,
+    async () => (await kv.txn().get("k").commit()).results[0]?.value,
+    async () => {
+      for await (const event of kv.watch({ snapshot: true })) return Object(event).entries[0].value;
+    },
+  ];
+  for (const [at, read] of reads.entries()) {
+    await kv.put("k", `${at + 50}34567890123456789`, { type: "json" });
+    await assert.rejects(kv.putJson("copy", await read()), INVALID, String(read));
+  }
+});
+
+test("An update of a text refuses a rounded number, unless its client reads texts", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("k", '{"id":9007199254740993,"n":1}', { type: "json" });
+  const rewrite = kv.update("k", (entry) => JSON.stringify({ ...Object(entry?.value), n: 2 }));
+  await assert.rejects(rewrite, { ...INVALID, message: /9007199254740993/u });
+  const exact = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch, json: "text" });
+  await exact.update("k", (entry) => String(entry?.value).replace('"n":1', '"n":2'));
+  assert.equal(await storedText(kv, "k"), '{"id":9007199254740993,"n":2}');
+  await exact.close();
+});
+
+test("An update may replace a large number, and keep one that no read has rounded", async () => {
+  const kv = openKv(":memory:");
+  const kept = `"a":7000000000000000000,"b":"x:7000000000000000001","c":0.1,"d":1e+21`;
+  const text = `{${kept},"e":0.10000000000000001,"f":1000000000000000000000,"id":7134567890123456789}`;
+  await kv.put("c/k", text, { type: "json" });
+  await kv.updateJson<object>("c/k", (value) => ({ ...value, id: "7134567890123457000" }));
+  assert.equal(await storedText(kv), `{${kept},"e":0.1,"f":1e+21,"id":"7134567890123457000"}`);
+});
+
+test("getJson returns a record with a typed value, and refuses another type", async () => {
+  const kv = openKv(":memory:");
+  assert.equal(await kv.getJson("k"), undefined);
+  const { revision } = await kv.putJson("k", { retries: 3 });
+  await kv.put("k", '{"retries":4}');
+  await assert.rejects(kv.getJson("k"), { code: "UNEXPECTED_RESPONSE", message: /use get$/u });
+  const entry = await kv.getJson<{ retries: number }>("k", { revision });
+  const retries: number | undefined = entry?.value.retries;
+  assert.deepEqual([retries, entry?.revision], [3, revision]);
+  await assert.rejects(openKv(":memory:", { client: { json: "text" } }).getJson("k"), INVALID);
+});
+
+test("An update keeps the type JSON, unless it names another type", async () => {
+  const kv = openKv(":memory:");
+  const stored = async () => {
+    const entry = await kv.get("k");
+    return [entry?.type, entry?.value];
+  };
+  await kv.putJson("k", "hello");
+  for (const result of ["hello!", new Uint8Array([255])]) {
+    const refusal = { ...INVALID, message: /updateJson.*type: "text"/u };
+    await assert.rejects(
+      kv.update("k", () => result),
+      refusal,
+    );
+  }
+  await kv.update("k", () => '{"retries":4}');
+  assert.deepEqual(await stored(), ["json", { retries: 4 }]);
+  await kv.update("k", () => new TextEncoder().encode("[5]"));
+  assert.deepEqual(await stored(), ["json", [5]]);
+  await kv.update("k", () => "hello!", { type: "text" });
+  await kv.update("k", () => "[6]");
+  assert.deepEqual(await stored(), ["text", "[6]"]);
+});
