@@ -19,7 +19,7 @@ const ROOT = { id: 1, name: "root", admin: true, expiresAt: 1_700_000_000_000 };
 test("token create sends what is allowed, and prints nothing but the token", async () => {
   const { run, cluster } = commandLine();
   cluster.fault = () => ({ status: 201, body: { token: "rkv_x", ...SHOP } });
-  const line = "token create shop --allow read,write:shop/ --allow lock --ttl 5000";
+  const line = "token create shop --allow read,write:shop/ --allow lock --ttl 5s";
   assert.deepEqual(await run(line), [EXIT.ok, "rkv_x\n", ""]);
   const [seen] = cluster.seen;
   assert.equal(`${seen?.method} ${seen?.path}`, "POST /v1/tokens?forward=false");

@@ -25,7 +25,7 @@ import {
   readAll,
   say,
 } from "./context.ts";
-import { lockTtlMs, tellOfMilliseconds, timeMs } from "./durations.ts";
+import { timeMs, ttlMsOf } from "./durations.ts";
 import { jsonEntry, jsonKey, jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { absent } from "./reading.ts";
@@ -40,7 +40,7 @@ export async function put(
   const key = typedKey(typed);
   const given = text === "-" ? await readAll(io) : typedValue(text);
   const value = values.json ? checkedJson(given) : given;
-  const ttlMs = timeMs("ttl", values.ttl);
+  const ttlMs = ttlMsOf(values.ttl);
   const lock = lockOf(values, io.env);
   const type = values.json ? "json" : undefined;
   const guards = { ...conditionOf(values), lock, signal };
@@ -50,7 +50,6 @@ export async function put(
   const { revision, createRevision, version } = result;
   const json = jsonLine({ ...jsonKey(key), revision, createRevision, version, ttlMs });
   await write(io.stdout, isJson ? `${json}\n` : `revision ${revision}\n`);
-  await tellOfMilliseconds(context, values.ttl);
   return EXIT.ok;
 }
 
@@ -173,7 +172,7 @@ export async function lock(
   values: Values,
 ) {
   const { client, io, signal } = context;
-  const ttlMs = lockTtlMs(values.ttl);
+  const ttlMs = ttlMsOf(values.ttl);
   const waitMs = timeMs("wait", values.wait);
   const owner = `${whereabouts(words[0])} ${crypto.randomUUID().slice(0, 8)}`;
   const elected = (forMs: number | undefined) =>
@@ -189,7 +188,6 @@ export async function lock(
     await complain(context, { code: "LOCK_HELD", message, outcome: "not_applied" });
     return EXIT.absent;
   }
-  await tellOfMilliseconds(context, values.ttl);
   try {
     const code = await io.run(words, { [LOCK_VARIABLE]: lockText(held) }, held.signal);
     if (!held.signal.aborted) return code;

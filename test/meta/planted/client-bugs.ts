@@ -122,4 +122,16 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("test/conformance/queue-workers.test.ts")],
   },
+  {
+    number: 241,
+    title: "an update writes back a large number that its read has rounded",
+    edits: [
+      {
+        file: "clients/encoding/rounded-numbers.ts",
+        find: "if (LONG.test(json) && LARGE.test(json)) noteRounded(json);",
+        replace: "",
+      },
+    ],
+    finders: [testFile("test/conformance/json-losses.slow.test.ts")],
+  },
 ];
