@@ -150,19 +150,22 @@ export class MissedDateError extends KvClientError {
  *
  * @example
  * if (response.status === 429) throw new DelayedError("30s");
+ * @example
+ * throw new DelayedError({ delayMs: 1_000 * Math.random() });
  */
 export class DelayedError extends Error {
   override readonly name = "DelayedError";
   readonly delayMs: number;
 
-  constructor(delay: Duration) {
-    const delayMs = typeof delay === "string" ? durationMs(delay) : undefined;
-    if (delayMs === undefined || delayMs > LIMITS.ttlMsMax) {
-      const wanted = `${A_DURATION}, up to ${durationText(LIMITS.ttlMsMax)}`;
-      const given = typeof delay === "string" ? JSON.stringify(delay) : String(delay);
-      throw new InvalidArgumentError(`DelayedError takes ${wanted}, not ${given}`);
+  constructor(delay: Duration | { readonly delayMs: number }) {
+    const given: unknown = typeof delay === "string" ? durationMs(delay) : Object(delay).delayMs;
+    if (typeof given !== "number" || !(given >= 0 && given <= LIMITS.ttlMsMax)) {
+      const wanted = `${A_DURATION}, or { delayMs }, up to ${durationText(LIMITS.ttlMsMax)}`;
+      const shown = typeof delay === "string" ? JSON.stringify(delay) : String(given ?? delay);
+      throw new InvalidArgumentError(`DelayedError takes ${wanted}, not ${shown}`);
     }
-    super(`the handler has delayed its job by ${delay}`);
+    const delayMs = Math.round(given);
+    super(`the handler has delayed its job by ${durationText(delayMs)}`);
     this.delayMs = delayMs;
   }
 }

@@ -52,7 +52,7 @@ export function duration(name: string, min: number, max: number) {
   const range = `must be a time from ${durationText(min)} to ${durationText(max)}`;
   return z
     .string()
-    .meta({ pattern: /^\d{1,12}(\.\d{1,3})?(ms|s|m|h|d)$/.source })
+    .meta({ pattern: /^\d{1,12}(\.\d{1,30})?(e-\d{1,3})?(ms|s|m|h|d)$/.source })
     .transform(durationMs)
     .pipe(z.number(unit).min(min, range).max(max, range))
     .optional();
