@@ -161,6 +161,8 @@ const failureFields = {
   time: whole,
   /** Empty if no worker named an error. */
   error: text,
+  /** The queue that last made the job a dead letter. */
+  queue: optional(text),
 } as const;
 /** The last failure of a job. */
 export interface JobFailure extends Infer<typeof failureFields> {}

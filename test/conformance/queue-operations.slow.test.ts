@@ -61,7 +61,13 @@ describe("a failure", () => {
     const { value, failure } = await only(queue, "dead");
     const time = (delayed.failure?.time ?? 0) + 1_000;
     assert.deepEqual(value, { to: "ann" });
-    assert.deepEqual(failure, { firstId, deliveries: 2, time, error: "RangeError: try 2" });
+    assert.deepEqual(failure, {
+      firstId,
+      deliveries: 2,
+      time,
+      error: "RangeError: try 2",
+      queue: "q",
+    });
     await queue.redrive();
     await kv.advance(2_000);
     await worker.stop();
@@ -171,13 +177,16 @@ test("a delayed job says when it is due, and a claimed one when its claim ends",
   assert.deepEqual(await timesOf("delayed"), [[7_170_000, undefined]]);
   assert.deepEqual(await timesOf("claimed"), [
     [undefined, 10_770_000],
-    [undefined, undefined],
+    [undefined, 10_770_000],
   ]);
   assert.match(
     await type("queue q --jobs delayed"),
     /DUE IN ERROR VALUE\n\S+ 0 1h59m30s - "later"/u,
   );
-  assert.match(await type("queue q --jobs claimed"), /ENDS IN .*\n\S+ 1 2h59m30s .*\n\S+ 1 - - /u);
+  assert.match(
+    await type("queue q --jobs claimed"),
+    /ENDS IN .*\n\S+ 1 2h59m30s .*\n\S+ 1 2h59m30s /u,
+  );
 });
 
 test("pages of any size show each job of a state once, in the order of one page", async () => {
@@ -187,7 +196,7 @@ test("pages of any size show each job of a state once, in the order of one page"
     await (await next(queue)).release();
     await next(kv.queue("q", { visibility: "1m" }));
     await next(kv.queue("q", { visibility: "1h" }));
-    await queue.claim();
+    await kv.queue("q", { visibility: "1h" }).claim();
     await kv.advance(round % 2);
   }
   for (let round = 0; round < 4; round += 1) {

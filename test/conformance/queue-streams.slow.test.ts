@@ -177,17 +177,18 @@ describe("a queue", () => {
   });
 });
 
-test("XGROUP SETID replays each job without a receipt once", async () => {
+test("XGROUP SETID replays each job without a deadline once, and no job with one", async () => {
   const { gateway, redis } = store;
   const claim = async () =>
     (await post("/v1/queues/q/claim?limit=9")).jobs.map(
       (job: Job<string>) => `${job.value} ${job.deliveries}`,
     );
   for (const job of ["a", "b"]) await post("/v1/queues/q", job);
-  await claim();
+  await redis("XREADGROUP GROUP workers ann STREAMS q >");
   await redis("XGROUP SETID q workers 0");
   assert.deepEqual([await claim(), await claim()], [["a 1", "b 1"], []]);
   await redis("XGROUP SETID q workers 0");
+  assert.deepEqual(await claim(), []);
   gateway.clocks.clusterTime += 30_000;
   assert.deepEqual(await claim(), ["a 2", "b 2"]);
 });

@@ -104,7 +104,7 @@ describe("a queue with receipts", () => {
       "queues/q/ack?id=1-1&receipt=1-1.1",
       "jobs/q/release",
       "queues/q/renew?id=1-1&visibility=1s",
-      "queues/q/claim?deadLetter=d",
+      "queues/q/claim?deadLetter=q",
       "queues/q/claim?maxDeliveries=0",
       "jobs/q/redrive?deadLetter=q",
     ];

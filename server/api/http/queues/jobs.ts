@@ -34,7 +34,7 @@ import { errorResponse } from "../response/error-response.ts";
 import { joined, jsonParts, type Part, Unencoded } from "../response/json-parts.ts";
 import { LARGE_BYTES, type LargeAnswer } from "../response/large-answers.ts";
 
-/** All claims without receipts are one consumer: the time alone decides who gets their jobs. */
+/** All jobs without a deadline have one consumer: the time alone decides who gets them. */
 export const WORKERS = { group: QUEUE_GROUP, consumer: QUEUE_CONSUMERS.delivered } as const;
 
 export interface Claim {
@@ -149,7 +149,8 @@ export function failureJson(failure: Failure | undefined): string {
   if (failure === undefined) return "";
   // A Redis client can write a longer error.
   const error = textOf(cutText(failure.error, JOB_ERROR_BYTES_MAX));
-  return `,"failure":${JSON.stringify({ ...failure, error })}`;
+  const queue = failure.queue === undefined ? undefined : textOf(failure.queue);
+  return `,"failure":${JSON.stringify({ ...failure, error, queue })}`;
 }
 
 /** Cuts UTF-8 before the character that would exceed `bytesMax`. */

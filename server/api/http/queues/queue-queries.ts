@@ -43,7 +43,7 @@ const QUEUES_MAX = 1_000;
 
 const VISIBILITY = {
   visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
-    "How long jobs with receipts are hidden from other workers (default `30s`). A claim also takes jobs that were claimed this long ago without a receipt.",
+    "How long jobs are hidden from other workers (default `30s`). A claim also takes jobs that a Redis client has held for this long.",
   ),
   visibilityMs: inMilliseconds(1, LIMITS.ttlMsMax),
 };
@@ -110,17 +110,15 @@ export const waitQuery = queueQuery
   })
   .check(atMostOne("wait", "waitMs"), atMostOne("visibility", "visibilityMs"));
 
-export const claimQuery = waitQuery
-  .safeExtend({
-    limit: limitOf("jobs", 1, LIMITS.jobsMax),
-    receipts: flag.describe("Give each job a receipt, and a deadline that other claims respect."),
-    maxDeliveries,
-    deadLetter,
-    repeat: flag.describe(
-      "After a lost response: take no jobs, but return those of the claim with the same `Session`.",
-    ),
-  })
-  .check(needs("deadLetter", "maxDeliveries"));
+export const claimQuery = waitQuery.safeExtend({
+  limit: limitOf("jobs", 1, LIMITS.jobsMax),
+  receipts: flag.describe("Give each job a receipt, which is valid only for this delivery."),
+  maxDeliveries,
+  deadLetter,
+  repeat: flag.describe(
+    "After a lost response: take no jobs, but return those of the claim with the same `Session`.",
+  ),
+});
 
 export function refusalOfSession(
   { repeat, or, receipts }: z.output<typeof claimQuery>,
@@ -167,7 +165,6 @@ export const releaseQuery = delayQuery
     error,
     uncounted: flag.describe("The jobs have not failed: do not count this delivery."),
   })
-  .check(needs("deadLetter", "maxDeliveries"))
   .refine(
     (given) => !given.uncounted || (given.error ?? given.maxDeliveries) === undefined,
     "An uncounted release is no failure, so give it without error and maxDeliveries.",
@@ -244,7 +241,8 @@ export function refusalOfDeadKey(call: WithDeadLetter): RequestRefusal | undefin
 export function deadLetterOf(
   call: WithDeadLetter,
 ): DeadLetter<ByteString> | RequestRefusal | undefined {
-  const { maxDeliveries } = call.query;
-  if (maxDeliveries === undefined) return undefined;
+  const { maxDeliveries, deadLetter: name } = call.query;
+  // A worker learns of a wrong name at its start, and not with its first dead letter.
+  if (maxDeliveries === undefined) return name === undefined ? undefined : refusalOfDeadKey(call);
   return refusalOfDeadKey(call) ?? { to: deadKeyOf(call), maxDeliveries };
 }

@@ -8,7 +8,10 @@ import type { ByteString } from "../../1-store/records/record.ts";
 
 export const QUEUE_GROUP = "workers";
 
-/** `delivered` has no deadline: a claim without a receipt, or any consumer of a Redis client. */
+/**
+ * `delivered` has no deadline: any consumer of a Redis client, or a claim without a receipt below
+ * feature level 13.
+ */
 export const JOB_STATES = ["delivered", "claimed", "delayed"] as const;
 export type JobState = (typeof JOB_STATES)[number];
 
@@ -28,4 +31,17 @@ export function jobStateOf(consumer: ByteString): JobState {
  */
 export function lagOf(state: JobState, pausedMs: number): number {
   return state === "delayed" ? 0 : pausedMs;
+}
+
+/** Far above any revision, and with any visibility still within the six bytes of a receipt. */
+const NO_RECEIPT = 2 ** 47;
+
+/** A claim without receipts stores this in their place, so that a renewal knows its visibility. */
+export function receiptOfVisibility(visibilityMs: number): number {
+  return NO_RECEIPT + Math.min(visibilityMs, NO_RECEIPT - 1);
+}
+
+/** Returns undefined for a real receipt. */
+export function visibilityOfReceipt(receipt: number): number | undefined {
+  return receipt >= NO_RECEIPT ? receipt - NO_RECEIPT : undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * The last failure of a job, from feature level 8 on. It is stored as four fields at the end of the
- * job's entry, so whatever moves, copies, exports or deletes a job does the same with its failure.
+ * The last failure of a job, from feature level 8 on. It is stored as four or five fields at the
+ * end of the job's entry, so whatever moves, copies, exports or deletes a job does the same with
+ * its failure.
  */
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -16,6 +17,8 @@ export interface Failure {
   readonly time: number;
   /** Empty if the worker named none. */
   readonly error: ByteString;
+  /** From feature level 13 on: the name of the queue that last made the job a dead letter. */
+  readonly queue?: ByteString | undefined;
 }
 
 export interface SplitEntry {
@@ -27,20 +30,23 @@ export interface SplitEntry {
 /** The error of a job whose last claim was neither acknowledged nor released. */
 export const CLAIM_EXPIRED = "the claim expired";
 
+const QUEUE_FIELD = "failure:queue";
 const FAILURE_TEXTS = 8;
 /** More than the four fields take with the longest error. */
 const FAILURE_BYTES_MAX = 2_048;
 const ID = /^\d{1,20}-\d{1,20}$/u;
 const NUMBER = /^\d{1,15}$/u;
 
-export function packFailure({ firstId, deliveries, time, error }: Failure): ByteString {
+export function packFailure({ firstId, deliveries, time, error, queue }: Failure): ByteString {
   const fields = {
     "failure:firstId": firstId,
     "failure:deliveries": String(deliveries),
     "failure:time": String(time),
     "failure:error": error,
   };
-  return packFields(Object.entries(fields).flat());
+  // A name may be long, and `isDeadLetter` looks only at the end of an entry.
+  const first = queue === undefined ? [] : [QUEUE_FIELD, queue];
+  return packFields([...first, ...Object.entries(fields).flat()]);
 }
 
 /** A Redis client can add any fields, so fields that only resemble a failure belong to the job. */
@@ -52,7 +58,9 @@ export function splitFailure(entry: ByteString): SplitEntry {
     -FAILURE_TEXTS,
   );
   if (!ID.test(firstId) || !NUMBER.test(deliveries) || !NUMBER.test(time)) return whole;
-  const failure = { firstId, deliveries: Number(deliveries), time: Number(time), error };
+  const hasQueue = texts.length > FAILURE_TEXTS + 2 && texts.at(-FAILURE_TEXTS - 2) === QUEUE_FIELD;
+  const queue = hasQueue ? texts.at(-FAILURE_TEXTS - 1) : undefined;
+  const failure = { firstId, deliveries: Number(deliveries), time: Number(time), error, queue };
   const ending = packFailure(failure);
   return entry.endsWith(ending) ? { job: entry.slice(0, -ending.length), failure } : whole;
 }

@@ -10,6 +10,7 @@ import {
   rangeOf,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
+import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   DeadLetter,
@@ -19,6 +20,7 @@ import type {
 } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element, OperationResult } from "../../2-commands/results/result.ts";
+import { receiptOfVisibility } from "../formats/job-state.ts";
 import { textOfId } from "../formats/stream-id.ts";
 import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
 import { elementsOf } from "../streams/executed.ts";
@@ -132,7 +134,12 @@ class QueueExecution {
   }
 
   /** Without `error`, an earlier one stays. Returns undefined if the job cannot have a failure. */
-  #withFailure(id: EntryId, entry: ByteRange, error?: ByteString): ByteRange | undefined {
+  #withFailure(
+    id: EntryId,
+    entry: ByteRange,
+    error: ByteString | undefined,
+    queue?: ByteString,
+  ): ByteRange | undefined {
     const { keys, moment, allowance } = this.#execution;
     if (!keys.features.hasJobFailures) return undefined;
     const { job, failure: earlier } = splitFailure(textOf(entry));
@@ -141,6 +148,7 @@ class QueueExecution {
       deliveries: this.#queue.deliveriesOf(id),
       time: moment.wallMs,
       error: error ?? earlier?.error ?? "",
+      queue: queue ?? earlier?.queue,
     });
     const fits = job.length + ending.length <= allowance.limits.elementBytesMax;
     return fits ? rangeOf(job + ending) : undefined;
@@ -170,7 +178,7 @@ class QueueExecution {
   #claim(change: Change<"claim">): OperationResult {
     const { limit, visibilityMs, hasReceipts, deadLetter } = change;
     const queue = this.#queue;
-    const { allowance, revision } = this.#execution;
+    const { allowance, keys, revision } = this.#execution;
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
     const isMore = this.#take(this.#candidates(change, items), ({ id, kind, state }, value) => {
@@ -182,7 +190,8 @@ class QueueExecution {
       items.push({ name: id, value: textOf(value), score: deliveries });
       allowance.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
       if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
-      else queue.hide(id, "delivered", 0, deliveries);
+      else if (!keys.features.hasDeadlineInEveryClaim) queue.hide(id, "delivered", 0, deliveries);
+      else queue.hide(id, "claimed", visibilityMs, deliveries, receiptOfVisibility(visibilityMs));
       return items.length < limit ? "next" : "enough";
     });
     return { ...elementsOf(queue.stream.length, items.length > 0 ? revision : 0, items), isMore };
@@ -318,7 +327,9 @@ class QueueExecution {
   /** If a quota has room only for the job, the job moves without its new failure. */
   #moveDead(id: EntryId, to: ByteRange, error: ByteString | undefined): boolean {
     const entry = this.#entryOf(id);
-    const failed = this.#withFailure(id, entry, error);
+    const { hasQueueInFailures } = this.#execution.keys.features;
+    const name = hasQueueInFailures ? nameOf(textOf(this.#queue.key)) : undefined;
+    const failed = this.#withFailure(id, entry, error, name);
     return (failed !== undefined && this.#move(id, to, entry, failed)) || this.#move(id, to, entry);
   }
 

@@ -22,7 +22,12 @@ import type {
   StreamOperation,
   StreamTime,
 } from "../../../../server/kv/2-commands/command/stream-operation.ts";
-import { type CollectionKind, databaseOf, type KvResult } from "../../../../server/kv/index.ts";
+import {
+  type CollectionKind,
+  databaseOf,
+  type KvResult,
+  nameOf,
+} from "../../../../server/kv/index.ts";
 import { LEVEL_12 } from "../../../../server/kv/testing/levels.ts";
 import { require } from "../checks/violation.ts";
 import { Tally } from "../tally.ts";
@@ -315,7 +320,7 @@ export class PlainCollections {
       const before: Collection = this.#all.get(name) ?? { kind: "stream", ...NOTHING };
       const stream = before.stream ?? new PlainStream();
       const save = () => this.#put(name, { ...before, stream, elements: stream.items }, revision);
-      return { stream, queue: new PlainQueue(stream, now), save };
+      return { stream, queue: new PlainQueue(stream, now, nameOf(key)), save };
     };
     const { stream, queue, save } = open(key);
     const { isChanged, items, count } = queue.do(change, revision);

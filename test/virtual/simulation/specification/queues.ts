@@ -38,15 +38,20 @@ const GROUP = "workers";
 const CLAIMED = "http:claimed";
 const DELAYED = "http:delayed";
 const FAILURES_FROM_LEVEL = 8;
+const DEADLINES_FROM_LEVEL = 13;
+const NAMES_FROM_LEVEL = 13;
 
 /** One operation. The caller adds the jobs in `moved` to the other queue. */
 export class PlainQueue {
   readonly moved: string[] = [];
   readonly #stream: PlainStream;
   readonly #now: QueueMoment;
+  readonly #name: string;
   #isChanged = false;
 
-  constructor(stream: PlainStream, now: QueueMoment) {
+  /** `name` is needed only by an operation that can make a dead letter. */
+  constructor(stream: PlainStream, now: QueueMoment, name = "") {
+    this.#name = name;
     this.#stream = stream;
     this.#now = now;
   }
@@ -120,10 +125,11 @@ export class PlainQueue {
     const mayReplay = (id: bigint) => !hasReceipts && items.every(({ name }) => idOf(name) !== id);
     for (const { id, value, isUnread } of this.#taken([...first, ...others], mayReplay)) {
       const error = this.#pending(id)?.owner.name === DELAYED ? undefined : "the claim expired";
-      if (!isUnread && this.#dies(id, this.#failed(id, value, error), deadLetter)) continue;
+      if (!isUnread && this.#dies(id, this.#failed(id, value, error, true), deadLetter)) continue;
       const count = isUnread ? 1 : 1 + (this.#pending(id)?.count ?? 0);
       if (hasReceipts) this.#hide(id, CLAIMED, visibilityMs, count, revision);
-      else this.#hide(id, "http", 0, count);
+      else if (this.#now.level < DEADLINES_FROM_LEVEL) this.#hide(id, "http", 0, count);
+      else this.#hide(id, CLAIMED, visibilityMs, count, 2 ** 47 + visibilityMs);
       if (items.push({ name: textOfId(id), value, score: count }) === limit) break;
     }
     return { count: items.length > 0 ? revision : 0, items };
@@ -149,7 +155,7 @@ export class PlainQueue {
     else {
       const error = change.does === "fail" ? change.error : undefined;
       const failed = this.#failed(id, value, error);
-      if (this.#dies(id, failed, change.deadLetter)) return true;
+      if (this.#dies(id, this.#failed(id, value, error, true), change.deadLetter)) return true;
       this.#hide(id, DELAYED, change.delayMs, pending.count);
       if (error !== undefined) this.#stream.replace(id, failed);
     }
@@ -157,9 +163,12 @@ export class PlainQueue {
   }
 
   /** Returns the entry with its new failure. No simulated job has such fields of its own. */
-  #failed(id: bigint, value: string, error: string | undefined): string {
+  #failed(id: bigint, value: string, error: string | undefined, dies = false): string {
     if (this.#now.level < FAILURES_FROM_LEVEL) return value;
-    const [job = "", earlier] = value.split(packFields(["failure:firstId"]));
+    const [start = "", earlier] = value.split(packFields(["failure:firstId"]));
+    const isNamed = dies && this.#now.level >= NAMES_FROM_LEVEL;
+    const [bare = ""] = start.split(packFields(["failure:queue"]));
+    const job = isNamed ? bare + packFields(["failure:queue", this.#name]) : start;
     const old = unpackFields(earlier ?? "");
     const fields = [
       ["failure:firstId", old[0] ?? `${id >> 64n}-${BigInt.asUintN(64, id)}`],
