@@ -20,6 +20,17 @@ export const receiptsUsedSchema = object({ count: whole, lost: optional(listOf(t
 
 export const jobReadySchema = object({ ready: flag });
 
+/** `POST /v1/waits` waits for many queues and locks in one request. */
+export const WAITS_PER_REQUEST_MAX = 200;
+export const WAITS_BODY_BYTES_MAX = 1024 * 1024;
+
+export type Wanted =
+  | { readonly queue: string; readonly visibilityMs?: number | undefined }
+  | { readonly lock: string; readonly owner: string };
+
+/** For each wait of the request, how many calls may succeed now; 0 if it must go on waiting. */
+export const waitsEndedSchema = object({ ready: listOf(whole) });
+
 const countFields = {
   /** New jobs, and those whose delay or visibility timeout has ended. */
   waiting: whole,
@@ -57,7 +68,7 @@ const jobListFields = {
       deliveries: whole,
       /** The time until a delayed job is due. */
       dueInMs: optional(whole),
-      /** The time until a claim ends, if the claim has a receipt. */
+      /** The time until a claim ends, if the claim has a deadline. */
       expiresInMs: optional(whole),
       failure: optional(jobFailureSchema),
     }),

@@ -81,6 +81,7 @@ const HTTP_EXAMPLES: Examples = {
   exportKeys: [http("/v1/export?prefix=mixed"), http("/v1/export?allDatabases=true")],
   claimJobs: [http("/v1/queues/due:text/claim", {})],
   waitForJob: [http("/v1/jobs/due:queue/ready")],
+  waitForMany: [http("/v1/waits", { waits: [{ queue: "due:queue" }] })],
   countJobs: [http("/v1/queues/due:queue")],
   listQueues: [http("/v1/queues?prefix=due:")],
   listJobs: [http("/v1/jobs/due:queue/list?state=waiting")],

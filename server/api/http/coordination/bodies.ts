@@ -15,15 +15,21 @@ export const leaseWanted = z
   .strictObject({ ttlMs })
   .describe("How long a lease lives without a renewal.");
 
+export const lockOwner = z
+  .string({ error: OWNER_ERROR })
+  .min(1, { error: OWNER_ERROR })
+  .refine((owner) => Buffer.byteLength(owner) <= LIMITS.nameBytesMax, { error: OWNER_ERROR })
+  .describe("Identifies the holder of a lock.");
+
 export const lockWanted = z
   .strictObject({
-    owner: z
-      .string({ error: OWNER_ERROR })
-      .min(1, { error: OWNER_ERROR })
-      .refine((owner) => Buffer.byteLength(owner) <= LIMITS.nameBytesMax, { error: OWNER_ERROR })
-      .describe("Identifies the holder of a lock."),
+    owner: lockOwner,
     ttlMs,
     waitMs: whole(0, LIMITS.lockWaitMsMax).default(0).describe("How long to wait for the lock."),
+    detach: z
+      .boolean({ error: "is true or false" })
+      .default(false)
+      .describe("Respond at once, and keep the place for `waitMs`. Wait with `POST /v1/waits`."),
   })
   .describe("A request for a lock.");
 

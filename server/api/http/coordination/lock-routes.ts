@@ -17,8 +17,10 @@ import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import { NO_KEYS } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
+import { type ForwardedCall, submit } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
+import { afterRead } from "../queues/after-read.ts";
 import { jsonFields } from "../request/json-fields.ts";
 import { forwardQuery, integer, keyInPath, keyPart, readQuery } from "../request/parameters.ts";
 import {
@@ -40,6 +42,7 @@ import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 /** Keeps the previous time. */
 const SAME_TTL = 0;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
+const IN_LINE = "With `detach`: another owner holds the lock, and this one has a place.";
 const NOT_FREED = "The lock did not become free before the timeout.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
@@ -122,17 +125,25 @@ lockRoutes.add(
     queryFirst: forwardQuery,
     query: forwardQuery,
     body: jsonFields(lockWanted),
-    answers: [json(schemas.lock, "The owner has the lock.")],
+    answers: [
+      json(schemas.lock, "The owner has the lock."),
+      json(z.strictObject({ waiting: z.literal(true) }), IN_LINE, 202),
+    ],
     errors: ["BAD_KEY", "BAD_JSON", "LOCK_HELD", "LOCK_LOST", "NO_ROOM", ...WRITING],
   },
   async (c) => {
-    const { gateway, param: name, body } = c.var;
+    const { gateway, param: name } = c.var;
+    const { detach, ...body } = c.var.body;
     const owner = bytesOf(body.owner);
     const asked: Acquire = { ...body, kind: "lock-acquire", name, owner };
     const waitMs = body.waitMs === 0 ? 0 : body.waitMs + COORDINATION_LIMITS.keptPlaceMs;
     const first = await coordinate(c.var, encodeCoordination({ ...asked, waitMs }), "lock");
     if (isAnswer(first)) return toResponse(first);
     if (first.state === "taken") return respondError("LOCK_HELD", TAKEN);
+    if (first.state === "waiting" && detach) {
+      const answer = jsonAnswer('{"waiting":true}', writeHeaders(first.revision));
+      return toResponse({ ...answer, status: 202 });
+    }
     const held = first.state === "held" ? first : await waitInQueue(c.var, asked, first);
     if (isAnswer(held)) return toResponse(held);
     return respondJson(shown(gateway, name, { owner, ...held }), writeHeaders(held.revision));
@@ -168,24 +179,54 @@ lockRoutes.add(
     method: "DELETE",
     path: "/v1/locks/:name",
     id: "releaseLock",
-    summary: "Release a lock",
+    summary: "Release a lock, or give up the wait for it",
     right: "command",
     param: lockName,
     queryFirst: forwardQuery,
-    query: forwardQuery.extend({
-      token: integer(1).describe("The token that the holder received."),
-    }),
+    query: forwardQuery
+      .extend({
+        token: integer(1).optional().describe("The token that the holder received."),
+        owner: keyPart
+          .check(IS_SHORT, IS_TEXT)
+          .meta(NAME_LENGTH)
+          .optional()
+          .describe("Instead of `token`: gives up this owner's place, and releases no lock."),
+      })
+      .refine(
+        ({ token, owner }) => (token === undefined) !== (owner === undefined),
+        "Give the parameter token to release the lock, or owner to give up a wait.",
+      ),
     answers: [json(schemas.lockReleased, "The lock passes to the client that has waited longest.")],
     errors: ["BAD_KEY", "BAD_JSON", "LOCK_LOST", ...WRITING],
   },
   async (c) => {
     const { param: name, query } = c.var;
-    const command = encodeCoordination({ kind: "lock-release", name, token: query.token });
+    const { token, owner = "" } = query;
+    if (token === undefined) return toResponse(await leaveQueue(c.var, name, owner));
+    const command = encodeCoordination({ kind: "lock-release", name, token });
     const result = await coordinate(c.var, command, "deleted");
     if (isAnswer(result)) return toResponse(result);
     return respondJson({ released: true }, writeHeaders(result.revision));
   },
 );
+
+/** Succeeds also if the owner has no place, so that the call can be repeated. */
+async function leaveQueue(
+  { gateway, query: { forward } }: Pick<ForwardedCall, "gateway" | "query">,
+  name: ByteString,
+  owner: ByteString,
+): Promise<PlainResponse> {
+  const found = await afterRead(gateway, forward, NO_KEYS, () =>
+    gateway.reader.waiter(name, owner),
+  );
+  if (found !== undefined && isAnswer(found)) return found;
+  // Without a place, the command changes nothing, but the gateway checks the caller's right.
+  const { place, revision } = found ?? { place: 1, revision: 0 };
+  const command = encodeCoordination({ kind: "lock-leave", name, place, revision });
+  const outcome = await submit(gateway, command, forward);
+  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
+  return jsonAnswer('{"released":true}', writeHeaders(gateway.reader.revision));
+}
 
 function waitInQueue(
   { deps: { waits }, gateway, request }: RouteCall,

@@ -7,6 +7,7 @@
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { type ByteString, encodeCoordination, type HandOver } from "../../../kv/index.ts";
+import { TextMap } from "../../../platform/text-map.ts";
 import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 
@@ -36,6 +37,8 @@ export class LockWaits {
   readonly #gateway: NodeGateway;
   readonly #clock: Clock;
   readonly #waiting = new Map<number, Waiting>();
+  /** By the name of the lock. */
+  readonly #observers = new TextMap<Set<() => void>>();
   #claims: (() => void)[] = [];
 
   constructor(gateway: NodeGateway, clock: Clock) {
@@ -57,6 +60,18 @@ export class LockWaits {
     this.#waiting.set(wait.place, waiting);
     // The leader's answer may arrive before or after this node has applied the command.
     if (this.#gateway.reader.revision >= wait.revision) this.#look(waiting);
+  }
+
+  /**
+   * Calls `notify` whenever the lock may have passed to a waiter, until the returned function is
+   * called. Such a waiter must claim the lock itself.
+   */
+  observe(name: ByteString, notify: () => void): () => void {
+    const observers = this.#observers.get(name) ?? new Set();
+    this.#observers.set(name, observers.add(notify));
+    return () => {
+      if (observers.delete(notify) && observers.size === 0) this.#observers.delete(name);
+    };
   }
 
   /** The client has disconnected. Returns whether it still waited. */
@@ -95,13 +110,19 @@ export class LockWaits {
       // A snapshot replaced the state, so changes in between were not reported.
       this.#later(() => {
         for (const waiting of [...this.#waiting.values()]) this.#look(waiting);
+        for (const name of [...this.#observers.keys()]) this.#notify(name);
       });
       return;
     }
+    if (this.#observers.has(handOver.name)) this.#later(() => this.#notify(handOver.name));
     const waiting = this.#waiting.get(handOver.place);
     if (waiting !== undefined) {
       this.#later(() => this.#end(waiting, () => waiting.claim(handOver.token)));
     }
+  }
+
+  #notify(name: ByteString): void {
+    for (const notify of [...(this.#observers.get(name) ?? [])]) notify();
   }
 
   #look(waiting: Waiting): void {

@@ -3,7 +3,7 @@ import type * as z from "zod";
 import type { ErrorCode } from "../../../../clients/contract.ts";
 
 export interface DocumentedAnswer {
-  readonly status: 200 | 201 | 204 | 304;
+  readonly status: 200 | 201 | 202 | 204 | 304;
   readonly says: string;
   /** By media type. Types other than JSON have a name instead of a schema. */
   readonly content?: Readonly<Record<string, z.ZodType | "bytes" | "text">>;
@@ -67,6 +67,10 @@ export const GUARDED: readonly ErrorCode[] = [
   "REQUESTS_FULL",
 ];
 
-export function json(schema: z.ZodType, says: string, status: 200 | 201 = 200): DocumentedAnswer {
+export function json(
+  schema: z.ZodType,
+  says: string,
+  status: 200 | 201 | 202 = 200,
+): DocumentedAnswer {
   return { status, says, content: { "application/json": schema } };
 }

@@ -55,7 +55,10 @@ export function refuseHeaders(
   return undefined;
 }
 
-function parseFields<Fields>(body: Buffer, schema: z.ZodType<Fields>): Fields | RequestRefusal {
+export function parseFields<Fields>(
+  body: Buffer,
+  schema: z.ZodType<Fields>,
+): Fields | RequestRefusal {
   const value = body.length === 0 ? {} : parseJson(withoutMark(body).toString());
   const times = timesIn(value, schema);
   if (times instanceof RequestRefusal) return times;

@@ -23,6 +23,24 @@ export function lockView(book: Book, name: ByteString): LockView | undefined {
   return { owner, token, expiresAt, waiting: book.waitersOf(name) };
 }
 
+/** A place in the queue of a lock. */
+export interface WaiterView {
+  readonly place: number;
+  /** The revision of the owner's last request. */
+  readonly revision: number;
+}
+
+export function waiterView(
+  book: Book,
+  name: ByteString,
+  owner: ByteString,
+): WaiterView | undefined {
+  const place = book.placeOf(name, owner);
+  if (place === undefined) return undefined;
+  const entry = book.find({ kind: "waiter", name, place });
+  return entry && { place, revision: entry.revision };
+}
+
 export function locksAfter(book: Book, name: ByteString, limit: number): readonly ListedLock[] {
   return book.after({ kind: "holder", name }, limit).flatMap(([place]) => {
     const lock = lockView(book, place.name);
