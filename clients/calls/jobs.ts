@@ -21,7 +21,7 @@ export interface ListedJob<Value> extends Job<Value | string | Uint8Array> {
   readonly wholeBytes?: number | undefined;
   /** The time until a delayed job is due. */
   readonly dueInMs?: number | undefined;
-  /** The time until the claim of a claimed job ends. A job from `claim` has no deadline. */
+  /** The time until the claim of a claimed job ends. A Redis client's claim has no deadline. */
   readonly expiresInMs?: number | undefined;
 }
 

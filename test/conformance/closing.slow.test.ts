@@ -1,7 +1,8 @@
 /** What `close` ends, what it lets finish, and that no callback can end the program. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JobHandler, KvClient } from "../../clients/index.ts";
+import { type KvClient, UnrecoverableError } from "../../clients/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { ObservedClient } from "./observed-client.ts";
 
 const CLOSED = { code: "CLIENT_CLOSED" };
@@ -21,18 +22,34 @@ async function holdAll({ kv }: ObservedClient) {
   await kv.put("leased", "1", { lease });
   await kv.queue("q").add(1);
   const signals = [lock.signal, lease.signal];
-  await kv.queue("q").work((_, signal) => signals.push(signal) && never(), { timeLimit: "1h" });
+  await kv
+    .queue("q")
+    .work((_, signal) => signals.push(signal) && never(), { timeLimit: "1h", onError: () => {} });
   return { lock, lease, reasons: () => signals.map(({ reason }) => codeOf(reason)) };
 }
 
-test("Close fires the signals at once, and stops the renewals", async () => {
+test("Close fires the signals when the handlers' time ends, and stops the renewals", async () => {
   const client = new ObservedClient();
   const { kv, clock } = client;
   const { reasons } = await holdAll(client);
   const closed = kv.close();
+  await client.pass(4_999);
+  assert.deepEqual(reasons(), [undefined, undefined, undefined]);
+  await client.pass(1);
   assert.deepEqual(reasons(), ["CLIENT_CLOSED", "CLIENT_CLOSED", "CLIENT_CLOSED"]);
   await clock.settle(closed);
   assert.deepEqual([clock.timerCount, client.open.size], [0, 0]);
+});
+
+test("Without a running handler, close fires the signals and refuses calls at once", async () => {
+  const { kv, clock } = new ObservedClient();
+  const { signal } = await kv.elect("l");
+  await kv.queue("idle").work(() => {});
+  const closed = kv.close();
+  assert.equal(codeOf(signal.reason), "CLIENT_CLOSED");
+  await assert.rejects(kv.put("a", "1"), CLOSED);
+  await clock.settle(closed);
+  assert.equal(clock.now(), 0);
 });
 
 test("Close ends the waits for locks and jobs, and lets a read finish", async () => {
@@ -130,135 +147,119 @@ test("A schedule refuses a `next` that rejects", async () => {
   await clock.idle();
 });
 
-test("A handler that returns because of the close has not done its job", async () => {
-  const { kv, store } = new ObservedClient();
-  await store.queue("q").add(1);
-  const errors: unknown[] = [];
-  const onError = (error: unknown) => errors.push(codeOf(error));
-  const worker = await kv.queue("q").work((_, signal) => aborted(signal), { onError });
-  await kv.close();
-  await worker.stop();
-  assert.deepEqual(errors, ["CLIENT_CLOSED"]);
-  assert.equal((await store.queue("q").counts()).waiting, 1);
-});
-
-/** Closes the client while the answer to its first claim is under way. */
-async function closedDuringClaim(handler: JobHandler<unknown>) {
-  const client = new ObservedClient();
-  const { kv, store } = client;
-  await store.queue("q").addMany([1, 2]);
-  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-  const worker = await kv.queue("q", { maxDeliveries: 1 }).work(handler, { concurrency: 2 });
-  const left = async () => {
-    const { waiting, claimed, dead } = await store.queue("q").counts();
-    return waiting + claimed + dead;
-  };
-  return { client, worker, left };
-}
-
-test("The jobs of a claim that meets the close run and end", async () => {
-  const started: unknown[] = [];
-  const { client, worker, left } = await closedDuringClaim(({ value }, signal) =>
-    started.push([value, signal.aborted]),
-  );
-  await client.clock.settle(Promise.all([client.kv.close(), worker.stop()]));
-  assert.deepEqual(started.flat(), [1, false, 2, false]);
-  assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [0, 0, 0]);
-});
-
-test("Such a job has 5 seconds", async () => {
-  const { client, worker, left } = await closedDuringClaim((_, signal) => aborted(signal));
-  await client.clock.settle(client.kv.close());
-  assert.equal(client.clock.now(), 5_000);
-  await client.clock.settle(worker.stop());
-  assert.deepEqual([await left(), client.clock.now(), client.clock.timerCount], [2, 5_000, 0]);
-});
-
-test("Close waits for such a job, and acknowledges it", async () => {
-  let finish = (): void => {};
-  const finished = new Promise<void>((resolve) => (finish = resolve));
-  const { client, left } = await closedDuringClaim(() => finished);
-  client.clock.after(4_000, finish);
-  await client.clock.settle(client.kv.close());
-  assert.deepEqual([await left(), client.clock.now()], [0, 4_000]);
-});
-
-test("Receive hands out a job that meets the close in its last delivery", async () => {
-  const client = new ObservedClient();
-  const { kv, store } = client;
-  await store.queue("q").add(1);
-  client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-  assert.equal((await kv.queue("q", { maxDeliveries: 1 }).receive()).length, 1);
-});
-
-for (const maxDeliveries of [undefined, 2]) {
-  test(`A job that meets the close before its last delivery of ${maxDeliveries} is released`, async () => {
-    const client = new ObservedClient();
-    const { kv, store, clock } = client;
-    await store.queue("q").add(1);
-    client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-    let runs = 0;
-    const working = kv.queue("q", { maxDeliveries }).work(() => (runs += 1));
-    await clock.settle(working.then((worker) => Promise.all([worker.stop(), kv.close()])));
-    assert.deepEqual([runs, (await store.queue("q").counts()).waiting], [0, 1]);
-  });
-}
-
-type Clients = Readonly<Record<"kv" | "database" | "second", KvClient>>;
-
-const REFUSED_CALLS: Readonly<Record<string, (clients: Clients) => Promise<unknown>>> = {
-  write: ({ kv }) => kv.put("k", "v"),
-  read: ({ kv }) => kv.get("k"),
-  update: ({ kv }) => kv.update("k", () => "v"),
-  "new job": ({ kv }) => kv.queue("next").add(1),
-  claim: ({ kv }) => kv.queue("next").receive(),
-  lock: ({ kv }) => kv.lock("l", () => {}),
-  lease: ({ kv }) => kv.lease(),
-  watch: ({ kv }) => kv.watch("k").next(),
-  "choice of a database": async ({ kv }) => kv.database(2),
-  "write in another database": ({ database }) => database.put("k", "v"),
-  "write of another closed client": ({ second }) => second.put("k", "v"),
+const AT_SIGNAL: Readonly<Record<string, (client: ObservedClient) => unknown>> = {
+  returns: () => {},
+  "returns a moment later": (client) => client.sleep(50),
+  throws: () => Promise.reject(new Error("gave up")),
+  "throws an UnrecoverableError": () => Promise.reject(new UnrecoverableError("gave up")),
 };
 
-for (const [name, call] of Object.entries(REFUSED_CALLS)) {
-  test(`A job whose handler swallows a refused ${name} becomes a dead letter`, async () => {
+for (const [how, end] of Object.entries(AT_SIGNAL)) {
+  test(`A handler that ${how} at its signal gives its job back, with its delivery`, async () => {
     const client = new ObservedClient();
     const { kv, store, clock } = client;
-    const clients = { kv, database: kv.database(1), second: new ObservedClient().kv };
-    await clients.second.close();
-    const queue = store.queue("q", { maxDeliveries: 1 });
-    await queue.add(1);
-    client.beforeAnswer = (url) => (url.includes("/claim") ? void kv.close() : undefined);
-    const codes: unknown[] = [];
-    const worker = await kv.queue("q", { maxDeliveries: 1 }).work(async (_job, _signal, txn) => {
-      txn.put("half", "done");
-      await call(clients).catch((error: unknown) => codes.push(codeOf(error)));
-    });
-    await worker.stop();
-    await clock.settle(kv.close());
-    assert.deepEqual([codes, await queue.receive()], [["CLIENT_CLOSED"], []]);
-    assert.deepEqual([(await queue.counts()).dead, await store.get("half")], [1, undefined]);
+    const options = { maxDeliveries: 1 };
+    await store.queue("q").add(1);
+    const errors: unknown[] = [];
+    const worker = await kv.queue("q", options).work(
+      async (_job, signal, txn) => {
+        txn.put("half", "done");
+        await aborted(signal);
+        await end(client);
+      },
+      { onError: (error) => errors.push(error) },
+    );
+    await clock.settle(Promise.all([kv.close(), worker.stop()]));
+    const [job] = await store.queue("q", options).receive();
+    assert.deepEqual([job?.deliveries, errors.length, await store.get("half")], [1, 1, undefined]);
   });
 }
 
-test("A handler that uses only txn is acknowledged, whatever else the close has ended", async () => {
+test("The job of a handler that still runs is left to expire", async () => {
+  const { kv, store, clock } = new ObservedClient();
+  await store.queue("q").add(1);
+  await kv.queue("q").work(never);
+  await clock.settle(kv.close());
+  assert.equal((await store.queue("q").counts()).claimed, 1);
+});
+
+for (const maxDeliveries of [undefined, 1, 2]) {
+  for (const way of ["work", "work beside a handler", "receive"]) {
+    test(`A claim of ${way} that meets the close uses none of ${maxDeliveries} deliveries`, async () => {
+      const client = new ObservedClient();
+      const { kv, store, clock } = client;
+      await store.queue("q").add(1);
+      await store.queue("other").add(1);
+      if (way === "work beside a handler") await kv.queue("other").work(() => client.sleep(1_000));
+      client.beforeAnswer = (url) => (url.includes("q/claim") ? void kv.close() : undefined);
+      const queue = kv.queue("q", { maxDeliveries });
+      const jobs: unknown[] = [];
+      if (way === "receive") jobs.push(...(await queue.receive()));
+      else await queue.work((job) => jobs.push(job));
+      await clock.settle(kv.close());
+      const [job] = await store.queue("q", { maxDeliveries }).receive();
+      assert.deepEqual([jobs, job?.deliveries], [[], 1]);
+    });
+  }
+}
+
+const CALLS: Readonly<Record<string, (kv: KvClient) => Promise<unknown>>> = {
+  write: (kv) => kv.put("k", "v"),
+  read: (kv) => kv.get("k"),
+  update: (kv) => kv.update("k", () => "v"),
+  "add a job": (kv) => kv.queue("next").add(1),
+  claim: (kv) => kv.queue("next").receive(),
+  lock: (kv) => kv.lock("l", (lock) => kv.put("k", "v", { lock })),
+  "take a lease": (kv) => kv.lease(),
+  watch: (kv) => kv.watch("k", { snapshot: true }).next(),
+  "write in another database": (kv) => kv.database(2).put("k", "v"),
+};
+
+for (const [name, call] of Object.entries(CALLS)) {
+  test(`A running handler can ${name} during the close, and is acknowledged`, async () => {
+    const client = new ObservedClient();
+    const { kv, store, clock } = client;
+    await store.queue("q").addMany([1, 2]);
+    await kv.queue("q", { visibility: "1s" }).work(async (_job, _signal, txn) => {
+      await client.sleep(4_000);
+      await call(kv);
+      txn.add("done", 1);
+    });
+    await clock.settle(kv.close());
+    const { waiting, claimed } = await store.queue("q").counts();
+    assert.deepEqual([(await store.get("done"))?.value, waiting, claimed], ["1", 1, 0]);
+    assert.equal(clock.now(), 4_000);
+  });
+}
+
+test("No worker starts during the close, and every database ends with it", async () => {
   const client = new ObservedClient();
   const { kv, store, clock } = client;
-  await holdAll(client);
-  await kv.queue("idle").work(() => {});
-  const ended = [kv.watch("k").next(), kv.elect("l")].map((wait) => assert.rejects(wait, CLOSED));
-  await store.queue("late").add(1);
-  client.beforeAnswer = async (url) => {
-    if (!url.includes("late/claim")) return;
-    void kv.close();
-    await assert.rejects(kv.get("refused before the handler"), CLOSED);
+  await store.queue("q").add(1);
+  await kv.queue("q").work(() => client.sleep(1_000));
+  const closed = kv.close();
+  await assert.rejects(kv.queue("r").work(never), CLOSED);
+  const late = kv.database(1);
+  await clock.settle(closed);
+  await assert.rejects(late.get("k"), CLOSED);
+  assert.throws(() => kv.database(2), CLOSED);
+});
+
+test("In memory, close lets a handler make its calls, but waits for no time", async () => {
+  const store = openKv(":memory:");
+  const kv = store.another();
+  await store.queue("q").addMany(["calls", "waits"]);
+  const handler = async ({ value }: { readonly value: unknown }, signal: AbortSignal) => {
+    if (value === "waits") await aborted(signal);
+    else for (let count = 0; count < 10; count += 1) await kv.counter("calls").add();
   };
-  await kv.queue("late", { maxDeliveries: 1 }).work(async (_job, _signal, txn) => {
-    await client.sleep(4_000);
-    txn.put("done", "yes");
-  });
-  await clock.settle(Promise.all([kv.close(), ...ended]));
-  assert.equal((await store.get("done"))?.value, "yes");
+  await kv.queue("q").work(handler, { concurrency: 2, onError: () => {} });
+  await kv.close();
+  const left = await store.queue("q").receive({ limit: 2 });
+  assert.deepEqual(
+    left.map(({ value, deliveries }) => [value, deliveries]),
+    [["waits", 1]],
+  );
 });
 
 test("Close frees a lock whose answer is under way", async () => {
@@ -329,7 +330,7 @@ test("After the close, stop still waits for a handler, up to its time limit", as
   const slow = await kv.queue("slow").work(() => client.sleep(7_000));
   const hung = await kv.queue("hung").work(never, { timeLimit: "9s" });
   await clock.settle(kv.close());
-  assert.equal(clock.now(), 5_000);
+  assert.equal(clock.now(), 5_100);
   await clock.settle(slow.stop());
   assert.equal(clock.now(), 7_000);
   await clock.settle(hung.stop());

@@ -87,11 +87,12 @@ describe("a DelayedError", () => {
     assert.equal((await queue.list("delayed"))[0]?.deliveries, 1);
   });
 
-  test("takes only a time with a unit", () => {
+  test("refuses a number without a unit or a name", () => {
     for (const delay of [30, "30", "NaNs", "-1s", "36501d", undefined]) {
       assert.throws(() => Reflect.construct(DelayedError, [delay]), {
         code: "INVALID_ARGUMENT",
-        message: /^DelayedError takes a time such as 30s, 5m or 1h, up to 36500d, not /u,
+        message:
+          /^DelayedError takes a time such as 30s, 5m or 1h, or \{ delayMs \}, up to 36500d, not /u,
       });
     }
     assert.equal(new DelayedError("36500d").delayMs, 36_500 * 86_400_000);
@@ -109,20 +110,21 @@ describe("a DelayedError", () => {
   });
 });
 
-/** The handler throws once its signal has fired. Returns what `onError` got. */
+/** The handler throws after `close` was called. Returns what `onError` got. */
 async function throwAtClose(error: Error): Promise<readonly unknown[]> {
   const client = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch });
   const reported: unknown[] = [];
+  const closing = new AbortController();
   await client.queue("q").add("job");
   const worker = await client.queue("q", { maxDeliveries: 3 }).work(
-    async (_job, signal) => {
-      await once(signal, "abort");
+    async () => {
+      await once(closing.signal, "abort");
       await setImmediate();
       throw error;
     },
     { onError: (thrown) => reported.push(thrown) },
   );
-  await client.close();
+  await Promise.all([client.close(), closing.abort()]);
   await worker.stop();
   return reported;
 }
@@ -140,10 +142,10 @@ describe("while close waits for the handler,", () => {
     assert.deepEqual(await deadErrors(kv.queue("q")), ["gone"]);
   });
 
-  test("another error returns the job at once, as without these two", async () => {
+  test("another error is a failure, as before the close", async () => {
     await throwAtClose(new Error("busy"));
     const { waiting, delayed, dead } = await kv.queue("q").counts();
-    assert.deepEqual([waiting, delayed, dead], [1, 0, 0]);
+    assert.deepEqual([waiting, delayed, dead], [0, 1, 0]);
   });
 });
 
@@ -161,7 +163,7 @@ describe("an UnrecoverableError", () => {
       await kv.advance(0);
       const [dead] = await kv.queue(deadQueue).list("waiting");
       const { time: _time, ...failure } = dead?.failure ?? {};
-      assert.deepEqual(failure, { firstId, deliveries: 1, error: "gone" });
+      assert.deepEqual(failure, { firstId, deliveries: 1, error: "gone", queue: "q" });
       await kv.advance(60_000);
       assert.deepEqual([runs.length, reported, await kv.get("commits")], [1, [GONE], undefined]);
     });

@@ -1,7 +1,7 @@
 /** Random calls are under way, and a close or a failure comes at a random moment. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { ClientClosedError, KvClientError } from "../../clients/index.ts";
+import { KvClientError } from "../../clients/index.ts";
 import { connectionError } from "../../clients/testing/fake-cluster.ts";
 import { overSockets } from "../../clients/testing/fake-sockets.ts";
 import { SeededRandom } from "../../raft/index.ts";
@@ -128,6 +128,8 @@ async function closeAtRandom(seed: number): Promise<void> {
   }
   for (let ticks = random.below(60); ticks > 0; ticks -= 1) await Promise.resolve();
   const closed = client.kv.close();
+  // Running handlers have five seconds.
+  await client.clock.settle(Promise.race([closed, client.sleep(5_001)]));
   assert.ok(program.signals.every(({ aborted }) => aborted));
   await client.clock.settle(closed);
   // Reads under way may use their whole time limit.
@@ -158,15 +160,11 @@ async function closeBusyWorker(seed: number): Promise<void> {
   const needlessMails: number[] = [];
   const usesClient = JOBS.map(() => random.below(3) > 0);
   const worker = await kv.queue<number>("q", options).work(
-    async ({ value, deliveries }, _signal, txn) => {
-      if (isClosed && deliveries !== options.maxDeliveries) needlessMails.push(value);
+    async ({ value }, _signal, txn) => {
+      if (isClosed) needlessMails.push(value);
       if (random.below(2) === 0) await client.sleep(random.below(50));
-      try {
-        if (usesClient[value]) await kv.put(`done/${value}`, "yes");
-        else txn.put(`done/${value}`, "yes");
-      } catch (error) {
-        if (!(error instanceof ClientClosedError)) throw error;
-      }
+      if (usesClient[value]) await kv.put(`done/${value}`, "yes");
+      else txn.put(`done/${value}`, "yes");
     },
     { concurrency: 1 + random.below(4) },
   );
@@ -181,12 +179,11 @@ async function closeBusyWorker(seed: number): Promise<void> {
     const isKept = kept.some(({ value }) => value === job);
     const isDone = (await store.get(`done/${job}`)) !== undefined;
     assert.ok(isKept || isDone, `job ${job} is lost`);
-    assert.ok(usesClient[job] || isKept !== isDone, `job ${job} would commit twice`);
+    assert.ok(isKept !== isDone, `job ${job} would run twice`);
   }
   assert.deepEqual(needlessMails, []);
 }
 
 for (let seed = 1; seed <= sized(60, 1_500); seed += 1) {
-  test(`A close loses no job, and starts none that comes again, with seed ${seed}`, () =>
-    closeBusyWorker(seed));
+  test(`A close loses, repeats and starts no job, with seed ${seed}`, () => closeBusyWorker(seed));
 }

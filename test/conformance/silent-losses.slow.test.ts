@@ -78,13 +78,16 @@ test("A job fails after 20 runs, or after one if it may be delivered only once",
   ] as const) {
     const { kv, items } = open(t);
     await items.put("a", 1);
-    const stale = (txn: Transaction) => txn.ifItem(items, "a", undefined).put("k", "v");
+    const stale = async (txn: Transaction) => {
+      txn.ifItem(items, "a", await items.get("a")).put("k", "v");
+      await items.put("a", 2);
+    };
     const errors = ["CONDITION_FAILED"];
     assert.deepEqual(await workOnce(kv, stale, { maxDeliveries }), { ...end, errors });
   }
 });
 
-test("Another failed condition or a named else ends a job without a warning", async (t) => {
+test("A failed ifAbsent or a named else ends a job without a warning", async (t) => {
   const { kv, items, warnings } = open(t);
   await items.put("a", 1);
   const item = await items.get("a");
@@ -99,21 +102,23 @@ test("Another failed condition or a named else ends a job without a warning", as
   assert.deepEqual([await kv.get("k"), warnings], [undefined, []]);
 });
 
-test("A close between two runs of a handler releases the job", async () => {
+test("A handler that runs again and again until the end of the close keeps its job", async () => {
   const client = new ObservedClient();
   const { kv, store, clock } = client;
   await store.queue("q").add(1);
-  await store.putJson("items/a", 1);
-  let runs = 0;
-  const worker = await kv.queue("q").work((_, __, txn) => {
-    runs += 1;
-    txn.ifItem(kv.collection("items"), "a", undefined).put("k", "v");
-  });
-  await clock.idle();
-  const before = runs;
+  const worker = await kv.queue("q").work(
+    async (_, __, txn) => {
+      const { revision } = await store.put("a", "1");
+      txn.ifRevision("a", revision).put("k", "v");
+      await store.put("a", "2");
+      await client.sleep(1_000);
+    },
+    { onError: () => {} },
+  );
   await clock.settle(Promise.all([kv.close(), worker.stop()]));
+  await store.advance(30_000);
   const { waiting } = await store.queue("q").counts();
-  assert.deepEqual([runs, waiting, clock.timerCount], [before, 1, 0]);
+  assert.deepEqual([waiting, await store.get("k"), clock.timerCount], [1, undefined, 0]);
 });
 
 test("putItem keeps the expiry of an item, however the program has read the item", async (t) => {

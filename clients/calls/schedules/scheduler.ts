@@ -22,8 +22,8 @@ import {
 } from "../../errors.ts";
 import type { ScheduleOptions } from "../../options.ts";
 import { unlessAborted } from "../../transport/aborts.ts";
+import { errorText } from "../job-errors.ts";
 import type { QueueTarget } from "../jobs.ts";
-import { errorText } from "../queue-calls.ts";
 import { Transaction, transactionWrite } from "../transaction.ts";
 import { datesOf, type NextDate } from "./schedule-dates.ts";
 import { type ScheduleEnd, SKIP } from "./schedule-types.ts";
