@@ -52,39 +52,33 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 221,
-    title: "a worker does not run the jobs of a claim that meets the close",
+    title: "the close uses up a delivery of each job that it gives back",
+    edits: [{ file: "clients/calls/claims.ts", find: '["uncounted", "true"],', replace: "" }],
+    finders: [testFile("test/conformance/closing.slow.test.ts")],
+  },
+  {
+    number: 221,
+    title: "the close gives a running handler no time",
     edits: [
       {
-        file: "clients/calls/queue-worker.ts",
-        find: "caller.closing.aborted && job.deliveries < maxDeliveries",
-        replace: "caller.closing.aborted",
+        file: "clients/calls/databases.ts",
+        find: "handling.length === 0",
+        replace: "true",
       },
     ],
     finders: [testFile("test/conformance/closing.slow.test.ts")],
   },
   {
     number: 221,
-    title: "a worker starts a job after the close, although the job comes again",
-    edits: [
-      {
-        file: "clients/calls/queue-worker.ts",
-        find: "job.deliveries < maxDeliveries",
-        replace: "maxDeliveries === Number.POSITIVE_INFINITY",
-      },
-    ],
-    finders: [testFile("test/conformance/closing.slow.test.ts")],
-  },
-  {
-    number: 221,
-    title: "a worker acknowledges a job whose handler has found the client closed",
+    title: "a worker acknowledges a job whose handler has given up at the loss of its claim",
     edits: [
       {
         file: "clients/calls/job-run.ts",
-        find: "refusedCalls() > refusedBefore",
-        replace: "false",
+        find: 'isLost() ? "lost" : "finished"',
+        replace: '"finished"',
       },
     ],
-    finders: [testFile("test/conformance/closing.slow.test.ts")],
+    finders: [testFile("test/conformance/lost-jobs.slow.test.ts")],
   },
   {
     number: 222,
@@ -92,11 +86,23 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/transaction.ts",
-        find: "if (first === undefined) txn.acknowledge(",
+        find: "if (isAlwaysDone) txn.acknowledge(",
         replace: "txn.acknowledge(",
       },
     ],
     finders: [testFile("test/conformance/silent-losses.slow.test.ts")],
+  },
+  {
+    number: 222,
+    title: "a worker acknowledges a job whose ifRevision has failed",
+    edits: [
+      {
+        file: "clients/calls/job-conditions.ts",
+        find: '(op === "=" && value === 0)',
+        replace: 'op === "="',
+      },
+    ],
+    finders: [testFile("test/conformance/lost-jobs.slow.test.ts")],
   },
   {
     number: 223,
