@@ -41,6 +41,8 @@ const ACCEPTED: readonly string[] = [
   "raft-kv Transaction.if(operand): new member number",
   "raft-kv Transaction.if(operand): new member bigint",
   "raft-kv Transaction.range(): ReadonlyArray became intersection",
+  // A computed delay needs no text.
+  "raft-kv DelayedError(delay): new member { delayMs }",
   // These fields are always there.
   "raft-kv ImportProgress.unit: unit became required",
   "raft-kv ImportProgress.form: form became required",

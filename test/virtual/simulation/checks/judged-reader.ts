@@ -179,6 +179,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.leasesAfter(id, limit);
   }
 
+  waiter(name: string, owner: string): ReturnType<KvReader["waiter"]> {
+    return this.#reader.waiter(name, owner);
+  }
+
   locksAfter(name: string, limit: number): readonly ListedLock[] {
     return this.#reader.locksAfter(name, limit);
   }
