@@ -163,8 +163,8 @@ async function openContext(
     token: tokenOf(values, io.env),
     timeoutMs: timeoutMs ?? TIMEOUT_MS,
   };
-  const connect = (named: readonly string[]) => {
-    const endpoints = parseEndpoints(named.join());
+  const connect = (given: readonly string[]) => {
+    const endpoints = parseEndpoints(given.join(), options.token !== undefined);
     const tell = () => {
       if (isJson || TELLING.has(name)) return;
       void say(io, `no node listens at ${endpoints.join(", ")}; trying again`);
@@ -172,11 +172,10 @@ async function openContext(
     const ask = tellingOfRefusals(ports.fetch, endpoints, tell);
     return new KvClient({ ...options, endpoints, fetch: keepingJsonText(ask) });
   };
-  const client = connect(
-    shell && !values.endpoint ? shell.client.endpoints : endpointsOf(values, io),
-  );
+  const named = shell && !values.endpoint ? shell.named : endpointsOf(values, io);
   return {
-    client: inDatabase(client),
+    client: inDatabase(connect(named)),
+    named,
     connect,
     ports,
     io,

@@ -62,6 +62,8 @@ export const EXIT = { ok: 0, absent: 1, usage: 2, notApplied: 3, unknown: 4, out
 
 export interface Context {
   readonly client: KvClient;
+  /** The endpoints as they were given, since a token in a shell may need their schemes. */
+  readonly named: readonly string[];
   /** Another client with the same options, which may find another cluster there. */
   readonly connect: (endpoints: readonly string[]) => KvClient;
   readonly ports: DiagnosisPorts;

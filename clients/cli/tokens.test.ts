@@ -247,6 +247,26 @@ test("every request carries the token, from a file or from the environment", asy
   assert.deepEqual([...new Set(cluster.seen.map(authorization))], ["Bearer rkv_file"]);
 });
 
+test("a token is not sent to another machine whose address has no scheme", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-token-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "token");
+  writeFileSync(file, "rkv_file");
+  const bare = "kv1.example:8001";
+  for (const [env, line, stdin] of [
+    [{ RAFT_KV_TOKEN: "rkv_env", RAFT_KV_ENDPOINTS: bare }, "get a", ""],
+    [{ RAFT_KV_TOKEN: "rkv_env" }, `doctor -e 127.0.0.1:8001 -e ${bare}`, ""],
+    [{}, `status -e ${bare} --token-file ${file}`, ""],
+    [{}, `shell -e ${bare}`, `get a --token-file '${file}'\n`],
+  ] as const) {
+    const { run, cluster } = commandLine({ env });
+    const [code, , why] = await run(line, stdin);
+    assert.equal(code, EXIT.usage, line);
+    assert.match(why, /write https:\/\/kv1.example:8001, or http:\/\/kv1.example:8001 /u);
+    assert.deepEqual(cluster.seen.filter(authorization), []);
+  }
+});
+
 function authorization({ headers }: { readonly headers: ReadonlyMap<string, string> }) {
   return headers.get("authorization");
 }

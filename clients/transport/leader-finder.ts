@@ -12,11 +12,12 @@
  * - results of any endpoint but the current one are outdated and change nothing: if fifty requests
  *   lose the same leader, the first one moves on and the others follow.
  */
-import { type EndpointChooser, hintedEndpoint, type Target } from "./endpoint.ts";
+import { type EndpointChooser, hintedEndpoint, isExposed, type Target } from "./endpoint.ts";
 
 export class LeaderFinder implements EndpointChooser {
   readonly healthPath = "/readyz";
   readonly #endpoints: readonly string[];
+  readonly #hasToken: boolean;
   /** The position of the current endpoint among the configured ones. */
   #turn = 0;
   #hint: string | undefined = undefined;
@@ -29,8 +30,9 @@ export class LeaderFinder implements EndpointChooser {
   /** This endpoint hangs, and no other leader was named since. */
   #hanging: string | undefined = undefined;
 
-  constructor(endpoints: readonly string[]) {
+  constructor(endpoints: readonly string[], hasToken = false) {
     this.#endpoints = endpoints;
+    this.#hasToken = hasToken;
   }
 
   get hasOthers(): boolean {
@@ -44,6 +46,11 @@ export class LeaderFinder implements EndpointChooser {
   redirected(endpoint: string, leader: string | undefined): boolean {
     if (endpoint !== this.#current()) return true;
     const hint = hintedEndpoint(leader, endpoint);
+    if (hint !== undefined && this.#wouldExposeToken(hint)) {
+      const isNew = !this.#forward;
+      this.#forward = true;
+      return isNew;
+    }
     if (hint !== undefined && hint === this.#hanging && !this.#endpoints.includes(hint)) {
       // No turn leads to that leader, so only a node that forwards can reach it.
       this.#forward = true;
@@ -71,6 +78,11 @@ export class LeaderFinder implements EndpointChooser {
       this.#hint = undefined;
       this.#forward = true;
     }
+  }
+
+  /** Only the program may allow that, with the `http://` address of another machine. */
+  #wouldExposeToken(hint: string): boolean {
+    return this.#hasToken && isExposed(hint) && !this.#endpoints.some(isExposed);
   }
 
   #moveOn(failed: string): void {
