@@ -94,9 +94,11 @@ const CLERK = { prefix: "bank/", may: ["write" as const] };
 
 for (const way of ["key", "session"] as const) {
   test(`a forged retry gets no value that its token may not read: ${way}`, async (context) => {
-    const { root, shop, gateway, write } = await start(context, way);
-    const clerk = await giveToken(gateway, { name: "c", roles: [CLERK] });
-    const third = await giveToken(gateway, { name: "t", roles: [{ ...BANK, db: 3 }] });
+    const { root, gateway, write } = await start(context, way);
+    // Only a token of the same name finds the answer to an Idempotency-Key.
+    const shop = await giveToken(gateway, { name: "root", roles: [{ ...BANK, prefix: "shop/" }] });
+    const clerk = await giveToken(gateway, { name: "root", roles: [CLERK] });
+    const third = await giveToken(gateway, { name: "root", roles: [{ ...BANK, db: 3 }] });
     const plainPut = padded({ line: "PUT /v1/kv/bank/a", body: "" });
     const failedPut = padded({ line: "PUT /v1/kv/bank/a", body: "", ifMatch: '"99"' });
     const change = { op: "delete", key: "bank/none" };
@@ -149,7 +151,7 @@ for (const way of ["key", "session"] as const) {
   test(`only another token's session retry needs the history: ${way}`, async (context) => {
     const { root, gateway, put, write, compact } = await start(context, way);
     const roles = [BANK, { ...BANK, prefix: "shop/" }];
-    const next = await giveToken(gateway, { name: "next", roles });
+    const next = await giveToken(gateway, { name: "root", roles });
     const what = transaction([OWN, GET]);
     const first = await write(root, 1, what);
     await compact();

@@ -6,6 +6,9 @@
  *   displace it. If a source has no room for another one, its write is not executed.
  * - A key that was settled (`settle`) is never executed while it is remembered: "not applied" is
  *   final.
+ * - A key belongs to its owner, the name of the token (key-owner.ts). An answer without an owner
+ *   counts for everybody, and a command without one finds every answer. So no retry is executed
+ *   again after an upgrade, or after tokens were turned on or off.
  * - Everything here depends only on the log. Answers are records of a separate store, so they take
  *   no room on the heap, and a snapshot contains them like other records.
  */
@@ -16,7 +19,7 @@ import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { HeldView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { HeldView, KeyRange, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { RequestKey } from "../../2-commands/command/request-key.ts";
 import type { WideCommand } from "../../2-commands/command/wide-command.ts";
 import type { KeyedAnswer, KvResult, RequestFate } from "../../2-commands/results/result.ts";
@@ -50,6 +53,14 @@ const writer = new FieldWriter(4_096);
 
 const CONFLICT: KvResult = { kind: "request-conflict" };
 const FULL: KvResult = { kind: "requests-full" };
+
+/** A key, and the name of the token that uses it. */
+export interface OwnedName {
+  readonly name: ByteString;
+  readonly owner: ByteString | undefined;
+}
+
+type OwnedKey = RequestKey & OwnedName;
 
 /** The position of a command in the log. */
 interface Place {
@@ -106,12 +117,12 @@ export class KeyedAnswers {
   /** Executes a command unless its key is remembered. */
   once(
     command: WideCommand,
-    key: RequestKey,
+    key: OwnedKey,
     place: Place,
     executor: Repeater,
     execute: () => KvResult,
   ): KvResult {
-    const known = this.#find(key.name, place.time);
+    const known = this.#find(key, place.time, command);
     if (known !== undefined) {
       if (isSettled(known)) return fate(known, place.time);
       if (!isRetryOf(readFingerprints(known), command)) return CONFLICT;
@@ -135,28 +146,45 @@ export class KeyedAnswers {
   }
 
   /** Makes the outcome of the write with this key final: it was applied, or never will be. */
-  settle(key: RequestKey, place: Place): KvResult {
-    const known = this.#find(key.name, place.time);
+  settle(key: OwnedKey, place: Place): KvResult {
+    const known = this.#find(key, place.time);
     if (known !== undefined) return fate(known, place.time);
     if (!this.#hasRoomFor(key.source)) return FULL;
     return fate(this.#keep(key, place, NOTHING), place.time);
   }
 
   /** Returns the outcome without settling it; undefined if the key is unknown. */
-  fateOf(name: ByteString, now: number): RequestFate | undefined {
-    const known = this.#find(name, now);
+  fateOf(key: OwnedName, now: number): RequestFate | undefined {
+    const known = this.#find(key, now);
     return known === undefined ? undefined : fate(known, now);
   }
 
   /** Returns the database of the keys in a remembered answer. */
-  databaseOf(name: ByteString, now: number): number {
-    const known = this.#find(name, now);
+  databaseOf(key: OwnedName, now: number): number {
+    const known = this.#find(key, now);
     return known === undefined || isSettled(known) ? 0 : decodeValue(known).database;
   }
 
+  #find({ name, owner }: OwnedName, now: number, retry?: Fingerprints): StoredRecord | undefined {
+    const unowned = this.#unexpired(storeKey(name, undefined), now);
+    if (unowned !== undefined) return unowned;
+    if (owner !== undefined) return this.#unexpired(storeKey(name, owner), now);
+    // Several owners may have used the key. A retry finds its own answer. A settled key comes
+    // last, since that would claim that nothing was written.
+    let found: StoredRecord | undefined;
+    this.#store.scan(ownersOf(name), (known) => {
+      if (known.expiresAt <= now) return true;
+      const isOwn =
+        retry !== undefined && !isSettled(known) && isRetryOf(readFingerprints(known), retry);
+      if (isOwn || found === undefined || isSettled(found)) found = known;
+      return !isOwn;
+    });
+    return found;
+  }
+
   /** An expired answer counts as removed. */
-  #find(name: ByteString, now: number): StoredRecord | undefined {
-    const known = this.#store.find(storeKey(name));
+  #unexpired(key: ByteRange, now: number): StoredRecord | undefined {
+    const known = this.#store.find(key);
     return known !== undefined && known.expiresAt > now ? known : undefined;
   }
 
@@ -169,11 +197,12 @@ export class KeyedAnswers {
     return 2 * held < this.#bytesMax - (this.#store.recordBytes - held);
   }
 
-  #keep({ name, source, keepMs }: RequestKey, { index, time }: Place, value: Buffer): StoredRecord {
+  #keep(key: OwnedKey, { index, time }: Place, value: Buffer): StoredRecord {
+    const { name, owner, source, keepMs } = key;
     this.#removeDue(index, time, REMOVED_PER_ANSWER);
     const expiresAt = Math.ceil((time + keepMs) / DEADLINE_STEP_MS) * DEADLINE_STEP_MS;
     const numbers = { revision: index, expiresAt, lease: 0, time: 0, principal: source } as const;
-    return this.#store.put(storeKey(name), wholeOf(value), { type: "binary", ...numbers });
+    return this.#store.put(storeKey(name, owner), wholeOf(value), { type: "binary", ...numbers });
   }
 
   #removeDue(index: number, now: number, countMax: number): void {
@@ -239,7 +268,11 @@ function decodeValue(known: StoredRecord): Remembered {
   return { answer, keys, database: reader.remaining === 0 ? 0 : reader.u8() };
 }
 
-/** Reserves four bytes for a principal's number, so that keys of principals can never collide. */
-function storeKey(name: ByteString): ByteRange {
-  return rangeOf(`\0\0\0\0${name}`);
+/** Stored keys begin with four unused bytes. No name contains a zero byte. */
+function storeKey(name: ByteString, owner: ByteString | undefined): ByteRange {
+  return rangeOf(owner === undefined ? `\0\0\0\0${name}` : `\0\0\0\0${name}\0${owner}`);
+}
+
+function ownersOf(name: ByteString): KeyRange {
+  return { start: storeKey(name, ""), end: storeKey(`${name}\x01`, undefined) };
 }

@@ -187,12 +187,12 @@ export class JudgedReader implements KvReader {
     return this.#reader.locksAfter(name, limit);
   }
 
-  fateOf(requestKey: string): RequestFate | undefined {
-    return this.#reader.fateOf(requestKey);
+  fateOf(requestKey: string, author?: number): RequestFate | undefined {
+    return this.#reader.fateOf(requestKey, author);
   }
 
-  databaseOfFate(requestKey: string): number {
-    return this.#reader.databaseOfFate(requestKey);
+  databaseOfFate(requestKey: string, author?: number): number {
+    return this.#reader.databaseOfFate(requestKey, author);
   }
 
   get keptFrom(): number {

@@ -136,5 +136,6 @@ export class TokenOffice implements Client {
 
 /** Each client always has the same number. The simulation does not check the token's hash. */
 function tokenOf(client: number): SystemChange {
-  return { name: `token/${client}/${client}`, value: "a token", ttlMs: 0 };
+  // The name gives the client's request keys an owner, which no retry may notice.
+  return { name: `token/${client}/${client}`, value: `{"name":"${client}"}`, ttlMs: 0 };
 }
