@@ -2,6 +2,7 @@
  * The interface of a mode. At any time, a node either repairs its log, serves as a member, or only
  * shows what the disk of a survivor contains. Types only.
  */
+
 import type { Clock, Random } from "../../raft/index.ts";
 import type { DurableStorage, LockCheck, Recall, StorageOptions } from "../../storage/index.ts";
 import type { Insight } from "../api/insight/index.ts";
@@ -9,7 +10,7 @@ import type { Channels } from "../api/resp/index.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { CalledBack, Divergence, StartDoubt } from "../replica/index.ts";
-import type { Claim } from "../replica/peer/index.ts";
+import type { Claim, PeerTokens } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
 import type { Reachability } from "./reachability.ts";
 import type { ReplicaGateway } from "./replica-gateway.ts";
@@ -68,7 +69,7 @@ export interface Mode {
   /** The channels of Redis clients, connected to the other members of this mode. */
   readonly channels: Channels;
   /** See `StateGate`. */
-  readonly peerNeedsTokens?: () => boolean;
+  readonly peerTokens?: () => PeerTokens | undefined;
   /** Opens the port for other members. */
   listen(done: (error: Error | undefined) => void): void;
   /** Transfers leadership, if this node leads, and continues to serve clients. */

@@ -1,8 +1,9 @@
 /** The network between members, as a mode of the node opens it. */
 
 import type { Identity } from "../../storage/index.ts";
+import { revokedFileTokens } from "../api/access/admin-token.ts";
 import type { Channels } from "../api/resp/index.ts";
-import { FEATURE_LEVEL_MAX } from "../kv/index.ts";
+import { FEATURE_LEVEL_MAX, type SystemReader } from "../kv/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import type { Logger } from "../platform/logger.ts";
 import { RESULT_BYTES_MAX } from "../platform/memory.ts";
@@ -10,6 +11,7 @@ import type { MembershipView } from "../replica/index.ts";
 import {
   HttpNetwork,
   OTHER_SECRET,
+  type PeerTokens,
   PeerTransport,
   type SnapshotDestination,
   type TransportEvents,
@@ -28,7 +30,8 @@ export interface PeerPortParts extends NodeContext {
   readonly snapshots: SnapshotDestination;
   /** See `PeerInfo`. */
   readonly isUnpacked?: boolean;
-  readonly needsTokens?: () => boolean;
+  /** For what the handshake says about tokens. */
+  readonly system?: () => SystemReader;
 }
 
 /** A replica opens its transport itself, because each knows the other. */
@@ -46,7 +49,8 @@ export class PeerPort {
   }
 
   readonly open = (events: TransportEvents, member: MembershipView): PeerTransport => {
-    const { config, clock, random, log, identity, snapshots, insight, channels } = this.#parts;
+    const { config, clock, random, log, identity, snapshots, insight, channels, system } =
+      this.#parts;
     const { clusterId, nodeId: id, incarnation } = identity;
     const listenAddress = formatHostPort(config.peerListen);
     const transport = new PeerTransport({
@@ -58,7 +62,8 @@ export class PeerPort {
         featureLevel: FEATURE_LEVEL_MAX,
         resultBytesMax: RESULT_BYTES_MAX,
         isUnpacked: this.#parts.isUnpacked,
-        needsTokens: this.#parts.needsTokens,
+        needsTokens: system && (() => system().needsTokens),
+        revokedTokens: system && (() => revokedFileTokens(system())),
         secrets: this.#secrets,
       },
       network: this.#network,
@@ -89,7 +94,7 @@ export class PeerPort {
     return transport;
   };
 
-  readonly peerNeedsTokens = (): boolean => this.#transport?.peerNeedsTokens === true;
+  readonly peerTokens = (): PeerTokens | undefined => this.#transport?.peerTokens;
 
   /**
    * Nobody named the secret's file, and a member has another one: its data is in another folder. It

@@ -18,6 +18,10 @@ import { issue, needsTokens, type TokenRefusal } from "./tokens.ts";
 
 const AGAIN_MS = 100;
 const REVOKED_CHECK_MS = 5_000;
+const MARKS = "given/";
+const FINGERPRINT_DIGITS = 16;
+/** Keeps a handshake within the limit for headers. */
+const REVOKED_TOLD_MAX = 64;
 
 /** The file is missing or contains no token. `message` is complete. */
 class AdminTokenError extends Error {
@@ -39,7 +43,22 @@ export function readAdminToken(path: string): string {
 
 /** Returns the name of the record that says that this token was recorded. */
 export function markOf(token: string): string {
-  return `given/${hashOf(token)}`;
+  return MARKS + hashOf(token);
+}
+
+export function fingerprintOf(token: string): string {
+  return hashOf(token).slice(0, FINGERPRINT_DIGITS);
+}
+
+/** Returns the fingerprints of the newest recorded tokens that are revoked (state-gate.ts). */
+export function revokedFileTokens(system: SystemReader): readonly string[] {
+  return system
+    .list(MARKS)
+    .toSorted((one, other) => other.revision - one.revision)
+    .map(({ name }) => name.slice(MARKS.length))
+    .filter((hash) => system.tokenOf(hash) === undefined)
+    .slice(0, REVOKED_TOLD_MAX)
+    .map((hash) => hash.slice(0, FINGERPRINT_DIGITS));
 }
 
 export class AdminToken {
@@ -98,7 +117,7 @@ export class AdminToken {
     );
   }
 
-  /** A node that has lost its data cannot know of the revocation (state-gate.ts). */
+  /** A node that has lost its data can check no other token (state-gate.ts). */
   #warnIfRevoked(): void {
     const { system } = this.#gateway.reader;
     if (!this.#gateway.isReady() || system.tokenOf(hashOf(this.#token)) !== undefined) {
@@ -106,8 +125,8 @@ export class AdminToken {
       return;
     }
     const message =
-      "the token in --admin-token-file is revoked, but could read this node's diagnostics after a " +
-      "loss of its data: restart the node with the file of a valid admin token";
+      "the token in --admin-token-file is revoked, so nobody could read this node's diagnostics " +
+      "after a loss of its data: restart the node with the file of a valid admin token";
     this.#log.warn({ event: "admin-token-revoked" }, message);
   }
 

@@ -16,10 +16,11 @@ import {
   say,
   writing,
 } from "../testing/three-ports.ts";
+import { AdminToken, markOf, revokedFileTokens } from "./admin-token.ts";
 import { EVERYBODY, Keyring } from "./keyring.ts";
 import { type GateParts, type GateRefusal, StateGate } from "./state-gate.ts";
 import { newToken } from "./token.ts";
-import { issue, requireTokens } from "./tokens.ts";
+import { issue, requireTokens, revoke } from "./tokens.ts";
 
 const RETRYABLE: Readonly<Record<Protocol, RegExp>> = {
   http: /^HTTP\/1.1 503 .*"STARTING"/su,
@@ -195,8 +196,36 @@ test("Diagnostics need no token until a flag, a member or the state says that to
   assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(""), undefined);
   assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(newToken()), undefined);
   assert.equal(gateOf(emptyNode(), { adminToken }).observerOf(adminToken), EVERYBODY);
-  assert.equal(gateOf(emptyNode(), { peerNeedsTokens: () => true }).observerOf(""), undefined);
+  assert.equal(
+    gateOf(emptyNode(), { peerTokens: () => ({ areNeeded: true, revoked: new Set() }) }).observerOf(
+      "",
+    ),
+    undefined,
+  );
   assert.equal(gate.observerOf(""), undefined);
+});
+
+test("The token in the file gets no diagnostics once a member or the disk knows its revocation", async () => {
+  const old = newToken();
+  const valid = newToken();
+  const member = new FakeGateway();
+  await requireToken(member);
+  for (const token of [old, valid]) {
+    const recording = new AdminToken(token, member, member.clock, { info() {}, warn() {} });
+    while (member.reader.system.find(markOf(token)) === undefined) {
+      member.clock.advance(100);
+      await new Promise(setImmediate);
+    }
+    recording.stop();
+  }
+  await change(member, revoke(3));
+  const revoked = new Set(revokedFileTokens(member.reader.system));
+  assert.equal(revoked.size, 1);
+  const peerTokens = () => ({ areNeeded: true, revoked });
+  assert.equal(gateOf(emptyNode(), { adminToken: old, peerTokens }).observerOf(old), undefined);
+  assert.equal(gateOf(member, { adminToken: old }).observerOf(old), undefined);
+  assert.equal(gateOf(emptyNode(), { adminToken: valid, peerTokens }).observerOf(valid), EVERYBODY);
+  assert.equal(gateOf(member, { adminToken: valid }).observerOf(valid), EVERYBODY);
 });
 
 test("Diagnostics admit the tokens of the node's own disk, but none from a part of a leader's log", async () => {

@@ -8,8 +8,9 @@
  */
 import type { Clock, MonotonicMs, Timer } from "../../../raft/index.ts";
 import { decodeSystemWrite } from "../../kv/index.ts";
+import type { PeerTokens } from "../../replica/peer/index.ts";
 import type { NodeGateway } from "../gateway.ts";
-import { markOf } from "./admin-token.ts";
+import { fingerprintOf, markOf, revokedFileTokens } from "./admin-token.ts";
 import { type Caller, EVERYBODY, type Keyring } from "./keyring.ts";
 
 /** A new cluster, or a new member of a small cluster, has its state sooner. */
@@ -34,8 +35,7 @@ export interface GateParts {
   readonly clock: Pick<Clock, "after" | "now">;
   /** The token in --admin-token-file. The gate stays closed until the state has recorded it. */
   readonly adminToken?: string | undefined;
-  /** Whether another member has said that the cluster needs tokens. */
-  readonly peerNeedsTokens?: (() => boolean) | undefined;
+  readonly peerTokens?: (() => PeerTokens | undefined) | undefined;
 }
 
 interface Waiting {
@@ -108,11 +108,16 @@ export class StateGate {
   /**
    * Returns the caller as which `token` may read the status and the metrics behind a closed gate.
    * An operator needs those to see why the node waits. `token` is empty if none was sent.
+   * `needsToken` says that this request needs one in any cluster.
    */
-  observerOf(token: string): Caller | undefined {
-    const { keyring, peerNeedsTokens } = this.#parts;
-    const needsToken = this.#mark !== undefined || !keyring.isOpen || peerNeedsTokens?.() === true;
-    if (!needsToken || markOf(token) === this.#mark) return EVERYBODY;
+  observerOf(token: string, needsToken = false): Caller | undefined {
+    const { gateway, keyring, peerTokens } = this.#parts;
+    const told = peerTokens?.();
+    const isOpen = this.#mark === undefined && keyring.isOpen && told?.areNeeded !== true;
+    if (isOpen && !needsToken) return EVERYBODY;
+    const revoked = [...(told?.revoked ?? []), ...revokedFileTokens(gateway.reader.system)];
+    if (revoked.includes(fingerprintOf(token))) return undefined;
+    if (markOf(token) === this.#mark) return EVERYBODY;
     return this.#hasOwnData ? keyring.find(token) : undefined;
   }
 }

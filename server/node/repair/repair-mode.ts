@@ -120,7 +120,7 @@ export function repair(context: NodeContext, survey: DamageSurvey, done: () => v
   return {
     gateway,
     channels,
-    peerNeedsTokens: port.peerNeedsTokens,
+    peerTokens: port.peerTokens,
     listen: (listening) => port.listen(listening),
     leave: (left) => left(),
     close: (closed) => replica.close(closed),

@@ -85,13 +85,29 @@ test("a node without a past says so", TIMEOUT, async () => {
 test("A node remembers that one member has said that tokens are needed", TIMEOUT, async () => {
   const [first, second, empty] = await Promise.all([single(1), single(2), single(3)]);
   second.needsTokens = true;
-  assert.equal(first.transport.peerNeedsTokens, false);
+  assert.equal(first.transport.peerTokens.areNeeded, false);
   first.transport.setMembers([first.member, second.member]);
   await first.untilUp(2);
   first.transport.setMembers([first.member, second.member, empty.member]);
   await first.untilUp(3);
-  assert.equal(first.transport.peerNeedsTokens, true);
+  assert.equal(first.transport.peerTokens.areNeeded, true);
 });
+
+for (const membership of ["member", "unknown", "wrong-incarnation"] as const) {
+  test(
+    `A caller learns of the cluster's tokens, also in a refusal: ${membership}`,
+    TIMEOUT,
+    async () => {
+      const [first, second] = await Promise.all([single(1), single(2)]);
+      second.membership = () => membership;
+      second.needsTokens = true;
+      second.revokedTokens = ["0123456789abcdef", "fedcba9876543210"];
+      first.transport.setMembers([first.member, second.member]);
+      while (!first.transport.peerTokens.areNeeded) await new Promise(setImmediate);
+      assert.deepEqual([...first.transport.peerTokens.revoked], second.revokedTokens);
+    },
+  );
+}
 
 test("envelopes of three nodes reach whom they are for", TIMEOUT, async () => {
   const nodes = await connected(3);

@@ -24,6 +24,15 @@ export interface PeerInfo {
   readonly isUnpacked?: boolean | undefined;
   /** Its state says that clients need tokens. */
   readonly needsTokens?: boolean | undefined;
+  /** The fingerprints of the revoked tokens that have been in an `--admin-token-file`. */
+  readonly revokedTokens?: readonly string[] | undefined;
+}
+
+/** What the members have said about tokens, also in the handshakes that they have refused. */
+export interface PeerTokens {
+  readonly areNeeded: boolean;
+  /** See `PeerInfo`. */
+  readonly revoked: ReadonlySet<string>;
 }
 
 /** The facts that a caller names about itself in its handshake. */

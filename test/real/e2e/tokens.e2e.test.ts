@@ -157,6 +157,32 @@ function redis(address: string, lines: readonly string[]): Promise<string> {
   });
 }
 
+for (const isRevoked of [false, true]) {
+  const state = isRevoked ? "revoked, and gets no" : "valid, and gets the";
+  test(`the token in the file is ${state} diagnostics of a node that has lost its disk`, async () => {
+    await withGuardedCluster(async (cluster, admin, adminToken) => {
+      const { token } = await admin.admin.createToken({ name: "admin", admin: true });
+      if (isRevoked) await admin.admin.revokeToken(1);
+      // After a linearizable read, each member knows the revocation.
+      for (const { id } of cluster.nodes) assert.equal(await get(cluster, id, token), 404);
+      await cluster.end(3, "SIGKILL");
+      rmSync(cluster.node(3).directory, { recursive: true });
+      cluster.start(3);
+      const headers = bearer(token).headers;
+      await until({ what: "another admin is told why node 3 waits", limitMs: PATIENCE_MS }, () =>
+        fetch(`http://${cluster.node(3).client}/v1/status`, { headers }).then(
+          async (answer) => (await answer.text()).includes("wiped") || undefined,
+          () => undefined,
+        ),
+      );
+      for (const path of ["/v1/status", "/v1/cluster", "/v1/events", "/metrics"]) {
+        const { status } = await ask(cluster, 3, path, bearer(adminToken));
+        assert.equal(status, isRevoked ? 503 : 200, path);
+      }
+    });
+  });
+}
+
 test("no diagnostic route or command shows a token the data or the names of others", async () => {
   await withGuardedCluster(async (cluster, admin, adminToken) => {
     const tokenOf = async (name: string): Promise<string> => {

@@ -171,6 +171,7 @@ export class HandshakeGate {
       isUnpacked,
       fresh: isFresh(),
       needsTokens: self.needsTokens?.(),
+      revokedTokens: self.revokedTokens?.(),
     };
     return proof.provenAnswer(answerHeaders({ info, refusal }));
   }

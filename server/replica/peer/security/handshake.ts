@@ -73,6 +73,7 @@ export interface LocalPeer {
   readonly resultBytesMax?: number;
   readonly isUnpacked?: boolean | undefined;
   readonly needsTokens?: (() => boolean) | undefined;
+  readonly revokedTokens?: (() => readonly string[]) | undefined;
   /** The cluster's secret; two while it is being replaced. */
   readonly secrets: readonly string[];
 }
@@ -130,6 +131,7 @@ const LOWEST_LEVEL_HEADER = "x-raft-lowest-level";
 const RESULT_BYTES_HEADER = "x-raft-result-bytes";
 const UNPACKED_HEADER = "x-raft-unpacked";
 const TOKENS_HEADER = "x-raft-needs-tokens";
+const REVOKED_HEADER = "x-raft-revoked-tokens";
 
 const HEADER = {
   versions: VERSIONS_HEADER,
@@ -187,6 +189,7 @@ const answerSchema = z.object({
   [RESULT_BYTES_HEADER]: unsigned.optional(),
   [UNPACKED_HEADER]: flag.optional(),
   [TOKENS_HEADER]: flag.optional(),
+  [REVOKED_HEADER]: z.string().optional(),
 });
 
 /** A call for which another thread fetches the challenge, and computes the proof. */
@@ -320,6 +323,7 @@ export function readHandshake(headers: ReceivedHeaders): Handshake | undefined {
 }
 
 export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
+  const revoked = info.revokedTokens?.join() ?? "";
   return {
     [ANSWER_HEADER.versions]: formatVersions(PROTOCOL_VERSIONS),
     [ANSWER_HEADER.from]: String(info.id),
@@ -333,6 +337,7 @@ export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
     }),
     ...(info.isUnpacked === true && { [UNPACKED_HEADER]: "true" }),
     ...(info.needsTokens === true && { [TOKENS_HEADER]: "true" }),
+    ...(revoked !== "" && { [REVOKED_HEADER]: revoked }),
   };
 }
 
@@ -342,6 +347,7 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
   const verdict = parsed.data[ANSWER_HEADER.verdict];
   const lowestLevel = parsed.data[LOWEST_LEVEL_HEADER];
   const resultBytesMax = parsed.data[RESULT_BYTES_HEADER];
+  const revokedTokens = parsed.data[REVOKED_HEADER]?.split(",");
   return {
     info: {
       id: parsed.data[ANSWER_HEADER.from],
@@ -352,6 +358,7 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
       ...(resultBytesMax !== undefined && { resultBytesMax }),
       ...(parsed.data[UNPACKED_HEADER] === true && { isUnpacked: true }),
       ...(parsed.data[TOKENS_HEADER] === true && { needsTokens: true }),
+      ...(revokedTokens !== undefined && { revokedTokens }),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };

@@ -76,6 +76,7 @@ export class LoopbackNode {
   claimed: (claim: Claim) => void = () => {};
   isFresh = false;
   needsTokens = false;
+  revokedTokens: readonly string[] = [];
   configurationIndex = 0;
   /** The node's report about itself. */
   report = "";
@@ -100,6 +101,7 @@ export class LoopbackNode {
         peerAddress: listenAddress,
         featureLevel,
         needsTokens: () => this.needsTokens,
+        revokedTokens: () => this.revokedTokens,
         secrets,
       },
       network: this.network,
