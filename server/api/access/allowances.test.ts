@@ -61,7 +61,8 @@ test("new limits count at once, and do not forget what was used", () => {
   const log = new LogWriter(machine);
   log.raiseLevel(FEATURE_LEVEL_MAX);
   const allowances = new Allowances(machine);
-  const shop = { number: 7, name: "shop", isAdmin: false, roles: [], roleNames: [], expiresAt: 0 };
+  const rights = { isAdmin: false, roles: [], roleNames: [], rolesState: "" };
+  const shop = { number: 7, name: "shop", ...rights, expiresAt: 0 };
   const limit = (requestsPerSecond: number) => {
     const changes = [limitsChange(7, { requestsPerSecond }, 0)];
     log.apply(encodeSystemWrite({ compares: [], changes }));

@@ -106,9 +106,14 @@ export class Keyring {
     return this.#gateway.reader.system.hasToken(caller.number) && !this.#isOver(caller);
   }
 
-  /** Returns a text that changes whenever one of the caller's shared roles changes. */
-  rolesOf(caller: Caller): string {
-    return caller === EVERYBODY ? "" : this.#named.stateOf(caller.roleNames);
+  /**
+   * Whether the caller still has the rights with which it was identified. A call whose rights were
+   * checked at its start asks this before it sends data.
+   */
+  isUnchanged(caller: Caller): boolean {
+    if (!this.isCurrent(caller)) return false;
+    if (caller === EVERYBODY || caller.roleNames.length === 0) return true;
+    return this.#named.stateOf(caller.roleNames) === caller.rolesState;
   }
 
   #isOver({ expiresAt }: Principal): boolean {

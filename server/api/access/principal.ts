@@ -26,6 +26,8 @@ export interface Principal {
   readonly roles: readonly Role[];
   /** The names of the shared roles. */
   readonly roleNames: readonly string[];
+  /** The state of the shared roles when the caller was identified (named-roles.ts). */
+  readonly rolesState: string;
   /** In cluster time; 0 for never. */
   readonly expiresAt: number;
 }

@@ -58,7 +58,7 @@ export function numberIn({ name }: SystemRecord): number {
   return Number(name.slice(TOKENS.length, name.indexOf("/", TOKENS.length)));
 }
 
-export function principalIn(record: SystemRecord, named: Pick<NamedRoles, "of">): Principal {
+export function principalIn(record: SystemRecord, named: NamedRoles): Principal {
   const { name, admin, backup, roles = [], roleNames = [] } = grantIn(record);
   const own = rolesOf(roles);
   return {
@@ -70,6 +70,7 @@ export function principalIn(record: SystemRecord, named: Pick<NamedRoles, "of">)
       return roleNames.length === 0 ? own : [...own, ...roleNames.flatMap((one) => named.of(one))];
     },
     roleNames,
+    rolesState: named.stateOf(roleNames),
     expiresAt: record.expiresAt,
   };
 }

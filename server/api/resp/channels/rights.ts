@@ -3,8 +3,8 @@
  * `write` to publish, with the name of the channel in place of a key.
  *
  * A pattern such as `__keyspace*:shop*` is meant for the keys `shop…`, but also matches the channel
- * of `bank:shop`. So the right to subscribe does not suffice: each event, and each message for a
- * pattern, is checked again when it is sent.
+ * of `bank:shop`. So the right to subscribe does not suffice: each event and each message is
+ * checked again when it is sent.
  */
 import { type ByteString, prefixEnd } from "../../../kv/index.ts";
 import { may, type Need, type Principal } from "../../access/principal.ts";
