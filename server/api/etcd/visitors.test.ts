@@ -139,8 +139,8 @@ test("the common name of a checked certificate selects a token", async () => {
     assert.equal(await admitted("shop", "no-admins"), "shop");
     assert.equal(await admitted("shop", "none"), "etcdserver: user name is empty");
     const admin = JSON.parse(keyring.nameOf(1));
-    assert.equal(await admitted(admin), admin);
-    assert.equal(await admitted(admin, "no-admins"), "etcdserver: user name is empty");
+    assert.equal(await admitted(admin, "all"), admin);
+    assert.equal(await admitted(admin), "etcdserver: user name is empty");
     assert.equal(await admitted("bank"), "etcdserver: user name is empty");
     assert.equal(await admitted(undefined), "etcdserver: user name is empty");
   });

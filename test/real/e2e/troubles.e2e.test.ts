@@ -589,6 +589,8 @@ test("certificates that can name an admin", async (context) => {
     file("authority"),
     "--admin-token-file",
     tokenFile,
+    "--etcd-certificate-tokens",
+    "all",
     "--etcd-listen",
     "127.0.0.1:0",
   ];

@@ -48,7 +48,7 @@ const secured = shared(async (bench) => {
     tlsCert: files.certificate,
     tlsKey: files.key,
     tlsClientCa: files.clientAuthorities,
-    etcdCertificateTokens: "no-admins",
+    etcdCertificateTokens: "all",
     adminTokenFile: writeAdminToken(bench),
   });
   await node.listening();
@@ -162,13 +162,13 @@ export const SECURITY: Group = {
     },
     {
       option: "etcdCertificateTokens",
-      effect: "lets a certificate stand for the token of its name, but not for an admin's",
+      effect: "lets a certificate stand for the token of its name, also for an admin's",
       async observe(bench) {
         const doors = await securedDoors(bench);
         const byName = { ...doors.etcd, token: undefined };
         const write = (key: string): Promise<string> => etcd(byName, "Put", { key, value: "x" });
         const admin = await createToken(doors.http, { name: "client", admin: true });
-        assert.notEqual(await write("shop/a"), "ok");
+        assert.equal(await write("bank/a"), "ok");
         await http(doors.http, `DELETE /v1/tokens/${admin}`);
         const roles = [{ prefix: "shop/", may: ["read", "write"] }];
         await createToken(doors.http, { name: "client", roles });

@@ -28,11 +28,14 @@ async function createToken(door: Door, wanted: object): Promise<string> {
 }
 
 for (const [etcdCertificateTokens, isAdmin, expected] of [
-  [undefined, true, /^ok$/u],
+  ["all", true, /^ok$/u],
+  [undefined, true, /user name is empty/u],
+  [undefined, false, /^ok$/u],
   ["none", false, /user name is empty/u],
 ] as const) {
-  const effect = isAdmin ? "By default, an admin's" : "With the mode none, no";
-  test(`${effect} token stands behind the name in a certificate`, async (context) => {
+  const mode = etcdCertificateTokens ?? "by default";
+  const whose = isAdmin ? "an admin" : "a program";
+  test(`A certificate with the name of ${whose} gets ${expected.source}: ${mode}`, async (context) => {
     const bench = new InnerBench(context);
     const place = await bench.node(1, { tls: KNOWN, token: ADMIN_TOKEN });
     const adminTokenFile = writeAdminToken(bench);

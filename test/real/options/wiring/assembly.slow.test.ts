@@ -43,10 +43,11 @@ function portsOf({ doors, peer }: TestNode): readonly Door[] {
 
 test("A node warns exactly if the name in a certificate can make an admin", async (context) => {
   const bench = new InnerBench(context);
-  const risky = { ...withTls(bench), adminTokenFile: writeAdminToken(bench) };
+  const adminTokenFile = writeAdminToken(bench);
+  const risky: Options = { ...withTls(bench), adminTokenFile, etcdCertificateTokens: "all" };
   const changes: readonly Options[] = [
     {},
-    { etcdCertificateTokens: "no-admins" },
+    { etcdCertificateTokens: undefined },
     { etcdCertificateTokens: "none" },
     { etcdListen: undefined },
     { tlsClientCa: undefined },
