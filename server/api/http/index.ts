@@ -3,6 +3,7 @@
  * port.
  */
 
+export { EmbeddedPort } from "./admission/embedded-port.ts";
 export { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
 export { type App, type AppOptions, createApp } from "./app.ts";
 export { answerLocally, type LocalRequest } from "./direct/local-request.ts";

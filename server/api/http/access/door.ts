@@ -17,6 +17,7 @@ import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type PlainResponse, plainHeaders } from "../response/answer.ts";
 import {
+  forbidden,
   NEEDS_TOKEN,
   noStateResponse,
   readRefusedResponse,
@@ -42,6 +43,10 @@ interface Papers {
 const KNOWN_MAX = 10_000;
 const TICKET_OVER =
   "This ticket, or the token that created it, is no longer valid. Create another ticket.";
+const ONLY_THIS_MACHINE =
+  "Without tokens, an embedded node serves only requests whose address and Host are loopback, and " +
+  "that no proxy has forwarded. Give it settings: { adminTokenFile }, or settings: { insecure: true } " +
+  "if the application decides who may use the API.";
 const BEARER = /^Bearer +/iu;
 /** As long as a request waits for a leader at a node that has its state. */
 const LEADERLESS_MS = 1_000;
@@ -56,7 +61,7 @@ export class Door {
   readonly #bind: Bind;
   /** For routes and clusters that need no token. */
   readonly everybodys: Deps;
-  /** By the unchanged header: the rights of a token do not change while it is valid. */
+  /** By the unchanged header. An entry serves until the rights of its token change. */
   readonly #known = new Map<string, Deps>();
 
   constructor(gateway: Gateway, papers: Papers, bind: Bind) {
@@ -77,16 +82,19 @@ export class Door {
       request.record.forwardedFor = this.#addressOf(request);
     }
     if (!this.#gate.isOpen) return this.#awaitGate(request);
-    if (this.#keyring.isOpen) return this.everybodys;
+    if (this.#keyring.isOpen) {
+      return request.needsToken === true ? forbidden(ONLY_THIS_MACHINE) : this.everybodys;
+    }
     const known = this.#known.get(request.header("authorization") ?? "");
-    if (known !== undefined && this.#keyring.isCurrent(known.caller)) return noted(known, request);
+    if (known !== undefined && this.#keyring.isUnchanged(known.caller))
+      return noted(known, request);
     return this.#find(request) ?? this.#lookAgain(request);
   }
 
   /** Like `identify`, for a route that only describes this node, and so waits for no state. */
   identifyObserver(request: RequestView): Awaitable<Deps | PlainResponse> {
     if (this.#gate.isOpen) return this.identify(request);
-    const caller = this.#gate.observerOf(tokenIn(request));
+    const caller = this.#gate.observerOf(tokenIn(request), request.needsToken);
     return caller === undefined ? this.#toStranger(request) : noted(this.#bound(caller), request);
   }
 

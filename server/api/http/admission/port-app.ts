@@ -1,6 +1,6 @@
 /**
- * The middleware of the client port, in front of the API: host, origin and client certificate. A
- * program that embeds the API makes these checks itself.
+ * The middleware of the client port, in front of the API: host, origin and client certificate. An
+ * embedded node has embedded-port.ts instead.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getRequestListener, type HttpBindings } from "@hono/node-server";

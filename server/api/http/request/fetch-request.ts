@@ -12,6 +12,7 @@ export interface Received {
   /** The path at which the application is mounted. */
   readonly prefix?: string;
   readonly remoteAddress?: string | undefined;
+  readonly needsToken?: RequestView["needsToken"];
   /** Path and query before the Request normalised them. */
   readonly target?: string;
   /** Replaces the signal of the Request, which stops following another one once it is garbage. */
@@ -35,6 +36,7 @@ export async function answerFetch(
     target: received.target ?? (pathname.slice(prefix.length) || "/") + search,
     awaitsContinue: false,
     remoteAddress,
+    needsToken: received.needsToken,
     openStream,
     header: (name) => request.headers.get(name) ?? undefined,
     body: (bytesMax) => bodyOf(request, bytesMax),

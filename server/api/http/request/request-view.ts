@@ -17,6 +17,8 @@ export interface RequestView {
   readonly awaitsContinue: boolean;
   /** The address of the connection, possibly of a proxy; undefined without a connection. */
   readonly remoteAddress: string | undefined;
+  /** The request is refused while tokens are off (admission/embedded-port.ts). */
+  readonly needsToken?: boolean | undefined;
 
   /** What the node notes of the request; undefined without a port. */
   readonly record?: RequestRecord | undefined;

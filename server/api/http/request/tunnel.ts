@@ -62,6 +62,7 @@ function innerRequest(
     isTunnelled: true,
     awaitsContinue: false,
     remoteAddress: outer.remoteAddress,
+    needsToken: outer.needsToken,
     record: outer.record,
     header: (name) => outer.header(name),
     body: (bytesMax) => (body.length > bytesMax ? tooLarge(bytesMax) : body),

@@ -48,7 +48,7 @@ function routePathOf(req: Context["req"]): string {
 }
 
 /** Only the adapter for Node.js knows the address of the client. */
-function remoteAddressOf(env: unknown): string | undefined {
+export function remoteAddressOf(env: unknown): string | undefined {
   const { incoming } = (env ?? {}) as { incoming?: { socket?: { remoteAddress?: string } } };
   return incoming?.socket?.remoteAddress;
 }

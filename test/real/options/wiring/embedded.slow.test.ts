@@ -4,8 +4,13 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { inspect } from "node:util";
 import type { MemberOptions } from "../../../../server/node/embed/member-options.ts";
-import { createNode, type NodeOptions } from "../../../../server/node/embed/node/create-node.ts";
+import {
+  createNode,
+  type KvNode,
+  type NodeOptions,
+} from "../../../../server/node/embed/node/create-node.ts";
 import { createReplica } from "../../../../server/node/embed/replica/create-replica.ts";
 import { StorageFailedError } from "../../../../storage/index.ts";
 import { Bench, type TestNode } from "../bench.ts";
@@ -76,7 +81,7 @@ test("An embedded node demands tokens, and opens no HTTP port", async (context) 
 
 test("A mounted node gives each client's address its own share of sessions", async (context) => {
   const program = new Program(context);
-  const node = program.embed(await program.node());
+  const node = program.embed(await program.node(), { settings: { insecure: true } });
   await node.ready();
   const change = { method: "PATCH", body: '{"sessionsMax":8}' };
   assert.ok((await node.fetch(new Request("http://node/v1/cluster/settings", change))).ok);
@@ -86,6 +91,117 @@ test("A mounted node gives each client's address its own share of sessions", asy
   };
   await eventually("one client has used up its share", async () => !(await opens("203.0.113.7")));
   assert.ok(await opens("203.0.113.8"));
+});
+
+interface Visit {
+  readonly address?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const HERE = { address: "127.0.0.1", headers: { host: "localhost:3000" } };
+const LOCAL: readonly Visit[] = [
+  {},
+  HERE,
+  { address: "::1", headers: { host: "[::1]:3000" } },
+  { address: "::ffff:127.0.0.1", headers: { host: "127.0.0.1" } },
+];
+const FOREIGN: readonly Visit[] = [
+  { address: "192.0.2.7" },
+  { ...HERE, address: "192.0.2.7" },
+  { headers: HERE.headers },
+  ...["shop.example", "localhost.example", "127.0.0.1.example"].map((host) => ({
+    ...HERE,
+    headers: { host },
+  })),
+  ...["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via"].map((name) => ({
+    ...HERE,
+    headers: { ...HERE.headers, [name]: "192.0.2.7" },
+  })),
+];
+const CALLS = ["PUT /v1/kv/a", "GET /v1/kv/a", "GET /v1/backup", "GET /v1/status", "GET /metrics"];
+
+/** Returns the distinct statuses of `app` and `fetch`. No connection is made. */
+async function statusesOf(node: KvNode, visit: Visit, calls = CALLS, more = {}): Promise<string> {
+  const env = { incoming: { socket: { remoteAddress: visit.address } } };
+  const statuses = new Set<number>();
+  for (const answer of [node.app.fetch, node.fetch]) {
+    for (const [method = "", path] of calls.map((call) => call.split(" "))) {
+      const headers = { ...visit.headers, ...more };
+      const init = { method, headers, body: method === "PUT" ? "x" : null };
+      const response = await answer(new Request(`http://localhost${path}`, init), env);
+      await response.arrayBuffer();
+      statuses.add(response.ok ? 200 : response.status);
+    }
+  }
+  return [...statuses].join();
+}
+
+test("Without tokens, an embedded node serves only this machine", async (context) => {
+  const program = new Program(context);
+  const node = program.embed(await program.node());
+  assert.doesNotMatch(await statusesOf(node, { address: "192.0.2.7" }), /200/u, "at its start");
+  await node.ready();
+  for (const visit of LOCAL) assert.equal(await statusesOf(node, visit), "200", inspect(visit));
+  for (const visit of FOREIGN) {
+    assert.equal(await statusesOf(node, visit), "403", inspect(visit));
+    assert.equal(await statusesOf(node, visit, ["GET /readyz"]), "200");
+  }
+});
+
+test("An embedded node serves any visitor with a token, while tokens are on", async (context) => {
+  const program = new Program(context);
+  const settings = { adminTokenFile: writeAdminToken(program) };
+  const node = program.embed(await program.node(), { settings });
+  await node.ready();
+  const headers = { authorization: `Bearer ${ADMIN_TOKEN}` };
+  for (const visit of FOREIGN) {
+    assert.equal(await statusesOf(node, visit, CALLS, headers), "200", inspect(visit));
+    assert.equal(await statusesOf(node, visit), "401", inspect(visit));
+  }
+  const change = { method: "PATCH", headers, body: '{"tokensRequired":false}' };
+  assert.ok((await node.fetch(new Request("http://node/v1/cluster/settings", change))).ok);
+  for (const visit of FOREIGN) assert.equal(await statusesOf(node, visit), "403", inspect(visit));
+});
+
+test("With insecure, an embedded node serves any visitor, or those of its hosts", async (context) => {
+  const program = new Program(context);
+  const open = program.embed(await program.node(), { settings: { insecure: true } });
+  const settings = { insecure: true, allowedHosts: ["shop.example"] };
+  const named = program.embed(await program.node(), { settings });
+  await Promise.all([open.ready(), named.ready()]);
+  for (const visit of FOREIGN) assert.equal(await statusesOf(open, visit), "200", inspect(visit));
+  assert.equal(await statusesOf(named, { headers: { host: "shop.example" } }), "200");
+  assert.equal(await statusesOf(named, { headers: { host: "other.example" } }), "421");
+  assert.equal(await statusesOf(named, {}), "200");
+});
+
+test("An embedded node refuses the writes of other web sites, as a server does", async (context) => {
+  const program = new Program(context);
+  const friend = "https://friend.example";
+  for (const insecure of [false, true]) {
+    const settings = { insecure, allowedOrigins: [friend] };
+    const node = program.embed(await program.node(), { settings });
+    await node.ready();
+    const writes = ["PUT /v1/kv/a", "DELETE /v1/kv/a", "POST /v1/sessions"];
+    for (const origin of ["https://other.example", "http://localhost:3001", "null"]) {
+      for (const visit of LOCAL) {
+        assert.equal(await statusesOf(node, visit, writes, { origin }), "403", origin);
+      }
+    }
+    assert.equal(await node.kv.count(""), 0);
+    for (const origin of ["http://localhost:3000", friend]) {
+      assert.equal(await statusesOf(node, HERE, writes, { origin }), "200", origin);
+    }
+    const permitted = async (origin: string, method: string): Promise<string | null> => {
+      const headers = { origin, "access-control-request-method": "PUT" };
+      const response = await node.fetch(new Request("http://node/v1/status", { method, headers }));
+      return response.ok ? response.headers.get("access-control-allow-origin") : null;
+    };
+    for (const method of ["OPTIONS", "GET"]) {
+      assert.equal(await permitted(friend, method), friend);
+      assert.equal(await permitted("https://other.example", method), null);
+    }
+  }
 });
 
 test("Each embedded member passes a request on to the leader", async (context) => {
