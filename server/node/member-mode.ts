@@ -1,6 +1,7 @@
 /**
  * Runs the node as a member: the replica on its storage, and the key-value store on the replica.
  */
+
 import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
 import { canLead } from "../api/insight/index.ts";
@@ -77,7 +78,7 @@ export function serveMachine(
   const port = new PeerPort({
     ...context,
     isUnpacked: store.isUnpacked,
-    needsTokens: () => store.reader.system.needsTokens,
+    system: () => store.reader.system,
     channels,
     identity: storage.identity,
     snapshots: storage,
@@ -130,7 +131,7 @@ export function serveMachine(
   return {
     gateway,
     channels,
-    peerNeedsTokens: port.peerNeedsTokens,
+    peerTokens: port.peerTokens,
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),
     close: (done, spentMs = 0) => replica.close(GRACE_MS - spentMs, done),
