@@ -282,14 +282,3 @@ test("Without a cluster, the dry run checks the file and says so", async () => {
   assert.match(said, /only the file was checked, not the cluster/u);
   assert.match((await run(fetch, words, REPEATED)).said, /^line 1502: its key exists/mu);
 });
-
-test("Only an import from Redis names the settings for Redis, and not in JSON", async (context) => {
-  const kv = openKv(":memory:");
-  context.after(() => kv.close());
-  const snapshot = Buffer.from("REDIS0004\0\x01a\x01v\xff", "latin1");
-  const { said } = await run(kv.fetch, "import", snapshot);
-  assert.match(said, /^1 key written .*\n.*raft-kv settings outages=redis\n$/u);
-  const json = await run(kv.fetch, "import --output json --existing overwrite", snapshot);
-  assert.equal(JSON.parse(json.said).written, 1);
-  assert.match((await run(kv.fetch, "import", lines(value("b")))).said, /^1 key written .*\n$/u);
-});

@@ -104,9 +104,10 @@ test("a node that is cut off answers a long pipeline in some three seconds, then
     const { heard, send } = connect(cluster, node);
     send(...pipeline);
     cluster.scheduler.runFor(3_500);
-    assert.equal(heard.text.match(/CLUSTERDOWN/gu)?.length, 100);
-    send(["SET", "k", "v"]);
+    assert.equal(heard.text.match(/LOADING/gu)?.length, 100);
+    const next = connect(cluster, node);
+    next.send(["SET", "k", "v"]);
     cluster.scheduler.runFor(200);
-    assert.equal(heard.text.match(/CLUSTERDOWN/gu)?.length, 101);
+    assert.match(next.heard.text, /^-LOADING /u);
   }
 });

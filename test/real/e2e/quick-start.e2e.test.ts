@@ -98,7 +98,6 @@ test("the commands of docs/redis.md have the effects that the page describes", {
     person.type("sh", "-ec", withOwnPorts(text, person));
   // The load test is shortened, because it would take a minute on a busy machine.
   assert.match(await type(block("greeting").replace("-n 100000", "-n 1000")), /^OK\nhello\n/u);
-  assert.match(await type(block("settings")), /^outages=redis$/mu);
   assert.equal(await type(block("eval")), "5\n");
   assert.equal(await type(block("/v1/redis")), '{"result":7}\n');
   assert.deepEqual(

@@ -21,11 +21,10 @@ export const RUN = program({
     without: list("set-ups that are left out", oneOf(NAMES)),
     patience: count("after how many seconds a set-up is stuck", 30),
     reversed: onOff("list the Sentinels backwards, so that the first one fails with the master"),
-    redisOutages: onOff("give the cluster the setting outages=redis"),
     anySpeed: ANY_SPEED,
   },
   run: async ({ faults = FAULTS, only = NAMES, without = [], ...options }) => {
-    const { patience, reversed, redisOutages, anySpeed } = options;
+    const { patience, reversed, anySpeed } = options;
     const wanted = SETUPS.filter(({ name }) => only.includes(name) && !without.includes(name));
     const setups = wanted.filter(({ language }) => programOf(language).skip === false);
     const problems = wanted
@@ -34,7 +33,7 @@ export const RUN = program({
     const rows = new Map<Setup, Compared[]>(setups.map((setup) => [setup, []]));
     for (const fault of faults) {
       const trial = { fault, patienceMs: 1_000 * patience, isReversed: reversed };
-      for (const [setup, compared] of await compare(trial, setups, redisOutages)) {
+      for (const [setup, compared] of await compare(trial, setups)) {
         rows.get(setup)?.push(compared);
         problems.push(...problemsOf(setup.name, fault, compared, anySpeed));
       }
@@ -50,13 +49,11 @@ export const RUN = program({
 async function compare(
   trial: Omit<Trial, "start">,
   setups: readonly Setup[],
-  hasRedisOutages: boolean,
 ): Promise<readonly (readonly [Setup, Compared])[]> {
   console.log(`${trial.fault} with Redis; ${machineLine()}`);
   const withRedis = await runTrial({ ...trial, start: startRedis }, setups);
   console.log(`${trial.fault} with raft-kv; ${machineLine()}`);
-  const start = (fault: Fault) => startNodes(fault, hasRedisOutages);
-  const withNodes = await runTrial({ ...trial, start }, setups);
+  const withNodes = await runTrial({ ...trial, start: startNodes }, setups);
   return setups.flatMap((setup) => {
     const here = withNodes.get(setup);
     const redis = withRedis.get(setup);

@@ -201,7 +201,7 @@ for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get
     cluster.switchLinks(leader, "cut");
     assert.match(
       String(cluster.ask(leader, script)),
-      /^-(?:CLUSTERDOWN|UNCERTAIN outcome unknown)/u,
+      /^-(?:LOADING|CLUSTERDOWN|UNCERTAIN outcome unknown)/u,
     );
   });
 }

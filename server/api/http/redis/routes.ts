@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import { SESSION_HEADER } from "../../../../clients/contract.ts";
-import { UNKNOWN, wordedError } from "../../resp/index.ts";
+import { UNKNOWN } from "../../resp/index.ts";
 import { redisReplies, redisResult } from "../openapi/answers.ts";
 import { json } from "../openapi/call.ts";
 import { type PlainResponse, respond } from "../response/answer.ts";
@@ -98,7 +98,7 @@ async function executeAtomically(call: RedisCall): Promise<PlainResponse> {
     const error = await firstError(connection, lines);
     if (error === undefined) continue;
     connection.close();
-    return errorAnswer(wordedError(error, call.gateway.reader));
+    return errorAnswer(error);
   }
   return answerReplies(call, connection);
 }

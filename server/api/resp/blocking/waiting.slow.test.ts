@@ -544,6 +544,6 @@ test("a client that waits at a node that has lost the cluster is told to go else
     assert.equal(waiting.sent, "");
     waiting.clock.advance(5_000);
     await waiting.say("");
-    assert.match(waiting.sent, /^-CLUSTERDOWN /u, command);
+    assert.match(waiting.sent, /^-LOADING /u, command);
   }
 });

@@ -10,10 +10,9 @@ const OF_BOTH = [...new Set([...OF_MESSAGES, ...OF_EVENTS])];
 const TRANSACTION = "MULTI\r\nSET a 1\r\nPUBLISH news hi\r\nEXEC";
 const SCRIPT = `EVAL "redis.call('publish','news','hi')" 0`;
 
-async function start(isSet: boolean, hasSentinel = true) {
+async function start(hasSentinel = true) {
   const one = new PortNode(1, hasSentinel);
   const two = new PortNode(2, false);
-  if (isSet) for (const node of [one, two]) await node.change({ outages: "redis" });
   const commands = [...OF_BOTH, "SUBSCRIBE __redis__:invalidate", "PING"];
   const clients = new Map(commands.map((command) => [command, one.atRedis()]));
   if (hasSentinel) clients.set("SUBSCRIBE +switch-master", one.atSentinel());
@@ -188,19 +187,16 @@ const FAULTS: readonly Fault[] = [
 ];
 
 for (const { name, disconnects, cause } of FAULTS) {
-  const effect =
-    disconnects.length > 0 ? "only outages=redis disconnects subscribers" : "subscribers stay";
+  const effect = disconnects.length > 0 ? "subscribers are disconnected" : "subscribers stay";
   test(`after ${name}, ${effect}`, async () => {
-    for (const isSet of [false, true]) {
-      const nodes = await start(isSet);
-      await cause(nodes);
-      assert.deepEqual(nodes.ended(), isSet ? disconnects : []);
-    }
+    const nodes = await start();
+    await cause(nodes);
+    assert.deepEqual(nodes.ended(), disconnects);
   });
 }
 
 test("a node that is cut off keeps the subscribers that know no other node", async () => {
-  const { one, ended } = await start(true, false);
+  const { one, ended } = await start(false);
   one.setLeader(false);
   one.channels.others.sending(2, "closed");
   one.gateway.clock.advance(3_000);
@@ -208,7 +204,7 @@ test("a node that is cut off keeps the subscribers that know no other node", asy
 });
 
 test("the report of a gap waits for room, and the connection stays", async () => {
-  const { two, wires, publish, ended } = await start(true);
+  const { two, wires, publish, ended } = await start();
   wires.room = 0;
   publish();
   two.gateway.clock.advance(1_000);
@@ -220,21 +216,19 @@ test("the report of a gap waits for room, and the connection stays", async () =>
 
 test("an uncertain write with messages is a gap at every node once it is settled", async () => {
   for (const commands of [TRANSACTION, SCRIPT]) {
-    for (const isSet of [false, true]) {
-      const { two, ended } = await start(isSet);
-      const local = two.atRedis();
-      await local.command("SUBSCRIBE", "news");
-      await sendUncertain(two, commands);
-      assert.deepEqual([ended(), local.isEnded], [[], false]);
-      await settle(two);
-      assert.deepEqual([ended(), local.isEnded], [isSet ? OF_MESSAGES : [], isSet], commands);
-    }
+    const { two, ended } = await start();
+    const local = two.atRedis();
+    await local.command("SUBSCRIBE", "news");
+    await sendUncertain(two, commands);
+    assert.deepEqual([ended(), local.isEnded], [[], false]);
+    await settle(two);
+    assert.deepEqual([ended(), local.isEnded], [OF_MESSAGES, true], commands);
   }
 });
 
 test("the return or the removal of a lost node is another gap", async () => {
   for (const isRemoved of [false, true]) {
-    const { one, loseTwo } = await start(true);
+    const { one, loseTwo } = await start();
     loseTwo();
     const client = one.atRedis();
     await client.command("SUBSCRIBE", "news");

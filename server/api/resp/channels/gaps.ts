@@ -1,13 +1,12 @@
 /**
- * Under `outages=redis`, disconnects the subscribers that may have missed messages or keyspace
- * events. Libraries repair a gap only when they reconnect (docs/design/redis.md).
+ * Disconnects the subscribers that may have missed messages or keyspace events. Libraries repair a
+ * gap only when they reconnect (docs/design/redis.md).
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { isOver } from "../../../replica/outcome.ts";
 import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { ClientInfo } from "../connection/session.ts";
-import { hasRedisOutages } from "../execution/reply-settings.ts";
 import type { GapListener } from "./other-nodes.ts";
 import type { Subscribed } from "./subscriptions.ts";
 
@@ -16,7 +15,7 @@ const CUT_OFF_MS = 3_000;
 const READ_AGAIN_MS = 250;
 
 interface GapParts {
-  readonly gateway: Pick<NodeGateway, "leader" | "read" | "reader">;
+  readonly gateway: Pick<NodeGateway, "leader" | "read">;
   readonly clock: Pick<Clock, "after">;
   /** Reports a gap to all other nodes. */
   readonly tellOthers: () => void;
@@ -36,8 +35,7 @@ export class Gaps implements GapListener {
   }
 
   missed(what: Subscribed = "messages"): void {
-    const { gateway, disconnect } = this.#parts;
-    if (hasRedisOutages(gateway.reader)) disconnect((client) => expects(client, what));
+    this.#parts.disconnect((client) => expects(client, what));
   }
 
   get isSettled(): boolean {
@@ -45,7 +43,6 @@ export class Gaps implements GapListener {
   }
 
   uncertain(): void {
-    if (!hasRedisOutages(this.#parts.gateway.reader)) return;
     this.#uncertainWrites += 1;
     if (this.#uncertainWrites === 1) this.#reportAfterRead();
   }
@@ -67,7 +64,6 @@ export class Gaps implements GapListener {
   /** No other node can report a gap while a partition lasts. */
   lostNode(): void {
     const { gateway, clock, canMove, disconnect } = this.#parts;
-    if (!hasRedisOutages(gateway.reader)) return;
     this.#cutOffCheck?.cancel();
     this.#cutOffCheck = clock.after(CUT_OFF_MS, () => {
       if (gateway.leader() !== undefined) return;

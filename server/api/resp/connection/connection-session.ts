@@ -2,7 +2,6 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { type SubscriptionSources, Subscriptions } from "../channels/subscriptions.ts";
 import type { CommandTable } from "../command-table.ts";
-import { wordedError } from "../execution/reply-settings.ts";
 import { Inbox } from "../tracking/inbox.ts";
 import { Tracking } from "../tracking/tracking.ts";
 import type { Accounts } from "./accounts.ts";
@@ -27,7 +26,6 @@ interface OfConnection extends Pick<Session, "account" | "quit" | "reply" | "set
 export function connectionSession(parts: SessionParts, connection: OfConnection): Session {
   const { client, node, channels, accounts, table: commands } = parts;
   const { account, reply, quit, setReplies, tell } = connection;
-  reply.worded = (error) => wordedError(error, accounts.parts.gateway.reader);
   const send = (invalidation: ByteString): void => {
     tell(invalidation);
     connection.sendTold();

@@ -57,7 +57,7 @@ test("no error claims that nothing was done if the outcome is unknown", async ()
   talker.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
   assert.match(await talker.command("INCR", "a"), /^-UNCERTAIN outcome unknown/u);
   talker.gateway.writeOutcome = { kind: "not-applied", reason: "no-leader", leader: undefined };
-  assert.match(await talker.vainCommand("INCR", "a"), /^-CLUSTERDOWN .*nothing was done/u);
+  assert.match(await talker.vainCommand("INCR", "a"), /^-LOADING .*nothing was done/u);
   talker.gateway.readOutcome = { kind: "refused", reason: "starting", leader: undefined };
   assert.match(await talker.command("GET", "a"), /^-LOADING/u);
 });
@@ -212,7 +212,7 @@ test("EXEC minds watched keys of any length, and a WATCH that was refused", asyn
   await talker.command("INCR", key);
   assert.equal(await talker.command("EXEC"), "*1\r\n:1\r\n");
   talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
-  assert.match(await talker.vainCommand("WATCH", key), /^-CLUSTERDOWN/u);
+  assert.match(await talker.vainCommand("WATCH", key), /^-LOADING/u);
   talker.gateway.readOutcome = undefined;
   await talker.command("MULTI");
   await talker.command("INCR", key);
@@ -223,7 +223,7 @@ test("EXEC does nothing after a refused WATCH of a key that never existed", asyn
   for (const command of ["INCR", "GET"]) {
     const talker = new Talker();
     talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
-    assert.match(await talker.vainCommand("WATCH", "new"), /^-CLUSTERDOWN/u);
+    assert.match(await talker.vainCommand("WATCH", "new"), /^-LOADING/u);
     talker.gateway.readOutcome = undefined;
     await talker.command("MULTI");
     await talker.command(command, "new");

@@ -4,7 +4,7 @@ import type { ReplicaStatus } from "../../gateway.ts";
 import { type PortClient, PortNode } from "../testing/ports.ts";
 import { encode } from "../testing/talker.ts";
 
-const DOWN = "-CLUSTERDOWN no leader can be reached; nothing was done\r\n";
+const DOWN = "-LOADING no leader can be reached; nothing was done\r\n";
 const INCR = encode(["INCR", "a"]);
 
 function start(hasSentinel: boolean): PortNode {
@@ -19,7 +19,7 @@ async function inVain(node: PortNode, client: PortClient, commands = INCR): Prom
   return early + (await client.say());
 }
 
-test("a node with a Sentinel port closes a connection after its last CLUSTERDOWN", async () => {
+test("a node with a Sentinel port closes a connection after its last LOADING", async () => {
   const others = [
     ["GET", "a"],
     ["EVAL", "return 1", "0"],
@@ -61,7 +61,7 @@ test("without a Sentinel port, only an address that has asked for the master is 
   );
 });
 
-test("a tracking or subscribed connection stays open after CLUSTERDOWN", async () => {
+test("a tracking or subscribed connection stays open after LOADING", async () => {
   for (const words of [
     ["CLIENT", "TRACKING", "ON"],
     ["SUBSCRIBE", "news"],
@@ -74,7 +74,7 @@ test("a tracking or subscribed connection stays open after CLUSTERDOWN", async (
   }
 });
 
-test("A connection stays open after CLUSTERDOWN until its WATCH has ended", async () => {
+test("A connection stays open after LOADING until its WATCH has ended", async () => {
   const node = start(true);
   const client = node.atRedis();
   await client.command("WATCH", "k");
@@ -84,7 +84,7 @@ test("A connection stays open after CLUSTERDOWN until its WATCH has ended", asyn
   assert.equal(client.isEnded, true);
 });
 
-test("a connection stays open after CLUSTERDOWN until its last command is whole", async () => {
+test("a connection stays open after LOADING until its last command is whole", async () => {
   const node = start(true);
   const client = node.atRedis();
   assert.equal(await inVain(node, client, INCR + INCR.slice(0, 4)), DOWN);
@@ -101,11 +101,11 @@ test("a client that has switched its replies off is not sent away", async () => 
   assert.equal(client.isEnded, false);
 });
 
-test("CLUSTERDOWN closes nothing while the node has a leader", async () => {
+test("LOADING closes nothing while the node has a leader", async () => {
   const node = start(true);
   const client = node.atRedis();
   node.gateway.writeOutcome = { kind: "not-applied", reason: "disputed", leader: undefined };
-  assert.match(await client.say(INCR), /^-CLUSTERDOWN/u);
+  assert.match(await client.say(INCR), /^-LOADING/u);
   assert.equal(client.isEnded, false);
 });
 
@@ -146,7 +146,7 @@ test("A node of a slow cluster keeps its clients, even if a read times out", asy
   failReads(node, { isLagging: true, isLagUnknown: true, lagMs: 6_000 });
   await client.say(INCR);
   node.gateway.clock.advance(6_000);
-  assert.match(await client.command("GET", "a"), /^-CLUSTERDOWN/u);
+  assert.match(await client.command("GET", "a"), /^-LOADING/u);
   assert.match(await client.command(...ASK), /^\*2/u);
   assert.equal(client.isEnded, false);
 });
@@ -154,9 +154,9 @@ test("A node of a slow cluster keeps its clients, even if a read times out", asy
 test("A read that times out names its cause, whatever the command", async () => {
   const commands = ["GET a", "KEYS *", "SUNION a b", "BLPOP a 0", "XREAD BLOCK 0 STREAMS a $"];
   for (const [status, cause] of [
-    [HUNG, /^-CLUSTERDOWN this node lags/u],
-    [{}, /^-CLUSTERDOWN this node has a leader, but/u],
-    [{ leaderId: 0 }, /^-CLUSTERDOWN no leader/u],
+    [HUNG, /^-LOADING this node lags/u],
+    [{}, /^-LOADING this node has a leader, but/u],
+    [{ leaderId: 0 }, /^-LOADING no leader/u],
   ] as const) {
     const node = start(false);
     const blocked = node.atRedis();
@@ -215,7 +215,7 @@ test("a node that stops closes idle and blocked connections at once", async () =
   assert.equal(busy.isEnded, true);
 });
 
-test("under outages=redis, each kind of command gets LOADING, and its connection closes", async () => {
+test("each kind of command gets LOADING, and its connection closes", async () => {
   const commands = [
     "GET a",
     "INCR a",
@@ -233,27 +233,22 @@ test("under outages=redis, each kind of command gets LOADING, and its connection
   ];
   for (const command of commands) {
     const node = start(true);
-    await node.change({ outages: "redis" });
     const client = node.atRedis();
     const early = await inVain(node, client, `${command}\r\n`);
     // The reply of KEYS is sent in a later time slice.
     node.gateway.clock.runSoon();
     const replies = early + (await client.say());
-    assert.equal(
-      replies.slice(replies.indexOf("-")),
-      DOWN.replace("CLUSTERDOWN", "LOADING"),
-      command,
-    );
+    assert.equal(replies.slice(replies.indexOf("-")), DOWN, command);
     assert.equal(client.isEnded, true, command);
   }
 });
 
-test("under outages=redis, UNCERTAIN and the errors of scripts and Sentinels stay", async () => {
+test("UNCERTAIN and the errors of scripts and Sentinels stay", async () => {
   const node = start(true);
-  await node.change({ outages: "redis" });
   const client = node.atRedis();
-  const script = `return redis.error_reply('${DOWN.slice(1, -2)}')`;
-  assert.equal(await client.command("EVAL", script, "0"), DOWN);
+  const own = DOWN.replace("LOADING", "CLUSTERDOWN");
+  const script = `return redis.error_reply('${own.slice(1, -2)}')`;
+  assert.equal(await client.command("EVAL", script, "0"), own);
   node.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
   assert.match(await client.say(INCR), /^-UNCERTAIN /u);
   node.setLeader(false);

@@ -49,7 +49,7 @@ for (const [name, commands, reply] of CALLS) {
     await talker.say(commands.map(encode).join(""));
     talker.clock.advance(1_000);
     await talker.say("");
-    assert.ok(!talker.sent.includes("CLUSTERDOWN"), talker.sent);
+    assert.ok(!talker.sent.includes("LOADING"), talker.sent);
     await findLeader(talker);
     assert.equal(talker.sent, reply);
   });
@@ -90,11 +90,10 @@ test("a node that stays without a leader refuses, and from then on at once", asy
   await talker.command("INCR", "a");
   talker.clock.advance(1_900);
   assert.equal(await talker.say(""), "");
-  const commands = Array.from({ length: 40 }, (_, at) => encode([at % 2 ? "INCR" : "GET", "a"]));
-  await talker.say(commands.join(""));
   talker.clock.advance(100);
-  for (let left = 10; left > 0; left -= 1) await talker.say("");
-  assert.equal(talker.sent.match(/-CLUSTERDOWN .*nothing was done/gu)?.length, 41);
+  await talker.say("");
+  for (let at = 0; at < 4; at += 1) await talker.command(at % 2 ? "INCR" : "GET", "a");
+  assert.equal(talker.sent.match(/-LOADING .*nothing was done/gu)?.length, 5);
   // The replica would let it wait for a leader to forward it to.
   assert.equal(talker.gateway.lastForward, false);
   assert.equal(talker.gateway.lastRead?.forward, false);

@@ -8,7 +8,6 @@ import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
-import { wordedError } from "../execution/reply-settings.ts";
 import type { Done, Short } from "../execution/runs.ts";
 import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -80,7 +79,7 @@ export function callLeader(
         for (const call of scripts) suspects.add(call);
         if (!isSecond) return ask(isLastTry);
       }
-      const answers = answersOf(outcome, store.reader);
+      const answers = answersOf(outcome);
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
       else done(answerAll(run, answers, reply, parts));
     });
@@ -114,21 +113,18 @@ function isLoading(call: LeaderCall | CallTransaction): boolean {
 }
 
 /** One text for each unit that was executed, or one error for all of them. */
-function answersOf(
-  outcome: WriteOutcome,
-  reader: Store["reader"],
-): readonly ByteString[] | ByteString {
+function answersOf(outcome: WriteOutcome): readonly ByteString[] | string {
   switch (outcome.kind) {
     case "applied": {
       const { result } = outcome;
-      if (result.kind === "refused") return `-${failureText(result)}\r\n`;
+      if (result.kind === "refused") return failureText(result);
       const texts = textsOfAnswer(result) ?? [];
-      return texts.length === 0 ? `-${UNKNOWN}\r\n` : texts;
+      return texts.length === 0 ? UNKNOWN : texts;
     }
     case "not-applied":
-      return `-${wordedError(refusalText(outcome.reason), reader)}\r\n`;
+      return refusalText(outcome.reason);
     case "unknown":
-      return `-${UNKNOWN}\r\n`;
+      return UNKNOWN;
   }
 }
 
@@ -172,8 +168,9 @@ function answerAll(
   let at = 0;
   for (const action of run) {
     if (action.kind === "now") action.answer(reply);
+    else if (typeof answers === "string") reply.error(answers);
     else {
-      const answer = typeof answers === "string" ? answers : answers[at];
+      const answer = answers[at];
       if (answer === undefined) return answered;
       const { keys, text } = partsOfAnswer(withoutChanges(action, answer));
       written?.set(action, keys);

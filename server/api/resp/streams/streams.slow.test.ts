@@ -305,7 +305,7 @@ test("an entry that was added is answered, whatever becomes of the others", asyn
   const add = ["XADD", "s", "MAXLEN", "10", "*", "f", "v"];
   assert.match(await talker.vainCommand(...add), /^\$\d+\r\n\d+-\d+\r\n$/u);
   assert.equal(submitted, 4);
-  assert.match(await talker.vainCommand(...add), /^-CLUSTERDOWN /u);
+  assert.match(await talker.vainCommand(...add), /^-LOADING /u);
 });
 
 test("an entry can be claimed as of any time", async () => {
@@ -330,8 +330,8 @@ test("who waits for a stream at a node without the cluster is told to go elsewhe
     reading.clock.advance(5_000);
     await reading.say("");
   }
-  assert.match(reading.sent.slice(before), /^-CLUSTERDOWN /u);
-  assert.match(inGroup.sent, /^-CLUSTERDOWN /u);
+  assert.match(reading.sent.slice(before), /^-LOADING /u);
+  assert.match(inGroup.sent, /^-LOADING /u);
 });
 
 test("XRANGE with a count of 0 tells an emptied stream from a missing one", async () => {

@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { list, oneOf, onOff, program } from "../../../../loadtest/options.ts";
+import { list, oneOf, program } from "../../../../loadtest/options.ts";
 import { until } from "../../support/cluster-process.ts";
 import { inPython } from "../../support/redis/libraries.ts";
 import { ask } from "../queues/sentinels.ts";
@@ -23,15 +23,14 @@ export const RUN = program({
     "test/real/libraries/install.sh.",
   options: {
     faults: list(`${FAULTS.join(", ")} (all)`, oneOf(FAULTS)),
-    control: onOff("leave out the setting outages=redis, so that callers get stuck"),
   },
-  run: async ({ faults = FAULTS, control }) => {
+  run: async ({ faults = FAULTS }) => {
     const { command, skip } = inPython("failover/results.py", "celery", "redis");
     if (skip !== false) throw new Error(`Celery ${skip}`);
     let stuck = 0;
     for (const fault of faults) {
       console.log(fault);
-      const machines = await startNodes(fault, !control);
+      const machines = await startNodes(fault);
       try {
         stuck += await stuckCallers(fault, machines, command);
       } finally {

@@ -30,7 +30,7 @@ function portOf(address: string): number {
   return Number(address.split(":")[1]);
 }
 
-export async function startNodes(fault: Fault, hasRedisOutages: boolean): Promise<Machines> {
+export async function startNodes(fault: Fault): Promise<Machines> {
   const network = new PeerNetwork();
   let elections = 0;
   const cluster = await createCluster({
@@ -44,11 +44,6 @@ export async function startNodes(fault: Fault, hasRedisOutages: boolean): Promis
   });
   cluster.startAll();
   await everybodyReady(cluster, { limitMs: START_MS });
-  if (hasRedisOutages) {
-    const client = clientOf(cluster);
-    await client.admin.changeSettings({ outages: "redis" }, { timeoutMs: START_MS });
-    await client.close();
-  }
   return {
     dataPorts: cluster.nodes.map(({ redis }) => portOf(redis)),
     sentinelPorts: cluster.nodes.map(({ sentinel }) => portOf(sentinel)),
