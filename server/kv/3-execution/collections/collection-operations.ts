@@ -33,6 +33,7 @@ import {
   effortOf,
   isDropped,
   isOnceEach,
+  orderIn,
   rankOf,
   visitPicked,
   weightOf,
@@ -68,7 +69,6 @@ export class CollectionOperations {
     const { pick, shows } = operation;
     this.#allowance.compared -= effortOf(operation, head, this.#allowance.limits);
     const length = head?.length ?? 0;
-    const { elements } = this.#collections;
     const items: (Element | undefined)[] = [];
     if (head === undefined) {
       const absent = pick.by === "name" && shows !== "count" ? pick.names.length : 0;
@@ -76,14 +76,14 @@ export class CollectionOperations {
       return { kind: "elements", length, count: 0, items, isMore: items.length < absent };
     }
     const wanted =
-      shows === "count" || pick.by === "random" ? countPicked(elements, head, pick) : 0;
+      shows === "count" || pick.by === "random" ? countPicked(this.#collections, head, pick) : 0;
     if (shows === "count") {
       return { kind: "elements", length, count: wanted, items, isMore: false };
     }
     let isMore = false;
     // The meter does not count the element that finds the answer full, so it must not be copied.
     const copied = this.#allowance.answerBytes > 0 ? shows : "nothing";
-    visitPicked(elements, head, pick, this.#allowance.limits, copied, (element) => {
+    visitPicked(this.#collections, head, pick, this.#allowance.limits, copied, (element) => {
       isMore = !this.#takeAnswerBytes(element);
       if (!isMore) items.push(element && keptElement(shownOf(head, element)));
       return !isMore;
@@ -93,7 +93,7 @@ export class CollectionOperations {
   }
 
   rank(operation: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
-    const { name, reverse } = operation;
+    const { name } = operation;
     this.#allowance.compared -= effortOf(operation, head, this.#allowance.limits);
     const { elements } = this.#collections;
     const record = head === undefined ? undefined : elements.find(keyByName(head.id, name));
@@ -102,8 +102,7 @@ export class CollectionOperations {
       return { kind: "elements", length, count: 0, items: [], isMore: false };
     }
     const score = head.kind === "sorted-set" ? scoreOf(record) : 0;
-    const keys = keysOfElement(head, name, score);
-    const count = rankOf(elements, head, keys.at(-1) ?? NO_TEXT, reverse);
+    const count = rankOf(orderIn(this.#collections, head, "rank"), head, operation, score);
     const items = [{ name: textOf(name), value: "", score }];
     return { kind: "elements", length, count, items, isMore: false };
   }
@@ -168,7 +167,7 @@ export class CollectionOperations {
       const items = isByName && isAnswered ? pick.names.map(() => undefined) : [];
       return { kind: "elements", length: 0, count: 0, items, isMore: false };
     }
-    const wanted = isByName ? pick.names.length : countPicked(elements, head, pick);
+    const wanted = isByName ? pick.names.length : countPicked(this.#collections, head, pick);
     const isEmptied = isDropped(head, pick, wanted, this.#allowance.limits);
     if (isEmptied && !isAnswered) {
       this.#drop(key, revision, moment);
@@ -188,7 +187,7 @@ export class CollectionOperations {
     let isCut = false;
     let nameBytes = 0;
     visitPicked(
-      elements,
+      this.#collections,
       head,
       pick,
       this.#allowance.limits,

@@ -11,7 +11,12 @@ import type {
   RankOperation,
 } from "../../2-commands/command/collection-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
-import { elementByScore, elementOf } from "../formats/element.ts";
+import {
+  type ElementRecord,
+  elementByScore,
+  elementOf,
+  keysOfElement,
+} from "../formats/element.ts";
 import {
   boundOfScore,
   keyBehind,
@@ -19,14 +24,19 @@ import {
   type Order,
   rangeFrom,
   rangeOfCollection,
+  withWholeName,
 } from "../formats/element-key.ts";
 import { type Head, recordsPerElement } from "../formats/head.ts";
 import type { CommandLimits } from "../limits/limits.ts";
 import { BLANK_ELEMENT } from "../limits/result-room.ts";
+import type { Collections } from "./collections.ts";
 import { drawRanks } from "./draw.ts";
+import { type ElementOrder, LongNames } from "./long-names.ts";
 
 type Drawn = Extract<ElementPick<ByteRange>, { readonly by: "random" }>;
 type Elements = Pick<RecordStore, "count" | "find" | "isUncounted" | "nth" | "scan">;
+
+type Stored = Pick<Collections, "elements" | "hasWholeNameOrder">;
 
 /** A contiguous range of elements. */
 interface Span {
@@ -42,7 +52,7 @@ type Visit = (element: Element | undefined) => boolean;
 
 /** Visits copies of the picked elements. Passes undefined for a name that does not exist. */
 export function visitPicked(
-  elements: Elements,
+  stored: Stored,
   head: Head,
   pick: ElementPick<ByteRange>,
   limits: CommandLimits,
@@ -50,7 +60,8 @@ export function visitPicked(
   visit: Visit,
 ): void {
   const { id } = head;
-  const copy = (record: StoredRecord): Element =>
+  const { elements } = stored;
+  const copy = (record: ElementRecord): Element =>
     copied === "nothing" ? BLANK_ELEMENT : elementOf(elements, head, record, copied === "all");
   if (pick.by === "name") {
     for (const name of pick.names) {
@@ -69,11 +80,27 @@ export function visitPicked(
     }
     return;
   }
-  const span = spanOf(head, pick.by === "random" ? ALL : pick);
-  const isByScore = span.order === "score";
-  visitSpan(elements, span, (record) =>
+  const order = orderIn(stored, head, pick.by);
+  const span = spanOf(head, pick.by === "random" ? ALL : pick, order);
+  const isByScore = span.order === "score" && !(order.hasWholeNames && copied === "nothing");
+  visitSpan(order, span, (record) =>
     visit(isByScore ? elementByScore(elements, id, record, copied !== "nothing") : copy(record)),
   );
+}
+
+/** Whether the result depends on the order of long names. A scan and a draw promise no order. */
+export function needsWholeNames(head: Head, by: ElementPick<ByteRange>["by"]): boolean {
+  return head.kind === "sorted-set" && (by === "rank" || by === "score" || by === "lex");
+}
+
+export function orderIn(
+  stored: Stored,
+  head: Head,
+  by: ElementPick<ByteRange>["by"],
+): ElementOrder {
+  const { elements, hasWholeNameOrder } = stored;
+  if (!hasWholeNameOrder || !needsWholeNames(head, by)) return elements;
+  return new LongNames(head.id, () => elements, elements);
 }
 
 /** On an engine, one lookup by name takes as long as comparing this many items of a list. */
@@ -159,8 +186,13 @@ function finderOf(
 }
 
 /** Returns how many elements are picked; for names, how many of them exist. */
-export function countPicked(
-  elements: Pick<Elements, "count" | "find">,
+export function countPicked(stored: Stored, head: Head, pick: ElementPick<ByteRange>): number {
+  return countInOrder(stored.elements, orderIn(stored, head, pick.by), head, pick);
+}
+
+export function countInOrder(
+  elements: Pick<Elements, "find">,
+  order: Pick<ElementOrder, "count" | "hasWholeNames">,
   head: Head,
   pick: ElementPick<ByteRange>,
 ): number {
@@ -171,10 +203,10 @@ export function countPicked(
     case "random":
       return pick.isDistinct ? Math.min(pick.count, head.length) : pick.count;
     case "rank":
-      return spanOf(head, pick).count;
+      return spanOf(head, pick, order).count;
     default: {
-      const { range, offset, count } = spanOf(head, pick);
-      return count === 0 ? 0 : Math.max(0, Math.min(elements.count(range) - offset, count));
+      const { range, offset, count } = spanOf(head, pick, order);
+      return count === 0 ? 0 : Math.max(0, Math.min(order.count(range) - offset, count));
     }
   }
 }
@@ -212,20 +244,21 @@ export function itemAt(
 
 /** Returns the rank of an element, which must exist. */
 export function rankOf(
-  elements: Pick<Elements, "count">,
+  order: Pick<ElementOrder, "count" | "hasWholeNames">,
   head: Head,
-  key: ByteRange,
-  reverse: boolean,
+  { name, reverse }: Pick<RankOperation<ByteRange>, "name" | "reverse">,
+  score: number,
 ): number {
+  const key = keysOfElement(head, name, score).at(-1) ?? name;
   const { start } = rangeOfCollection(head.id, orderOf(head));
-  const before = elements.count({ start, end: key });
+  const before = order.count({ start, end: order.hasWholeNames ? withWholeName(key, name) : key });
   return reverse ? head.length - 1 - before : before;
 }
 
 function visitSpan(
-  elements: Elements,
+  elements: ElementOrder,
   { range, offset, count }: Span,
-  visit: (record: StoredRecord) => boolean,
+  visit: (record: ElementRecord) => boolean,
 ): void {
   if (count <= 0) return;
   let rest = range;
@@ -256,6 +289,7 @@ function orNothing(span: Span): Span {
 export function spanOf(
   head: Head,
   pick: Exclude<ElementPick<ByteRange>, { readonly by: "name" | "random" }>,
+  { hasWholeNames }: Pick<ElementOrder, "hasWholeNames">,
 ): Span {
   const { id, length } = head;
   switch (pick.by) {
@@ -282,8 +316,10 @@ export function spanOf(
     case "lex": {
       const { min, max, isMinOpen, isMaxOpen, reverse, offset, limit } = pick;
       const { start: first, end: last } = rangeOfCollection(id, "name");
-      const start = min === undefined ? first : boundOfName(keyByName(id, min), isMinOpen);
-      const end = max === undefined ? last : boundOfName(keyByName(id, max), !isMaxOpen);
+      const keyOf = (name: ByteRange): ByteRange =>
+        hasWholeNames ? withWholeName(keyByName(id, name), name) : keyByName(id, name);
+      const start = min === undefined ? first : boundOfName(keyOf(min), isMinOpen);
+      const end = max === undefined ? last : boundOfName(keyOf(max), !isMaxOpen);
       const range = { start, end, reverse };
       return orNothing({ order: "name", range, offset, count: limit });
     }

@@ -73,7 +73,7 @@ function bytesBetween(
   let bytes = 0;
   if (from === to) return bytes;
   const pick = { by: "rank", first: from, last: to - 1, reverse: false } as const;
-  visitPicked(elements, head, pick, limits, "all", (item) => {
+  visitPicked({ elements, hasWholeNameOrder: false }, head, pick, limits, "all", (item) => {
     bytes += item?.value.length ?? 0;
     return bytes <= movedBytesMax(limits);
   });

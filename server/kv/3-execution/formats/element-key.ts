@@ -49,7 +49,7 @@ const ORDER_AT = COLLECTION_PREFIX_BYTES;
 const SCORE_AT = ORDER_AT + 1;
 const SCORE_BYTES = 8;
 const GROUP_NUMBER_BYTES = 4;
-const NAME_BYTES_MAX = 900;
+export const NAME_BYTES_MAX = 900;
 const ORDERS = { name: 1, score: 2, group: 3, work: 4, deadline: 5 } as const;
 const BEHIND_ORDERS = 6;
 
@@ -161,6 +161,13 @@ export function keyByScore(id: CollectionId, score: number, name: ByteRange): By
   writeScore(key.bytes, key.from + SCORE_AT, score);
   writeName(key.bytes, key.from + SCORE_AT + SCORE_BYTES, name);
   return key;
+}
+
+/** Returns the key that a member has in a view with whole names (collections/long-names.ts). */
+export function withWholeName(key: ByteRange, name: ByteRange): ByteRange {
+  if (!isLongName(name)) return key;
+  const start = key.bytes.subarray(key.from, nameInKey(key).from);
+  return wholeOf(Buffer.concat([start, name.bytes.subarray(name.from, name.to)]));
 }
 
 /** Returns the position before all elements with this score, or after them if `isBehind`. */

@@ -51,13 +51,15 @@ export function valueOfElement(
   return wholeOf(whole);
 }
 
+export type ElementRecord = Pick<StoredRecord, "key" | "type" | "valueBytes">;
+
 interface Parts {
   readonly name: ByteRange;
   readonly value: ByteRange;
 }
 
 /** Reads a record that is ordered by name. */
-export function partsOf({ key, valueBytes, type }: StoredRecord): Parts {
+export function partsOf({ key, valueBytes, type }: ElementRecord): Parts {
   if (type !== "text") return { name: nameInKey(key), value: valueBytes };
   const { bytes, from, to } = valueBytes;
   const nameAt = from + LENGTH_BYTES;
@@ -66,11 +68,11 @@ export function partsOf({ key, valueBytes, type }: StoredRecord): Parts {
 }
 
 /** Like `partsOf(record).value`, but spares the store the work of assembling the key. */
-export function valueIn(record: StoredRecord): ByteRange {
+export function valueIn(record: ElementRecord): ByteRange {
   return record.type === "text" ? partsOf(record).value : record.valueBytes;
 }
 
-export function scoreOf(record: StoredRecord): number {
+export function scoreOf(record: ElementRecord): number {
   const { bytes, from } = valueIn(record);
   return scoreAt(bytes, from);
 }
@@ -79,7 +81,7 @@ export function scoreOf(record: StoredRecord): number {
 export function elementOf(
   elements: Pick<RecordView, "find">,
   head: Head,
-  record: StoredRecord,
+  record: ElementRecord,
   hasValue: boolean,
 ): Element {
   const { name, value } = partsOf(record);
@@ -104,7 +106,7 @@ export function deadlineOfField(
 export function elementByScore(
   elements: Pick<RecordView, "find">,
   id: CollectionId,
-  { key, type }: StoredRecord,
+  { key, type }: ElementRecord,
   hasLongName = true,
 ): Element {
   const score = scoreInKey(key);

@@ -179,7 +179,7 @@ function countTaken(
   // Looking up an absent name costs about as much as removing an element.
   const each = weightOf(pick, head, limits);
   if (pick.by === "name") return pick.names.length * each;
-  const count = countPicked(collections.elements, head, pick);
+  const count = countPicked(collections, head, pick);
   return isDropped(head, pick, count, limits) ? 0 : count * each;
 }
 
@@ -191,7 +191,7 @@ function bytesTaken(
   const head = collections.headOf(key);
   let bytes = 0;
   if (head === undefined || shows === "count") return bytes;
-  visitPicked(collections.elements, head, pick, limits, shows, (element) => {
+  visitPicked(collections, head, pick, limits, shows, (element) => {
     bytes += ELEMENT_ANSWER_BYTES + (element?.name.length ?? 0) + (element?.value.length ?? 0);
     return bytes <= limits.answerBytesMax;
   });

@@ -4,7 +4,7 @@
  */
 
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
-import type { RecordStore, RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { RecordView } from "../../1-store/records/record-store.ts";
 import type {
   ElementPick,
   ElementsOperation,
@@ -13,12 +13,22 @@ import type {
 import type { ReadStreamOperation } from "../../2-commands/command/stream-operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import { drawAll, numbersFrom } from "../../3-execution/collections/draw.ts";
-import { countPicked, rankOf, spanOf } from "../../3-execution/collections/picked.ts";
+import {
+  type ElementOrder,
+  LongNames,
+  type Ranks,
+} from "../../3-execution/collections/long-names.ts";
+import {
+  countInOrder,
+  needsWholeNames,
+  rankOf,
+  spanOf,
+} from "../../3-execution/collections/picked.ts";
 import {
   deadlineOfField,
+  type ElementRecord,
   elementByScore,
   elementOf,
-  keysOfElement,
   scoreOf,
   valueIn,
 } from "../../3-execution/formats/element.ts";
@@ -39,14 +49,13 @@ import {
   spend,
 } from "./pages.ts";
 
-export type Ranks = Pick<RecordStore, "count" | "isUncounted" | "nth">;
-
 /** The results of `elements` and `ranks` are only valid until the next pause. */
 export interface OpenCollection {
   readonly head: Head;
   readonly limits: Readonly<Record<"cursorPageBytes" | "pageBytes", number>>;
   readonly elements: () => RecordView;
   readonly pausedMs: number;
+  readonly hasWholeNameOrder: boolean;
   readonly ranks: () => Steps<Ranks>;
 }
 
@@ -81,7 +90,7 @@ function absent(operation: Read | RankOperation<ByteRange>): PagedElements {
   return { ...elementsOf(0, 0), items };
 }
 
-type ItemOf = (record: StoredRecord) => Item;
+type ItemOf = (record: ElementRecord) => Item;
 
 /** The items of a list are stored under internal names (3-execution/formats/place.ts). */
 function itemsOf({ head, elements }: OpenCollection, hasValues: boolean): ItemOf {
@@ -89,12 +98,28 @@ function itemsOf({ head, elements }: OpenCollection, hasValues: boolean): ItemOf
   return ({ valueBytes }) => ({ name: "", value: hasValues ? textOf(valueBytes) : "", score: 0 });
 }
 
+/** Returns undefined if the order of the stored keys will do. */
+function longNamesOf(
+  open: OpenCollection,
+  by: Read["pick"]["by"],
+  ranks?: Ranks,
+): ElementOrder | undefined {
+  const isNeeded = open.hasWholeNameOrder && needsWholeNames(open.head, by);
+  return isNeeded ? new LongNames(open.head.id, open.elements, ranks) : undefined;
+}
+
+function* ranksInOrder(
+  open: OpenCollection,
+  by: Read["pick"]["by"],
+): Steps<Omit<ElementOrder, "scan">> {
+  const ranks = yield* open.ranks();
+  return longNamesOf(open, by, ranks) ?? ranks;
+}
+
 function* count(pick: Read["pick"], open: OpenCollection): Steps<number> {
-  const ranks = pick.by === "rank" ? undefined : yield* open.ranks();
+  const order = pick.by === "rank" ? undefined : yield* ranksInOrder(open, pick.by);
   const elements = open.elements();
-  const counted = ranks ?? elements;
-  const find = (key: ByteRange) => elements.find(key);
-  return countPicked({ find, count: (range) => counted.count(range) }, open.head, pick);
+  return countInOrder(elements, order ?? elements, open.head, pick);
 }
 
 function* readRank(
@@ -105,8 +130,7 @@ function* readRank(
   const record = open.elements().find(keyByName(head.id, name));
   if (record === undefined) return elementsOf(head.length, 0);
   const score = head.kind === "sorted-set" ? scoreOf(record) : 0;
-  const key = keysOfElement(head, name, score).at(-1) ?? name;
-  const rank = rankOf(yield* open.ranks(), head, key, reverse);
+  const rank = rankOf(yield* ranksInOrder(open, "rank"), head, { name, reverse }, score);
   return elementsOf(head.length, rank, [{ name: textOf(name), value: "", score }]);
 }
 
@@ -173,16 +197,17 @@ function* readSpan(
   room: Room,
 ): Steps<Result> {
   const { head, elements } = open;
-  const span = spanOf(head, pick);
+  const longNames = longNamesOf(open, pick.by);
+  const span = spanOf(head, pick, longNames ?? {});
   let { range } = span;
   if (span.offset > 0 && span.count > 0) {
-    const first = (yield* open.ranks()).nth(range, span.offset);
+    const first = (yield* ranksInOrder(open, pick.by)).nth(range, span.offset);
     if (first === undefined) return elementsOf(head.length, 0);
     range = rangeFrom(range, first.key);
   }
   const itemOf: ItemOf =
     span.order === "score" ? (record) => elementByScore(elements(), head.id, record) : itemByName;
-  const source = scanOf(elements, range, span.count, itemOf);
+  const source = scanOf<ElementRecord>(() => longNames ?? elements(), range, span.count, itemOf);
   if (pick.by !== "after") return yield* paged(open, source, room, () => count(pick, open));
   const items: Item[] = [];
   const isMore = source(items, { bytes: open.limits.cursorPageBytes });

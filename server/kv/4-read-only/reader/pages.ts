@@ -1,7 +1,7 @@
 /** Reads that can pause, and the pages in which they return the elements of a collection. */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import type { KeyRange, RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { KeyRange, PassOver, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { Element, ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
 import { rangeFrom } from "../../3-execution/formats/element-key.ts";
 
@@ -48,11 +48,13 @@ export function spend(room: Room, item: Item): void {
 }
 
 /** Reads up to `count` items of a range. Skips the records for which `itemOf` returns undefined. */
-export function scanOf(
-  view: () => Pick<RecordView, "scan">,
+export function scanOf<Record extends Pick<StoredRecord, "key"> = StoredRecord>(
+  view: () => {
+    scan(range: KeyRange, visit: (record: Record) => boolean, passOver?: PassOver): void;
+  },
   range: KeyRange,
   count: number,
-  itemOf: (record: StoredRecord) => Item,
+  itemOf: (record: Record) => Item,
 ): Source {
   let rest = range;
   let left = count;
@@ -66,7 +68,7 @@ export function scanOf(
       isFirst = false;
       return !isMore;
     };
-    const visit = (record: StoredRecord): boolean => {
+    const visit = (record: Record): boolean => {
       if (!hasRoom(record)) return false;
       const item = itemOf(record);
       spend(room, item);

@@ -25,12 +25,13 @@ import {
   viewsOf,
 } from "../../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
+import type { Ranks } from "../../3-execution/collections/long-names.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { describe } from "../../3-execution/formats/described.ts";
 import { rangeOfCollection } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn, isOfKind } from "../../3-execution/formats/head.ts";
 import { boundsOfPart, resultOfPart } from "../../3-execution/formats/value-part.ts";
-import { findItem, type OpenCollection, type Ranks, readCollection } from "./collection-reads.ts";
+import { findItem, type OpenCollection, readCollection } from "./collection-reads.ts";
 import { listPage } from "./list-page.ts";
 import { ITEM_BYTES, pagesOf, type ReadResult, type Room, type Steps, scanOf } from "./pages.ts";
 import type { ListPage, ListQuery } from "./reader.ts";
@@ -171,6 +172,7 @@ export class PausableReader {
       limits: this.#limits,
       elements: () => this.#views.elements,
       pausedMs: this.#present().collections.pausedMs,
+      hasWholeNameOrder: this.#present().collections.hasWholeNameOrder,
       ranks: () => this.#ranksOf(key, head),
     };
   }
