@@ -8,6 +8,7 @@ import {
   keyToJsonFields,
   type RecordChange,
   recordToJson,
+  shownCause,
 } from "../../kv/index.ts";
 import { type Format, type Json, valueFields } from "./format.ts";
 
@@ -63,7 +64,8 @@ export class ChangeText {
   #open(format: Format): Json {
     const change = this.#change;
     const key = keyToJsonFields(this.key);
-    if (change.kind === "delete") return [`{"type":"delete","cause":"${change.cause}",${key}`];
+    if (change.kind === "delete")
+      return [`{"type":"delete","cause":"${shownCause(change.cause)}",${key}`];
     const record = change.record.copy();
     const numbers = `"createRevision":${record.createRevision},"version":${record.version}`;
     return [`{"type":"put","cause":"write",${key},`, valueFields(format, record), `,${numbers}`];

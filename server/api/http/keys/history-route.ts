@@ -10,6 +10,7 @@ import {
   type DeletionCause,
   keyToJsonFields,
   principalToJson,
+  shownCause,
 } from "../../../kv/index.ts";
 import type { ClientRead } from "../../due/shown.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -104,6 +105,6 @@ function* versionsToJsonPieces(
 
 function deletionToJson({ key, cause, revision, time, principal }: Deletion): string {
   const when = time === 0 ? "" : `,"time":${time}`;
-  const what = `"type":"deleted","cause":"${cause}","revision":${revision}${when}${principal}`;
+  const what = `"type":"deleted","cause":"${shownCause(cause)}","revision":${revision}${when}${principal}`;
   return `{${keyToJsonFields(key)},${what}}`;
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { Talker } from "../testing/talker.ts";
 
 /** How a key of each type is created with `count` elements, and the event of that write. */
@@ -22,8 +23,11 @@ const TYPES = [
 ] as const;
 
 /** Returns the events of the key `k` that the commands of `change` cause. */
-async function eventsOf(before: string, change: string): Promise<readonly string[]> {
-  const writer = new Talker();
+async function eventsOf(
+  before: string,
+  change: string,
+  writer = new Talker(),
+): Promise<readonly string[]> {
   const write = async (lines: string): Promise<void> =>
     assert.doesNotMatch(await writer.say(`${lines.replaceAll(";", "\r\n")}\r\n`), /^-/mu, lines);
   await write(before);
@@ -39,7 +43,6 @@ for (const { event, create } of TYPES) {
     const changes = [
       `MULTI;DEL k;${create("k", 1)};EXEC`,
       `EVAL "${script}" 0`,
-      "RENAME source k",
       "COPY source k REPLACE",
       ...(event === "set" ? ["SET k 1", "MSET k 1", "BITOP NOT k source"] : []),
       ...(event === "sadd" ? ["SUNIONSTORE k source", "SDIFFSTORE k source"] : []),
@@ -69,3 +72,28 @@ for (const [before, change, events] of [
     assert.deepEqual(await eventsOf(before, change), events);
   });
 }
+
+for (const { event, create } of TYPES) {
+  test(`a key that ${event} has made is renamed and moved with the events of Redis`, async () => {
+    const own = `${create("k", 1)};EXPIRE k 9`;
+    const other = `${create("source", 1)};EXPIRE source 9`;
+    const cases = [
+      [own, "RENAME k new", "rename_from"],
+      [own, "RENAMENX k new", "rename_from"],
+      [own, `EVAL "redis.call('rename','k','new')" 0`, "rename_from"],
+      [own, "MOVE k 1", "move_from"],
+      [`SELECT 1;${own}`, "MOVE k 0", "move_to"],
+      [other, "RENAME source k", "rename_to"],
+      [other, "MULTI;SET a 2;RENAME source k;SET z 2;EXEC", "rename_to"],
+      [other, "MULTI;RENAME source new;SET k 2 EX 8;EXEC", "set,expire"],
+      ...TYPES.map((old) => [`${old.create("k", 2)};${other}`, "RENAME source k", "rename_to"]),
+    ];
+    for (const [before = "", change = "", events] of cases) {
+      assert.equal((await eventsOf(before, change)).join(), events, `${before};${change}`);
+    }
+  });
+}
+
+test("an entry of level 12 renames a key by deleting it", async () => {
+  assert.deepEqual(await eventsOf("SET k 1", "RENAME k new", Talker.at(LEVEL_12)), ["del"]);
+});

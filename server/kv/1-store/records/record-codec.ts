@@ -97,6 +97,8 @@ export function deletionCode(cause: DeletionCause): number {
       return 66;
     case "evicted":
       return 67;
+    case "renamed":
+      return 68;
     default:
       return unreachable(cause);
   }
@@ -107,6 +109,7 @@ const DELETION_CAUSES: readonly (DeletionCause | undefined)[] = [
   "expired",
   "lease",
   "evicted",
+  "renamed",
 ];
 
 export function deletionCauseOf(code: number): DeletionCause | undefined {

@@ -9,8 +9,13 @@ export type ValueType = "json" | "text" | "binary";
 /** What a key can have instead of a value. */
 export type CollectionKind = "hash" | "set" | "sorted-set" | "list" | "stream";
 
-/** Why a key was deleted: by a command, by its own deadline, or with its lease. */
-export type DeletionCause = "write" | "expired" | "lease" | "evicted";
+/** Why a key was deleted: by a command, its deadline, its lease, an eviction or a new name. */
+export type DeletionCause = "write" | "expired" | "lease" | "evicted" | "renamed";
+
+/** HTTP shows a renamed key as one that a write has deleted. */
+export function shownCause(cause: DeletionCause): Exclude<DeletionCause, "renamed"> {
+  return cause === "renamed" ? "write" : cause;
+}
 
 /**
  * Keys and values are latin1 strings with one character per byte, so that `<` is byte order and a

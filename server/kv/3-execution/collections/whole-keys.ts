@@ -78,6 +78,7 @@ export class WholeKeys {
     { kind, key, to }: CopyOperation<ByteRange>,
     source: StoredRecord,
     stamp: Stamp,
+    renaming: Removal,
   ): OperationResult {
     const { revision, ...author } = stamp;
     const { expiresAt } = source;
@@ -91,7 +92,7 @@ export class WholeKeys {
     if (!this.remove(to, revision, by) && records.find(to) !== undefined) {
       records.remove(to, revision, by);
     }
-    if (kind === "rename") this.#collections.remove(key, revision, by);
+    if (kind === "rename") this.#collections.remove(key, revision, renaming);
     const id = kind === "rename" ? head.id : this.#copyElements(head, revision);
     const written = { revision, lease: 0, expiresAt, ...author };
     const copied = this.#collections.put(to, { ...head, id }, { type: "binary", ...written });

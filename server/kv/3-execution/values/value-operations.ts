@@ -331,17 +331,23 @@ export class ValueOperations {
     const isTaken = target.current !== undefined || target.head !== undefined;
     if (isTaken && !isReplacing) return this.#conditionFailed(target, false);
     const { wallMs: time, author: principal } = this.#moment;
+    const cause = this.#store.features.hasRenamedCause ? "renamed" : "write";
     if (head !== undefined) {
       if (kind === "copy") {
         // The meter counts both searches, so their number is part of the meaning of the log.
         this.#left.elements -= recordsOf(this.#collections.headOf(key));
         this.#left.writtenBytes -= this.#collections.headOf(key)?.bytes ?? 0;
       }
-      return this.#whole.copy(operation, head, { revision, time, principal });
+      return this.#whole.copy(
+        operation,
+        head,
+        { revision, time, principal },
+        { cause, time, principal },
+      );
     }
     if (source === undefined) return NO_SUCH_KEY;
     this.#whole.remove(to, revision, this.#removal());
-    if (kind === "rename") this.#remove(key, revision);
+    if (kind === "rename") this.#records.remove(key, revision, { cause, time, principal });
     const { value, type, expiresAt } = source;
     // A lease has a limited number of keys, so a renamed key keeps its lease, and a copy has none.
     const lease = kind === "rename" ? source.lease : 0;
