@@ -151,7 +151,7 @@ const FAULTS: readonly Fault[] = [
     disconnects: [],
     cause: async ({ two }) => {
       await sendUncertain(two, "MULTI\r\nSET a publish\r\nEXEC");
-      await sendUncertain(two, `EVAL "redis.call('set','a','1')" 0`);
+      await sendUncertain(two, "MULTI\r\nSET a 1\r\nSUNIONSTORE b c\r\nEXEC");
       await settle(two);
     },
   },

@@ -20,6 +20,7 @@ import { beginsLikeToken, isToken } from "../../access/token.ts";
 import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, stringOf, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
+import type { Channels } from "../channels/channels.ts";
 import type { GapListener } from "../channels/other-nodes.ts";
 import { mayUseChannels, readsFrom, SUBSCRIBING } from "../channels/rights.ts";
 import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
@@ -67,6 +68,7 @@ export interface AccountParts extends LargeReadParts {
   readonly waiting: Waiting;
   /** The places of subscribed connections, if they are limited. */
   readonly watches?: Places | undefined;
+  readonly channels: Channels;
   readonly gaps?: Pick<GapListener, "uncertain"> | undefined;
   readonly written?: WrittenKeys | undefined;
   readonly valueBytesMax: () => number;
@@ -118,6 +120,7 @@ export class Accounts {
       touchesKeys,
       lookups: this.lookups,
       time: this.time,
+      channels: this.parts.channels,
       gaps: this.parts.gaps,
     });
   }

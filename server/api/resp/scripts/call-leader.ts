@@ -5,6 +5,10 @@ import { TextSet } from "../../../platform/text-map.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
+import type { Channels } from "../channels/channels.ts";
+import type { GapListener } from "../channels/other-nodes.ts";
+import { sendMessagesIn } from "../channels/outbox.ts";
+import { isPublishing } from "../channels/starting.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
@@ -40,11 +44,13 @@ export function isCalling(action: Action): action is LeaderCall | CallTransactio
   return action.kind === "call" || action.kind === "call-transaction";
 }
 
-interface CallParts {
+export interface CallParts {
   readonly store: Pick<Store, "submit" | "reader">;
   readonly valueBytesMax: () => number;
   readonly written: WrittenKeys | undefined;
   readonly limits: RespLimits;
+  readonly channels: Channels;
+  readonly gaps?: Pick<GapListener, "uncertain"> | undefined;
 }
 
 /** `run` has only calls, and actions with an immediate reply. */
@@ -59,6 +65,7 @@ export function callLeader(
   const units = calls.map(unitOf);
   // A transaction without scripts has no texts.
   const texts = calls.find((call) => call.texts !== undefined)?.texts;
+  const wantsMessages = parts.channels.others.isConnected;
   const ask = (isLastTry: boolean): void => {
     const text = encodeCallText({
       protocol: reply.protocol,
@@ -68,6 +75,7 @@ export function callLeader(
         : calls.filter(isLoading).flatMap(({ sent }) => sent),
       units,
       wantsKeys: written !== undefined,
+      wantsMessages,
       wantsChanges: calls[0]?.onChanged !== undefined,
       isSuspect: calls.some((call) => suspects.has(call)),
       valueBytesMax: carriedLimitOf(parts.valueBytesMax(), store.reader),
@@ -80,11 +88,16 @@ export function callLeader(
         if (!isSecond) return ask(isLastTry);
       }
       const answers = answersOf(outcome);
+      if (answers === UNKNOWN && wantsMessages && units.some(mayPublish)) parts.gaps?.uncertain();
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
       else done(answerAll(run, answers, reply, parts));
     });
   };
   ask(false);
+}
+
+function mayPublish(unit: Unit): boolean {
+  return hasScripts(unit) || unit.commands.some(isPublishing);
 }
 
 function unitOf(action: LeaderCall | CallTransaction): Unit {
@@ -162,7 +175,7 @@ function answerAll(
   run: readonly Short[],
   answers: readonly ByteString[] | ByteString,
   reply: Reply,
-  { written, limits }: CallParts,
+  { written, limits, channels }: CallParts,
 ): number {
   let answered = 0;
   let at = 0;
@@ -172,7 +185,8 @@ function answerAll(
     else {
       const answer = answers[at];
       if (answer === undefined) return answered;
-      const { keys, text } = partsOfAnswer(withoutChanges(action, answer));
+      const { keys, text: withMessages } = partsOfAnswer(withoutChanges(action, answer));
+      const text = sendMessagesIn(withMessages, channels);
       written?.set(action, keys);
       if (action.kind !== "call-transaction") reply.whole(text);
       else if (EXECUTED.test(text)) answerExecuted(action, text, reply, limits);

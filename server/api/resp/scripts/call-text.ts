@@ -32,6 +32,8 @@ export interface CallText {
   readonly wantsKeys: boolean;
   /** For NOLOOP: each answer begins with the keys that it changed. */
   readonly wantsChanges?: boolean;
+  /** The node sends the messages. A leader of release 1.1.0 ignores this, and sends them itself. */
+  readonly wantsMessages?: boolean;
   /** The scripts may have hung a leader, so their time is short. */
   readonly isSuspect?: boolean;
   /** The node's limit on a value, if it is below that of the log. It follows as a further word. */
@@ -42,6 +44,8 @@ export interface CallText {
 const KEYS = "K";
 /** The same for a line with the changed keys, which comes first. */
 const CHANGES = "C";
+/** Among the wishes of a call, it stands between the two others. */
+const MESSAGES = "M";
 /** Begins the second word of a call whose scripts may have hung a leader. */
 const SUSPECT = "S";
 const ZERO = "0".charCodeAt(0);
@@ -93,7 +97,10 @@ export function encodeCallText(call: CallText): ByteString {
       for (const word of command) words.push(word);
     }
   }
-  const wishes = (wantsKeys ? KEYS : "") + (call.wantsChanges === true ? CHANGES : "");
+  const wishes =
+    (wantsKeys ? KEYS : "") +
+    (call.wantsMessages === true ? MESSAGES : "") +
+    (call.wantsChanges === true ? CHANGES : "");
   if (valueBytesMax !== undefined) words.push(wishes, String(valueBytesMax));
   else if (wishes !== "") words.push(wishes);
   return `${words.map(({ length }) => length).join()},;${words.join("")}`;
@@ -160,6 +167,7 @@ export function decodeCallText(text: ByteString): CallText {
     scripts,
     units,
     wantsKeys: wishes.startsWith(KEYS),
+    wantsMessages: wishes.includes(MESSAGES),
   } as const;
   const call = wishes.endsWith(CHANGES) ? { ...plain, wantsChanges: true } : plain;
   return digitAt < bodyAt - 1 ? { ...call, valueBytesMax: Number(word()) } : call;
