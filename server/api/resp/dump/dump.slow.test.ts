@@ -169,3 +169,27 @@ test("a payload may be longer than a value", async () => {
     /cannot store a string of more/u,
   );
 });
+
+test("A stream with a size that Redis 8.8 encodes anew has that form, and that version", async () => {
+  const talker = new Talker();
+  for (const [size, behind, version] of [
+    [16_377, "\x7f\xfe", 10],
+    [16_378, "\x7f\xff", 14],
+    [16_379, "\x01\x80\x80", 10],
+  ] as const) {
+    for (const entry of [
+      ["f", "x".repeat(size)],
+      ["x".repeat(size), "v"],
+    ]) {
+      await talker.command("DEL", "s", "copy");
+      await talker.command("XADD", "s", "1", ...entry);
+      const reply = await talker.command("DUMP", "s");
+      const payload = reply.slice(reply.indexOf("\n") + 1, -2);
+      assert.ok(payload.includes("x".repeat(size) + behind), `${size}`);
+      assert.equal(payload.charCodeAt(payload.length - 10), version);
+      assert.equal(await talker.command("RESTORE", "copy", "0", payload), "+OK\r\n");
+      const read = (key: string) => talker.command("XRANGE", key, "-", "+");
+      assert.equal(await read("copy"), await read("s"));
+    }
+  }
+});

@@ -24,9 +24,11 @@ import { collect, type Items, pagesIn, sizeOf } from "../execution/steps.ts";
 import { LAST_ID, ZERO_ID } from "../streams/ids.ts";
 import {
   double,
+  hasNewSize,
   length,
   listpack,
   littleEndian,
+  NEW_SIZES_VERSION,
   type PlainType,
   payloadOf,
   string,
@@ -64,7 +66,7 @@ export function dump([key = ""]: readonly ByteString[], { node }: Session): Acti
       if (kind === "string") yield* value.string();
       else if (kind === "hash") type = yield* value.hash(node.clockOffset.between(node.clocks));
       else yield* kind === "stream" ? value.stream() : value.elements(kind);
-      const payload = yield* payloadOf(type, value.chunks);
+      const payload = yield* payloadOf(type, value.chunks, value.versionMin);
       return (reply) => reply.bulk(payload);
     },
   };
@@ -73,6 +75,7 @@ export function dump([key = ""]: readonly ByteString[], { node }: Session): Acti
 /** If a read finds nothing, the command has read too much, and its reply is an error. */
 class ValueWriter {
   readonly chunks: ByteString[] = [];
+  versionMin = 0;
   readonly #key: ByteString;
   readonly #readMore: ReadMore;
   /** Converts cluster time to wall-clock time. */
@@ -126,7 +129,7 @@ class ValueWriter {
     for (const page of pagesIn(found)) {
       const entries = present(page);
       for (let at = 0; at < entries.length; at += ENTRIES_PER_LISTPACK) {
-        yield this.#add(entriesOf(entries.slice(at, at + ENTRIES_PER_LISTPACK)));
+        yield this.#add(this.#listpackOf(entries.slice(at, at + ENTRIES_PER_LISTPACK)));
       }
     }
     this.chunks[0] = length(this.chunks.length - 1);
@@ -137,6 +140,13 @@ class ValueWriter {
     const groups = yield* this.#part({ part: "groups" });
     this.#add(length(sizeOf(found)) + ids + length(added) + length(groups.length));
     for (const group of groups) yield* this.#group(group);
+  }
+
+  #listpackOf(entries: readonly Element[]): ByteString {
+    const { base, items } = itemsOf(entries);
+    const isNew = items.some((item) => typeof item === "string" && hasNewSize(item));
+    if (isNew) this.versionMin = NEW_SIZES_VERSION;
+    return string(base) + string(listpack(items));
   }
 
   *#group({ name: group, value }: Element): Steps {
@@ -206,8 +216,8 @@ function idOf(id: ByteString): ByteString {
   return halvesOf(id).map(length).join("");
 }
 
-/** The id of the first entry, and a listpack whose entries count from it and share no names. */
-function entriesOf(entries: readonly Element[]): ByteString {
+/** The id of the first entry, and the items of entries that count from it and share no names. */
+function itemsOf(entries: readonly Element[]) {
   const base = entries[0]?.name ?? ZERO_ID;
   const [baseMs, baseSequence] = halvesOf(base);
   const items = entries.flatMap(({ name, value }) => {
@@ -216,5 +226,5 @@ function entriesOf(entries: readonly Element[]): ByteString {
     const head = [0n, ms - baseMs, sequence - baseSequence, BigInt(texts.length / 2)];
     return [...head, ...texts, BigInt(head.length + texts.length)];
   });
-  return string(base) + string(listpack([BigInt(entries.length), 0n, 0n, 0n, ...items]));
+  return { base, items: [BigInt(entries.length), 0n, 0n, 0n, ...items] };
 }
