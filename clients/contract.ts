@@ -88,6 +88,8 @@ export const LIMITS = {
   databases: 16,
   /** A hundred years. */
   ttlMsMax: 100 * 365 * 24 * 60 * 60 * 1000,
+  /** The `ttlMs` of a key may be as long as Redis clients can make it: 35,000 years. */
+  keyTtlMsMax: 2 ** 50,
   /** The limit for one call. A client that asks again at once keeps its place. */
   lockWaitMsMax: 60 * 60 * 1000,
 } as const;

@@ -59,7 +59,7 @@ test("a field keeps its date, and a hash of past fields is left out", async () =
   );
 });
 
-test("a key that is empty, too long, too long-lived or in database 16 cannot be stored", async () => {
+test("a key that is empty, too long or in database 16 cannot be stored, unlike a long-lived one", async () => {
   const keys = [
     `\0\0\x01v`,
     `\0\x80\0\0\x40\x01${"k".repeat(16_385)}\x01v`,
@@ -70,10 +70,10 @@ test("a key that is empty, too long, too long-lived or in database 16 cannot be 
   });
   assert.deepEqual(
     recordsOf(items).map(({ key }) => key),
-    ["a"],
+    ["t", "a"],
   );
   const why = items.flatMap(({ unsupported }) => unsupported ?? []).join();
-  assert.match(why, /of 0 bytes.*of 16385 bytes.*hundred years.*"b" in database 16/u);
+  assert.match(why, /of 0 bytes.*of 16385 bytes.*"b" in database 16/u);
 });
 
 test("a key keeps its database, unless one database is chosen", async () => {

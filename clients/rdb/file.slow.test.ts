@@ -172,3 +172,11 @@ test("a snapshot with a changed byte is refused, and causes no other error", () 
     }
   }
 });
+
+test("the notes of Redis Enterprise are passed over, also between an expiry and its key", () => {
+  const note = "\x6b\x40\x50";
+  const body = `${note}\0\x01a\x03one\xfd\x01\0\0\0${note}\0\x01b\x03two`;
+  const file = Buffer.from(`REDIS0011${body}\xff${"\0".repeat(8)}`, "latin1");
+  const keys = { "string a": ["one"], "string b": ["until 1000", "two"] };
+  for (const chunkBytes of [1, file.length]) assert.deepEqual(decode(file, 0, chunkBytes), keys);
+});

@@ -29,6 +29,8 @@ export class AppendOnlyError extends RdbError {}
 
 /** Value types are at most this number; higher codes have other meanings. */
 const TYPE_LAST = 0x7f;
+/** Redis Enterprise notes the memory of the next key, with a code that is among the types. */
+const MEMORY_NOTE = 107;
 const TEMPLATE = 0xf2;
 /** What modules have attached to the next key, since Redis 8.6. */
 const KEY_NOTES = 0xf3;
@@ -76,6 +78,7 @@ export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
     } else if (code === MODULE_DATA) yield* passOverModule(source);
     else if (code === TEMPLATE && isOfRedis) templates.set(...(yield* templateIn(source)));
     else if (code === KEY_NOTES && isOfRedis) yield* passOverKeyNotes(source);
+    else if (code === MEMORY_NOTE) yield* source.whole(() => source.length());
     else if (code > TYPE_LAST) yield* source.whole(() => passOverNote(code, source));
     else {
       const key = yield* source.whole(string);

@@ -70,7 +70,7 @@ const condition = z.union([
     .describe("Whether nothing from start up to and excluding end was written since."),
 ]);
 
-const ttlMs = z.int().min(1).max(LIMITS.ttlMsMax);
+const ttlMs = z.int().min(1).max(LIMITS.keyTtlMsMax);
 
 const collections = z.boolean().optional().describe("Also remove a queue or another collection.");
 const put = {
