@@ -66,7 +66,7 @@ need_etcd() {
   [ -n "${ETCD:-}" ] || from_go etcd go.etcd.io/etcd/server/v3 go.etcd.io/etcd/server/v3 v3.6.17
 }
 
-# Replies are compared with those of the version that nodes report, whichever the machine has.
+# Replies are compared with those of one version, whichever the machine has.
 need_redis() { from_conda redis-server redis-server; }
 
 # That version has no fields that expire.

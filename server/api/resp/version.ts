@@ -1,2 +1,2 @@
 /** The version of Redis whose protocol and commands are supported. */
-export const REDIS_VERSION = "7.2.11";
+export const REDIS_VERSION = "7.4.0";

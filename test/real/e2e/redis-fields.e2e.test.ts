@@ -8,8 +8,6 @@ import { inNode, inPython, type LibraryProgram } from "../support/redis/librarie
 
 const drizzle = inNode("drizzle.mjs", "drizzle-orm");
 const om = inPython("om.py", "redis_om");
-/** Redis OM uses deadlines only from this version on. */
-const FLAGS = [...STEADY_LEADER, "--reported-versions", "redis=7.4.0"];
 
 async function outputOf({ command }: LibraryProgram, address: string): Promise<string> {
   const [file = "", ...words] = [...command, address];
@@ -17,7 +15,7 @@ async function outputOf({ command }: LibraryProgram, address: string): Promise<s
 }
 
 test("libraries let the fields of hashes expire, at a follower", async (context) => {
-  await withCluster({ nodes: 3, flags: FLAGS }, async (cluster) => {
+  await withCluster({ nodes: 3, flags: STEADY_LEADER }, async (cluster) => {
     const follower = ((await cluster.settled(PATIENCE_MS)).nodeId % 3) + 1;
     await context.test("Drizzle's query cache", { skip: drizzle.skip }, async () => {
       const output = await outputOf(drizzle, `${cluster.urlOf(follower)}/v1/redis`);

@@ -6,12 +6,12 @@ import { createNode } from "../../../server/node/embed/node/create-node.ts";
 import { withCluster } from "../support/cluster-process.ts";
 
 const CASES = [
-  { given: {}, redis: "7.2.11", etcd: "3.5.37", etcdcluster: "3.5.0" },
+  { given: {}, redis: "7.4.0", etcd: "3.6.17", etcdcluster: "3.6.0" },
   {
-    given: { reportedVersions: "redis=7.4.0,etcd=3.6.2" },
-    redis: "7.4.0",
-    etcd: "3.6.2",
-    etcdcluster: "3.6.0",
+    given: { reportedVersions: "redis=8.0.0,etcd=3.7.2" },
+    redis: "8.0.0",
+    etcd: "3.7.2",
+    etcdcluster: "3.7.0",
   },
 ] as const;
 

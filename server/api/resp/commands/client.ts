@@ -18,9 +18,10 @@ const ON_OR_OFF = /^(?:on|off)$/iu;
 function describe(client: ClientInfo, nowMs: number): string {
   const age = Math.floor((nowMs - client.sinceMs) / 1_000);
   const { id, address, localAddress, name, library, libraryVersion, database = 0 } = client;
+  const watched = client.session?.transaction.watchedCount ?? 0;
   return (
     `id=${id} addr=${address} laddr=${localAddress} name=${name} age=${age} db=${database} ` +
-    `lib-name=${library} lib-ver=${libraryVersion}`
+    `watch=${watched} lib-name=${library} lib-ver=${libraryVersion}`
   );
 }
 
@@ -65,7 +66,9 @@ function filterOf(options: readonly ByteString[], nowMs: number): Filter | Actio
       tests.push(({ id }) => id === number);
     } else if (name === "ADDR") tests.push(({ address }) => address === value);
     else if (name === "LADDR") tests.push(({ localAddress }) => localAddress === value);
-    else if (name === "MAXAGE" && number !== undefined) {
+    else if (name === "MAXAGE") {
+      if (number === undefined) return fail("ERR maxage is not an integer or out of range");
+      if (number < 1) return fail("ERR maxage should be greater than 0");
       tests.push(({ sinceMs }) => nowMs - sinceMs >= number * 1_000);
     } else if (name === "TYPE") {
       const type = value.toLowerCase();

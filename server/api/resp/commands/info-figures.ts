@@ -4,7 +4,9 @@
  */
 import { machine, release, totalmem, type } from "node:os";
 import { heapUsage, residentBytes } from "../../../platform/process-memory.ts";
+import { TextSet } from "../../../platform/text-map.ts";
 import type { Names } from "../channels/names.ts";
+import type { Session } from "../connection/session.ts";
 import type { Traffic } from "../connection/traffic.ts";
 import type { TrackingTable } from "../tracking/tracking-table.ts";
 
@@ -20,7 +22,8 @@ export interface Figures {
   /** The subscriptions at this node. */
   readonly channels: Pick<Names, "of">;
   readonly tracked: TrackingTable["counts"];
-  readonly trackingClients: number;
+  readonly evictedScripts: number;
+  readonly sessions: readonly Pick<Session, "subscriptions" | "tracking" | "transaction">[];
 }
 
 /** There are no functions, Redis replicas, append-only buffers or defragmentation. */
@@ -57,6 +60,17 @@ export function serverFigures({ port }: Figures, wallTimeMs: number): Section {
   };
 }
 
+export function clientFigures({ sessions }: Figures): Section {
+  const watching = sessions.filter(({ transaction }) => transaction.isWatching);
+  const watched = new TextSet(watching.flatMap(({ transaction }) => [...transaction.watchedKeys]));
+  return {
+    tracking_clients: sessions.filter(({ tracking }) => tracking !== undefined).length,
+    pubsub_clients: sessions.filter(({ subscriptions }) => subscriptions.size > 0).length,
+    watching_clients: watching.length,
+    total_watched_keys: watched.size,
+  };
+}
+
 /** As in Redis, fragmentation compares the resident memory with all that is allocated. */
 export function memoryFigures({ scripts }: Figures): Section {
   const rss = residentBytes();
@@ -76,7 +90,8 @@ export function memoryFigures({ scripts }: Figures): Section {
   };
 }
 
-export function statsFigures({ traffic, lastSecond, channels, tracked }: Figures): Section {
+export function statsFigures(figures: Figures): Section {
+  const { traffic, lastSecond, channels, tracked } = figures;
   return {
     instantaneous_ops_per_sec: lastSecond.commands,
     total_net_input_bytes: traffic.inputBytes,
@@ -85,6 +100,7 @@ export function statsFigures({ traffic, lastSecond, channels, tracked }: Figures
     instantaneous_output_kbps: (lastSecond.outputBytes / 1_024).toFixed(2),
     rejected_connections: traffic.rejectedConnections,
     evicted_clients: traffic.cutOffConnections,
+    evicted_scripts: figures.evictedScripts,
     pubsub_channels: channels.of("channel").size,
     pubsub_patterns: channels.of("pattern").size,
     pubsubshard_channels: channels.of("shard").size,

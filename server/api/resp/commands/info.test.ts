@@ -12,7 +12,7 @@ import { infoText } from "./info.ts";
 
 const FACTS = {
   version: "1.2.3",
-  redisVersion: "7.2.11",
+  redisVersion: "7.4.0",
   clients: 2,
   clientsMax: 100,
   blocked: 0,
@@ -26,7 +26,8 @@ const FACTS = {
   scripts: 0,
   channels: new Names(),
   tracked: { keys: 0, items: 0, prefixes: 0 },
-  trackingClients: 0,
+  evictedScripts: 0,
+  sessions: [],
 };
 
 /** Parses all sections into one table, as libraries do. */

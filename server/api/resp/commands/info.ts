@@ -5,6 +5,7 @@ import type { Gateway } from "../../gateway.ts";
 import { type Meter, policyOf } from "../../insight/index.ts";
 import { REDIS_VERSION } from "../version.ts";
 import {
+  clientFigures,
   type Figures,
   inMebibytes,
   memoryFigures,
@@ -138,7 +139,7 @@ function sectionsOf(
       connected_clients: facts.clients,
       maxclients: facts.clientsMax,
       blocked_clients: facts.blocked,
-      tracking_clients: facts.trackingClients,
+      ...clientFigures(facts),
       cluster_connections: 0,
     },
     memory: {

@@ -33,7 +33,7 @@ export interface ClientInfo {
   /** How often the client has sent SENTINEL SENTINELS. */
   sentinelPolls?: number;
   /** Set by the connection, for the commands that concern other clients. */
-  session?: Pick<Session, "account" | "inbox" | "subscriptions" | "tracking">;
+  session?: Pick<Session, "account" | "inbox" | "subscriptions" | "tracking" | "transaction">;
 }
 
 export type ReplyMode = "on" | "off" | "skip";

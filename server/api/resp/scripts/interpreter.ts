@@ -13,6 +13,7 @@ import { DEFAULT_SETTINGS, type JsonSettings } from "./lua/json-settings.ts";
 import { type HostFunction, Lua, TYPE } from "./lua/lua.ts";
 import { Randomness } from "./lua/mathematics.ts";
 import { MESSAGE_PACK_LIBRARY } from "./lua/message-pack.ts";
+import { OS_LIBRARY } from "./lua/os.ts";
 import { PRELUDE } from "./lua/prelude.ts";
 import { RedisLibrary, type Surroundings } from "./lua/redis-library.ts";
 import { inOneLine, ResultWriter } from "./lua/reply-values.ts";
@@ -42,6 +43,7 @@ export type Ended =
 const LIBRARIES = {
   bit: BIT_LIBRARY,
   cmsgpack: MESSAGE_PACK_LIBRARY,
+  os: OS_LIBRARY,
   struct: STRUCT_LIBRARY,
 } as const;
 const COMPILED_MAX = 1_000;

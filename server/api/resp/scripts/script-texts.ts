@@ -20,6 +20,7 @@ interface Script {
 /** Scripts in the order of their last use. */
 class RecentScripts {
   readonly bySha = new Map<string, Script>();
+  evictions = 0;
   readonly #countMax: number;
   #bytes = 0;
 
@@ -36,6 +37,7 @@ class RecentScripts {
     while (this.bySha.size > this.#countMax || (this.#bytes > bytesMax && this.bySha.size > 1)) {
       const [oldest = script.sha] = this.bySha.keys();
       this.delete(oldest);
+      this.evictions += 1;
     }
   }
 
@@ -53,6 +55,11 @@ export class ScriptTexts {
   #hashedBytes = 0;
   /** The script that was used last. Calls of one script come in a row. */
   #newest: Script | undefined;
+
+  /** Since the last SCRIPT FLUSH. */
+  get evictions(): number {
+    return this.#evaluated.evictions + this.#loaded.evictions;
+  }
 
   /** For EVAL. Returns the hash of the text. */
   add(text: ByteString): string {
