@@ -123,7 +123,7 @@ export const TTL = {
   ttl: duration("ttl", 1, LIMITS.ttlMsMax).describe(
     "Delete the key after this time: `30s`, `5m`, `1h`.",
   ),
-  ttlMs: inMilliseconds(1, LIMITS.ttlMsMax),
+  ttlMs: inMilliseconds(1, LIMITS.keyTtlMsMax),
 } as const;
 
 export const forwardQuery = z.object({ forward: QUERY.forward });
