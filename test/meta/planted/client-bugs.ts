@@ -129,7 +129,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     finders: [testFile("test/conformance/queue-workers.test.ts")],
   },
   {
-    number: 241,
+    number: 243,
     title: "an update writes back a large number that its read has rounded",
     edits: [
       {
