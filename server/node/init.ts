@@ -3,8 +3,9 @@
  * and the admin's token. Existing files are never replaced, because they may be in use.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { NodeFileSystem } from "../../storage/index.ts";
 import { newToken } from "../api/access/token.ts";
 
 const SECRET_BYTES = 32;
@@ -24,7 +25,8 @@ export function runInit(args: readonly string[], write: (text: string) => void):
     write(HELP);
     return isHelp ? 0 : 2;
   }
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const fileSystem = new NodeFileSystem();
+  fileSystem.makeDirectorySync(directory);
   const files = [
     ["peer-secret", randomBytes(SECRET_BYTES).toString("base64url")],
     ["admin-token", newToken()],
@@ -35,5 +37,6 @@ export function runInit(args: readonly string[], write: (text: string) => void):
     if (!isThere) writeFileSync(path, `${secret}\n`, { mode: 0o600, flag: "wx", flush: true });
     write(`${path}${isThere ? " was there, and stays" : ""}\n`);
   }
+  fileSystem.syncDirectorySync(directory);
   return 0;
 }

@@ -1,6 +1,7 @@
 /** The files with secrets that `raft-kv init` and a node create. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -19,6 +20,11 @@ function newDirectory(context: TestContext): string {
 function watchFlushes(context: TestContext): readonly number[] {
   const inodes: number[] = [];
   context.mock.method(fs, "fsyncSync", (file: number) => void inodes.push(fs.fstatSync(file).ino));
+  syncBuiltinESMExports();
+  context.after(() => {
+    context.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
   return inodes;
 }
 
@@ -26,6 +32,9 @@ function assertKept(directory: string, name: string, flushed: readonly number[])
   const { mode, ino } = fs.statSync(join(directory, name));
   assert.ok(flushed.includes(ino), `${name} was not flushed`);
   if (process.platform === "win32") return;
+  for (const folder of [".", "..", "../.."].map((up) => join(directory, up))) {
+    assert.ok(flushed.includes(fs.statSync(folder).ino), `${folder} was not flushed`);
+  }
   assert.equal(mode & 0o777, 0o600, name);
   assert.equal(fs.statSync(directory).mode & 0o777, 0o700);
 }

@@ -8,7 +8,11 @@ import { type TestContext, test } from "node:test";
 import { LocalPlace } from "./local-place.ts";
 
 /** Publishes a backup as if on `platform`, and returns what was flushed. */
-async function flushesOn(context: TestContext, platform: string): Promise<readonly string[]> {
+async function flushesOn(
+  context: TestContext,
+  platform: string,
+  below = "",
+): Promise<readonly string[]> {
   const directory = fs.mkdtempSync(join(tmpdir(), "raft-kv-place-"));
   const flushed: string[] = [];
   const flush = (fd: number) => flushed.push(fs.fstatSync(fd).isFile() ? "file" : "directory");
@@ -27,14 +31,19 @@ async function flushesOn(context: TestContext, platform: string): Promise<readon
     syncBuiltinESMExports();
     fs.rmSync(directory, { recursive: true });
   });
-  const sink = await new LocalPlace(directory).create("today.backup");
+  const sink = await new LocalPlace(join(directory, below)).create("today.backup");
   await sink.publish();
-  assert.deepEqual(fs.readdirSync(directory), ["today.backup"]);
+  assert.deepEqual(fs.readdirSync(join(directory, below)), ["today.backup"]);
   return flushed;
 }
 
 test("a backup is flushed, and then its directory", async (context) => {
   assert.deepEqual(await flushesOn(context, "linux"), ["file", "directory"]);
+});
+
+test("The parent of each folder that a backup creates is flushed, too", async (context) => {
+  const flushed = await flushesOn(context, "linux", "new/backups");
+  assert.deepEqual(flushed, ["directory", "directory", "file", "directory"]);
 });
 
 test("no directory is flushed on Windows, which refuses that", async (context) => {

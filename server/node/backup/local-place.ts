@@ -4,17 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { constants } from "node:fs";
-import {
-  copyFile,
-  type FileHandle,
-  link,
-  mkdir,
-  open,
-  readdir,
-  rename,
-  rm,
-  stat,
-} from "node:fs/promises";
+import { copyFile, type FileHandle, link, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { errnoOf, NodeFileSystem } from "../../../storage/index.ts";
@@ -26,7 +16,6 @@ const PREVIOUS = ".previous";
 /** A running backup writes more often than this: it gives up a node after 15 s without data. */
 const LEFT_MS = 10 * 60 * 1000;
 const PRIVATE_FILE = 0o600;
-const PRIVATE_DIRECTORY = 0o700;
 const LEFTOVER = /\.[\da-f]{8}\.partial$/u;
 const { O_CREAT, O_EXCL, O_WRONLY, O_NOFOLLOW } = constants;
 
@@ -52,7 +41,7 @@ export class LocalPlace implements Place {
   }
 
   async create(name: string): Promise<Sink> {
-    await mkdir(this.#directory, { recursive: true, mode: PRIVATE_DIRECTORY });
+    new NodeFileSystem().makeDirectorySync(this.#directory);
     const path = this.addressOf(name);
     if ((await kindOf(path)) === "directory") throw new Error(`${path} is a directory`);
     const partial = `${path}.${randomBytes(4).toString("hex")}${PARTIAL}`;

@@ -4,8 +4,9 @@
  * machines, a person must create it and copy it to all members.
  */
 import { randomBytes } from "node:crypto";
-import { linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { linkSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { errnoOf, NodeFileSystem } from "../../../../storage/index.ts";
 
 /** Shorter secrets may be words, which can be guessed from a recorded call. */
 const SECRET_CHARACTERS_MIN = 24;
@@ -67,7 +68,8 @@ function made(path: string): string {
  * the first one.
  */
 function makeSecret(path: string): string {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  const fileSystem = new NodeFileSystem();
+  fileSystem.makeDirectorySync(dirname(path));
   const draft = `${path}.${process.pid}-${randomBytes(4).toString("hex")}`;
   const secret = randomBytes(32).toString("base64url");
   writeFileSync(draft, `${secret}\n`, { mode: 0o600, flag: "wx", flush: true });
@@ -78,6 +80,7 @@ function makeSecret(path: string): string {
   } finally {
     rmSync(draft);
   }
+  fileSystem.syncDirectorySync(dirname(path));
   return readFileSync(path, "utf8");
 }
 
@@ -91,5 +94,5 @@ function readOrUndefined(path: string): string | undefined {
 }
 
 function isCode(error: unknown, code: string): boolean {
-  return Object(error).code === code;
+  return errnoOf(error) === code;
 }
