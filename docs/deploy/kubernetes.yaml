@@ -83,6 +83,7 @@ metadata:
 spec:
   serviceName: raft-kv-members
   replicas: 3
+  minReadySeconds: 30
   # No node is ready without a majority, so none may wait for another one to be ready.
   podManagementPolicy: Parallel
   selector:

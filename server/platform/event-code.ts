@@ -86,7 +86,6 @@ export type EventCode =
   | "state-not-kept"
   | "restored"
   | "tokens-restored"
-  | "journal-left-out"
   | "journal-unchecked"
   | "etcd-users-left-out"
   | "restored-before"

@@ -4,14 +4,17 @@
 found: false
 # Creates a new cluster from this backup, s3://BUCKET/NAME. Only `helm install` acts on this.
 restore: ""
+# Needed if the journal beside that backup has later writes: latest, a time such as 2026-01-31T12:00:00Z, or a revision.
+# `raft-kv rewind` then saves that moment as s3://BUCKET/NAME.rewound, and the nodes restore that file.
+restoreMoment: ""
 # Gives keys back the time that they had left in the backup, also those that have expired since.
 restoreClockOff: false
 
 # 1 to 7. Remove the members with `raft-kv member remove` before you lower it.
 replicas: 3
-# How long a new pod must be ready before an upgrade replaces the next one. Set it to the time for which DNS is
-# cached, such as 30, if clients know the pods by name.
-minReadySeconds: 0
+# How long a new pod must be ready before an upgrade replaces the next one. Clients that know the pods by name need
+# the time for which DNS is cached.
+minReadySeconds: 30
 
 # Set this to your own image (docs/install.md). The default is only for one that is already on the machines.
 image: raft-kv

@@ -1,25 +1,17 @@
 /** The backup functions of the command line: writing, verifying and removing backups. */
-import { basename, dirname } from "node:path";
+import { basename } from "node:path";
 import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 import { JournalArchiver } from "./journal-archiver.ts";
 import { checkFounding, type Founding, keepNewest } from "./keep.ts";
-import { LocalPlace } from "./local-place.ts";
 import { backupName } from "./names.ts";
-import { isObjectAddress, ObjectStore } from "./object-store.ts";
 import { BackupWriter, type Place } from "./place.ts";
 import { loadState } from "./restore.ts";
 import { rewind } from "./rewind.ts";
-import { placeAt } from "./source.ts";
+import { placeAt, placeOfFile } from "./source.ts";
 
 /** The interface is in `clients/cli/backup-port.ts`. */
 export const backupFiles = {
-  file: (path: string) => {
-    const directory = dirname(path);
-    const place = isObjectAddress(path)
-      ? new ObjectStore(directory)
-      : new LocalPlace(directory, { keepsPrevious: true });
-    return placeFor(place, () => basename(path));
-  },
+  file: (path: string) => placeFor(placeOfFile(path), () => basename(path)),
   directory: (address: string) => placeFor(placeAt(address), backupName),
   rewind,
   verify: async (path: string): Promise<Archive> => {

@@ -19,9 +19,10 @@ import {
 import { backupFiles } from "./backup-files.ts";
 import { journalName } from "./journal.ts";
 import type { Founding } from "./keep.ts";
+import { refuseLaterWrites } from "./later-writes.ts";
 import { LocalPlace } from "./local-place.ts";
 import { backupName } from "./names.ts";
-import { loadArchive, readDescription, warnOfJournal } from "./restore.ts";
+import { loadArchive, readDescription } from "./restore.ts";
 import { archiveBytes } from "./testing/archives.ts";
 
 const CLUSTER = "0123456789abcdef";
@@ -75,7 +76,7 @@ class History {
     const index = this.entries.length;
     const time = new Date(START_MS + (this.#beganS + index) * 1_000 - 500).toISOString();
     const clusterTime = (this.#beganS + index) * 1_000;
-    const bytes = archiveBytes(this.machine, { index, time, clusterTime });
+    const bytes = archiveBytes(this.machine, { index, time, clusterTime, stateBytes: 1 });
     const name = backupName({ cluster: CLUSTER, time });
     writeFileSync(join(directory, name), bytes);
     return { name, cluster: CLUSTER, index, clusterTime };
@@ -159,34 +160,73 @@ test("a time leads to the last entry before it", async () => {
   await assert.rejects(rewound({ timeMs: START_MS }), /all backups were made later/u);
 });
 
-test("The latest moment is the end of the journal, and a restore of less warns", async () => {
-  const warningsOf = async (name: string): Promise<readonly string[]> => {
-    const events: string[] = [];
-    const file = join(directory, name);
-    await warnOfJournal(file, await readDescription(file), {
-      warn: ({ event }) => void events.push(event),
-    });
-    return events;
-  };
+/** Returns the refusal of a restore from this file of the directory, or else its warnings. */
+async function objectionTo(name: string): Promise<string> {
+  const events: string[] = [];
+  const file = join(directory, name);
+  const log = { warn: ({ event }: { readonly event: string }) => void events.push(event) };
+  const archive = await readDescription(file);
+  return await refuseLaterWrites(file, archive, log).then(() => events.join(), String);
+}
+
+test("The latest moment is the end of the journal, and a restore of less is refused", async () => {
   const latest = async () => (await rewound({ timeMs: Number.POSITIVE_INFINITY })).machine.hash;
   const history = new History();
   const backup = history.backUp();
-  assert.deepEqual([await latest(), await warningsOf(backup.name)], [history.machine.hash, []]);
+  assert.deepEqual([await latest(), await objectionTo(backup.name)], [history.machine.hash, ""]);
   const journal = await backupFiles.directory(directory).journal(backup);
   for (const value of ["a", "b", "c"]) {
     history.write(put(0, value));
     journal.add(history.bytes(journal.after));
     await journal.publish();
   }
-  assert.deepEqual(await warningsOf(backup.name), ["journal-left-out"]);
-  assert.deepEqual([await latest(), await warningsOf("then")], [history.machine.hash, []]);
+  assert.match(await objectionTo(backup.name), /has later writes/u);
+  assert.deepEqual([await latest(), await objectionTo("then")], [history.machine.hash, ""]);
   rmSync(join(directory, journalName(CLUSTER, 2)));
   await assert.rejects(latest(), /lacks entries 3 to 3: it reaches revision 1/u);
   history.write(put(0, "only in a backup"));
   const newer = history.backUp();
-  assert.deepEqual([await latest(), await warningsOf(newer.name)], [history.machine.hash, []]);
+  assert.deepEqual([await latest(), await objectionTo(newer.name)], [history.machine.hash, ""]);
   writeFileSync(join(directory, journalName(CLUSTER, 5)), "damaged");
-  assert.deepEqual(await warningsOf(newer.name), ["journal-unchecked"]);
+  assert.match(await objectionTo(newer.name), /may have later writes.*cannot be read/u);
+});
+
+test("A restore is refused only for later writes, and never for a chosen moment", async () => {
+  const history = new History();
+  const journal = await backupFiles.directory(directory).journal(history.backUp());
+  const save = (): Promise<void> => {
+    journal.add(history.bytes(journal.after));
+    return journal.publish();
+  };
+  history.write(put(0, "in the backup"));
+  const { name, index } = history.backUp();
+  history.write();
+  await save();
+  assert.equal(await objectionTo(name), "", "the journal has only the time");
+  history.write(put(0, "later"));
+  await save();
+  history.write();
+  await save();
+  assert.match(await objectionTo(name), /--time latest` keeps.*--revision 1` drops/u);
+  await rewound({ revision: 1 }, join(directory, name));
+  assert.equal(await objectionTo("then"), "");
+  // Each row has the release that wrote a file without `stateBytes`, and the name of the file.
+  const unsized = [
+    ["0.5.0", name, true],
+    ["0.5.0", "then", false],
+    ["0.6.0", name, false],
+    ["1.1.0", "then", false],
+  ] as const;
+  for (const [software, file, isRefused] of unsized) {
+    writeFileSync(join(directory, file), archiveBytes(history.machine, { index, software }));
+    assert.equal((await objectionTo(file)) !== "", isRefused, `${software} ${file}`);
+  }
+});
+
+test("A place that cannot be listed only causes a warning", async (context) => {
+  const { name } = new History().backUp();
+  context.mock.method(LocalPlace.prototype, "list", () => Promise.reject(new Error("EACCES")));
+  assert.equal(await objectionTo(name), "journal-unchecked");
 });
 
 test("a gap is named, and so is what was damaged", async () => {
@@ -295,6 +335,8 @@ test("a cluster that is founded anew under its old id mixes with no journal of t
   await assert.rejects(backupFiles.directory(directory).journal(backup), founded);
   const from = join(directory, backup.name);
   await assert.rejects(rewound({ revision: anew.machine.revision + 1 }, from), founded);
+  const itself = await rewound({ revision: anew.machine.revision }, from);
+  assert.deepEqual(itself.machine.hash, anew.machine.hash, "the backup itself can be chosen");
   fill(anew, new SeededRandom(6), 40);
   await assert.rejects(backupFiles.directory(directory).journal(anew.backUp()), founded);
 });
@@ -330,26 +372,20 @@ for (const hasJournal of [false, true]) {
   });
 }
 
-test("The advice on a journal that was left out holds after the next backup", async () => {
+test("The advice on a journal with later writes holds after the next backup", async () => {
   const lost = new History();
   const backup = lost.backUp();
   const journal = await backupFiles.directory(directory).journal(backup);
   fill(lost, new SeededRandom(5), 10);
   journal.add(lost.bytes(journal.after));
   await journal.publish();
-  const file = join(directory, backup.name);
-  let advice = "";
-  await warnOfJournal(file, await readDescription(file), {
-    warn: (_, message) => {
-      advice = message;
-    },
-  });
+  const advice = await objectionTo(backup.name);
   const restored = { cluster: `${CLUSTER.slice(0, 8)}00000000`, time: "2026-02-01T12:00:00.000Z" };
   writeFileSync(
     join(directory, backupName(restored)),
     archiveBytes(new History().machine, restored),
   );
-  const from = /rewind (\S+) .* loses all writes since/u.exec(advice)?.[1] ?? assert.fail(advice);
+  const from = /rewind (\S+) \S+ --time latest/u.exec(advice)?.[1] ?? assert.fail(advice);
   const { machine } = await rewound({ timeMs: Number.POSITIVE_INFINITY }, from);
   assert.deepEqual(machine.hash, lost.machine.hash);
 });

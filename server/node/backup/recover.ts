@@ -29,8 +29,7 @@ export interface Recovered {
   readonly damage: readonly { readonly file: string; readonly offset: number }[];
   /** The addresses of this node. */
   readonly own: Member | undefined;
-  /** The new path of the file that the backup replaced. */
-  readonly previous: string | undefined;
+  readonly backup: Written;
 }
 
 /** Rejects with the reason if no backup can be made; then there is no file. */
@@ -46,8 +45,7 @@ export async function recover(directory: string, file: string): Promise<Recovere
     const state = readSurvivor({ fileSystem, directory, clusterId, nodeId });
     // Reading blocks the renewal of the lock, and may take long enough for a node to start here.
     if (!lock.check.confirmSync()) throw new LockLostError(directory);
-    const { previous } = await save(state, file);
-    return { ...summaryOf(state), previous };
+    return { ...summaryOf(state), backup: await save(state, file) };
   } finally {
     await lock.release();
   }
@@ -60,7 +58,7 @@ function save({ survey, machine, lastIndex }: SurvivorState, file: string): Prom
   return saveState(machine, source, file);
 }
 
-function summaryOf({ survey, machine, lastIndex }: SurvivorState): Omit<Recovered, "previous"> {
+function summaryOf({ survey, machine, lastIndex }: SurvivorState): Omit<Recovered, "backup"> {
   const { hardState, snapshot, prefix, places, configuration, identity } = survey;
   const known = Math.max(hardState.commitIndex, snapshot?.metadata.index ?? 0);
   const members = configuration?.configuration.members ?? [];

@@ -178,7 +178,11 @@ test("A backup that is damaged, or lacks its end, is neither verified nor restor
 
 test("A restore looks at the journal beside the backup, and warns of etcd's users", async () => {
   saved(journalName(CLUSTER, INDEX), "damaged");
-  assert.deepEqual(await restore(saved("a.backup", archive(2))), ["restored", "journal-unchecked"]);
+  const backup = saved("a.backup", archive(2, { stateBytes: 1 }));
+  await assert.rejects(restore(backup), /may have later writes.*--revision 2/u);
+  assert.deepEqual(readdirSync(storageAt().directory), []);
+  await backupFiles.rewind(backup, { revision: 2 }, join(home, "chosen.backup"));
+  assert.deepEqual(await restore(join(home, "chosen.backup")), ["restored"]);
   const snapshot = gunzipSync(readFileSync("server/node/backup/etcd/testing/3.6-users.db.gz"));
   const file = saved("etcd.db", snapshot);
   assert.deepEqual(await restore(file, storageAt("etcd")), ["restored", "etcd-users-left-out"]);
@@ -204,6 +208,9 @@ test("Backups in a bucket are written, removed, rewound and restored", async (co
   const latest = { timeMs: Number.POSITIVE_INFINITY };
   assert.equal((await backupFiles.rewind(address, latest, join(home, "then"))).revision, 2);
 
+  const chosen = await backupFiles.rewind(newest.name, latest, `${newest.name}.rewound`);
+  assert.equal((await backupFiles.verify(chosen.name)).revision, 2);
+
   assert.deepEqual(await restore(newest.name), ["restored"]);
   assert.equal(stateOf().machine.reader.get("key")?.value, "2");
   bucket.objects.clear();
@@ -216,8 +223,9 @@ test("Recover makes a backup of a directory, and keeps the file that it replaces
   const { directory } = storageAt();
   const previous = `${file}.previous`;
   const state = { keys: 1, revision: LEAP + 2, lastIndex: INDEX, lastTerm: 0, doubtful: 0 };
-  const expected = { ...state, damage: [], own: MEMBERS[1], previous };
-  assert.deepEqual(await recover(directory, file), expected);
+  const { backup, ...found } = await recover(directory, file);
+  assert.deepEqual(found, { ...state, damage: [], own: MEMBERS[1] });
+  assert.equal(backup.previous, previous);
   assert.equal((await backupFiles.verify(previous)).revision, 2);
   const { cluster, node, index, revision, keys, consistency } = await backupFiles.verify(file);
   assert.equal(cluster, stateOf().survey.identity.clusterId);

@@ -45,8 +45,9 @@ export async function rewind(from: string, moment: Moment, file: string): Promis
     const isLatest = "timeMs" in moment && !Number.isFinite(moment.timeMs);
     // The newest backup may be of an empty cluster, which nodes have bootstrapped on new disks.
     const isNewest = isLatest && !isOne;
-    if (isNewest || pieces.length > 0) {
-      await checkFounding(place, archive, `${CHOOSE} restore ${address} without rewind`);
+    if (isNewest || (pieces.length > 0 && !(isOne && replay.isDone))) {
+      const itself = `name ${address} with --revision ${archive.revision}`;
+      await checkFounding(place, archive, `${CHOOSE} ${itself}`);
     }
     if (isNewest) await checkRevision(place, archive, `${CHOOSE} name ${address}`);
     const first = pieces.findLastIndex(({ after }) => after <= archive.index);

@@ -1,7 +1,10 @@
 /** The command `raft-kv recover`: its arguments and messages. */
+import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import { recoverHelp } from "../settings/cli-help.ts";
+import { serverSchema } from "../settings/config.ts";
 import { asksForHelp } from "../settings/options.ts";
 import { type Recovered, recover } from "./recover.ts";
+import { restoredIdOf } from "./restore.ts";
 
 /** Returns the exit code: 0 for a backup, 1 without one, 2 for wrong arguments. */
 export async function runRecover(args: readonly string[]): Promise<number> {
@@ -24,7 +27,8 @@ export async function runRecover(args: readonly string[]): Promise<number> {
 }
 
 function report(found: Recovered, file: string): readonly string[] {
-  const { keys, revision, lastIndex, lastTerm, doubtful, damage, own, previous } = found;
+  const { keys, revision, lastIndex, lastTerm, doubtful, damage, own, backup } = found;
+  const { previous } = backup;
   const place = own === undefined ? "ID=PEER/CLIENT" : memberText(own);
   const id = own?.id ?? "ID";
   return [
@@ -41,7 +45,23 @@ function report(found: Recovered, file: string): readonly string[] {
     ),
     "To create a new cluster from it, with an empty --data:",
     `  raft-kv server --id ${id} --cluster ${place} --restore ${file} --data DIR`,
+    ...joinLines(found),
     "Then add nodes with `raft-kv member add`.",
+  ];
+}
+
+/** The id lacks the random part of a lone founder, without which the node accepts its data, too. */
+function joinLines({ own, backup }: Recovered): readonly string[] {
+  if (own === undefined)
+    return ["Once it serves, restart it with the line that `member add` prints."];
+  const clusterId = restoredIdOf(
+    clusterIdOf(serverSchema.shape.token.parse(undefined), [own]),
+    backup,
+  );
+  return [
+    "Once it serves, restart it with this line, which never bootstraps another cluster:",
+    `  raft-kv join ${memberText(own)}@${clusterId} --data DIR --peer-secret-file DIR/peer-secret`,
+    "If you restore with other addresses, --token or --restore-clock, `member add` prints the line.",
   ];
 }
 

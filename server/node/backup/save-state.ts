@@ -1,5 +1,5 @@
-/** Writes a loaded state to a file, as a backup. */
-import { basename, dirname } from "node:path";
+/** Writes a loaded state to a file or an object, as a backup. */
+import { basename } from "node:path";
 import {
   type ArchiveDescription,
   archiveOf,
@@ -7,8 +7,8 @@ import {
 } from "../../kv/5-machine/snapshot/archive.ts";
 import { decodeSummary, type KvStateMachine } from "../../kv/index.ts";
 import { readVersion } from "../version.ts";
-import { LocalPlace } from "./local-place.ts";
 import { BackupWriter, type Written } from "./place.ts";
+import { placeOfFile } from "./source.ts";
 
 type Source = Pick<ArchiveDescription, "cluster" | "node" | "time" | "index" | "consistency">;
 
@@ -29,9 +29,7 @@ export async function saveState(
     clusterTime,
     software: readVersion(),
   });
-  const writer = new BackupWriter(new LocalPlace(dirname(file), { keepsPrevious: true }), () =>
-    basename(file),
-  );
+  const writer = new BackupWriter(placeOfFile(file), () => basename(file));
   try {
     for (const bytes of archiveOf(held, description)) await writer.write(bytes);
     return await writer.finish();

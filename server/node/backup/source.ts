@@ -1,5 +1,6 @@
 /** Reads the bytes of a backup from a file or from `s3://BUCKET/NAME`. */
 import { createReadStream } from "node:fs";
+import { dirname } from "node:path";
 import { LocalPlace } from "./local-place.ts";
 import { isObjectAddress, ObjectStore } from "./object-store.ts";
 import type { Place } from "./place.ts";
@@ -16,6 +17,14 @@ export async function* readBackup(address: string): AsyncGenerator<Uint8Array, v
 
 export function placeAt(address: string): Place {
   return isObjectAddress(address) ? new ObjectStore(address) : new LocalPlace(address);
+}
+
+/** The place of a backup whose name a person has chosen. */
+export function placeOfFile(path: string): Place {
+  const directory = dirname(path);
+  return isObjectAddress(path)
+    ? new ObjectStore(directory)
+    : new LocalPlace(directory, { keepsPrevious: true });
 }
 
 /** Whether a read failed because the backup does not exist. */

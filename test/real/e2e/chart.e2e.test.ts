@@ -1,7 +1,8 @@
 /** Tests what Helm renders without Kubernetes. `npm run long -- helm` installs the chart. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
@@ -45,6 +46,8 @@ const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ["a generated certificate", "existingSecret=own", /would generate another certificate/u],
   ["founding", `${OWN_SECRETS},found=true`, /would found a cluster/u],
   ["a restore", `${OWN_SECRETS},restore=s3://bucket/name`, /would found a cluster/u],
+  ["a moment without a restore", `${OWN_SECRETS},restoreMoment=latest`, /clear both/u],
+  ["an unknown moment", `${OWN_SECRETS},restoreMoment=soon`, /schema.*restoreMoment/su],
   ["two sources of the certificate", `${OWN_SECRETS},tls.issuerRef.name=own`, /Set only one/u],
   ["a list of members", `${OWN_SECRETS},env.RAFT_KV_CLUSTER=1`, /Remove env.RAFT_KV_CLUSTER/u],
   ["eight replicas", `${OWN_SECRETS},replicas=8`, /schema.*replicas/su],
@@ -86,14 +89,46 @@ test("A node's command does not depend on the pod's memory limit", { skip }, () 
   }
 });
 
-test("An upgrade waits between two pods only if minReadySeconds is set", { skip }, () => {
+test("A restore with a moment rewinds first, and restores that file", { skip }, (context) => {
+  // Only a copy without the check for a connection renders the Job.
+  const chart = mkdtempSync(join(tmpdir(), "raft-kv-chart-"));
+  context.after(() => rmSync(chart, { recursive: true }));
+  cpSync(join(ROOT, "docs", "deploy", "helm"), chart, { recursive: true });
+  const job = join(chart, "templates", "found.yaml");
+  writeFileSync(job, readFileSync(job, "utf8").replace(/^.*needsConnection.*\n/mu, ""));
+  const file = "s3://bucket/a.backup";
+  const argumentsWith = (...more: readonly string[]) => {
+    const values = ["--set", `${OWN_SECRETS},restore=${file}`, ...more];
+    const args = ["template", "store", chart, "--show-only", "templates/found.yaml", ...values];
+    return execFileSync("helm", args, { encoding: "utf8" }).match(/(?<=^ +- ").*(?="$)/gmu);
+  };
+  assert.deepEqual(argumentsWith(), [`--restore=${file}`]);
+  const moments = [
+    ["--set", "latest", "time"],
+    ["--set", "2026-01-31T12:00:00Z", "time"],
+    ["--set", "0", "revision"],
+    ["--set", "100000018203", "revision"],
+    ["--set-json", "100000018203", "revision"],
+    ["--set-string", "18203", "revision"],
+  ] as const;
+  for (const [flag, moment, option] of moments) {
+    assert.deepEqual(argumentsWith(flag, `restoreMoment=${moment}`), [
+      file,
+      `${file}.rewound`,
+      `--${option}=${moment}`,
+      `--restore=${file}.rewound`,
+    ]);
+  }
+});
+
+test("An upgrade waits between two pods for as long as DNS is cached", { skip }, () => {
   const waitWith = (values: string) => {
     const { stdout, stderr } = render(`${OWN_SECRETS},${values}`);
     assert.match(stdout, /kind: StatefulSet/u, stderr);
     return /^ {2}minReadySeconds: (.*)$/mu.exec(stdout)?.[1];
   };
-  assert.equal(waitWith("minReadySeconds=30"), "30");
-  assert.equal(waitWith("replicas=3"), undefined);
+  assert.equal(waitWith("replicas=3"), "30");
+  assert.equal(waitWith("minReadySeconds=0"), undefined);
   // The reused values of an older chart lack it.
   assert.equal(waitWith("minReadySeconds=null"), undefined);
 });

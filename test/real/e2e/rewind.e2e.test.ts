@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { statusResponseSchema } from "../../../clients/contract.ts";
 import { sized } from "../../../raft/testing/sized.ts";
+import { isNodeData } from "../../../storage/directory/fill-directory.ts";
 import {
   ask,
   type Cluster,
@@ -141,8 +142,8 @@ test("any moment comes back from a backup and the journal behind it", async () =
     const backup = readdirSync(place).find((name) => name.endsWith(".backup")) ?? "";
     rmSync(cluster.node(1).directory, { recursive: true });
     const node = cluster.start(1, ["--restore", join(place, backup)]);
-    await until({ what: "a warning of the journal", limitMs: PATIENCE_MS }, () =>
-      node.lastWords(100).includes("--time latest") ? true : undefined,
-    );
+    assert.equal((await node.ended).code, 1);
+    assert.match(node.lastWords(100), /has later writes.*--time latest/u);
+    assert.deepEqual(readdirSync(cluster.node(1).directory).filter(isNodeData), []);
   });
 });

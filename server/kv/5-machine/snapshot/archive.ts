@@ -37,7 +37,10 @@ const descriptionSchema = z.object({
   /** The hash of the state, which the restored state must have, too. */
   hash: z.object({ version: z.int(), value: z.string() }),
   keys: z.int().min(0),
-  /** As in the node's status. Only a running node of 0.6.0 or later reports it. */
+  /**
+   * As in the node's status. Only a running node of 0.6.0 or later reports it, so a restore knows
+   * the files of `rewind` and `recover` by its absence.
+   */
   stateBytes: z.int().min(0).optional(),
   featureLevel: z.int().min(0),
   clusterTime: z.int().min(0),
