@@ -77,6 +77,8 @@ const reportFields = {
   hasDamagedFiles: optional(flag),
   /** The folder from which it was started has been removed, as by an update. */
   isProgramGone: optional(flag),
+  /** On an empty disk, its settings would bootstrap a cluster of its own. */
+  foundsAlone: optional(flag),
   /** For each port that has turned a client away in the last minutes, the last reason. */
   refusals: optional(listOf(object({ protocol: text, reason: text }))),
   /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */

@@ -84,13 +84,7 @@ export function serveMachine(
     snapshots: storage,
   });
   const options: ReplicaParts = {
-    initialConfiguration: { members: config.members },
-    absentFounders: config.absentFounders,
-    listenMs: config.isKnownToOthers ? LISTEN_MS : 0,
-    doubted: context.doubted,
-    recalled: context.recalled,
-    discovers: discovery !== undefined,
-    place: formatCluster([config.own]),
+    ...startPartsOf(context),
     wallClock: wallTimeMs,
     processIncarnation: randomIdentifier(),
     timing: config,
@@ -135,6 +129,20 @@ export function serveMachine(
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),
     close: (done, spentMs = 0) => replica.close(GRACE_MS - spentMs, done),
+  };
+}
+
+/** How the node founds or finds its cluster. */
+function startPartsOf({ config, doubted, recalled, discovery }: NodeContext) {
+  return {
+    initialConfiguration: { members: config.members },
+    absentFounders: config.absentFounders,
+    listenMs: config.isKnownToOthers ? LISTEN_MS : 0,
+    doubted,
+    recalled,
+    foundsAlone: config.members.length === 1,
+    discovers: discovery !== undefined,
+    place: formatCluster([config.own]),
   };
 }
 

@@ -84,6 +84,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   insight.start({
     gateway,
     memory,
+    foundsAlone: config.members.length === 1,
     memoryOverestimate: plan.overestimate,
     certificateEndsAt: () => clients.certificateEndsAt,
     certificateStatus: () => clients.certificateStatus,

@@ -3,7 +3,7 @@
 export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
 export type { Divergence, Trust } from "./health/state-guard.ts";
 export { AcceptedCallers } from "./members/accepted-callers.ts";
-export { formatInvitation } from "./members/invitation.ts";
+export { formatInvitation, founderAdvice } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export { mayFailOf } from "./members/plan.ts";
 export type { CalledBack } from "./members/recall.ts";

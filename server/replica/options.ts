@@ -196,6 +196,8 @@ export interface ReplicaOptions<Result> {
   readonly doubted?: Claim | undefined;
   /** Set if the node was called back, and waits to become a member again. */
   readonly recalled?: Recall | undefined;
+  /** Whether the settings of this node would bootstrap a cluster of its own on an empty disk. */
+  readonly foundsAlone?: boolean | undefined;
   /** Whether the node asks to be a member, and explains itself what it waits for (discovery/). */
   readonly discovers?: boolean | undefined;
   /** The argument with which an operator adds this node: `1=10.0.0.1:9001/10.0.0.1:8001`. */

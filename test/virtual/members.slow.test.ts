@@ -170,6 +170,56 @@ describe("members, asked on any node", () => {
     assert.equal(scene.roles, `${[leader.id, alive.id].sort((a, b) => a - b).join(" ")}`);
   });
 
+  test("Beside a hanging disk, no change and no dry run may leave too few voters that store", () => {
+    type Wish = (scene: OperatedScene, sound: number) => MemberWish;
+    const wishes: readonly Wish[] = [
+      (_, id) => ({ kind: "remove", id }),
+      ({ leader }) => ({ kind: "remove", id: leader.id }),
+      (_, id) => ({ kind: "move", id, peerAddress: "elsewhere:1" }),
+    ];
+    for (const wishOf of wishes) {
+      for (const isDryRun of [true, false]) {
+        const scene = new OperatedScene(41);
+        const [sick, sound] = scene.followers;
+        assert.ok(sick !== undefined && sound !== undefined);
+        // The cluster is idle, so nothing shows the hang before the request.
+        scene.run(1_000);
+        sick.drive.hungUntilMs = scene.cluster.scheduler.nowMs + 600_000;
+        for (const asked of [scene.leader, sound]) {
+          const answer = scene.ask(asked, wishOf(scene, sound.id), isDryRun);
+          assert.deepEqual(answer, { kind: "refused", reason: "majority-away" });
+        }
+        assert.equal(scene.roles, "1 2 3");
+      }
+    }
+  });
+
+  test("A voter whose disk hangs does not count as up, and can be removed", () => {
+    const scene = new OperatedScene(42);
+    for (const voters of [3, 2]) {
+      const { leader } = scene;
+      const sick = first(scene.followers.filter(({ id }) => scene.roles.includes(`${id}`)));
+      scene.run(1_000);
+      sick.drive.hungUntilMs = scene.cluster.scheduler.nowMs + 600_000;
+      if (voters === 3) assert.equal(scene.done(leader, addition(9), true).before.reachable, 2);
+      const { before, after } = scene.done(leader, { kind: "remove", id: sick.id });
+      assert.deepEqual([before.voters, before.reachable], [voters, voters - 1]);
+      assert.deepEqual([after.voters, after.reachable], [voters - 1, voters - 1]);
+    }
+  });
+
+  test("A disk that pauses for over half of the request timeout prevents no change", () => {
+    for (const share of [0.05, 0.3, 0.6]) {
+      const scene = new OperatedScene(43);
+      const [slow, other] = scene.followers;
+      assert.ok(slow !== undefined && other !== undefined);
+      const pauseMs = share * scene.cluster.shape.timing.requestTimeoutMs;
+      slow.drive.hungUntilMs = scene.cluster.scheduler.nowMs + pauseMs;
+      const { after } = scene.done(scene.leader, { kind: "remove", id: other.id });
+      assert.deepEqual([after.voters, after.reachable], [2, 2]);
+    }
+  });
+
   test("a member that is silent for a moment prevents no change", () => {
     for (const kind of ["remove", "transfer"] as const) {
       const scene = new OperatedScene(39);

@@ -252,3 +252,19 @@ test("A new member that receives its snapshot shows the progress, and no broken 
   assert.deepEqual(codes({}, empty), broken);
   assert.deepEqual(codes({}, { ...empty, lastLogIndex: 5, snapshotProgress }), broken);
 });
+
+test("A slow disk gets a longer election timeout only up to five seconds", () => {
+  const advised = (flushP99Ms: number) => findings({}, { flushP99Ms })[0]?.advice ?? "";
+  assert.match(advised(126), /--election-timeout-ms 600$/u);
+  assert.match(advised(1_250), /--election-timeout-ms 5000$/u);
+  for (const flushMs of [1_251, 19_700]) assert.match(advised(flushMs), /^Check that disk/u);
+});
+
+test("A lone founder's start command is an error only once the cluster has other members", () => {
+  const said = { foundsAlone: true };
+  const [{ level, code, advice } = assert.fail()] = findings({}, said);
+  assert.deepEqual([level, code], ["error", "founds-alone"]);
+  assert.match(advice, /raft-kv join 3=10.0.0.3:9001\/10.0.0.3:8001@c`/u);
+  const alone = { members: [member(1, {}, said)], needed: 1, voters: 1, votersHeard: 1 };
+  assert.deepEqual(codes({}, {}, alone), []);
+});

@@ -44,6 +44,7 @@ class Bench {
         clusterTime: () => 100,
         lastTime: 0,
         uncommittedPauseMs: 0,
+        proposeTime: () => assert.fail("only a probe at an old level is such an entry"),
         stopTime: () => {
           this.timesStopped += 1;
         },

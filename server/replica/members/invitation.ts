@@ -3,6 +3,7 @@
  * `4=10.0.0.4:9004/10.0.0.4:8004@0123…`. It is not secret, because members also authenticate with
  * the peer secret.
  */
+import type { Member } from "../../../raft/index.ts";
 import {
   formatCluster,
   type MemberAddresses,
@@ -17,6 +18,19 @@ export interface Invitation {
 
 export function formatInvitation(member: MemberAddresses, clusterId: string): string {
   return `${formatCluster([member])}@${clusterId}`;
+}
+
+/** Tells an operator how to start a lone founder, so that it never bootstraps another cluster. */
+export function founderAdvice(
+  {
+    id,
+    peerAddress: peer,
+    clientAddress: client,
+  }: Pick<Member, "id" | "peerAddress" | "clientAddress">,
+  clusterId: string,
+): string {
+  const line = formatInvitation({ id, peer, client }, clusterId);
+  return `From now on, start node ${id} with \`raft-kv join ${line}\`, or the setting join, and without --cluster and --restore. Keep its other options, and name its --peer-secret-file, which by default is peer-secret in its --data.`;
 }
 
 /** Returns undefined for an invalid text. */

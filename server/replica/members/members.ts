@@ -29,12 +29,12 @@ export class Members<Result> {
   readonly #promotions: Promotions | undefined;
 
   constructor(options: ReplicaOptions<Result>, deps: Deps<Result>) {
-    const { log, timing, storage, processIncarnation } = options;
+    const { log, timing, storage, processIncarnation, foundsAlone = false } = options;
     const { nodeId: self } = storage.identity;
     const { electionTimeoutMs } = timing;
     const hearMembersMs = 2 * electionTimeoutMs;
     this.admissions = new Admissions({ ...deps, log, electionTimeoutMs });
-    this.#atLeader = new MembersAtLeader({ ...deps, hearMembersMs });
+    this.#atLeader = new MembersAtLeader({ ...deps, hearMembersMs, foundsAlone });
     this.questions = new MemberQuestions({
       ...deps,
       self,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { ConfChange, ConfChangeProposed, Entry, Member, Role } from "../../../raft/index.ts";
+import type { ConfChange, ConfChangeProposed, Entry, Member } from "../../../raft/index.ts";
 import {
   type ChangeRefusal,
   MembershipChanges,
@@ -26,12 +26,13 @@ function member(id: number): Member {
 class Bench {
   answer: ConfChangeProposed = { kind: "appended", id: { index: 5, term: 2 } };
   refusal: ChangeRefusal | undefined;
-  role: Role = "leader";
   /** The members that the leader hears. */
   heard: readonly number[] = [2, 3, 4];
-  /** The newest round of heartbeats that was sent, and that all members have answered. */
-  round = 7;
-  ackedRound = 7;
+  term = 2;
+  configurationIndex = 1;
+  /** The index of the newest probe, and the last one that each member has stored. */
+  lastIndex = 3;
+  readonly stored = new Map([1, 2, 3, 4].map((id) => [id, 3]));
   /** The members whose acknowledgements count. */
   counted: readonly number[] = [2, 3, 4];
   isRecovering = false;
@@ -39,6 +40,10 @@ class Bench {
   readonly outcomes: MembershipOutcome[] = [];
   readonly changes = new MembershipChanges({
     node: this,
+    proposeProbe: () => {
+      this.lastIndex += 1;
+      return { kind: "appended", id: { index: this.lastIndex, term: this.term } };
+    },
     timeoutMs: TIMEOUT_MS,
     leader: () => LEADER,
     refusal: () => this.refusal,
@@ -53,9 +58,8 @@ class Bench {
     return this.answer;
   }
 
-  startRound(): number {
-    this.round += 1;
-    return this.round;
+  store(...ids: readonly number[]): void {
+    for (const id of ids) this.stored.set(id, this.lastIndex);
   }
 
   status() {
@@ -64,24 +68,32 @@ class Bench {
       id,
       role: member(id).role,
       state: "replicate" as const,
-      matchIndex: 4,
+      matchIndex: this.stored.get(id) ?? 0,
       nextIndex: 5,
       active: this.heard.includes(id),
-      ackedRound: this.ackedRound,
+      ackedRound: 0,
       inflight: 0,
     }));
     const uncounted = [2, 3, 4].filter((id) => !this.counted.includes(id));
-    return { id: 1, isRecovering: this.isRecovering, configuration, progress, uncounted };
+    const stableIndex = this.stored.get(1) ?? 0;
+    return {
+      id: 1,
+      isRecovering: this.isRecovering,
+      stableIndex,
+      configuration,
+      progress,
+      uncounted,
+    };
   }
 
   request(change = REMOVE): void {
     this.changes.propose(change, 0, (outcome) => this.outcomes.push(outcome));
   }
 
-  /** Requests a change, and lets the members answer the leader's heartbeats. */
+  /** Requests a change, and lets the members store its probe. */
   propose(change = REMOVE): void {
     this.request(change);
-    this.ackedRound = this.round;
+    this.store(1, 2, 3, 4);
     this.changes.tick(0);
   }
 }
@@ -111,7 +123,6 @@ describe("a change of the membership", () => {
       bench.propose();
       assert.deepEqual(bench.outcomes.pop(), { kind: "refused", reason, leader: LEADER });
     }
-    bench.role = "follower";
     bench.answer = { kind: "not-leader", leaderId: 2 };
     bench.propose();
     const refused = { kind: "refused", reason: "not-leader", leader: LEADER };
@@ -143,29 +154,58 @@ describe("a change of the membership", () => {
     const leaderRecovers = { isRecovering: true };
     assert.equal(reasonFor(removal(3), [2, 3], leaderRecovers), "majority-away");
     assert.equal(reasonFor({ kind: "promote", id: 4 }, [2, 4]), "proposed");
-    assert.equal(reasonFor({ kind: "promote", id: 4 }, [2]), "proposed", "the core decides");
+    assert.equal(reasonFor({ kind: "promote", id: 4 }, [2]), "majority-away");
     assert.equal(reasonFor({ kind: "promote", id: 4 }, [4]), "majority-away");
-    assert.equal(reasonFor({ kind: "add-learner", member: member(5) }, []), "proposed");
+    assert.equal(reasonFor({ kind: "add-learner", member: member(5) }, [2]), "proposed");
+    assert.equal(reasonFor({ kind: "add-learner", member: member(5) }, []), "majority-away");
   });
 
-  test("waits until most of the future voters answer a round sent after the request", () => {
-    for (const change of [REMOVE, { kind: "promote", id: 4 }] as const) {
-      const bench = new Bench();
-      bench.ackedRound = 6;
-      bench.request(change);
-      // The answer to an earlier round arrives late.
-      bench.ackedRound = 7;
-      bench.changes.tick(20);
-      assert.deepEqual([bench.proposals, bench.outcomes.length], [0, 0]);
-      assert.equal(bench.round, 9, "a round without an answer is repeated");
-      bench.ackedRound = 8;
-      bench.changes.tick(40);
-      assert.equal(bench.proposals, 1);
-      bench.changes.tick(40 + TIMEOUT_MS - 1);
-      assert.equal(bench.outcomes.length, 0);
-      bench.changes.tick(40 + TIMEOUT_MS);
-      assert.deepEqual(bench.outcomes, [{ kind: "unknown" }]);
+  test("waits until most of the future voters have stored an entry after the request", () => {
+    const needed: readonly (readonly [ConfChange, readonly number[]])[] = [
+      [REMOVE, [1, 2]],
+      [{ kind: "promote", id: 4 }, [1, 2, 4]],
+      [{ kind: "add-learner", member: member(5) }, [1, 3]],
+      [{ kind: "move", id: 2, peerAddress: "new:1", clientAddress: "new:2" }, [1, 3]],
+    ];
+    for (const [change, ids] of needed) {
+      for (const last of ids) {
+        const bench = new Bench();
+        bench.request(change);
+        bench.store(...ids.filter((id) => id !== last));
+        bench.changes.tick(20);
+        assert.deepEqual([bench.proposals, bench.outcomes.length], [0, 0]);
+        bench.store(last);
+        bench.changes.tick(30);
+        assert.equal(bench.proposals, 1);
+        bench.changes.tick(30 + TIMEOUT_MS - 1);
+        assert.equal(bench.outcomes.length, 0);
+        bench.changes.tick(30 + TIMEOUT_MS);
+        assert.deepEqual(bench.outcomes, [{ kind: "unknown" }]);
+      }
     }
+  });
+
+  test("is not proposed in another term or configuration than that of its probe", () => {
+    const reasons = { term: "not-leader", configurationIndex: "change-pending" } as const;
+    for (const field of ["term", "configurationIndex"] as const) {
+      const bench = new Bench();
+      bench.request();
+      bench.store(1, 2, 3);
+      bench[field] += 1;
+      bench.changes.tick(1);
+      assert.deepEqual(bench.outcomes, [
+        { kind: "refused", reason: reasons[field], leader: LEADER },
+      ]);
+    }
+  });
+
+  test("that waits for a hanging voter does not keep out the removal of that voter", () => {
+    const bench = new Bench();
+    bench.request({ kind: "remove", id: 2 });
+    bench.request({ kind: "remove", id: 3 });
+    bench.store(1, 2);
+    bench.changes.tick(20);
+    assert.deepEqual([bench.proposals, bench.outcomes], [1, []]);
   });
 
   test("is refused if they do not answer, or if the process ends", () => {
@@ -175,9 +215,9 @@ describe("a change of the membership", () => {
     bench.changes.tick(1);
     bench.heard = [2, 3, 4];
     bench.request();
-    bench.changes.tick(TIMEOUT_MS - 1);
+    bench.changes.tick(2 * TIMEOUT_MS - 1);
     assert.equal(bench.outcomes.length, 1);
-    bench.changes.tick(TIMEOUT_MS);
+    bench.changes.tick(2 * TIMEOUT_MS);
     bench.request();
     bench.changes.abandon();
     bench.changes.tick(300);

@@ -1,6 +1,6 @@
 /**
  * Tracks membership changes until they are committed. The core decides whether one may be proposed
- * (thesis 4.1, 4.2); this file only reports each outcome to its caller.
+ * (thesis 4.1, 4.2); this file checks that the future voters can commit, and reports each outcome.
  *
  * Invariant: every callback is called exactly once. "Committed" and "refused" are certain. If the
  * leader loses its position, the outcome is open until an entry is applied at the index of the
@@ -10,13 +10,14 @@
 import {
   type ConfChange,
   type ConfChangeRefusal,
-  type Configuration,
   type Entry,
+  type EntryId,
   type LogIndex,
   type Member,
   type MonotonicMs,
   majorityOf,
   type NodeId,
+  type Proposed,
   type RaftNode,
   type RaftStatus,
   type Term,
@@ -33,7 +34,7 @@ export type ChangeRefusal =
   | "distrusted"
   /** The change was appended, and then replaced by an entry of another leader. */
   | "overwritten"
-  /** Too few of the future voters are known to be up. */
+  /** Too few of the future voters are known to store entries. */
   | "majority-away";
 
 export type MembershipOutcome =
@@ -46,13 +47,20 @@ export type MembershipOutcome =
   /** It may have been committed, or be committed later. */
   | { readonly kind: "unknown" };
 
+/** Whether a change may be proposed. `stalled`: the watched voters that have not stored the probe. */
+export type Checked = { readonly kind: "allowed"; readonly stalled: readonly NodeId[] } | Refused;
+
+type Refused = Extract<MembershipOutcome, { readonly kind: "refused" }>;
+
 interface Deps {
   readonly node: Pick<
     RaftNode,
-    "proposeConfChange" | "confChangeRefusal" | "startRound" | "role"
+    "proposeConfChange" | "confChangeRefusal" | "term" | "configurationIndex"
   > & {
     status(): HeardMembers;
   };
+  /** Appends an entry without an effect. Returns undefined if that is not possible just now. */
+  readonly proposeProbe: (nowMs: MonotonicMs) => Proposed | undefined;
   readonly timeoutMs: number;
   readonly leader: () => Member | undefined;
   /** Why this replica accepts no change now, whatever the core says. */
@@ -61,7 +69,7 @@ interface Deps {
 
 type HeardMembers = Pick<
   RaftStatus,
-  "id" | "isRecovering" | "configuration" | "progress" | "uncounted"
+  "id" | "isRecovering" | "configuration" | "progress" | "uncounted" | "stableIndex"
 >;
 
 interface Pending {
@@ -71,21 +79,34 @@ interface Pending {
   readonly done: (outcome: MembershipOutcome) => void;
 }
 
-/** A change that waits until the members on which it would depend have answered once more. */
+/** A change that waits until the voters have stored its probe. */
 interface Awaiting {
   readonly change: ConfChange;
-  /** The first round of heartbeats after the request. */
-  readonly round: number;
-  readonly deadlineMs: MonotonicMs;
-  readonly done: (outcome: MembershipOutcome) => void;
+  readonly probe: EntryId;
+  /** The configuration for which the change was asked. */
+  readonly configurationIndex: LogIndex;
+  readonly sinceMs: MonotonicMs;
+  readonly asker: Asker;
+  readonly done: (checked: Checked, nowMs: MonotonicMs) => void;
 }
 
-/** No member has answered this round. */
-const NO_ROUND_YET = Number.POSITIVE_INFINITY;
+/** How the one who asks for a change waits for its probe. */
+interface Asker {
+  /** The time for which a majority is awaited, as a share of the timeout. */
+  readonly patience: number;
+  /** Whether the asker wants to know of this voter, even if the change can do without it. */
+  readonly isWatched: (id: NodeId) => boolean;
+}
+
+/** The leader's own changes have no caller who waits, and must succeed on slow links, too. */
+const LEADER_ITSELF: Asker = { patience: 2, isWatched: () => false };
+/** The share of the timeout for which a watched voter is awaited. */
+const STRAGGLER_SHARE = 0.1;
 
 export class MembershipChanges {
   readonly #deps: Deps;
-  #awaiting: Awaiting | undefined;
+  /** A change that waits in vain must not keep out the one that removes the cause. */
+  readonly #awaiting: Awaiting[] = [];
   /** The newest change, and possibly one from an earlier term of this leader. */
   #pending: Pending[] = [];
 
@@ -98,36 +119,55 @@ export class MembershipChanges {
     nowMs: MonotonicMs,
     done: (outcome: MembershipOutcome) => void,
   ): void {
-    const isFirst = this.#awaiting === undefined;
-    const reason = this.refusalOf(change, nowMs) ?? (isFirst ? undefined : "change-pending");
-    if (reason !== undefined) done(this.#refused(reason));
-    else if (!this.#mustWait(change, NO_ROUND_YET)) this.#append(change, nowMs, done);
-    else {
-      const { node, timeoutMs } = this.#deps;
-      const round = node.startRound(nowMs);
-      this.#awaiting = { change, round, deadlineMs: nowMs + timeoutMs, done };
-    }
+    this.check(change, nowMs, LEADER_ITSELF, (checked, atMs) => {
+      if (checked.kind === "refused") done(checked);
+      else this.append(change, atMs, done);
+    });
   }
 
-  #lookAgain(awaiting: Awaiting, nowMs: MonotonicMs): void {
-    const { change, round, deadlineMs, done } = awaiting;
-    this.#awaiting = undefined;
-    const reason = this.#ownRefusal(change);
-    if (reason !== undefined) done(this.#refused(reason));
-    else if (!this.#mustWait(change, round)) this.#append(change, nowMs, done);
-    else if (deadlineMs <= nowMs) done(this.#refused("majority-away"));
-    else {
-      // The heartbeats or their answers may have been lost.
-      this.#deps.node.startRound(nowMs);
-      this.#awaiting = awaiting;
-    }
+  /**
+   * A member counts as up for an election timeout after its last message, even if it has lost its
+   * disk since, and it answers heartbeats while its disk hangs. The removal of another one could
+   * then leave the group without a majority for good. So most of the future voters must store a
+   * probe: an entry that is appended after the request.
+   */
+  check(change: ConfChange, nowMs: MonotonicMs, asker: Asker, done: Awaiting["done"]): void {
+    const { node, proposeProbe } = this.#deps;
+    const reason = this.refusalOf(change, nowMs);
+    const proposed = reason === undefined ? proposeProbe(nowMs) : undefined;
+    if (proposed?.kind === "appended") {
+      const { configurationIndex } = node;
+      const probe = proposed.id;
+      this.#awaiting.push({ change, probe, configurationIndex, sinceMs: nowMs, asker, done });
+    } else done(this.#refused(reason ?? proposed?.kind ?? "change-pending"), nowMs);
   }
 
-  #append(
-    change: ConfChange,
-    nowMs: MonotonicMs,
-    done: (outcome: MembershipOutcome) => void,
-  ): void {
+  /** Returns undefined while the change must wait. */
+  #judge(awaiting: Awaiting, nowMs: MonotonicMs): Checked | undefined {
+    const { node, timeoutMs } = this.#deps;
+    const { change, probe, configurationIndex, sinceMs, asker } = awaiting;
+    if (node.term !== probe.term) return this.#refused("not-leader");
+    if (node.configurationIndex !== configurationIndex) return this.#refused("change-pending");
+    const reason = this.refusalOf(change, nowMs);
+    if (reason !== undefined) return this.#refused(reason);
+    const status = node.status();
+    const waited = (nowMs - sinceMs) / timeoutMs;
+    if (!leavesMajority(status, change, probe.index)) {
+      return waited < asker.patience ? undefined : this.#refused("majority-away");
+    }
+    const stalled = status.progress
+      .filter(
+        ({ role, active, matchIndex }) => role === "voter" && active && matchIndex < probe.index,
+      )
+      .map(({ id }) => id)
+      .filter(asker.isWatched);
+    return stalled.length > 0 && waited < STRAGGLER_SHARE
+      ? undefined
+      : { kind: "allowed", stalled };
+  }
+
+  /** Only for a change that `check` has just allowed. */
+  append(change: ConfChange, nowMs: MonotonicMs, done: (outcome: MembershipOutcome) => void): void {
     const { node, timeoutMs } = this.#deps;
     const proposed = node.proposeConfChange(change, nowMs);
     if (proposed.kind === "appended") {
@@ -139,27 +179,17 @@ export class MembershipChanges {
 
   /** Returns the reason why the change would be refused now, or undefined. */
   refusalOf(change: ConfChange, nowMs: MonotonicMs): ChangeRefusal | undefined {
-    return this.#deps.node.confChangeRefusal(change, nowMs) ?? this.#ownRefusal(change);
-  }
-
-  #ownRefusal(change: ConfChange): ChangeRefusal | undefined {
     const { node, refusal } = this.#deps;
-    const isRisky = node.role === "leader" && !leavesMajority(node.status(), change);
-    return refusal() ?? (isRisky ? "majority-away" : undefined);
-  }
-
-  /**
-   * A member counts as up for an election timeout after its last message. If it lost its disk in
-   * this time, the removal of another one could leave the group without a majority for good. So
-   * most of the future voters must answer a heartbeat that was sent after the request.
-   */
-  #mustWait(change: ConfChange, round: number): boolean {
-    const { node } = this.#deps;
-    return node.role === "leader" && !leavesMajority(node.status(), change, round);
+    const reason = node.confChangeRefusal(change, nowMs) ?? refusal();
+    return reason ?? (leavesMajority(node.status(), change) ? undefined : "majority-away");
   }
 
   tick(nowMs: MonotonicMs): void {
-    if (this.#awaiting !== undefined) this.#lookAgain(this.#awaiting, nowMs);
+    for (const awaiting of this.#awaiting.splice(0)) {
+      const checked = this.#judge(awaiting, nowMs);
+      if (checked === undefined) this.#awaiting.push(awaiting);
+      else awaiting.done(checked, nowMs);
+    }
     this.#expire(nowMs);
   }
 
@@ -186,9 +216,9 @@ export class MembershipChanges {
 
   /** Called when the replica ends. */
   abandon(): void {
-    const awaiting = this.#awaiting;
-    this.#awaiting = undefined;
-    awaiting?.done(this.#refused("stopping"));
+    for (const { done, sinceMs } of this.#awaiting.splice(0)) {
+      done(this.#refused("stopping"), sinceMs);
+    }
     this.#settle(() => UNKNOWN);
   }
 
@@ -200,7 +230,7 @@ export class MembershipChanges {
     }
   }
 
-  #refused(reason: ChangeRefusal): MembershipOutcome {
+  #refused(reason: ChangeRefusal): Refused {
     return { kind: "refused", reason, leader: this.#deps.leader() };
   }
 }
@@ -209,38 +239,27 @@ export class MembershipChanges {
  * Whether most of the future voters are up and able to vote. If a leader removes one of the few
  * members that are up, it cannot commit the change and loses leadership. Recovering members, and
  * those that never had an entry, do not vote to help (raft/recovering.ts,
- * replica/members/bootstrap.ts). With `round`, only members that have answered it, or a later one,
- * count as up.
+ * replica/members/bootstrap.ts). Only members that have stored the log up to `index` count.
  */
 function leavesMajority(
-  { id: self, isRecovering, configuration, progress, uncounted }: HeardMembers,
+  { id: self, isRecovering, stableIndex, configuration, progress, uncounted }: HeardMembers,
   change: ConfChange,
-  round = 0,
+  index: LogIndex = 0,
 ): boolean {
-  if (!mayCostMajority(configuration, change)) return true;
   const isKept = (id: NodeId) => change.kind !== "remove" || id !== change.id;
-  // A member at a new address cannot be reached before it runs there.
-  const isMoving = (id: NodeId) => change.kind === "move" && id === change.id;
   const isRaised = (id: NodeId) => change.kind === "promote" && id === change.id;
   const voters = configuration.members.filter(
     ({ id, role }) => isRaised(id) || (role === "voter" && isKept(id)),
   );
-  const able = voters.filter(({ id }) => {
-    if (id === self) return !isRecovering;
-    if (isMoving(id)) return false;
+  const able = voters.filter(({ id, peerAddress }) => {
+    if (id === self) return !isRecovering && stableIndex >= index;
+    // A member at a new address cannot be reached before it runs there.
+    if (change.kind === "move" && id === change.id && peerAddress !== change.peerAddress)
+      return false;
     const peer = progress.find((candidate) => candidate.id === id);
-    const isUp = peer?.active === true && peer.ackedRound >= round;
-    // The core decides whether the learner has caught up, and refuses one that is away.
-    if (isRaised(id)) return isUp || peer?.active !== true;
-    return isUp && !uncounted.includes(id);
+    return peer?.active === true && peer.matchIndex >= index && !uncounted.includes(id);
   });
-  return voters.length === 0 || able.length >= majorityOf(voters.length);
-}
-
-function mayCostMajority({ members }: Configuration, change: ConfChange): boolean {
-  if (change.kind !== "move") return change.kind === "promote" || change.kind === "remove";
-  const member = members.find(({ id }) => id === change.id);
-  return member?.role === "voter" && member.peerAddress !== change.peerAddress;
+  return able.length >= majorityOf(voters.length);
 }
 
 const UNKNOWN = { kind: "unknown" } as const;

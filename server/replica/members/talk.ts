@@ -49,7 +49,7 @@ const quorumSchema = z.strictObject({
   voters: whole,
   /** The number of voters that a write needs. */
   majority: whole,
-  /** The number of voters that answered the leader recently. */
+  /** The number of voters that answered the leader recently and, for a change, stored its probe. */
   reachable: whole,
   /** How many of the reachable voters may fail now. */
   mayFail: whole,
@@ -96,6 +96,8 @@ const REASONS = [
   "not-caught-up",
   "not-a-voter",
   "last-voter",
+  /** On an empty disk, the only member's settings would bootstrap a second cluster. */
+  "founds-alone",
   /** Too few voters would be up to form a majority. */
   "majority-away",
   "member-away",

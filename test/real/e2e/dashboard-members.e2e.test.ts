@@ -138,7 +138,7 @@ test("what would stop writes is refused in words, and so is everything while nob
 });
 
 test("A change is not made on a preview that another admin has overtaken", { skip }, async () => {
-  await withPage({ nodes: 1 }, async (page, cluster) => {
+  await withPage({ nodes: 2 }, async (page, cluster) => {
     const admin = async (method: string, path: string, fields: object): Promise<void> => {
       const { status, body } = await ask(cluster, 1, path, {
         method,
@@ -150,18 +150,18 @@ test("A change is not made on a preview that another admin has overtaken", { ski
     const [peerAddress, clientAddress, theirs, mine = ""] = ports.map(
       (port) => `127.0.0.1:${port}`,
     );
-    await admin("POST", "/v1/members", { id: 2, peerAddress, clientAddress, role: "observer" });
+    await admin("POST", "/v1/members", { id: 3, peerAddress, clientAddress, role: "observer" });
     await page.goto(`${cluster.urlOf(1)}/#/members`);
-    await page.getByRole("button", { name: "Move… Node 2", exact: true }).click();
+    await page.getByRole("button", { name: "Move… Node 3", exact: true }).click();
     await page.getByLabel("Address for clients").fill(mine);
     await page.getByRole("button", { name: "Preview the change" }).click();
-    const move = page.getByRole("button", { name: "Move node 2", exact: true });
+    const move = page.getByRole("button", { name: "Move node 3", exact: true });
     await move.waitFor();
-    await admin("PATCH", "/v1/members/2", { peerAddress: theirs });
+    await admin("PATCH", "/v1/members/3", { peerAddress: theirs });
     await move.click();
     await page.getByText("The cluster has changed since the preview.").waitFor();
     await assertFits(page, "members-conflict");
-    await page.getByRole("button", { name: "Move node 2 anyway" }).click();
-    await page.getByRole("row", { name: new RegExp(`^Node 2 .*${mine} ${theirs}`, "u") }).waitFor();
+    await page.getByRole("button", { name: "Move node 3 anyway" }).click();
+    await page.getByRole("row", { name: new RegExp(`^Node 3 .*${mine} ${theirs}`, "u") }).waitFor();
   });
 });

@@ -105,12 +105,19 @@ test("a founder that lost its disk and the secret on it founds nothing anew", as
     await service.ended;
   };
   try {
-    const founder = found();
+    const alone = found();
     const endpoint = ["-e", cluster.node(1).client];
     const kv = new KvClient({ endpoints: [cluster.node(1).client], timeoutMs: PATIENCE_MS });
     await kv.put("key", "value");
     await kv.close();
-    const said = await type("member", "add", placeOf(2), ...endpoint);
+    const add = () => type("member", "add", placeOf(2), ...endpoint);
+    const refusal = await add().catch(String);
+    await end(alone);
+    const founder = start(1, "join", /1=127\S+@[\w-]+/u.exec(refusal)?.[0] ?? assert.fail(refusal));
+    await until({ what: "node 1 leads again", limitMs: PATIENCE_MS }, async () =>
+      (await cluster.status(1))?.role === "leader" ? true : undefined,
+    );
+    const said = await add();
     const line = /2=127\S+@\S+/u.exec(said)?.[0] ?? assert.fail(said);
     copyFileSync(secretOf(1), secretOf(2));
     start(2, "join", line, "--insecure");

@@ -20,7 +20,7 @@ async function isReady(machines: Machines, place: Place): Promise<void> {
   await until(patience, async () => (await machines.isReady(place)) || undefined);
 }
 
-/** Creates a cluster of three machines, which the first one founded. */
+/** Creates a cluster of three machines, whose first one has kept the command that founded it. */
 async function grown(
   machines: Machines,
   flags: readonly string[] = [],
@@ -31,7 +31,9 @@ async function grown(
   assert.ok(first !== undefined);
   machines.found(new Map([[1, first]]), flags);
   await isReady(machines, first);
-  const kv = new KvClient({ endpoints: [first.clientAddress], token });
+  const kv = new KvClient({ endpoints: [first.clientAddress], token, timeoutMs: PATIENCE_MS });
+  await kv.put("key0", "x");
+  await machines.prepareToGrow(1, first, (await kv.members.list()).clusterId);
   for (const [at, place] of places.entries()) {
     if (at === 0) continue;
     const { peerAddress, clientAddress } = place;
@@ -42,6 +44,9 @@ async function grown(
       return members.every(({ role }) => role === "voter") || undefined;
     });
   }
+  await machines.stop(1);
+  machines.found(new Map([[1, first]]), flags);
+  await isReady(machines, first);
   for (let key = 0; key < KEYS; key += 1) await kv.put(`key${key}`, "x");
   await kv.close();
   return places;

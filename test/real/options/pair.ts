@@ -45,14 +45,25 @@ export async function startPair(
   return pair;
 }
 
-/** Adds a node that does not run yet to the cluster of `member`. Resolves with its `--join`. */
-export async function addMember(member: TestNode, { id, peer, doors }: TestNode): Promise<string> {
+function askToAdd(member: TestNode, { id, peer, doors }: TestNode) {
   const addresses = {
     peerAddress: formatHostPort(peer),
     clientAddress: formatHostPort(doors.http),
   };
   const body = JSON.stringify({ id, ...addresses });
-  const added = await http(member.doors.http, "POST /v1/members", { body });
+  return http(member.doors.http, "POST /v1/members", { body });
+}
+
+/** Resolves with the `--join` that a lone founder names when it refuses to add `other`. */
+export async function founderLine(founder: TestNode, other: TestNode): Promise<string> {
+  const { status, body } = await askToAdd(founder, other);
+  assert.equal(status, 409, body);
+  return /raft-kv join ([^`]+)/u.exec(body)?.[1] ?? assert.fail(body);
+}
+
+/** Adds a node that does not run yet to the cluster of `member`. Resolves with its `--join`. */
+export async function addMember(member: TestNode, other: TestNode): Promise<string> {
+  const added = await askToAdd(member, other);
   return z.object({ join: z.string() }).parse(JSON.parse(added.body)).join;
 }
 

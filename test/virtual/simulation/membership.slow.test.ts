@@ -29,12 +29,14 @@ class MembershipScene extends Scene {
   /** Repeats the request to the leader until the change is committed, as an operator would. */
   change(change: ConfChange): void {
     const outcomes: MembershipOutcome[] = [];
+    let requests = 0;
     this.until(`${change.kind} is committed`, () => {
       const last = outcomes.at(-1);
       if (last?.kind === "committed") return true;
       const process = this.cluster.leader?.process;
-      if (last?.kind === "refused" || last === undefined) {
-        process?.replica.changeMembership(change, (outcome) => outcomes.push(outcome));
+      if (process !== undefined && outcomes.length === requests && last?.kind !== "unknown") {
+        requests += 1;
+        process.replica.changeMembership(change, (outcome) => outcomes.push(outcome));
       }
       return false;
     });
@@ -230,14 +232,15 @@ test("a second change is refused while the first is not committed, and one on a 
   leader.process?.replica.changeMembership({ kind: "remove", id: first.id }, take);
   leader.process?.replica.changeMembership({ kind: "remove", id: second.id }, take);
   first.process?.replica.changeMembership({ kind: "remove", id: second.id }, take);
+  scene.until("all have an outcome", () => outcomes.length === 3);
   const reasons = outcomes.map((outcome) =>
     outcome.kind === "refused" ? [outcome.reason, outcome.leader?.id] : [outcome.kind],
   );
   assert.deepEqual(reasons, [
-    ["change-pending", leader.id],
     ["not-leader", leader.id],
+    ["change-pending", leader.id],
+    ["committed"],
   ]);
-  scene.until("the first is committed", () => outcomes.at(-1)?.kind === "committed");
 });
 
 test("a leader that is cut off takes back that it removed its successor", () => {

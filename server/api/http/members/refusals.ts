@@ -2,7 +2,12 @@
 
 import type { ErrorCode } from "../../../../clients/contract.ts";
 import { type Member, unreachable } from "../../../../raft/index.ts";
-import { GENERAL_REFUSALS, type MemberRefusal, type MemberWish } from "../../../replica/index.ts";
+import {
+  founderAdvice,
+  GENERAL_REFUSALS,
+  type MemberRefusal,
+  type MemberWish,
+} from "../../../replica/index.ts";
 import type { PlainResponse } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
 
@@ -10,8 +15,11 @@ export function memberRefusal(
   reason: MemberRefusal,
   wish: MemberWish,
   leader: Member | undefined,
+  clusterId: string,
 ): PlainResponse {
   if (isGeneral(reason)) return readRefusedResponse({ kind: "refused", reason, leader });
+  if (reason === "founds-alone")
+    return errorResponse("UNSAFE_CHANGE", founderText(leader, clusterId));
   const [code, message] = explain(reason, wish);
   return errorResponse(code, message);
 }
@@ -23,7 +31,7 @@ function isGeneral(reason: MemberRefusal): reason is General {
 }
 
 function explain(
-  reason: Exclude<MemberRefusal, General>,
+  reason: Exclude<MemberRefusal, General | "founds-alone">,
   wish: MemberWish,
 ): readonly [ErrorCode, string] {
   switch (reason) {
@@ -70,8 +78,17 @@ function explain(
   }
 }
 
+function founderText(founder: Member | undefined, clusterId: string): string {
+  const problem =
+    "After the loss of its disk, the only member's start command would bootstrap a second cluster.";
+  return founder === undefined
+    ? problem
+    : `${problem} ${founderAdvice(founder, clusterId)} Then add the member.`;
+}
+
 function majorityText({ kind }: MemberWish): string {
-  const first = "The remaining voters could not form a majority, and writes would stop.";
+  const first =
+    "The remaining voters could not form a majority, and writes would stop. A voter counts only if it has just stored an entry; raft-kv doctor names one that lags or whose disk hangs.";
   switch (kind) {
     case "remove":
       return `${first} Start or replace the members that are down first: see GET /v1/members.`;

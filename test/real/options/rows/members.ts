@@ -10,6 +10,7 @@ import { found } from "../found.ts";
 import {
   addMember,
   assertOnlyEncrypted,
+  founderLine,
   memberOf,
   planPair,
   startPair,
@@ -134,6 +135,9 @@ export const MEMBERS: Group = {
         const peerSecretFile = writeSecret(bench);
         const first = await bench.single({ peerSecretFile });
         const second = await bench.node(2);
+        const own = await founderLine(first, second);
+        await first.stop("SIGKILL");
+        await first.start({ join: own, peerSecretFile });
         const join = await addMember(first, second);
         await launchAll([second], { join, peerSecretFile });
         await assertReplicates(second, first, "from the new member");

@@ -77,6 +77,8 @@ export async function lostMajority(site: Site): Promise<void> {
   acceptLoss(site, printed, safe);
   for (const id of FIRST) await site.nodes.type(id, BACKUP.inline("old-data"));
   await restore(site, [1], "rescued.backup", partOf(printed, /(?<=--cluster )\S+/u));
+  await site.nodes.stop(1);
+  await site.nodes.join(1, printed);
   for (const id of [2, 3]) await site.nodes.add(id);
   // The next start must continue with the node's data, and not with the backup.
   await site.writer.progress();

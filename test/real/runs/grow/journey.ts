@@ -86,6 +86,7 @@ export class Journey {
       journey.#places.set(1, place);
       machines.found(new Map([[1, place]]));
       await journey.kv.put("begun", "now");
+      await machines.prepareToGrow(1, place, (await journey.kv.members.list()).clusterId);
       await journey.guard?.renewToken(journey.kv);
       journey.ownRevisions = (await journey.kv.listKeys({ limit: 1 })).revision;
       journey.#workload.start();

@@ -98,6 +98,17 @@ export class Machines {
     this.#start(id, place, ["join", line]);
   }
 
+  /** Restarts a lone founder that serves with its join line, so that it takes other members. */
+  async prepareToGrow(id: number, place: Place, clusterId: string): Promise<void> {
+    await this.stop(id);
+    this.join(id, place, `${memberText(id, place)}@${clusterId}`);
+    const what = `node ${id} serves with its join line`;
+    await until(
+      { what, limitMs: PATIENCE_MS },
+      async () => (await this.isReady(place)) || undefined,
+    );
+  }
+
   /** Kills a node, optionally deletes its disk, and starts it with its previous command. */
   async startAgain(id: number, { isWiped }: { readonly isWiped: boolean }): Promise<void> {
     const process = this.#process(id);

@@ -119,20 +119,23 @@ class Operator {
     cluster.hasChanged = true;
     const target = pickAny(random, followersOf(cluster)) ?? machine.id;
     const outcomes: MembershipOutcome["kind"][] = [];
+    const note = (kind: MembershipOutcome["kind"]): void => {
+      outcomes.push(kind);
+      if (outcomes.length < 2) return;
+      require(outcomes.includes("refused"), () => "two changes of the membership are under way");
+      if (outcomes.includes("committed")) cluster.tally.count("concurrent-changes");
+    };
     process.clock.deliver(() => {
       const { replica } = process;
-      let isFirstOpen = true;
       replica.changeMembership(additionOf(machine), ({ kind }) => {
-        isFirstOpen = false;
         if (kind === "refused") this.#spare ??= machine;
+        note(kind);
       });
-      if (!isFirstOpen) return;
-      replica.changeMembership({ kind: "remove", id: target }, (outcome) => {
-        outcomes.push(outcome.kind);
-        if (!isFirstOpen || outcome.kind !== "refused") return;
-        cluster.tally.count("concurrent-changes");
+      if (outcomes.length > 0) return;
+      replica.changeMembership({ kind: "remove", id: target }, ({ kind }) => {
+        if (kind !== "refused") cluster.condemned.add(target);
+        note(kind);
       });
-      require(outcomes[0] === "refused", () => "two changes of the membership are under way");
     });
     this.#sweepLater(random);
   }
