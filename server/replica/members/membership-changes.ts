@@ -47,7 +47,7 @@ export type MembershipOutcome =
   /** It may have been committed, or be committed later. */
   | { readonly kind: "unknown" };
 
-/** Whether a change may be proposed. `stalled`: the watched voters that have not stored the probe. */
+/** Whether a change may be proposed. `stalled`: the watched voters that lack the probe. */
 export type Checked = { readonly kind: "allowed"; readonly stalled: readonly NodeId[] } | Refused;
 
 type Refused = Extract<MembershipOutcome, { readonly kind: "refused" }>;

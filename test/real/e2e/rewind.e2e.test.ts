@@ -142,7 +142,7 @@ test("any moment comes back from a backup and the journal behind it", async () =
     const backup = readdirSync(place).find((name) => name.endsWith(".backup")) ?? "";
     rmSync(cluster.node(1).directory, { recursive: true });
     const node = cluster.start(1, ["--restore", join(place, backup)]);
-    assert.equal((await node.ended).code, 1);
+    assert.equal((await cluster.ends(1)).code, 1);
     assert.match(node.lastWords(100), /has later writes.*--time latest/u);
     assert.deepEqual(readdirSync(cluster.node(1).directory).filter(isNodeData), []);
   });
