@@ -214,4 +214,16 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     ],
     finders: [PODS],
   },
+  {
+    number: 241,
+    title: "a restore drops the later writes of the journal beside its backup",
+    edits: [
+      {
+        file: "server/node/backup/later-writes.ts",
+        find: "if (stateBytes !== undefined) return false;",
+        replace: "if (stateBytes !== undefined) return true;",
+      },
+    ],
+    finders: [testFile("server/node/backup/restore.slow.test.ts")],
+  },
 ];
