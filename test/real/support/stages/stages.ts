@@ -77,6 +77,16 @@ async function join(nodes: Nodes, id: number, via: number): Promise<void> {
 async function foundByGrowing(nodes: Nodes): Promise<void> {
   await nodes.start(HELD, nodes.list([HELD]));
   await nodes.ready(HELD);
+  await eventually("the log names the founder", () =>
+    nodes
+      .gateway(HELD)
+      .status()
+      .members.every(({ incarnation }) => incarnation !== 0),
+  );
+  const { clusterId } = nodes.gateway(HELD).status();
+  await nodes.stop(HELD);
+  await nodes.start(HELD, [`--join=${nodes.member(HELD)}@${clusterId}`]);
+  await nodes.ready(HELD);
   for (const id of [1, 2]) {
     await join(nodes, id, HELD);
     await nodes.ready(id);
