@@ -215,7 +215,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     finders: [PODS],
   },
   {
-    number: 241,
+    number: 244,
     title: "a restore drops the later writes of the journal beside its backup",
     edits: [
       {
