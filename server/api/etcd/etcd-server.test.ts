@@ -77,7 +77,7 @@ test("JSON on the same port has base64, integers as texts, and no initial values
     const error = "etcdserver: key is not provided";
     assert.deepEqual(await ask("/v3/kv/range", {}), [400, { error, code: 3, message: error }]);
     const version = await fetch(`${url}/version`);
-    assert.match(await version.text(), /^\{"etcdserver":"3\.5\.\d+","etcdcluster":"3\.5\.0"\}$/u);
+    assert.match(await version.text(), /^\{"etcdserver":"3\.6\.\d+","etcdcluster":"3\.6\.0"\}$/u);
   });
 });
 

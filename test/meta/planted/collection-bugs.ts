@@ -12,8 +12,8 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/collections/whole-keys.ts",
-        find: 'if (kind === "rename") this.#collections.remove(key, revision, by);',
-        replace: 'if (kind === "rename") this.#collections.drop(key, revision, by);',
+        find: 'if (kind === "rename") this.#collections.remove(key, revision, renaming);',
+        replace: 'if (kind === "rename") this.#collections.drop(key, revision, renaming);',
       },
     ],
     finders: [MODEL],
