@@ -97,6 +97,8 @@ export const TIMING: Group = {
       async observe(bench) {
         const slow = { tickMs: TICK_MS, heartbeatMs: TICK_MS, electionTimeoutMs: 2 * TICK_MS };
         const door = (await bench.single(slow)).doors.http;
+        // Until its next tick, a new cluster's time moves only by entries, which also remove keys.
+        await sleep(TICK_MS);
         const beganMs = performance.now();
         for (let round = 0; round < 4; round += 1) {
           const revision = await put(door, "brief?ttlMs=1");
