@@ -103,8 +103,9 @@ test("A deletion that a signal ends says what is gone, and still ends by that si
       let deletions = 0;
       const relay = createHttpServer((request, response) => {
         const { method, url, headers } = request;
-        if (url?.includes("prefix")) deletions += 1;
-        if (deletions === 2 && url?.includes("prefix")) return void child.kill(signal);
+        const isDeletion = method === "DELETE" && url?.includes("prefix") === true;
+        if (isDeletion) deletions += 1;
+        if (deletions === 2 && isDeletion) return void child.kill(signal);
         const passed = send(`${cluster.urlOf(1)}${url}`, { method, headers }, (answer) =>
           answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
         );
