@@ -274,6 +274,7 @@ describe("the list of queues", () => {
     const stream = { type: "stream", groups: [{ name: "readers", lastId: "0-0" }] };
     assert.equal((await ask("POST", "collections/events", JSON.stringify(stream))).status, 200);
     await kv.delete("gone");
+    await kv.delete("replaced");
     await kv.put("replaced", "value");
     assert.deepEqual(await names(), ["a", "a:dead:dead", "b", "c:dead", new Uint8Array([255])]);
     assert.deepEqual(await names("a:"), ["a:dead"]);

@@ -75,6 +75,7 @@ test("Concurrent calls of any cost count exactly what they were allowed", async 
 test("At level 12 a cost is refused, and counts nothing", async (context) => {
   const { kv } = await storeAt(context, LEVEL_12);
   const call = kv.rateLimit("r", { ...MINUTE, cost: 2, timeout: "2s" });
-  await assert.rejects(call, { outcome: "not_applied", message: /upgrade finish/u });
+  // The client repeats the request until its timeout, which may end an attempt without an answer.
+  await assert.rejects(call, (error) => Object(Object(error).cause).code === "UPGRADING");
   assert.equal(await kv.count(), 0);
 });

@@ -106,6 +106,7 @@ test("each alert and each finding is caused on real nodes by a test", () => {
     "e2e/troubles.e2e.test.ts",
     "e2e/lagging.e2e.test.ts",
     "e2e/memory-limit.e2e.test.ts",
+    "e2e/wiped-founder.e2e.test.ts",
     "support/upgrade/there-and-back.ts",
   ].map((path) => readFileSync(new URL(`../real/${path}`, import.meta.url), "utf8"));
   const caused = new Set(tests.join().match(/(?<=(?:alerts|complains)\([^;]*?")[\w-]+(?=")/gu));

@@ -12,6 +12,7 @@ import { KvClient } from "../../../clients/index.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import { Machines, memberText, type Place } from "../runs/grow/machines.ts";
 import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { complains } from "../support/troubles/causes.ts";
 
 const KEYS = 10;
 
@@ -68,6 +69,7 @@ test("a first member that lost its disk founds no second cluster, and can come b
     const places = await grown(machines);
     const [first] = places;
     assert.ok(first !== undefined);
+    await complains(machines.endpoints, "founds-alone");
     const secretFile = join(machines.directory, "peer-secret");
     const secret = readFileSync(secretFile);
     rmSync(secretFile);

@@ -388,7 +388,18 @@ export class GuardedCluster {
   addObserver(): GuardedNode {
     const node = new GuardedNode(this.nodes.length + 1, this, this.#random, []);
     const member = memberOf(node.id, "observer");
-    this.leader.replica.changeMembership({ kind: "add-learner", member }, () => {});
+    let mustAsk = true;
+    // A new leader refuses a change until it has read the clocks.
+    this.until("the observer is a member", () => {
+      const { replica } = this.leader;
+      if (mustAsk) {
+        mustAsk = false;
+        replica.changeMembership({ kind: "add-learner", member }, ({ kind }) => {
+          mustAsk = kind === "refused";
+        });
+      }
+      return replica.members.some(({ id }) => id === node.id);
+    });
     const { machine } = this.leader;
     this.until("the observer has all", () => node.machine.hash.value === machine.hash.value);
     return node;

@@ -88,5 +88,6 @@ test("A removal by rank stops collecting names at the memory of the smallest mem
   const pick = { by: "rank", first: 1, last: -1, reverse: false } as const;
   draft.do({ kind: "operation", operation: { kind: "take", ...set, pick, shows: "count" } });
   assert.deepEqual(draft.meter.stop, { limit: "memory", most: 200_000 });
-  assert.equal(collected.mock.callCount(), 101);
+  // The limit is passed at the 101st name. A scan of long names has then read one further record.
+  assert.equal(collected.mock.callCount(), 102);
 });

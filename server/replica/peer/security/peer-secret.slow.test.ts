@@ -44,7 +44,7 @@ test("a new secret is on the disk before it has its name: no power cut leaves an
 test("where the file may not be made, the way out is named", (t) => {
   inDirectory((directory) => {
     const refuse = () => {
-      throw Object.assign(new Error("EACCES: permission denied"), { code: "EACCES" });
+      throw Object.assign(new Error("EACCES: permission denied"), { code: "EACCES", errno: -13 });
     };
     t.mock.method(fs, "fsyncSync", refuse);
     const settings = { peerSecretFile: join(directory, "peer-secret"), makesPeerSecret: true };

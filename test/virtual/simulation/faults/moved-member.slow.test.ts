@@ -32,11 +32,13 @@ test("a move is repeated if only the moved member has kept the replaced change",
   const before = moved.peerAddress;
   const known = () => moved.process?.replica.members.find(({ id }) => id === moved.id);
   scene.run(500);
-  // Heartbeats pass, since a leader changes the members only while a majority answers.
-  network.conduct = (message) =>
-    message.kind === "raft" && message.envelope.message.kind === "append-entries"
-      ? { isLost: true, delayMs: 0 }
-      : undefined;
+  // Other entries pass, since a leader changes the members only while a majority stores entries.
+  network.conduct = (message) => {
+    const sent = message.kind === "raft" ? message.envelope.message : undefined;
+    const hasChange =
+      sent?.kind === "append-entries" && sent.entries.some(({ type }) => type === "conf-change");
+    return hasChange ? { isLost: true, delayMs: 0 } : undefined;
+  };
   movedMember(cluster)(fork(1, "move"), moved);
   scene.until("the leader has the change", () => known()?.peerAddress !== before);
   for (const { id } of others) {
