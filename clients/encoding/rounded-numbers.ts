@@ -15,10 +15,13 @@ const LARGE = new RegExp(`[:,[\\s-](?:9|\\d\\d)${DIGITS_15}`);
 /** A pattern for a whole string would overflow its stack on a large value. */
 const TOKENS = /\\.|"|\d[\d.eE+-]*/gu;
 const GENERATION_SIZE = 10_000;
+/** Nearly all rounded numbers print with so many significant digits. */
+const ROUNDED_DIGITS = 16;
 
 /** The stored digits, by the rounded number without its sign. */
 let recent = new Map<number, string>();
 let older = new Map<number, string>();
+let hasForgotten = false;
 
 /** Like `JSON.parse`, for an answer that may contain stored values. */
 export function parseAnswer(json: string): unknown {
@@ -33,6 +36,7 @@ function noteRounded(json: string): void {
     // The writer of an exponent has had a floating-point number itself.
     if (/e/iu.test(stored) || digitsOf(stored) === digitsOf(String(number))) continue;
     if (recent.size === GENERATION_SIZE) {
+      hasForgotten ||= older.size > 0;
       older = recent;
       recent = new Map();
     }
@@ -47,9 +51,11 @@ export function refuseRounded(json: string): void {
   for (const written of largeNumbersIn(json)) {
     const number = Number(written);
     const stored = recent.get(number) ?? older.get(number);
-    if (stored === undefined || written !== String(number)) continue;
+    const isSuspect = hasForgotten && digitsOf(written).length >= ROUNDED_DIGITS;
+    if ((stored === undefined && !isSuspect) || written !== String(number)) continue;
+    const what = stored === undefined ? "may have rounded a number" : `has rounded ${stored}`;
     throw new InvalidArgumentError(
-      `a read has rounded ${stored} to ${written}; to keep its digits, use a client with json: "text"`,
+      `a read ${what} to ${written}; to keep its digits, use a client with json: "text"`,
     );
   }
 }

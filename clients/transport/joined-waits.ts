@@ -19,8 +19,8 @@ import { Operation } from "./operation.ts";
 export interface WaitParts {
   readonly clock: ClientClock;
   readonly heartbeats: Heartbeats;
-  /** Sends `POST /v1/waits`, and returns the JSON of its answer. */
-  readonly send: (body: string, waitMs: number, signal: AbortSignal) => Promise<unknown>;
+  /** Sends `POST /v1/waits` with this JSON array, and returns the JSON of its answer. */
+  readonly send: (waits: string, waitMs: number, signal: AbortSignal) => Promise<unknown>;
 }
 
 interface Waiter {
@@ -186,9 +186,8 @@ class Group {
 
   async #ask(request: Request): Promise<void> {
     const waits = [...request.waits];
-    const body = `{"waitMs":${WAIT_MS},"waits":[${waits.join()}]}`;
     try {
-      const answer = await this.#parts.send(body, WAIT_MS, request.ending.signal);
+      const answer = await this.#parts.send(`[${waits.join()}]`, WAIT_MS, request.ending.signal);
       const { ready } = decode(waitsEndedSchema, answer);
       // One job must not wake all workers of its queue.
       for (const [at, json] of waits.entries())

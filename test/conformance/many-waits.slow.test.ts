@@ -194,3 +194,48 @@ test("Beyond the limit, a wait fails at once, and the end of another makes room"
   assert.equal(await kv.lock("l", () => "room"), "room");
   await kv.close();
 });
+
+test("No call waits behind the requests that take or renew places at a lock", async () => {
+  for (const phase of ["take", "renew"]) {
+    const client = new ObservedClient();
+    const { kv, store, clock } = client;
+    await useOwnRequests(client);
+    await store.elect("taken", { ttl: "1h" });
+    const waits = Promise.allSettled(times(200, () => kv.elect("taken")));
+    if (phase === "renew") await client.pass(100);
+    let answer = (): void => {};
+    const answered = new Promise<void>((resolve) => (answer = resolve));
+    client.beforeAnswer = (url) => (url.includes("/locks/taken") ? answered : undefined);
+    await client.pass(phase === "renew" ? 15_000 : 100);
+    const beganMs = clock.now();
+    await clock.settle(kv.put("k", "v"));
+    if (phase === "renew") await clock.settle(kv.lock("free", () => {}));
+    assert.equal(clock.now(), beganMs, phase);
+    answer();
+    await clock.settle(Promise.all([kv.close(), waits]));
+  }
+});
+
+test("After a failover, a wait asks only for the time that it has left", async () => {
+  for (const isJoined of [false, true]) {
+    const asked: number[] = [];
+    let failOver = (): void => {};
+    const client = new ObservedClient({}, (fetch) => (url, init) => {
+      if (!`${url}${init.body}`.match(/late\/ready|"queue":"late"/u)) return fetch(url, init);
+      asked.push(Number(/waitMs\D+(\d+)/u.exec(`${url}${init.body}`)?.[1]));
+      return new Promise((resolve, reject) => {
+        failOver = () => reject(new TypeError("fetch failed"));
+        fetch(url, init).then(resolve, reject);
+      });
+    });
+    const { kv, clock } = client;
+    if (isJoined) await useOwnRequests(client);
+    const received = kv.queue("late").receive({ wait: "20s" });
+    await client.pass(12_000);
+    failOver();
+    await client.pass(1_000);
+    const [first, second = 0] = asked;
+    assert.ok(first === 20_000 && second > 7_000 && second < 9_000, `${asked}`);
+    await clock.settle(Promise.all([kv.close(), received]));
+  }
+});

@@ -145,3 +145,18 @@ test("A transaction deletes all collections of a range, or nothing", async (cont
   await kv.delete("c/1");
   assert.deepEqual([(await remove()).results, await collections()], [[2_000], 0]);
 });
+
+test("A deletion refuses an undefined bound, which would reach to the last key", async (context) => {
+  const { kv } = await storeAt(context, LEVEL_13);
+  for (const key of ["a", "m", "z"]) await kv.put(key, "v");
+  for (const range of [
+    { start: "m", end: undefined },
+    { start: undefined, end: "n" },
+  ]) {
+    const refusal = { code: "INVALID_ARGUMENT", message: /is undefined/u };
+    await assert.rejects(kv.deleteRange(range), refusal);
+    assert.throws(() => kv.txn().deleteRange(range), refusal);
+  }
+  assert.equal((await kv.deleteRange({ prefix: "m", start: undefined })).deleted, 1);
+  assert.equal((await kv.deleteRange({ start: "b" })).deleted, 1);
+});
