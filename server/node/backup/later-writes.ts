@@ -3,22 +3,28 @@
  * operator knows whether those writes include the mistake to be undone, so the restore applies
  * none of them, and is refused until `rewind` has chosen a moment.
  */
+import { realpath } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { commandCount } from "../../../raft/index.ts";
 import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { JournalParser, piecesOf } from "./journal.ts";
 import { backupsIn } from "./names.ts";
+import { isObjectAddress } from "./object-store.ts";
 import { placeAt, readBackup } from "./source.ts";
 
 const BEFORE_0_6 = /^0\.[0-5]\./u;
+/** A shell takes this without quotes. */
+const PLAIN_WORD = /^[\w./:@%+=,-]+$/u;
 
 /** Rejects unless the backup may be restored. That needs no right to list the backup's place. */
 export async function refuseLaterWrites(
-  file: string,
+  given: string,
   archive: Archive,
   log: Pick<Logger, "warn">,
 ): Promise<void> {
+  // A link may lie elsewhere than the backup and its journal. A pipe has no real path.
+  const file = isObjectAddress(given) ? given : await realpath(given).catch(() => given);
   if (isChosen(file, archive)) return;
   let addresses: readonly string[];
   try {
@@ -33,7 +39,8 @@ export async function refuseLaterWrites(
   const problem = await problemOf(addresses, archive.index);
   if (problem === undefined) return;
   // The advice names the file, since the newest backup of its place may be another cluster's.
-  const rewind = `raft-kv rewind ${file} chosen.backup`;
+  const word = PLAIN_WORD.test(file) ? file : `'${file.replaceAll("'", "'\\''")}'`;
+  const rewind = `raft-kv rewind ${word} chosen.backup`;
   throw new Error(
     `the journal beside ${file} ${problem}. Choose a moment, and restore chosen.backup instead: ` +
       `\`${rewind} --time latest\` keeps all later writes, and \`${rewind} --revision ${archive.revision}\` drops them`,

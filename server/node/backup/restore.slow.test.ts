@@ -1,7 +1,15 @@
 /** Tests the ways from a file or a bucket to a real data directory, and from there to a file. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -174,6 +182,14 @@ test("A backup that is damaged, or lacks its end, is neither verified nor restor
     await assert.rejects(restore(file), /a\.backup/u);
     assert.deepEqual(readdirSync(storageAt().directory), []);
   }
+});
+
+test("A restore through a link finds the journal, and quotes the path in its advice", async () => {
+  saved(journalName(CLUSTER, INDEX), "damaged");
+  mkdirSync(join(home, "links"));
+  const link = join(home, "links", "latest.backup");
+  symlinkSync(saved("a b.backup", archive(2, { stateBytes: 1 })), link);
+  await assert.rejects(restore(link), /later writes.*rewind '[^']+\/a b\.backup' chosen/u);
 });
 
 test("A restore looks at the journal beside the backup, and warns of etcd's users", async () => {

@@ -62,6 +62,7 @@ function joinLines({ own, backup }: Recovered): readonly string[] {
     "Once it serves, restart it with this line, which never bootstraps another cluster:",
     `  raft-kv join ${memberText(own)}@${clusterId} --data DIR --peer-secret-file DIR/peer-secret`,
     "If you restore with other addresses, --token or --restore-clock, `member add` prints the line.",
+    "If this node loses its disk later, it needs the longer line that `member replace` prints.",
   ];
 }
 
