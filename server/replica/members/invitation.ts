@@ -30,7 +30,7 @@ export function founderAdvice(
   clusterId: string,
 ): string {
   const line = formatInvitation({ id, peer, client }, clusterId);
-  return `From now on, start node ${id} with \`raft-kv join ${line}\`, or the setting join, and without --cluster and --restore. Keep its other options, and name its --peer-secret-file, which by default is peer-secret in its --data.`;
+  return `From now on, start node ${id} with \`raft-kv join ${line}\`, or the setting join, and without --cluster and --restore. Keep its other options, and name its --peer-secret-file, which by default is peer-secret in the --data of raft-kv server or raft-kv dev.`;
 }
 
 /** Returns undefined for an invalid text. */

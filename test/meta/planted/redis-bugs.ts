@@ -107,4 +107,16 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/api/resp/connection/departure.slow.test.ts")],
   },
+  {
+    number: 245,
+    title: "a pipeline gets LOADING behind an applied write, so redis-py repeats that write",
+    edits: [
+      {
+        file: "server/api/resp/connection/pipeline.ts",
+        find: "this.#hasWritten ||= this.#isWriting;",
+        replace: "",
+      },
+    ],
+    finders: [testFile("server/api/resp/connection/pipeline.slow.test.ts")],
+  },
 ];
