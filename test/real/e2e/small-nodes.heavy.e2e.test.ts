@@ -94,7 +94,7 @@ for (const leaderMiB of [512, 2048]) {
     const ask = (commands: string[][]) => send(cluster.node(2), requestOf(commands), 100);
     await ask([["set", "k", "v".repeat(VALUE_BYTES)]]);
     assert.match((await ask(reading(31))).text, /^ERR the reply has more than 33554432 bytes/u);
-    assert.match((await ask([["eval", PUBLISHING, "0"]])).text, /needs too much memory/u);
+    assert.match((await ask([["eval", PUBLISHING, "0"]])).text, /^ERR the reply has more than/u);
     // Together, these results are larger than a small leader.
     const clients = leaderMiB === 512 ? 20 : 1;
     const outcomes = await Promise.all(Array.from({ length: clients }, () => ask(reading(7))));
