@@ -11,7 +11,6 @@ import {
   type ConfChange,
   type ConfChangeRefusal,
   type Entry,
-  type EntryId,
   type LogIndex,
   type Member,
   type MonotonicMs,
@@ -82,7 +81,9 @@ interface Pending {
 /** A change that waits until the voters have stored its probe. */
 interface Awaiting {
   readonly change: ConfChange;
-  readonly probe: EntryId;
+  /** Undefined until the leader can append it. */
+  probeIndex: LogIndex | undefined;
+  readonly term: Term;
   /** The configuration for which the change was asked. */
   readonly configurationIndex: LogIndex;
   readonly sinceMs: MonotonicMs;
@@ -132,32 +133,40 @@ export class MembershipChanges {
    * probe: an entry that is appended after the request.
    */
   check(change: ConfChange, nowMs: MonotonicMs, asker: Asker, done: Awaiting["done"]): void {
-    const { node, proposeProbe } = this.#deps;
-    const reason = this.refusalOf(change, nowMs);
-    const proposed = reason === undefined ? proposeProbe(nowMs) : undefined;
-    if (proposed?.kind === "appended") {
-      const { configurationIndex } = node;
-      const probe = proposed.id;
-      this.#awaiting.push({ change, probe, configurationIndex, sinceMs: nowMs, asker, done });
-    } else done(this.#refused(reason ?? proposed?.kind ?? "change-pending"), nowMs);
+    const { term, configurationIndex } = this.#deps.node;
+    const asked = { change, term, configurationIndex, sinceMs: nowMs, asker, done };
+    this.#advance({ ...asked, probeIndex: undefined }, nowMs);
+  }
+
+  #advance(awaiting: Awaiting, nowMs: MonotonicMs): void {
+    const checked = this.#judge(awaiting, nowMs);
+    if (checked === undefined) this.#awaiting.push(awaiting);
+    else awaiting.done(checked, nowMs);
   }
 
   /** Returns undefined while the change must wait. */
   #judge(awaiting: Awaiting, nowMs: MonotonicMs): Checked | undefined {
-    const { node, timeoutMs } = this.#deps;
-    const { change, probe, configurationIndex, sinceMs, asker } = awaiting;
-    if (node.term !== probe.term) return this.#refused("not-leader");
+    const { node, timeoutMs, proposeProbe } = this.#deps;
+    const { change, probeIndex, term, configurationIndex, sinceMs, asker } = awaiting;
+    if (node.term !== term) return this.#refused("not-leader");
     if (node.configurationIndex !== configurationIndex) return this.#refused("change-pending");
     const reason = this.refusalOf(change, nowMs);
     if (reason !== undefined) return this.#refused(reason);
-    const status = node.status();
     const waited = (nowMs - sinceMs) / timeoutMs;
-    if (!leavesMajority(status, change, probe.index)) {
+    if (probeIndex === undefined) {
+      const proposed = proposeProbe(nowMs);
+      if (proposed?.kind === "appended") awaiting.probeIndex = proposed.id.index;
+      else if (proposed !== undefined) return this.#refused(proposed.kind);
+      else if (waited >= asker.patience) return this.#refused("change-pending");
+      return undefined;
+    }
+    const status = node.status();
+    if (!leavesMajority(status, change, probeIndex)) {
       return waited < asker.patience ? undefined : this.#refused("majority-away");
     }
     const stalled = status.progress
       .filter(
-        ({ role, active, matchIndex }) => role === "voter" && active && matchIndex < probe.index,
+        ({ role, active, matchIndex }) => role === "voter" && active && matchIndex < probeIndex,
       )
       .map(({ id }) => id)
       .filter(asker.isWatched);
@@ -185,11 +194,7 @@ export class MembershipChanges {
   }
 
   tick(nowMs: MonotonicMs): void {
-    for (const awaiting of this.#awaiting.splice(0)) {
-      const checked = this.#judge(awaiting, nowMs);
-      if (checked === undefined) this.#awaiting.push(awaiting);
-      else awaiting.done(checked, nowMs);
-    }
+    for (const awaiting of this.#awaiting.splice(0)) this.#advance(awaiting, nowMs);
     this.#expire(nowMs);
   }
 

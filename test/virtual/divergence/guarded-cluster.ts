@@ -389,7 +389,7 @@ export class GuardedCluster {
     const node = new GuardedNode(this.nodes.length + 1, this, this.#random, []);
     const member = memberOf(node.id, "observer");
     let mustAsk = true;
-    // A new leader refuses a change until it has read the clocks.
+    // A new leader may refuse a change, so the request is repeated, as the command line does.
     this.until("the observer is a member", () => {
       const { replica } = this.leader;
       if (mustAsk) {
