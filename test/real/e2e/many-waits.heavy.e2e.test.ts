@@ -17,6 +17,8 @@ for (const way of ["its own connections", "fetch"]) {
     await withCluster({ nodes: 3 }, async (cluster) => {
       const other = clientOf(cluster);
       const kv = clientOf(cluster, way === "fetch" ? () => {} : undefined);
+      // After a failure, the workers would keep the process running for ever.
+      t.after(() => Promise.all([kv.close(), other.close()]));
       const names = Array.from({ length: MANY }, (_, at) => `${at}`);
       const theirs = await Promise.all(names.map((name) => other.elect(name, { ttl: "1h" })));
       let onJob = (): void => {};
