@@ -55,7 +55,7 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
     rmSync(place, { recursive: true });
     writeFileSync(place, "");
     assert.notEqual(await type(["backup", "--to", place], env), 0);
-    await kept.getByText(/^Failed .* ago: .*EEXIST/u).waitFor();
+    await kept.getByText(/^Failed .* ago: .*ENOTDIR/u).waitFor();
     await assertAccessible(page);
     await assertFits(page, "backup");
     await page.setViewportSize(PHONE);

@@ -69,7 +69,7 @@ test("a waiting job of BullMQ is found, and the pending job of a queue in anothe
       .getByRole("row", { name: `workers ${id} 2 1 1 pending` })
       .getByRole("button")
       .click();
-    await page.getByRole("row", { name: new RegExp(`^${id} http .* 1$`, "u") }).waitFor();
+    await page.getByRole("row", { name: new RegExp(`^${id} http:claimed .* 1$`, "u") }).waitFor();
     await shot("stream");
 
     await page.goto(`http://${address}/#/keys/bull%3A`);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -60,10 +60,12 @@ for (const engine of ["memory", "disk"]) {
       await once(job, "exit");
       const rewound = await type(cluster, "rewind", "backups", "past", "--revision", `${revision}`);
       assert.equal(rewound.code, 0, rewound.complaint);
+      // Beside its journal, a restore would refuse the backup.
+      copyFileSync(join(place, backup), join(cwd, backup));
 
       for (const [file, hours] of [
         [undefined, [0, 1, 2, 3, 4]],
-        [join(place, backup), [0, 1, 2]],
+        [join(cwd, backup), [0, 1, 2]],
         [join(cwd, "past"), [0, 1, 2, 3]],
       ] as const) {
         await cluster.end(1, "SIGKILL");
@@ -75,7 +77,7 @@ for (const engine of ["memory", "disk"]) {
     }));
 }
 
-test("a snapshot of Redis with such a hash is imported once the upgrade is finished", async (context) => {
+test("a snapshot of Redis with such a hash is imported into a cluster of 1.0.0 once it has risen", async (context) => {
   const cluster = await storedCluster(context);
   unpack(cluster, "1.0.0/retries");
   cluster.start(1);
@@ -87,14 +89,9 @@ test("a snapshot of Redis with such a hash is imported once the upgrade is finis
     const { status, stderr } = spawnSync(process.execPath, words, settings);
     return `${status} ${stderr}`;
   };
-  const refusal = /^3 .*"expiring" is a hash with fields that expire.*--skip-unsupported/su;
-  assert.match(importing("--dry-run"), refusal);
-  assert.match(importing(), refusal);
+  assert.match(importing("--dry-run"), /^0 .*3 keys; nothing was written/u);
   assert.deepEqual(JSON.parse((await ask(cluster, 1, "/v1/keys?db=7")).body).items, []);
-  assert.match(importing("--skip-unsupported"), /^0 left out: "expiring" .* 1 unsupported/su);
-
-  assert.equal((await type(cluster, "upgrade", "finish")).code, 0);
-  assert.match(importing("--existing", "skip"), /^0 1 key written/u);
+  assert.match(importing(), /^0 .*3 keys written/su);
   const { output } = await type(cluster, "get", "--collections", "--db", "7", "expiring");
   assert.match(output, /^a\t1\t\(expires in \d{13} ms\)\nb\t2\n$/u);
 });

@@ -65,7 +65,8 @@ test("each curl line of the HTTP reference is answered as a success", { skip }, 
   const home = mkdtempSync(join(tmpdir(), "raft-kv-http-"));
   context.after(() => rmSync(home, { recursive: true, force: true }));
   writeFileSync(join(home, ".curlrc"), CURL_SETTINGS);
-  await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
+  // A lone founder would refuse the new member of the examples.
+  await withCluster({ nodes: 3, flags: [] }, async (cluster) => {
     const kv = clientOf(cluster);
     // The examples refer to revision 7, and to later changes by a user.
     for (let revision = 1; revision <= 7; revision += 1) await kv.put("greeting", "hello");

@@ -92,7 +92,10 @@ test("subscribers at all nodes get each message, also after a node was killed", 
       const counts = await publishers[0]?.pubsub("NUMSUB", "news");
       return counts?.[1] === 2 || undefined;
     });
-    assert.equal(await publishers[0]?.publish("news", "while it is down"), 3);
+    // The other nodes disconnect their subscribers, which may have missed a message of node 2.
+    await until({ ...PATIENCE, what: "the three others subscribe again" }, async () =>
+      (await publishers[0]?.publish("news", "while it is down")) === 3 ? true : undefined,
+    );
     cluster.start(2);
     await until({ ...PATIENCE, what: "all subscribe again" }, async () =>
       (await publishers[0]?.publish("news", "again")) === 5 ? true : undefined,
