@@ -9,6 +9,8 @@ export interface Job<Value> {
   readonly value: Value;
   /** 1 for the first delivery. A job that fails again and again has a high number. */
   readonly deliveries: number;
+  /** The group to which the job was added, if any. */
+  readonly group?: string | undefined;
   /** The name of the job's queue, if the option `or` named more queues. */
   readonly queue?: string | undefined;
   /** Present for a dead letter, and for a job that was released with an error. */

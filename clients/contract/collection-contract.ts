@@ -176,6 +176,7 @@ export const jobsSchema = object({
       value: anything,
       type: valueType,
       deliveries: whole,
+      group: optional(text),
       receipt: optional(text),
       /** Only if the claim names several queues. */
       queue: optional(text),

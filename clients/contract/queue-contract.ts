@@ -10,6 +10,8 @@ import {
   optional,
   text,
   whole,
+  wordLike,
+  yes,
 } from "./schema.ts";
 
 /** A worker times its renewals by the server's default. */
@@ -31,11 +33,51 @@ export type Wanted =
 /** For each wait of the request, how many calls may succeed now; 0 if it must go on waiting. */
 export const waitsEndedSchema = object({ ready: listOf(whole) });
 
-const countFields = {
+/** `GET /v1/jobs/{name}/held` returns those of its receipts that are no longer valid. */
+export const receiptsLostSchema = object({ lost: listOf(text) });
+
+/** With `more`, cancelled jobs of a group remain to be deleted. */
+export const jobsCancelledSchema = object({ count: whole, more: flag });
+
+/** The longest name of a group of jobs, in UTF-8. */
+export const JOB_GROUP_BYTES_MAX = 256;
+/** The highest `concurrency` and `rate`. */
+export const JOB_LIMIT_MAX = 1_000_000;
+
+const groupLimitFields = {
+  concurrency: optional(whole),
+  rate: optional(whole),
+  perMs: optional(whole),
+  ordered: optional(yes),
+} as const;
+const limitFields = { ...groupLimitFields, eachGroup: optional(object(groupLimitFields)) } as const;
+/** The limits of a queue or a group, in a form that `setLimits` takes. */
+export interface StoredLimits extends Infer<typeof limitFields> {}
+export const storedLimitsSchema = object(limitFields);
+
+const stateFields = {
   /** New jobs, and those whose delay or visibility timeout has ended. */
   waiting: whole,
   delayed: whole,
   claimed: whole,
+  /** Set if jobs are waiting, and none may start. "groups": each group has its own reason. */
+  limitedBy: optional(wordLike("pause", "concurrency", "rate", "order", "groups")),
+  paused: optional(yes),
+  /** The time until a pause ends; absent if the pause lasts until `resume`. */
+  resumesInMs: optional(whole),
+} as const;
+
+const groupFields = {
+  group: text,
+  ...stateFields,
+  /** The group's own limits, which replace `eachGroup`. */
+  limits: optional(object(groupLimitFields)),
+} as const;
+export interface ListedGroup extends Infer<typeof groupFields> {}
+export const groupListSchema = object({ groups: listOf(object(groupFields)), more: flag });
+
+const countFields = {
+  ...stateFields,
   /** The jobs in the dead-letter queue. */
   dead: whole,
   /** How long the oldest waiting job has been waiting; 0 without one. */
@@ -66,6 +108,7 @@ const jobListFields = {
       /** The size of a value of which `value` is only the beginning. */
       wholeBytes: optional(whole),
       deliveries: whole,
+      group: optional(text),
       /** The time until a delayed job is due. */
       dueInMs: optional(whole),
       /** The time until a claim ends, if the claim has a deadline. */

@@ -56,6 +56,7 @@ export class Scheduler {
   readonly #queue: QueueTarget;
   readonly #key: string;
   readonly #job: unknown;
+  readonly #group: string | undefined;
   readonly #next: NextDate;
   readonly #giveUpAfterMs: number;
   readonly #onError: (error: unknown) => unknown;
@@ -66,6 +67,7 @@ export class Scheduler {
     this.#queue = queue;
     this.#key = key;
     this.#job = job;
+    this.#group = options.group;
     this.#next = datesOf(options);
     this.#giveUpAfterMs = inMs(options.giveUpAfterMs, options.giveUpAfter) ?? Infinity;
     this.#onError = options.onError ?? ((error) => this.#warn(error));
@@ -88,7 +90,7 @@ export class Scheduler {
     const touch = () => this.#txn().append(this.#key, "");
     const checked = touch();
     // This branch never runs, but its permission is checked. The first date may be weeks away.
-    checked.else().enqueue(this.#queue.name, null);
+    checked.else().enqueue(this.#queue.name, null, { group: this.#group });
     const { results } = await checked.commit().catch((error: unknown) => {
       // A full store refuses the branch after that check. The caller may be about to make room.
       if (error instanceof RefusedError && error.code === "QUOTA_EXCEEDED") return touch().commit();
@@ -155,7 +157,7 @@ export class Scheduler {
     try {
       const job = await this.#jobAt(dateMs, signal);
       const txn = this.#txn();
-      if (job !== SKIP) txn.enqueue(name, job, { serializer });
+      if (job !== SKIP) txn.enqueue(name, job, { serializer, group: this.#group });
       // Without a job, the late dates have nothing to merge into.
       const moving = this.#move(stored, job === SKIP ? dateMs : after, txn);
       isSent = true;

@@ -1,0 +1,145 @@
+/**
+ * The calls that limit, pause and cancel jobs. Loaded on demand. The writes belong to the session,
+ * so that a late copy of a request cannot undo a later call.
+ */
+import {
+  groupListSchema,
+  jobsCancelledSchema,
+  type ListedGroup,
+  type StoredLimits,
+  storedLimitsSchema,
+} from "../contract/queue-contract.ts";
+import { LIMITS } from "../contract.ts";
+import { requireObject } from "../encoding/any-value.ts";
+import * as Rule from "../encoding/arguments.ts";
+import { decode } from "../encoding/decode.ts";
+import type { QueryParameters } from "../encoding/key.ts";
+import { decimal, inMs } from "../encoding/request-options.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import type {
+  CancelOptions,
+  GroupLimits,
+  GroupOptions,
+  LimitsOptions,
+  ListGroupsOptions,
+  PauseOptions,
+  QueueLimits,
+} from "../options.ts";
+import { jobsPath } from "./claims.ts";
+import type { QueueTarget } from "./jobs.ts";
+import { type Steps, sumOf } from "./queue-admin.ts";
+
+const { call, duration, exact, group, guarded, whole } = Rule;
+const OF_GROUP = {
+  concurrency: whole,
+  rate: whole,
+  perMs: whole,
+  per: duration,
+  ordered: Rule.flag,
+};
+const GROUP_LIMITS = exact<GroupLimits>(OF_GROUP);
+const QUEUE_LIMITS = exact<QueueLimits>({ ...OF_GROUP, eachGroup: Rule.object });
+const CHANGE = exact<GroupOptions>({ ...guarded, group });
+const READ = exact<LimitsOptions>({ ...call, group });
+const PAUSE = exact<PauseOptions>({ ...guarded, group, forMs: whole, for: duration });
+const CANCEL = exact<CancelOptions>({ ...guarded, group, ids: Rule.names });
+const LIST = exact<ListGroupsOptions>({ ...call, after: group, limit: whole });
+
+const GROUPS_PER_PAGE = 1_000;
+
+export async function setLimits(
+  queue: QueueTarget,
+  limits: QueueLimits,
+  options: GroupOptions,
+): Promise<void> {
+  const name = "queue.setLimits";
+  requireObject("limits", limits);
+  const { eachGroup } = QUEUE_LIMITS.check(limits, name);
+  CHANGE.check(options, name);
+  const body = JSON.stringify({
+    ...inMilliseconds(limits),
+    eachGroup: eachGroup && inMilliseconds(GROUP_LIMITS.check(eachGroup, "eachGroup")),
+  });
+  const path = jobsPath(queue, "limits", [["group", options.group]]);
+  const headers = { "content-type": "application/json" };
+  await queue.caller.write({ name, method: "PUT", path, body, headers }, options);
+}
+
+function inMilliseconds({ concurrency, rate, perMs, per, ordered }: GroupLimits): GroupLimits {
+  return { concurrency, rate, perMs: inMs(perMs, per), ordered };
+}
+
+export async function limits(queue: QueueTarget, options: LimitsOptions): Promise<StoredLimits> {
+  const name = "queue.limits";
+  READ.check(options, name);
+  const path = jobsPath(queue, "limits", [["group", options.group]]);
+  return decode(storedLimitsSchema, (await queue.caller.read({ name, path }, options))?.body);
+}
+
+export async function pause(queue: QueueTarget, options: PauseOptions): Promise<void> {
+  PAUSE.check(options, "queue.pause");
+  await change(queue, "pause", [["forMs", decimal(inMs(options.forMs, options.for))]], options);
+}
+
+export async function resume(queue: QueueTarget, options: GroupOptions): Promise<void> {
+  CHANGE.check(options, "queue.resume");
+  await change(queue, "resume", [], options);
+}
+
+export async function cancel(queue: QueueTarget, options: CancelOptions): Promise<number> {
+  const { ids, group } = CANCEL.check(options, "queue.cancel");
+  if ((ids === undefined) === (group === undefined))
+    throw new InvalidArgumentError("cancel needs either ids or a group; empty() deletes all jobs");
+  return sumOf(ids === undefined ? cancelGroup(queue, options) : cancelIds(queue, ids, options));
+}
+
+async function* cancelIds(
+  queue: QueueTarget,
+  ids: readonly string[],
+  options: GroupOptions,
+): Steps {
+  for (let at = 0; at < ids.length; at += LIMITS.jobsMax) {
+    const some = ids.slice(at, at + LIMITS.jobsMax).map((id) => ["id", id] as const);
+    yield decode(jobsCancelledSchema, await change(queue, "cancel", some, options), "unknown")
+      .count;
+  }
+}
+
+/** Only the first request chooses the jobs, so the call ends although producers add more. */
+async function* cancelGroup(queue: QueueTarget, options: GroupOptions): Steps {
+  for (let step: QueryParameters = []; ; step = [["continue", "true"]]) {
+    const body = await change(queue, "cancel", step, options);
+    const { count, more } = decode(jobsCancelledSchema, body, "unknown");
+    yield count;
+    if (!more) return;
+  }
+}
+
+async function change(
+  queue: QueueTarget,
+  action: string,
+  parameters: QueryParameters,
+  options: GroupOptions,
+): Promise<unknown> {
+  const path = jobsPath(queue, action, [["group", options.group], ...parameters]);
+  const write = { name: `queue.${action}`, method: "POST", path, headers: {} } as const;
+  return (await queue.caller.write(write, options)).body;
+}
+
+export async function groups(
+  queue: QueueTarget,
+  options: ListGroupsOptions,
+): Promise<readonly ListedGroup[]> {
+  const name = "queue.groups";
+  const { after, limit = Number.POSITIVE_INFINITY } = LIST.check(options, name);
+  const listed: ListedGroup[] = [];
+  for (;;) {
+    const path = jobsPath(queue, "groups", [
+      ["after", listed.at(-1)?.group ?? after],
+      ["limit", decimal(Math.min(limit - listed.length, GROUPS_PER_PAGE))],
+    ]);
+    const page = decode(groupListSchema, (await queue.caller.read({ name, path }, options))?.body);
+    listed.push(...page.groups);
+    if (!page.more || listed.length >= limit) return listed;
+  }
+}
