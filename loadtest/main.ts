@@ -1,6 +1,6 @@
 /**
- * The entry point of the load tests. A run starts `driver`, `client-calls` and `skeleton-…` as
- * helpers.
+ * The entry point of the load tests. A run starts `driver`, `client-calls`, `grouped-work` and
+ * `skeleton-…` as helpers.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -17,6 +17,7 @@ const BENCH = comparison(
   COMPARED,
   "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
+    "npm run bench -- groups measures queues with groups, beside GroupMQ.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
     "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
@@ -32,6 +33,7 @@ const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   client: ["the TypeScript client beside ioredis", () => import("./runs/client.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
   full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
+  groups: ["queues with groups, beside GroupMQ", () => import("./runs/large/groups.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
   restart: ["starts with many keys, beside Redis", () => import("./runs/restart.ts")],
   sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes.ts")],
@@ -50,6 +52,13 @@ async function main(args: readonly string[]): Promise<number | undefined> {
     case "client-calls": {
       const { measureCalls } = await import("./loads/client-calls.ts");
       console.log(JSON.stringify(await measureCalls(JSON.parse(rest[0] ?? ""), Number(rest[1]))));
+      return 0;
+    }
+    case "grouped-work": {
+      const { timeWork } = await import("./loads/queue-work.ts");
+      const [endpoints = "", jobs, options = ""] = rest;
+      const ms = await timeWork(endpoints, Number(jobs), "backlog", JSON.parse(options));
+      console.log(`${Math.round(ms)} ms`);
       return 0;
     }
     case "skeleton-follower":

@@ -16,7 +16,7 @@ import {
   unknown,
 } from "../options.ts";
 import { machineLine } from "../processes/machine.ts";
-import { regressionsOf } from "./regressions.ts";
+import { cpuLinesOf, regressionsOf } from "./regressions.ts";
 import { tableText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
 import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
@@ -107,7 +107,7 @@ async function measureAll(tables: readonly Table[], file: string, how: Omit<How,
       const say = (line: string): void => console.log(line);
       const result = await measureTable(table, { ...how, say }, systems);
       measured.push(result);
-      console.log(tableText(result));
+      console.log([tableText(result), ...cpuLinesOf(result)].join("\n"));
       writeResults(file, machine, merged(new Set([...ALL, table]), readResults(file), [result]));
     }
   } finally {

@@ -35,13 +35,13 @@ export class Clients {
 
   /** Returns why this machine cannot generate a load, or undefined if it can. */
   whyMissing({ via }: Pick<Load, "via">): string | undefined {
-    const isHere = via === "http" || via === "gateway" || this.#programFor(via) !== undefined;
+    const isHere = isOfDriver(via) || this.#programFor(via) !== undefined;
     return isHere ? undefined : `there is no client for ${via}`;
   }
 
   async fire(shot: Shot): Promise<Outcome> {
     const { via } = shot.load;
-    if (via === "http" || via === "gateway") {
+    if (isOfDriver(via)) {
       this.#driver ??= new Driver();
       return await this.#driver.fire(shot);
     }
@@ -60,6 +60,10 @@ export class Clients {
     if (via === "redis") return findProgram("redis-benchmark");
     return findProgram("benchmark", this.#places.etcd);
   }
+}
+
+function isOfDriver(via: Load["via"]): via is "http" | "gateway" | "queue" {
+  return via === "http" || via === "gateway" || via === "queue";
 }
 
 /** The process that runs `driver.ts`. It handles one shot at a time. */

@@ -175,14 +175,14 @@ async function measure(
   const endMainThreads = await timeMainThreads(system);
   const cpuBefore = cpuMicrosOf(system.pids());
   const flushesBefore = diskCounters()?.flushes;
-  const outcome = await clients.fire({ ...shot, address });
+  const outcome = await clients.fire({ ...shot, address, client: system.client });
   const flushesAfter = diskCounters()?.flushes;
-  const cpuAfter = cpuMicrosOf(system.pids());
+  const cpuMicros = difference(cpuBefore, cpuMicrosOf(system.pids()));
   system.assertAlive();
   return {
     ...outcome,
     ...(await endMainThreads()),
-    cpuMicros: difference(cpuBefore, cpuAfter),
+    cpuMicros: cpuMicros && cpuMicros + (outcome.clientMicros ?? 0),
     flushes: difference(flushesBefore, flushesAfter),
   };
 }

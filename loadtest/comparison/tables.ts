@@ -172,6 +172,7 @@ const MOST_USED: readonly (readonly [id: string, name: string, load: Load])[] = 
   ["set", "SET", SMALL],
   ["set-ex", "SET EX", { ...SMALL, command: ["SET", "key:__rand_int__", "xxx", "EX", "3600"] }],
   ["redis-get", "GET", { ...SMALL, operation: "read" }],
+  ["queue", "jobs of a plain queue, with the CPU time of the client", { ...SMALL, via: "queue" }],
 ];
 
 /** This build beside another one: `npm run bench -- builds --beside FILE`. */

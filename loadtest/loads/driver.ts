@@ -1,15 +1,17 @@
 /**
- * Sends requests over HTTP with autocannon, in a separate process. The same process serves a whole
- * run, so its code is compiled after the first seconds, and neither the measurements nor the status
- * requests run between two requests. A worker thread of autocannon would start without compiled
- * code in every round.
+ * Sends requests over HTTP with autocannon or the TypeScript client, in a separate process. The
+ * same process serves a whole run, so its code is compiled after the first seconds, and neither the
+ * measurements nor the status requests run between two requests. A worker thread of autocannon
+ * would start without compiled code in every round.
  *
  * All requests of a round are built before it begins, so that choosing keys takes no time during
  * the measurement.
  */
+import { pathToFileURL } from "node:url";
 import autocannon from "autocannon";
 import { keyChooser, seededRandom } from "./key-space.ts";
 import { type Load, type Outcome, type Shot, shotSchema } from "./load.ts";
+import { timeWork } from "./queue-work.ts";
 import { httpRequest } from "./requests.ts";
 
 /**
@@ -23,7 +25,10 @@ const MIXED_WRITES = 0.1;
 
 export function runDriver(): void {
   process.on("message", (message) => {
-    void run(shotSchema.parse(message)).then((outcome) => process.send?.(outcome));
+    const shot = shotSchema.parse(message);
+    void (shot.load.via === "queue" ? runJobs(shot) : run(shot)).then((outcome) =>
+      process.send?.(outcome),
+    );
   });
   process.on("disconnect", () => process.exit(0));
   process.send?.("ready");
@@ -45,6 +50,38 @@ function requestsOf({ load, seed }: Shot): autocannon.Request[][] {
   );
 }
 
+function quantilesOf(latenciesMs: number[]) {
+  const sorted = latenciesMs.sort((a, b) => a - b);
+  const quantile = (share: number): number =>
+    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
+  return {
+    p50Ms: quantile(0.5),
+    p99Ms: quantile(0.99),
+    p999Ms: quantile(0.999),
+    maxMs: quantile(1),
+  };
+}
+
+/** The latencies are those of `add`. */
+async function runJobs({ address, client, seconds, requestsPerSecond }: Shot): Promise<Outcome> {
+  const Client = client && (await import(pathToFileURL(client).href)).KvClient;
+  const requests = Math.ceil(requestsPerSecond * seconds);
+  const latenciesMs: number[] = [];
+  const before = process.cpuUsage();
+  const ms = await timeWork(address, requests, "live", {
+    Client,
+    onAdded: (one) => latenciesMs.push(one),
+  });
+  const { user, system } = process.cpuUsage(before);
+  return {
+    requests,
+    seconds: ms / 1_000,
+    ...quantilesOf(latenciesMs),
+    failed: 0,
+    clientMicros: user + system,
+  };
+}
+
 function run(shot: Shot): Promise<Outcome> {
   const { address, load, seconds } = shot;
   const lists = requestsOf(shot);
@@ -64,16 +101,10 @@ function run(shot: Shot): Promise<Outcome> {
       },
       (error, { errors, non2xx }) => {
         if (error) return reject(error);
-        const sorted = latenciesMs.sort((a, b) => a - b);
-        const quantile = (share: number): number =>
-          sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
         resolve({
           requests,
           seconds: (lastAtMs - startedAtMs) / 1_000,
-          p50Ms: quantile(0.5),
-          p99Ms: quantile(0.99),
-          p999Ms: quantile(0.999),
-          maxMs: quantile(1),
+          ...quantilesOf(latenciesMs),
           failed: errors + non2xx,
         });
       },

@@ -2,8 +2,11 @@
 import * as z from "zod";
 
 export const loadSchema = z.object({
-  /** The Redis protocol, plain HTTP, etcd's JSON gateway, or etcd's gRPC protocol. */
-  via: z.enum(["redis", "http", "gateway", "grpc"]),
+  /**
+   * The Redis protocol, plain HTTP, etcd's JSON gateway, or etcd's gRPC protocol. With "queue", a
+   * request is a job that the TypeScript client adds and works off.
+   */
+  via: z.enum(["redis", "http", "gateway", "grpc", "queue"]),
   /** "mixed" is nine reads for each write, over HTTP. A transaction writes one key, over gRPC. */
   operation: z.enum(["write", "read", "mixed", "transaction"]),
   connections: z.number(),
@@ -26,6 +29,8 @@ export const shotSchema = z.object({
   /** The expected speed, for clients that run for a number of requests. */
   requestsPerSecond: z.number().positive(),
   seed: z.number().int(),
+  /** The index.js of the client for a queue, if the system is another build. */
+  client: z.string().optional(),
 });
 /** One load for one address. */
 export type Shot = Readonly<z.infer<typeof shotSchema>>;
@@ -41,11 +46,13 @@ export const outcomeSchema = z.object({
   maxMs: milliseconds,
   /** The requests that were refused or got no response. */
   failed: z.number().min(0),
+  /** The CPU time of the client, if the client is part of the product. */
+  clientMicros: z.number().optional(),
 });
 export type Outcome = Readonly<z.infer<typeof outcomeSchema>>;
 
 export const sampleSchema = outcomeSchema.extend({
-  /** The CPU time of all processes of the system. */
+  /** The CPU time of all processes of the system, with `clientMicros`. */
   cpuMicros: z.number().optional(),
   /** The CPU time of the leader's main thread, and of the busiest follower's. */
   leaderMicros: z.number().optional(),

@@ -8,9 +8,21 @@ const JOB = { to: "somebody@example.com" };
 /** How the jobs are added: one by one before the timed part or within it, or many in each call. */
 export type Adding = "backlog" | "live" | "bulk";
 
+export interface WorkOptions {
+  /** The client of another build. */
+  readonly Client?: typeof KvClient;
+  /** Is told the milliseconds that each single `add` has taken. */
+  readonly onAdded?: (ms: number) => void;
+}
+
 /** Returns the milliseconds until two workers have done the jobs. Adding a backlog is not timed. */
-export async function timeWork(endpoints: string, jobs: number, adding: Adding): Promise<number> {
-  const kv = new KvClient({ endpoints });
+export async function timeWork(
+  endpoints: string,
+  jobs: number,
+  adding: Adding,
+  { Client = KvClient, onAdded }: WorkOptions = {},
+): Promise<number> {
+  const kv = new Client({ endpoints });
   const queue = kv.queue("jobs");
   let added = 0;
   let done = 0;
@@ -21,7 +33,11 @@ export async function timeWork(endpoints: string, jobs: number, adding: Adding):
   const addSingly = () =>
     Promise.all(
       Array.from({ length: CONCURRENCY }, async () => {
-        while (added++ < jobs) await queue.add(JOB);
+        while (added++ < jobs) {
+          const sentMs = performance.now();
+          await queue.add(JOB);
+          onAdded?.(performance.now() - sentMs);
+        }
       }),
     );
   const addAll: () => Promise<unknown> = adding === "bulk" ? addInBulk : addSingly;

@@ -3,6 +3,7 @@
  * with an empty directory, which is removed at the end. Each states the guarantee of a response,
  * because a comparison of systems with different guarantees must consider them.
  */
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Load } from "../loads/load.ts";
 import { writeByRedis } from "../loads/redis-writes.ts";
@@ -32,6 +33,8 @@ export interface System {
   address(via: Load["via"]): Promise<string>;
   /** Returns the addresses of these nodes as etcd's client takes them; only for this store. */
   etcdEndpoints?(called: Called): Promise<string>;
+  /** The index.js of another build's client. */
+  readonly client?: string;
   pids(): readonly number[];
   /** Only for this store, whose nodes are limited by their main threads. */
   roles?(): Promise<Roles>;
@@ -84,8 +87,13 @@ export async function startSystem(spec: SystemSpec, places: Places): Promise<Sys
   switch (spec.kind) {
     case "ours":
       return await startOurs(spec, SERVER);
-    case "build":
-      return await startOurs(spec, places.build ?? "");
+    case "build": {
+      const script = places.build ?? "";
+      return {
+        ...(await startOurs(spec, script)),
+        client: resolve(script, "../../clients/index.js"),
+      };
+    }
     case "skeleton":
       return await startSkeleton();
     case "redis":

@@ -2,40 +2,33 @@
  * Measures scripts and large commands as ratios within one run: scripts and BullMQ against
  * redis-server, and each large command against the same one with a tenth of the elements.
  */
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "../../comparison/bench.ts";
-import { spreadOf, spreadText } from "../../comparison/figures.ts";
 import { type Adding, timeWork } from "../../loads/queue-work.ts";
 import { encoded, RedisLine } from "../../loads/redis-line.ts";
 import { count, path, program, text, UsageError, unknown } from "../../options.ts";
-import { cpuMicrosOf } from "../../processes/cpu-time.ts";
 import { machineLine } from "../../processes/machine.ts";
-import { outputOf } from "../../processes/program.ts";
 import { startRedis } from "../../systems/peers.ts";
 import { type System, startSystem } from "../../systems/systems.ts";
 import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./cases.ts";
+import {
+  compare,
+  costOf,
+  costOfProgram,
+  LIBRARIES,
+  type Measure,
+  printHeading,
+  using,
+} from "./ratios.ts";
 
 const PARTS = ["scripts", "growth", "bullmq", "work"];
 const SMALL = 10_000;
 const LARGE = 100_000;
 /** CPU time is counted in hundredths of a second, so a sample has several small commands. */
 const SMALL_REPEATS = 4;
-const QUIET_MS = 40;
-const QUEUE_SECONDS_MAX = 600;
 const QUEUE_LOADS: readonly (readonly [Adding, string])[] = [
   ["backlog", "waiting; goal: 1"],
   ["live", "by add; goal: 1.5"],
   ["bulk", "by addMany; goal: 0.7"],
 ];
-
-/** `cpuMs` is that of the busiest process: the leader, or the primary. */
-interface Cost {
-  readonly ms: number;
-  readonly cpuMs: number;
-}
-
-type Measure = () => Promise<Cost>;
 
 export const RUN = program({
   details:
@@ -77,15 +70,6 @@ export const RUN = program({
     return 0;
   },
 });
-
-async function using(starting: Promise<System>, use: (system: System) => Promise<void>) {
-  const system = await starting;
-  try {
-    await use(system);
-  } finally {
-    system.end();
-  }
-}
 
 /** A new cluster has collections and the budget once all of its nodes have connected. */
 async function hasFeatureLevel(system: System): Promise<void> {
@@ -135,35 +119,6 @@ async function compareWork(ours: System, jobs: number, rounds: number) {
   });
 }
 
-function printHeading(title: string, first: string, second: string): void {
-  console.log("");
-  printLine(title, `${first} ms`, `${second} ms`, "times the time", "times the CPU");
-}
-
-function printLine(name: string, ...cells: readonly string[]): void {
-  const padded = cells.map((cell, at) => cell.padStart(at < 2 ? 12 : 25));
-  console.log(name.padEnd(28) + padded.join(""));
-}
-
-async function compare(
-  name: string,
-  first: Measure,
-  second: Measure,
-  rounds: number,
-  warmUps = [first, second],
-): Promise<void> {
-  for (const warmUp of warmUps) await warmUp();
-  const costs: (readonly [Cost, Cost])[] = [];
-  while (costs.length < rounds) costs.push([await first(), await second()]);
-  const medianMs = (side: 0 | 1): string =>
-    spreadOf(costs.map((pair) => pair[side].ms))?.median.toFixed(0) ?? "-";
-  const ratio = (of: keyof Cost): string => {
-    const spread = spreadOf(costs.map(([a, b]) => (b[of] > 0 ? a[of] / b[of] : undefined)));
-    return spread === undefined ? "-" : spreadText(spread);
-  };
-  printLine(name, medianMs(0), medianMs(1), ratio("ms"), ratio("cpuMs"));
-}
-
 function measureOf(system: System, { before, commands }: LargeCase, n: number): Measure {
   const preparation = encoded([["FLUSHALL"], ...(before?.(n) ?? [])]);
   const request = encoded(commands(n));
@@ -189,33 +144,6 @@ function measureOf(system: System, { before, commands }: LargeCase, n: number): 
 function queueOf(system: System, jobs: number, adding: Adding = "live"): Measure {
   return async () => {
     const [, port = ""] = (await system.address("redis")).split(":");
-    const directory = join(ROOT, "test", "real", "libraries");
-    const command = {
-      file: process.execPath,
-      args: ["bullmq-time.mjs", port, `${jobs}`, adding],
-      directory,
-    };
-    let output = "";
-    const { cpuMs } = await costOf(system, async () => {
-      output = await outputOf(command, QUEUE_SECONDS_MAX);
-    });
-    const ms = /^(\d+) ms$/mu.exec(output)?.[1];
-    if (ms === undefined) throw new Error(`BullMQ has printed no time:\n${output}`);
-    return { ms: Number(ms), cpuMs };
+    return await costOfProgram(system, LIBRARIES, ["bullmq-time.mjs", port, `${jobs}`, adding]);
   };
-}
-
-/** Begins when the system is idle: followers, and the removal of deleted elements, lag behind. */
-async function costOf(system: System, work: () => Promise<unknown>): Promise<Cost> {
-  const cpuMs = (): readonly number[] =>
-    system.pids().map((pid) => (cpuMicrosOf([pid]) ?? 0) / 1_000);
-  let before: readonly number[] = [];
-  do {
-    before = cpuMs();
-    await sleep(QUIET_MS);
-  } while (cpuMs().some((ms, at) => ms !== before[at]));
-  const startedMs = performance.now();
-  await work();
-  const ms = performance.now() - startedMs;
-  return { ms, cpuMs: Math.max(...cpuMs().map((after, at) => after - (before[at] ?? 0))) };
 }
