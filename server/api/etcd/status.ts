@@ -287,6 +287,7 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
     "raft-kv: the key has a collection, such as a queue or a hash, which a put does not replace; " +
       "delete it with raft-kv del",
   ),
+  "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
   "range-cut": TOO_MANY_KEYS,
   "out-of-range": KEY_NOT_FOUND,

@@ -310,6 +310,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "WRONG_TYPE",
     "The key has a queue or another collection, which a put does not replace. Delete the key first, or use another one.",
   ],
+  "has-lanes": [
+    "WRONG_TYPE",
+    "The queue has groups, limits or a pause, which this call would bypass. Claim its jobs with receipts, and name them by those.",
+  ],
   "not-comparable": [
     "NOT_A_NUMBER",
     "A condition compares a number with a key that has no decimal number. To compare bytes, give a string.",

@@ -7,7 +7,9 @@ import { featuresAt } from "../../../platform/features.ts";
 import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { CaseTable, type Format, formatOfCase } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
+import { namesLane } from "./job-lane.ts";
 import type { Operation } from "./operation.ts";
+import { isLaneChange } from "./queue-operation.ts";
 import { type FlaggedFormat, hasDeadline } from "./value-codec.ts";
 
 const KINDS = new CaseTable(
@@ -37,7 +39,10 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
     if (does === "fail" || does === "move-jobs") return LEVEL_FLAGS[8];
     if (does === "promote") return LEVEL_FLAGS[9];
     if (does === "postpone") return LEVEL_FLAGS[12];
+    if (isLaneChange(operation.change)) return LEVEL_FLAGS[13];
+    if (does === "add" && namesLane(operation.change.value)) return LEVEL_FLAGS[13];
   }
+  if (operation.kind === "add-job" && namesLane(operation.value)) return LEVEL_FLAGS[13];
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
   return LEVEL_FLAGS[isWider ? 5 : ENCODINGS[operation.kind].level];

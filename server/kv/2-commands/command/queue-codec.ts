@@ -12,11 +12,17 @@ import {
   union,
 } from "../../1-store/bytes/format.ts";
 import { KEY, VALUE } from "./field-formats.ts";
-import type { DeadLetter, QueueChange, Receipt } from "./queue-operation.ts";
+import type { DeadLetter, JobLimits, QueueChange, Rate, Receipt } from "./queue-operation.ts";
 import { ID } from "./stream-codec.ts";
 
 export const RECEIPT: Format<Receipt> = struct({ id: ID, revision: UINT });
 const DEAD_LETTER: Format<DeadLetter<ByteRange>> = struct({ to: KEY, maxDeliveries: U32 });
+const RATE: Format<Rate> = struct({ count: U32, perMs: UINT });
+const JOB_LIMITS: Format<JobLimits> = struct({
+  concurrency: optional(U32),
+  rate: optional(RATE),
+  ordered: optional(FLAG),
+});
 const receipts = list(U32, RECEIPT);
 const deadLetter = optional(DEAD_LETTER);
 
@@ -41,4 +47,11 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   "move-jobs": [7, { to: KEY, ids: list(U32, ID) }],
   promote: [8, { ids: list(U32, ID) }],
   postpone: [9, { receipts, delayMs: UINT }],
+  cancel: [10, { ids: list(U32, ID) }],
+  "cancel-lane": [11, { lane: VALUE, isContinued: FLAG }],
+  "set-limits": [12, { limits: JOB_LIMITS, eachLane: JOB_LIMITS }],
+  "set-lane-limits": [13, { lane: VALUE, limits: JOB_LIMITS }],
+  pause: [14, { lane: optional(VALUE), forMs: optional(UINT) }],
+  resume: [15, { lane: optional(VALUE) }],
+  index: [16, {}],
 });

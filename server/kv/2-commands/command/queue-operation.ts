@@ -17,7 +17,39 @@ export interface DeadLetter<Text> {
   readonly maxDeliveries: number;
 }
 
+/** At most `count` jobs start in any window of `perMs`. */
+export interface Rate {
+  readonly count: number;
+  readonly perMs: number;
+}
+
+/** A lane's own limits override those for each lane one by one. No number may be 0. */
+export interface JobLimits {
+  readonly concurrency?: number | undefined;
+  readonly rate?: Rate | undefined;
+  /** Only for lanes. */
+  readonly ordered?: boolean | undefined;
+}
+
+/**
+ * The changes from feature level 13 on. Users say "group" for a lane (job-lane.ts). The lane ""
+ * has the jobs without one, and undefined stands for the whole queue.
+ */
+export type LaneChange<Text> =
+  /** Deletes those of these jobs that exist, in any state. */
+  | { readonly does: "cancel"; readonly ids: readonly EntryId[] }
+  /** Deletes a lane's jobs. While `isMore`, it is repeated with `isContinued`. */
+  | { readonly does: "cancel-lane"; readonly lane: Text; readonly isContinued: boolean }
+  | { readonly does: "set-limits"; readonly limits: JobLimits; readonly eachLane: JobLimits }
+  | { readonly does: "set-lane-limits"; readonly lane: Text; readonly limits: JobLimits }
+  /** Without `forMs`, the pause lasts until `resume`. It never shortens an earlier one. */
+  | { readonly does: "pause"; readonly lane: Text | undefined; readonly forMs: number | undefined }
+  | { readonly does: "resume"; readonly lane: Text | undefined }
+  /** One step of sorting the jobs into lanes. Claims take these steps by themselves. */
+  | { readonly does: "index" };
+
 export type QueueChange<Text> =
+  | LaneChange<Text>
   | { readonly does: "add"; readonly value: Text; readonly delayMs: number }
   | {
       readonly does: "claim";
@@ -63,7 +95,8 @@ export type QueueChange<Text> =
  * - `claim`: the score is the number of deliveries, and `count` is the revision for the receipts;
  * - with receipts: the score is the revision of the receipt, and the value is "held" or "lost".
  *
- * `isMore` says that a claim or a move met the limits of one command, and should be repeated.
+ * After a move or a cancellation, `count` is the number of jobs. `isMore` says that a claim, a
+ * move, `cancel-lane` or `index` met the limits of one command, and should be repeated.
  */
 export interface QueueOperation<Text> {
   readonly kind: "change-queue";
@@ -75,4 +108,18 @@ export interface QueueOperation<Text> {
 export function targetOf<Text>(change: QueueChange<Text>): Text | undefined {
   if ("to" in change) return change.to;
   return "deadLetter" in change ? change.deadLetter?.to : undefined;
+}
+
+const LANE_CHANGES: Readonly<Record<LaneChange<unknown>["does"], true>> = {
+  cancel: true,
+  "cancel-lane": true,
+  "set-limits": true,
+  "set-lane-limits": true,
+  pause: true,
+  resume: true,
+  index: true,
+};
+
+export function isLaneChange<Text>(change: QueueChange<Text>): change is LaneChange<Text> {
+  return change.does in LANE_CHANGES;
 }

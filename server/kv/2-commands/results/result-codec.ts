@@ -117,6 +117,7 @@ const REASON = choice(
   "has-collection",
   "not-comparable",
   "range-cut",
+  "has-lanes",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

@@ -139,6 +139,7 @@ export type Element = ElementOf<ByteString>;
  * - `wrong-type`: the key has a collection of another kind, or a value where one is needed, or the
  *   other way around.
  * - `has-collection`: a put would replace a collection.
+ * - `has-lanes`: the command would bypass the lanes, the limits or the pause of a queue.
  * - `not-comparable`: a condition compares a number with a key that has none.
  * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
  * - `out-of-range`: the list has no item with this rank.
@@ -168,6 +169,7 @@ export interface Refused {
     | "no-such-group"
     | "out-of-range"
     | "has-collection"
+    | "has-lanes"
     | "not-comparable"
     | "range-cut"
     | "wrong-type";

@@ -36,11 +36,7 @@ function rewrittenBy(change: QueueChange<ByteRange>, queue: QueueView): readonly
       return [queue.unread(), queue.due()].flatMap((jobs) => firstOf(jobs, change.limit));
     case "move-jobs":
       return change.ids;
-    case "add":
-    case "acknowledge":
-    case "renew":
-    case "promote":
-    case "postpone":
+    default:
       return [];
   }
 }

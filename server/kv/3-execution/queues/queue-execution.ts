@@ -12,11 +12,12 @@ import {
 } from "../../1-store/bytes/byte-range.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type {
-  DeadLetter,
-  QueueChange,
-  QueueOperation,
-  Receipt,
+import {
+  type DeadLetter,
+  isLaneChange,
+  type QueueChange,
+  type QueueOperation,
+  type Receipt,
 } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element, OperationResult } from "../../2-commands/results/result.ts";
@@ -82,6 +83,7 @@ class QueueExecution {
 
   #execute(change: QueueChange<ByteRange>): OperationResult {
     const queue = this.#queue;
+    if (isLaneChange(change)) return elementsOf(queue.stream.length, 0);
     switch (change.does) {
       case "add":
         return this.#add(change);

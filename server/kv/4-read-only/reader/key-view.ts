@@ -38,6 +38,7 @@ import {
   groupIn,
   type StreamState,
 } from "../../3-execution/formats/stream-records.ts";
+import type { LaneSettings, QueueSettings } from "../../3-execution/lanes/lane-status.ts";
 import { nameOfConsumer } from "../../3-execution/streams/open-group.ts";
 import { listPage } from "./list-page.ts";
 import type { ListPage, ListQuery } from "./reader.ts";
@@ -153,6 +154,16 @@ export class KeyView {
         count,
       };
     });
+  }
+
+  /** Undefined for a stream without lanes, limits or a pause. */
+  queueSettings(_key: ByteString): QueueSettings | undefined {
+    return undefined;
+  }
+
+  /** All lanes of a queue by name, also those without settings. */
+  laneSettings(_key: ByteString, _query: PageQuery): Paged<LaneSettings> {
+    return { items: [], next: undefined };
   }
 
   #head(key: ByteString): Head {
