@@ -9,7 +9,6 @@ import { KvClient } from "../kv-client.ts";
 import { parseEndpoints } from "../transport/endpoint.ts";
 import { checkUsage, parse, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
-import { exportKeys, importKeys } from "./bulk.ts";
 import { fetchWithCertificates } from "./certificates.ts";
 import { clients, slowlog } from "./clients.ts";
 import { COMMANDS, type CommandName, commandFirst, isClientCommand, usageOf } from "./commands.ts";
@@ -18,6 +17,7 @@ import { type ClientIo, type Complaint, type Context, complain, EXIT, say } from
 import { type DiagnosisPorts, diagnose } from "./diagnosis.ts";
 import { doctor } from "./doctor.ts";
 import { timeMs } from "./durations.ts";
+import { globalFetch, ownFetch } from "./fetches.ts";
 import { commandMeant, optionMeant } from "./habits.ts";
 import { helpText } from "./help.ts";
 import { member, transfer } from "./members.ts";
@@ -28,7 +28,6 @@ import { queue } from "./queue.ts";
 import { get, list, status, watch } from "./reading.ts";
 import { tellingOfRefusals } from "./refusals.ts";
 import { quota, settings } from "./settings.ts";
-import { shell } from "./shell/shell.ts";
 import { role, token, tokenOf } from "./tokens.ts";
 import { upgrade } from "./upgrade.ts";
 import { del, lock, put, txn } from "./writing.ts";
@@ -64,10 +63,13 @@ const RUNS: Readonly<Record<CommandName, Run>> = {
   upgrade,
   clients,
   slowlog,
-  export: exportKeys,
-  import: importKeys,
-  shell: (context) =>
-    shell(context, (words, io, signal) => execute(words, io, { ...context, signal })),
+  // These load late, because their modules would slow the start of every short command.
+  export: async (...given) => (await import("./bulk.ts")).exportKeys(...given),
+  import: async (...given) => (await import("./bulk.ts")).importKeys(...given),
+  shell: async (context) => {
+    const { shell } = await import("./shell/shell.ts");
+    return shell(context, (words, io, signal) => execute(words, io, { ...context, signal }));
+  },
 };
 
 /** With one of these, a command in the shell needs its own client. */
@@ -81,9 +83,11 @@ const DEFAULT_ENDPOINTS = ["127.0.0.1:8001", "127.0.0.1:8002", "127.0.0.1:8003"]
 const NOT_KNOWN = "It is not known whether this was done. Check before you repeat it.";
 
 /** The client commands, for the main help text. */
-export const CLIENT_COMMANDS = Object.keys(COMMANDS)
-  .filter(isClientCommand)
-  .map((name) => ({ usage: usageOf(name), summary: COMMANDS[name].summary }));
+export function clientCommands(): { readonly usage: string; readonly summary: string }[] {
+  return Object.keys(COMMANDS)
+    .filter(isClientCommand)
+    .map((name) => ({ usage: usageOf(name), summary: COMMANDS[name].summary }));
+}
 
 /** `argv` begins with the command's name. Resolves with the exit code and never rejects. */
 export function runClientCommand(argv: readonly string[], io: ClientIo): Promise<number> {
@@ -154,7 +158,7 @@ async function openContext(
   const timeoutMs = timeMs("timeout", timeout);
   const secure = (await fetchWithCertificates(values, io.env)) ?? shell?.ports.fetch;
   const ports: DiagnosisPorts = {
-    fetch: io.ports?.fetch ?? secure ?? ((url, init) => fetch(url, init)),
+    fetch: io.ports?.fetch ?? secure ?? globalFetch,
     clock: io.ports?.clock ?? systemClock,
     devEndpoints: io.devEndpoints(),
   };
@@ -163,13 +167,15 @@ async function openContext(
     token: tokenOf(values, io.env),
     timeoutMs: timeoutMs ?? TIMEOUT_MS,
   };
+  // A diagnosis keeps the global `fetch`, whose errors tell more about a strange server.
+  const fetch = (ports.fetch === globalFetch && ownFetch(io.env)) || ports.fetch;
   const connect = (given: readonly string[]) => {
     const endpoints = parseEndpoints(given.join(), options.token !== undefined);
     const tell = () => {
       if (isJson || TELLING.has(name)) return;
       void say(io, `no node listens at ${endpoints.join(", ")}; trying again`);
     };
-    const ask = tellingOfRefusals(ports.fetch, endpoints, tell);
+    const ask = tellingOfRefusals(fetch, endpoints, tell);
     return new KvClient({ ...options, endpoints, fetch: keepingJsonText(ask) });
   };
   const named = shell && !values.endpoint ? shell.named : endpointsOf(values, io);

@@ -33,6 +33,11 @@ export function asText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Quotes a word for a shell. */
+export function quoted(word: string): string {
+  return `'${word.replaceAll("'", "'\\''")}'`;
+}
+
 /** Shows a key on one line. */
 export function shown(value: Key): string {
   const text = typeof value === "string" ? value : asText(value);

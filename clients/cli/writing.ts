@@ -14,7 +14,6 @@ import {
   UsageError,
   type Values,
 } from "./arguments.ts";
-import { quoted } from "./bulk.ts";
 import { A_COLLECTION, hasCollection } from "./collections.ts";
 import {
   type ClientIo,
@@ -29,7 +28,7 @@ import { timeMs, ttlMsOf } from "./durations.ts";
 import { jsonEntry, jsonKey, jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { absent } from "./reading.ts";
-import { shownJson, typedKey, typedPrefix, typedValue } from "./text.ts";
+import { quoted, shownJson, typedKey, typedPrefix, typedValue } from "./text.ts";
 
 export async function put(
   context: Context,

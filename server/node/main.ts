@@ -7,18 +7,18 @@
 import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
-import { setFlagsFromString } from "node:v8";
 import type { ClientIo } from "../../clients/cli/cli.ts";
 import { actualLimits, declareBytes, usableBytes } from "../platform/memory-limits.ts";
 import { webAssemblyProblem } from "../platform/web-assembly-problem.ts";
+import type { LoadedBundle } from "./code-cache/load-bundle.ts";
 import { containerPorts } from "./container-ports.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
-import { runProgram } from "./program/run-program.ts";
 import type { OptionSources } from "./settings/options.ts";
 import { standardInput, standardInputAgain } from "./standard-input.ts";
 import { exitAsProcessOne, onStopSignal } from "./stop-signal.ts";
 
+type Cli = typeof import("../../clients/cli/cli.ts");
 type ServerProcess = typeof import("./server-process.ts");
 
 const OWN_OPTIONS: ReadonlySet<string> = new Set(["-h", "--help", "-v", "--version"]);
@@ -32,7 +32,7 @@ async function main(typed: readonly string[]): Promise<number> {
   const [first = ""] = typed;
   const argv =
     first.startsWith("-") && !OWN_OPTIONS.has(first)
-      ? (await import("../../clients/cli/cli.ts")).commandFirst(typed)
+      ? (await loadCli()).commandFirst(typed)
       : typed;
   const [command, ...rest] = argv;
   switch (command) {
@@ -61,9 +61,9 @@ async function main(typed: readonly string[]): Promise<number> {
     case "-h": {
       const [topic = ""] = rest;
       if (command === "help" && topic !== "") return await main([topic, "--help"]);
-      const { CLIENT_COMMANDS } = await import("../../clients/cli/cli.ts");
+      const { clientCommands } = await loadCli();
       const { mainHelp } = await import("./settings/cli-help.ts");
-      process.stdout.write(mainHelp(CLIENT_COMMANDS));
+      process.stdout.write(mainHelp(clientCommands()));
       return command === undefined ? 2 : 0;
     }
     case "-v":
@@ -74,11 +74,8 @@ async function main(typed: readonly string[]): Promise<number> {
       return 0;
     }
     default: {
-      const cli = await import("../../clients/cli/cli.ts");
-      if (cli.isClientCommand(command)) {
-        optimizeFetchLate();
-        return await cli.runClientCommand(argv, clientIo());
-      }
+      const cli = await loadCli();
+      if (cli.isClientCommand(command)) return await cli.runClientCommand(argv, clientIo());
       const others = ["dev", "init", "server", "found", "join", "recover"];
       process.stderr.write(`raft-kv: ${cli.noSuchCommand(argv, others)}\n`);
       return 2;
@@ -91,10 +88,8 @@ async function main(typed: readonly string[]): Promise<number> {
  * modules can read the settings. If the settings lead to another figure, they are evaluated again.
  */
 async function serve(command: "join" | "server", sources: OptionSources): Promise<number> {
-  const { loadBundle } = await import("./code-cache/load-bundle.ts");
-  const path = fileURLToPath(new URL("server-process.cjs", import.meta.url));
   declareBytes(usableBytes(actualLimits()));
-  const { exports, outcome, evaluate } = loadBundle<ServerProcess>(path, process.env);
+  const { exports, outcome, evaluate } = await loadCached<ServerProcess>("server-process.cjs");
   const run = (server: ServerProcess) =>
     (command === "join" ? server.runJoin : server.runServer)(sources, outcome);
   let ending = await run(exports);
@@ -105,14 +100,16 @@ async function serve(command: "join" | "server", sources: OptionSources): Promis
   return ending;
 }
 
-/**
- * The HTTP parser of `fetch` is WebAssembly. V8 would optimize it after the first answer, and the
- * process would wait for that at its exit, which doubles the time of a short command.
- */
-function optimizeFetchLate(): void {
-  // Loads `fetch` first, since Node.js cannot use its precompiled modules after a change of flags.
-  void Response;
-  setFlagsFromString("--wasm-tiering-budget=2000000000");
+let loadedCli: Cli | undefined;
+
+async function loadCli(): Promise<Cli> {
+  loadedCli ??= (await loadCached<Cli>("cli.cjs")).exports;
+  return loadedCli;
+}
+
+async function loadCached<Exports>(part: string): Promise<LoadedBundle<Exports>> {
+  const { loadBundle } = await import("./code-cache/load-bundle.ts");
+  return loadBundle<Exports>(fileURLToPath(new URL(part, import.meta.url)), process.env);
 }
 
 function sourcesOf(args: readonly string[]): OptionSources {
@@ -143,7 +140,9 @@ function clientIo(): ClientIo {
     stderr,
     terminal,
   };
-  const ports = { run: runProgram, otherCommands, backupFiles, interrupted };
+  const run: ClientIo["run"] = async (...given) =>
+    (await import("./program/run-program.ts")).runProgram(...given);
+  const ports = { run, otherCommands, backupFiles, interrupted };
   return { env, ...streams, devEndpoints, containerPorts: () => containerPorts(env), ...ports };
 }
 
