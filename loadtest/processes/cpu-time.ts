@@ -1,5 +1,5 @@
 /** Reads the CPU time and memory of other processes from Linux's /proc. */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** The unit of /proc/PID/stat, USER_HZ, which is 100 for programs on every Linux. */
 const TICK_MICROS = 10_000;
@@ -15,6 +15,28 @@ export function cpuMicrosOf(pids: readonly number[]): number | undefined {
 /** Returns the same for the main thread of a process, whose thread ID is the process ID. */
 export function mainThreadMicrosOf(pid: number): number | undefined {
   return microsIn([`/proc/${pid}/task/${pid}/stat`]);
+}
+
+/** Like `cpuMicrosOf`, but exact: it adds the scheduler's nanoseconds of the living threads. */
+export function scheduledMicrosOf(pid: number): number {
+  const texts = textsOfThreads(pid, "schedstat");
+  return texts.reduce((sum, text) => sum + Number.parseInt(text, 10) / 1_000, 0);
+}
+
+/** Whether a thread runs, or waits for a core or the disk. */
+export function isRunnable(pid: number): boolean {
+  return textsOfThreads(pid, "stat").some((text) => /\) [RD] /u.test(text));
+}
+
+function textsOfThreads(pid: number, file: string): readonly string[] {
+  return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+    try {
+      return readFileSync(`/proc/${pid}/task/${thread}/${file}`, "latin1");
+    } catch {
+      // The thread has ended meanwhile.
+      return [];
+    }
+  });
 }
 
 function microsIn(files: readonly string[]): number | undefined {

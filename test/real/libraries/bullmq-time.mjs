@@ -1,7 +1,8 @@
 /**
  * Adds jobs to a queue of BullMQ while two workers do them, and prints how long that took. The
  * arguments are the Redis port, the number of jobs, and `backlog` to add them untimed or `bulk` to
- * add them with `addBulk`. `npm run bench -- large` starts it.
+ * add them with `addBulk`. With `add` it only adds them, and with `process` it only does them.
+ * `npm run bench -- large` and `commands` start it.
  */
 import { Queue, Worker } from "bullmq";
 
@@ -19,6 +20,7 @@ const JOB = {
   opts: { removeOnComplete: true },
 };
 const [port, jobs] = process.argv.slice(2).map(Number);
+const way = process.argv[4];
 const options = { connection: { host: "127.0.0.1", port } };
 const queue = new Queue("jobs", options);
 const workers = [1, 2].map(
@@ -29,7 +31,8 @@ await Promise.all([queue, ...workers].map((one) => one.waitUntilReady()));
 
 let added = 0;
 let completed = 0;
-if (process.argv[4] === "backlog") await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
+if (way === "backlog" || way === "add") await addSingly();
+if (way === "add") process.exit();
 const startedMs = performance.now();
 for (const worker of workers) {
   void worker.run();
@@ -47,10 +50,14 @@ async function addJobs() {
   }
 }
 
+function addSingly() {
+  return Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
+}
+
 async function addInBulk() {
   for (; added < jobs; added += JOBS_PER_BULK)
     await queue.addBulk(Array(Math.min(JOBS_PER_BULK, jobs - added)).fill(JOB));
 }
 
-if (process.argv[4] === "bulk") await addInBulk();
-else await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
+if (way === "bulk") await addInBulk();
+else if (way !== "process") await addSingly();
