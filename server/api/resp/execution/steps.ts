@@ -21,7 +21,7 @@ export type Items = Pick<PagedElements, "items" | "rest">;
 export const NOTHING_KEPT = Number.NEGATIVE_INFINITY;
 
 const STEP_ITEMS = 256;
-const STEP_BYTES = 64 * 1024;
+export const STEP_BYTES = 64 * 1024;
 
 /** Does all steps at once. */
 export function finish<Result>(steps: Steps<Result>): Result;
