@@ -16,6 +16,7 @@ const LOADTEST = comparison(
 const BENCH = comparison(
   COMPARED,
   "npm run bench -- client compares the TypeScript client with ioredis.\n\n" +
+    "npm run bench -- commands measures the CPU time of each Redis command, beside Redis.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- groups measures queues with groups, beside GroupMQ.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
@@ -31,6 +32,7 @@ type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   client: ["the TypeScript client beside ioredis", () => import("./runs/client.ts")],
+  commands: ["each Redis command beside Redis", () => import("./runs/commands/commands.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
   full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
   groups: ["queues with groups, beside GroupMQ", () => import("./runs/large/groups.ts")],

@@ -1,9 +1,9 @@
 /** What test/real/libraries/bullmq-time.mjs does with BullMQ, with `queue.work`. */
-import { KvClient } from "../../clients/index.ts";
+import { KvClient, type QueueLimits } from "../../clients/index.ts";
 
 const CONCURRENCY = 50;
 const JOBS_PER_BULK = 500;
-const JOB = { to: "somebody@example.com" };
+export const JOB = { to: "somebody@example.com" };
 
 /** How the jobs are added: one by one before the timed part or within it, or many in each call. */
 export type Adding = "backlog" | "live" | "bulk";
@@ -11,6 +11,9 @@ export type Adding = "backlog" | "live" | "bulk";
 export interface WorkOptions {
   /** The client of another build. */
   readonly Client?: typeof KvClient;
+  /** The number of groups, which get the jobs in turn. */
+  readonly groups?: number;
+  readonly limits?: QueueLimits;
   /** Is told the milliseconds that each single `add` has taken. */
   readonly onAdded?: (ms: number) => void;
 }
@@ -20,10 +23,11 @@ export async function timeWork(
   endpoints: string,
   jobs: number,
   adding: Adding,
-  { Client = KvClient, onAdded }: WorkOptions = {},
+  { Client = KvClient, groups, limits, onAdded }: WorkOptions = {},
 ): Promise<number> {
   const kv = new Client({ endpoints });
   const queue = kv.queue("jobs");
+  if (limits !== undefined) await queue.setLimits(limits);
   let added = 0;
   let done = 0;
   const addInBulk = async (): Promise<void> => {
@@ -35,7 +39,7 @@ export async function timeWork(
       Array.from({ length: CONCURRENCY }, async () => {
         while (added++ < jobs) {
           const sentMs = performance.now();
-          await queue.add(JOB);
+          await queue.add(JOB, groups === undefined ? {} : { group: `group-${added % groups}` });
           onAdded?.(performance.now() - sentMs);
         }
       }),
