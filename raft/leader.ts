@@ -26,6 +26,7 @@ import { ownCountedIndex } from "./recovering.ts";
 import {
   broadcastHeartbeat,
   confirmReads,
+  isActive,
   lacksQuorumWithout,
   peerOf,
   quorumOf,
@@ -242,9 +243,12 @@ function transferMsMax({ config }: NodeState, { flushWatch }: LeaderRole): numbe
   return 2 * flushWatch.acknowledgementMs - config.electionTimeoutMs;
 }
 
+/** A voter that is gone keeps its last round trip, which says nothing about the link now. */
 function isQuorumLate(state: NodeState, leader: LeaderRole): boolean {
   const { roundTripMsMax } = state.timing;
-  return lacksQuorumWithout(state, leader, (peer) => peer.roundTripMs > roundTripMsMax);
+  const isLate = (peer: Progress): boolean =>
+    peer.roundTripMs > roundTripMsMax || !isActive(state, peer);
+  return lacksQuorumWithout(state, leader, isLate);
 }
 
 /** Returns the last entry that is durable on any other voter. */

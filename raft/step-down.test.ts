@@ -22,6 +22,7 @@ interface Scene {
   readonly writeBytes?: number;
   readonly acknowledgementMs?: number;
   readonly forwardedBytes?: number;
+  readonly heldBytes?: number;
   readonly diskHangs?: boolean;
 }
 
@@ -72,6 +73,7 @@ function play(scene: Scene): End {
   while (bench.nowMs < startMs + SCENE_MS) {
     if (scene.writeBytes !== undefined) bench.propose(scene.writeBytes);
     if (scene.forwardedBytes !== undefined) node.forwarded(scene.forwardedBytes);
+    if (scene.heldBytes !== undefined) node.held(scene.heldBytes);
     rounds.push(node.startRound(bench.nowMs));
     indexes.push(node.lastIndex);
     bench.tick();
@@ -121,6 +123,21 @@ const SCENES: readonly (readonly [title: string, Scene, End])[] = [
     "A new leader waits longer while it sends an inherited backlog",
     { ...SILENT, leader: heirOfBacklog, writeBytes: LARGE_BYTES },
     ["no-quorum", 32 * TIMEOUT_MS],
+  ],
+  [
+    "A new leader waits longer while it holds an inherited backlog",
+    { ...SILENT, leader: heirOfBacklog, heldBytes: LARGE_BYTES },
+    ["no-quorum", 32 * TIMEOUT_MS],
+  ],
+  [
+    "An heir without writes waits no longer",
+    { ...SILENT, leader: heirOfBacklog },
+    ["no-quorum", TIMEOUT_MS],
+  ],
+  [
+    "Held writes alone make no leader wait longer",
+    { ...SILENT, heldBytes: LARGE_BYTES },
+    ["no-quorum", TIMEOUT_MS],
   ],
   [
     "A slowly elected leader waits longer for its first answers",

@@ -6,7 +6,7 @@
  *   backlog     writes time out on full links       if it has inherited the backlog
  *                                                   if the others are no majority
  *   no-quorum   a quorum is silent                  while answers wait behind forwarded writes
- *                                                   while it sends an inherited backlog
+ *                                                   while it has an inherited backlog
  *                                                   before its first commit, after a slow election
  *   slow-links  a quorum answers late               while its own entries may have caused that
  *   slow-disk   a flush outlasts the followers'     if it is the only voter
@@ -117,7 +117,7 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   return (
     silentMs < timing.followerSilenceMs ||
     (silentMs < FULL_LINK_TIMEOUTS * config.electionTimeoutMs && isBehindForwards(state, leader)) ||
-    isSendingBacklog(state, leader) ||
+    hasInheritedBacklog(state, leader) ||
     (silentMs < timing.voteTimeoutMs && !hasCommittedInOwnTerm(state))
   );
 }
@@ -140,9 +140,13 @@ export function noteForwarded({ role, time, timing }: NodeState, bytes: number):
 }
 
 /** The writes that the last leader has left behind reach a new one in one burst. */
-function isSendingBacklog({ config, time, staysUntilMs }: NodeState, leader: LeaderRole): boolean {
+function hasInheritedBacklog(
+  { config, time, staysUntilMs }: NodeState,
+  leader: LeaderRole,
+): boolean {
   const isNew = time.awakeMs - leader.electedMs < CEILING_TIMEOUTS * config.electionTimeoutMs;
-  return isNew && time.awakeMs < staysUntilMs && leader.uncommittedBytes >= WINDOW_BYTES_MIN;
+  const bytes = leader.uncommittedBytes + leader.heldBytes;
+  return isNew && time.awakeMs < staysUntilMs && bytes >= WINDOW_BYTES_MIN;
 }
 
 /**

@@ -85,8 +85,8 @@ test("A leader with a thin link stays while only a few of its writes time out", 
   const cluster = new UnevenCluster();
   const term = cluster.newestTerm;
   cluster.thin([cluster.leader]);
-  // A write then takes about 4 s, and one in twelve misses its timeout.
-  for (let client = 0; client < 45; client += 1) {
+  // A write then takes over 4 s, and a few miss their timeout.
+  for (let client = 0; client < 54; client += 1) {
     cluster.saturate(1);
     cluster.run(100);
   }
