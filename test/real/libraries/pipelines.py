@@ -1,4 +1,4 @@
-"""A pipeline of redis-py, with its default settings, at a node that loses its leader.
+"""A pipeline of redis-py, with its default retries, at a node that loses its leader.
 
 The program prints a line when the test shall begin or end the outage, and waits for a line.
 """
@@ -30,7 +30,8 @@ def after_first_write():
     ask("stop")
 
 
-pipeline = client.pipeline(transaction=False)
+# BLPOP without a timeout needs a socket without one, with Redis, too.
+pipeline = redis.Redis(port=int(sys.argv[1]), socket_timeout=None).pipeline(transaction=False)
 pipeline.incr("earlier").blpop("nothing", 0).incr("refused")
 stopper = threading.Thread(target=after_first_write)
 stopper.start()
