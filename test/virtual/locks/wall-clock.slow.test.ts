@@ -1,6 +1,6 @@
 /**
- * Tests how a leader counts outages by the clocks, with `clock=wall` at level 12, where that ends
- * leases, too. In each test, the ledger also checks that no deadline can end early.
+ * Tests how a leader counts outages by the clocks, mostly with `clock=wall` at level 12, where that
+ * ends leases, too. In each test, the ledger also checks that no deadline can end early.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,6 +13,7 @@ import { type SimulatedNode, WALL_CLOCK_MS } from "../simulation/node/node.ts";
 import {
   Holders,
   hangDisks,
+  LEASES,
   OUTAGE_MS,
   OUTAGES,
   put,
@@ -316,6 +317,33 @@ test("Without clocks that agree, the cluster serves, and that outage never count
   assert.equal(holders.alive().length, 5);
   restart(holders);
   assert.deepEqual(firstSeen(holders), [], "the next outage counts again");
+});
+
+/** A leader of level 13 raises the offset by an hour, because no two clocks agree. */
+function afterDisagreement(): Holders {
+  const holders = new Holders(1);
+  setErrors(holders, HOUR_MS, -2 * HOUR_MS);
+  restart(holders, TICKS_MS);
+  write(holders.cluster, put("free 2"));
+  return holders;
+}
+
+test("A later leader counts outages again as soon as the clocks agree", () => {
+  const holders = afterDisagreement();
+  setErrors(holders);
+  restart(holders, TICKS_MS);
+  holders.run(5_000);
+  restart(holders);
+  assert.deepEqual(firstSeen(holders), [...LEASES, ...LEASES, ...LEASES]);
+});
+
+test("Clocks that disagree and are then all behind expire nothing when they are corrected", () => {
+  const holders = afterDisagreement();
+  setErrors(holders, -HOUR_MS, -HOUR_MS, -HOUR_MS);
+  holders.run(3_000);
+  setErrors(holders);
+  holders.run(3_000);
+  assert.equal(holders.alive().length, 5);
 });
 
 test("Two nodes serve although one has a wrong clock and the third is lost", () => {
