@@ -10,6 +10,11 @@ export interface ClientClock {
    * the queues may have a job, or the signal fires.
    */
   readonly untilJob?: (queues: readonly string[], signal: AbortSignal) => Promise<void>;
+  /**
+   * Only the store in memory has this, so that a running handler needs no timers to learn that its
+   * job was cancelled. Calls `run` after each write, until the returned function is called.
+   */
+  readonly onWrite?: (run: () => void) => () => void;
   /** Returns milliseconds that never decrease. Their origin has no meaning. */
   now(): number;
   /**

@@ -43,7 +43,7 @@ const CHANGE = exact<GroupOptions>({ ...guarded, group });
 const READ = exact<LimitsOptions>({ ...call, group });
 const PAUSE = exact<PauseOptions>({ ...guarded, group, forMs: whole, for: duration });
 const CANCEL = exact<CancelOptions>({ ...guarded, group, ids: Rule.names });
-const LIST = exact<ListGroupsOptions>({ ...call, after: group, limit: whole });
+const LIST = exact<ListGroupsOptions>({ ...call, after: Rule.text, limit: whole });
 
 const GROUPS_PER_PAGE = 1_000;
 
@@ -133,13 +133,14 @@ export async function groups(
   const name = "queue.groups";
   const { after, limit = Number.POSITIVE_INFINITY } = LIST.check(options, name);
   const listed: ListedGroup[] = [];
-  for (;;) {
+  for (let from: QueryParameters = [["after", after]]; ; ) {
     const path = jobsPath(queue, "groups", [
-      ["after", listed.at(-1)?.group ?? after],
+      ...from,
       ["limit", decimal(Math.min(limit - listed.length, GROUPS_PER_PAGE))],
     ]);
     const page = decode(groupListSchema, (await queue.caller.read({ name, path }, options))?.body);
     listed.push(...page.groups);
-    if (!page.more || listed.length >= limit) return listed;
+    if (page.cursor === undefined || listed.length >= limit) return listed;
+    from = [["cursor", page.cursor]];
   }
 }

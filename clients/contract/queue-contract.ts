@@ -40,7 +40,7 @@ export const receiptsLostSchema = object({ lost: listOf(text) });
 export const jobsCancelledSchema = object({ count: whole, more: flag });
 
 /** The longest name of a group of jobs, in UTF-8. */
-export const JOB_GROUP_BYTES_MAX = 256;
+export const JOB_GROUP_BYTES_MAX = 255;
 /** The highest `concurrency` and `rate`. */
 export const JOB_LIMIT_MAX = 1_000_000;
 
@@ -48,7 +48,7 @@ const groupLimitFields = {
   concurrency: optional(whole),
   rate: optional(whole),
   perMs: optional(whole),
-  ordered: optional(yes),
+  ordered: optional(flag),
 } as const;
 const limitFields = { ...groupLimitFields, eachGroup: optional(object(groupLimitFields)) } as const;
 /** The limits of a queue or a group, in a form that `setLimits` takes. */
@@ -68,13 +68,18 @@ const stateFields = {
 } as const;
 
 const groupFields = {
+  /** Empty for the jobs without a group. */
   group: text,
   ...stateFields,
-  /** The group's own limits, which replace `eachGroup`. */
+  /** The group's own limits, each of which overrides that of `eachGroup`. */
   limits: optional(object(groupLimitFields)),
 } as const;
 export interface ListedGroup extends Infer<typeof groupFields> {}
-export const groupListSchema = object({ groups: listOf(object(groupFields)), more: flag });
+export const groupListSchema = object({
+  groups: listOf(object(groupFields)),
+  more: flag,
+  cursor: optional(text),
+});
 
 const countFields = {
   ...stateFields,

@@ -15,6 +15,7 @@ export class ClientProcess {
     this.clock = {
       isManual: true,
       untilJob: (queues, signal) => this.receive(idle.untilJob(queues, signal)),
+      onWrite: (run) => idle.onWrite(() => this.#whenRunning(run)),
       now: () => clock.now(),
       after: (delayMs, run) => {
         let isCancelled = false;

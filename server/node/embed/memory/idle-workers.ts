@@ -6,7 +6,6 @@
  */
 import type { Timer } from "../../../../raft/index.ts";
 import type { NodeGateway } from "../../../api/gateway.ts";
-import { mayHaveJob } from "../../../api/http/queues/claim.ts";
 import { queueAt } from "../../../api/http/queues/counts.ts";
 import { isAnswer } from "../../../api/http/response/answer.ts";
 import { type ByteString, DATABASES, keyIn } from "../../../kv/index.ts";
@@ -16,7 +15,7 @@ import type { MovedClock } from "./moved-clock.ts";
 export class IdleWorkers {
   readonly #gateway: NodeGateway;
   readonly #clock: MovedClock;
-  /** Each function looks at the queues of one worker. */
+  /** Each function looks at the queues or the running jobs of one worker. */
   readonly #looks = new Set<() => void>();
 
   constructor(gateway: NodeGateway, clock: MovedClock) {
@@ -49,11 +48,16 @@ export class IdleWorkers {
     });
   }
 
+  /** See `ClientClock.onWrite`. */
+  onWrite(run: () => void): () => void {
+    this.#looks.add(run);
+    return () => this.#looks.delete(run);
+  }
+
   #msUntilJob(key: ByteString): number {
     const queue = queueAt(this.#gateway, key);
     if (queue === undefined) return Infinity;
     // The worker must learn of a key of another type. A job from `claim` has no deadline.
-    if (isAnswer(queue) || mayHaveJob(queue, 0)) return 0;
-    return queue.nextDeadline - this.#gateway.clocks.clusterTime;
+    return isAnswer(queue) ? 0 : queue.nextStart(0) - this.#gateway.clocks.clusterTime;
   }
 }
