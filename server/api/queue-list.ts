@@ -3,7 +3,7 @@
  * its queues may be counted at different revisions.
  */
 import type { QueueCounts } from "../../clients/contract.ts";
-import { type ByteString, nameOf, textOfId } from "../kv/index.ts";
+import { type ByteString, type Hold, nameOf, textOfId } from "../kv/index.ts";
 import type { SlicedWork } from "../platform/sliced-work.ts";
 import type { Gateway } from "./gateway.ts";
 
@@ -37,13 +37,30 @@ export function queueViewOf({ reader, clocks }: QueueSource, key: ByteString) {
 }
 
 export function countQueue(source: QueueSource, key: ByteString, deadKey: ByteString): ListedQueue {
-  const { oldestMs, ...counts } = queueViewOf(source, key)?.counts() ?? EMPTY;
+  const queue = queueViewOf(source, key);
+  const { oldestMs, ...counts } = queue?.counts() ?? EMPTY;
+  const hold = counts.waiting > 0 ? queue?.hold : undefined;
+  const held = holdJson(source, hold, queue?.settings.pausedUntil ?? 0);
   const view = source.reader.withCollections.view();
   const letters = view.get(deadKey)?.collection;
   const dead = letters?.kind === "stream" ? letters.length : 0;
   const last = dead > 0 ? view.stream(deadKey)?.last : undefined;
   const lastDeathMs = last === undefined ? 0 : Number.parseInt(textOfId(last), 10);
-  return { key, counts: { ...counts, dead, oldestMs }, lastDeathMs };
+  return { key, counts: { ...counts, dead, oldestMs, ...held }, lastDeathMs };
+}
+
+/** Says why a queue or a lane waits. Without a hold or a pause, the object is empty. */
+export function holdJson(
+  { clocks }: QueueSource,
+  hold: Hold | undefined,
+  pausedUntil: number,
+): Pick<QueueCounts, "limitedBy" | "paused" | "resumesInMs"> {
+  const leftMs = pausedUntil - Math.floor(clocks.clusterTime);
+  return {
+    ...(hold && { limitedBy: hold.reason === "lanes" ? "groups" : hold.reason }),
+    ...(leftMs > 0 && { paused: true }),
+    ...(leftMs > 0 && leftMs < Infinity && { resumesInMs: leftMs }),
+  };
 }
 
 /** Visits the queues in the order of their keys, until `visit` returns false. */

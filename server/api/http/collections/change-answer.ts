@@ -19,8 +19,11 @@ import {
   errorResponse,
 } from "../response/error-response.ts";
 
-/** A change of a collection, a new job, a use of receipts, or a transaction that adds jobs. */
-export type Changes = "collection" | "queue" | "receipts" | "jobs";
+/**
+ * A change of a collection, a new job, a use of receipts, a transaction that adds jobs, or a call
+ * that limits, pauses or cancels jobs.
+ */
+export type Changes = "collection" | "queue" | "receipts" | "jobs" | "control";
 
 const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
   "elements",
@@ -29,6 +32,7 @@ const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
 ]);
 
 const FORGOTTEN = "The call was executed, but which receipts were valid is no longer remembered.";
+const UNCOUNTED = "The call was executed, but its result is no longer remembered.";
 const PARTLY_CHANGED =
   "The stream reached a limit during the change, so the change is only partly applied.";
 
@@ -60,9 +64,14 @@ export function changeAnswer(
       return isOwn ? changedAnswer(result) : undefined;
     }
     // Only the calls of a queue are single operations.
+    case "changed":
+      return jsonAnswer("{}");
     case "elements":
+      if (result.items.length === 0)
+        return jsonAnswer(JSON.stringify({ count: result.count, more: result.isMore }));
       return receiptsAnswer(result.items) ?? jsonAnswer(JSON.stringify({ id: idsIn(result)[0] }));
     case "record":
+      if (changes === "control") return errorResponse("OUTCOME_UNKNOWN", UNCOUNTED);
       if (changes === "receipts") return errorResponse("OUTCOME_UNKNOWN", FORGOTTEN);
       return changes === "queue" ? jsonAnswer('{"omitted":"id"}') : undefined;
     case "refused":

@@ -14,10 +14,9 @@ import {
 import { type ByteString, keyIn } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { keyScope } from "../../due/shown.ts";
-import type { Gateway } from "../../gateway.ts";
 import { json, READING_KEYS } from "../openapi/call.ts";
 import { described } from "../openapi/described.ts";
-import { mayHaveJob } from "../queues/claim.ts";
+import { mayGetJob } from "../queues/claim.ts";
 import { queueAt } from "../queues/counts.ts";
 import { whole } from "../request/field-schemas.ts";
 import { parseFields, refuseHeaders } from "../request/json-fields.ts";
@@ -118,10 +117,10 @@ waitRoutes.add(
 );
 
 async function waitForAny(call: RouteCall, waits: Waits): Promise<PlainResponse> {
-  const { deps, gateway, request } = call;
+  const { deps, request } = call;
   const { wanted, waitMs, forward } = waits;
   const none = readyAnswer(wanted.map(() => 0));
-  const first = await look(gateway, wanted, "linearizable", forward);
+  const first = await look(call, wanted, "linearizable", forward);
   if (first !== undefined || waitMs === 0) return first ?? none;
   const cleanUps: (() => void)[] = [];
   try {
@@ -129,8 +128,8 @@ async function waitForAny(call: RouteCall, waits: Waits): Promise<PlainResponse>
       let answer: Promise<PlainResponse | undefined> | undefined;
       /** Returns whether the request is answered. */
       const lookAt = async (some: readonly Wanted[]): Promise<boolean> => {
-        if ((await look(gateway, some, "stale", forward)) === undefined) return false;
-        answer ??= look(gateway, wanted, "stale", forward);
+        if ((await look(call, some, "stale", forward)) === undefined) return false;
+        answer ??= look(call, wanted, "stale", forward);
         resolve((await answer) ?? none);
         return true;
       };
@@ -159,22 +158,23 @@ async function waitForAny(call: RouteCall, waits: Waits): Promise<PlainResponse>
 
 /** Resolves with undefined if all must go on waiting. */
 function look(
-  gateway: Gateway,
+  call: RouteCall,
   wanted: readonly Wanted[],
   consistency: "linearizable" | "stale",
   forward: boolean,
 ): Promise<PlainResponse | undefined> {
   const shows = () => wanted.filter(({ kind }) => kind === "job").map(({ key }) => keyScope(key));
   return new Promise((resolve) => {
-    gateway.read({ consistency, minRevision: 0, forward, shows }, (outcome) => {
+    call.gateway.read({ consistency, minRevision: 0, forward, shows }, (outcome) => {
       if (outcome.kind !== "granted") return resolve(readRefusedResponse(outcome));
-      const ready = wanted.map((one) => countReady(gateway, one));
+      const ready = wanted.map((one) => countReady(call, one));
       resolve(ready.some((count) => count > 0) ? readyAnswer(ready) : undefined);
     });
   });
 }
 
-function countReady(gateway: Gateway, wanted: Wanted): number {
+function countReady(call: RouteCall, wanted: Wanted): number {
+  const { gateway } = call;
   const { key } = wanted;
   const right = wanted.kind === "job" ? "read" : "lock";
   if (gateway.guard?.missing({ right, key }) !== undefined) return 1;
@@ -185,7 +185,11 @@ function countReady(gateway: Gateway, wanted: Wanted): number {
   const queue = queueAt(gateway, key);
   if (queue === undefined) return 0;
   if (isAnswer(queue)) return 1;
-  return mayHaveJob(queue, wanted.visibilityMs) ? Math.max(1, queue.counts().waiting) : 0;
+  if (!mayGetJob(call, wanted, queue)) return 0;
+  // Limits may let only one job start. If there is room for more, that claim ends the next wait.
+  const { limits, index } = queue.settings;
+  const mayBeLimited = index !== "none" || (limits.concurrency ?? limits.rate) !== undefined;
+  return mayBeLimited ? 1 : Math.max(1, queue.counts().waiting);
 }
 
 function readyAnswer(ready: readonly number[]): PlainResponse {

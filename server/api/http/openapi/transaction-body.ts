@@ -4,7 +4,7 @@
  */
 
 import * as z from "zod";
-import { LIMITS } from "../../../../clients/contract.ts";
+import { JOB_GROUP_BYTES_MAX, LIMITS } from "../../../../clients/contract.ts";
 import { RECEIPT } from "../queues/jobs.ts";
 import { DATE_MS_MAX, dateText } from "../request/dates.ts";
 import { BOUND_BYTES_MAX } from "../request/parameters.ts";
@@ -121,6 +121,7 @@ const operation = z.union([
       ...oneKey,
       value,
       type: z.enum(["text", "json", "binary"]).optional(),
+      group: z.string().min(1).max(JOB_GROUP_BYTES_MAX).optional().describe("The job's group."),
       delay: z.string().optional().describe("Deliver only after this time: `5m`."),
       delayMs: whole.max(LIMITS.ttlMsMax).optional(),
       at: dateText.optional().describe("Deliver only from this date on."),

@@ -4,6 +4,7 @@ import {
   encodeOperation,
   type Operation,
   type StreamChange,
+  withLane,
   ZERO_ID,
 } from "../../../kv/index.ts";
 import { OF_QUEUES } from "../../access/principal.ts";
@@ -16,6 +17,7 @@ import { WORKERS } from "./jobs.ts";
 interface NewJob {
   readonly key: ByteString;
   readonly value: ByteString;
+  readonly lane: ByteString | undefined;
   readonly delayMs: number;
   readonly atMs: number | undefined;
 }
@@ -58,10 +60,10 @@ async function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean):
  */
 function additionOf(
   gateway: Gateway,
-  { key, value, delayMs, atMs }: NewJob,
+  { key, value, lane, delayMs, atMs }: NewJob,
 ): Operation<ByteString> {
-  if (atMs !== undefined || mayOnlyAdd(gateway, key))
-    return { kind: "add-job", key, value, delayMs, atMs: atMs ?? 0 };
+  if ((atMs ?? lane) !== undefined || mayOnlyAdd(gateway, key))
+    return { kind: "add-job", key, value: withLane(lane ?? "", value), delayMs, atMs: atMs ?? 0 };
   if (delayMs > 0) return { kind: "change-queue", key, change: { does: "add", value, delayMs } };
   const id = { kind: "now" } as const;
   const change = { does: "add", id, value, onlyExisting: false, trim: undefined } as const;

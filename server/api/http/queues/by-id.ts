@@ -20,8 +20,8 @@ import { takeJobs } from "./take-jobs.ts";
 
 type Call = RouteCall<Input<ByteString, { readonly db: number; readonly forward: boolean }>>;
 
-/** Such a queue has no claimed jobs. It may have been deleted since the worker looked. */
-const NO_QUEUE: ReadonlySet<string> = new Set(["no-such-key", "no-such-group"]);
+/** Such a queue was deleted since the worker looked, or has no claims without a deadline. */
+const NO_JOBS: ReadonlySet<string> = new Set(["no-such-key", "no-such-group", "has-lanes"]);
 
 export async function acknowledgeById(
   call: Call,
@@ -30,8 +30,8 @@ export async function acknowledgeById(
   const refusal = refuseHeaders(call.request);
   if (refusal !== undefined) return refuse(call.request, refusal);
   const count = await changeJobs(call, [
-    { does: "acknowledge", group: WORKERS.group, ids },
     { does: "delete", ids },
+    { does: "acknowledge", group: WORKERS.group, ids },
   ]);
   return typeof count === "number" ? countAnswer(count) : count;
 }
@@ -80,7 +80,7 @@ function countAnswer(count: number): PlainResponse {
   return jsonAnswer(JSON.stringify({ count }));
 }
 
-/** Returns the count of the last change. */
+/** Returns the count of the first change. */
 async function changeJobs(
   { gateway, param, query }: Call,
   changes: readonly StreamChange<ByteString>[],
@@ -91,11 +91,9 @@ async function changeJobs(
   const outcome = await submit(gateway, command, query.forward);
   if (outcome.kind !== "applied") return writeFailedResponse(outcome);
   const { result } = outcome;
-  if (result.kind === "refused" && !NO_QUEUE.has(result.reason))
+  if (result.kind === "refused" && !NO_JOBS.has(result.reason))
     return collectionRefusedResponse(result);
-  const last =
-    result.kind === "transaction" && result.results !== "omitted"
-      ? result.results.at(-1)
-      : undefined;
-  return last?.kind === "elements" ? last.count : 0;
+  const first =
+    result.kind === "transaction" && result.results !== "omitted" ? result.results[0] : undefined;
+  return first?.kind === "elements" ? first.count : 0;
 }

@@ -19,6 +19,7 @@ import {
   type SessionStamp,
   type StreamChange,
   splitFailure,
+  splitLane,
   textOfId,
   unpackFields,
   type ValueType,
@@ -58,7 +59,7 @@ export interface ClaimSession {
 
 export const RECEIPT = /^(\d{1,20}-\d{1,20})\.([1-9]\d{0,14})$/;
 
-function receiptText(id: ByteString, revision: number): string {
+export function receiptText(id: ByteString, revision: number): string {
   return `${textOfId(id)}.${revision}`;
 }
 
@@ -139,13 +140,20 @@ function partsOf({ entry, deliveries, receipt, queue }: Job, at: number) {
   const first = queue === undefined ? "" : `"queue":${JSON.stringify(textOf(nameOf(queue)))},`;
   const before = `${at > 0 ? "," : ""}{${first}"id":"${textOfId(entry.name)}",`;
   const last = receipt === undefined ? "" : `,"receipt":"${receipt}"`;
-  const { job, failure } = splitFailure(entry.value);
-  const after = `,"deliveries":${deliveries}${failureJson(failure)}${last}}`;
+  const { job, members } = splitJob(entry.value);
+  const after = `,"deliveries":${deliveries}${members}${last}}`;
   return [before, valueIn(job), after] as const;
 }
 
-/** Returns a further member for the object of a job, or nothing. */
-export function failureJson(failure: Failure | undefined): string {
+/** Returns the job's own fields, and its group and its failure as further members of its JSON. */
+export function splitJob(entry: ByteString): { job: ByteString; members: string } {
+  const { job: named, failure } = splitFailure(entry);
+  const { lane, job } = splitLane(named);
+  const group = lane === "" ? "" : `,"group":${JSON.stringify(textOf(lane))}`;
+  return { job, members: group + failureJson(failure) };
+}
+
+function failureJson(failure: Failure | undefined): string {
   if (failure === undefined) return "";
   // A Redis client can write a longer error.
   const error = textOf(cutText(failure.error, JOB_ERROR_BYTES_MAX));

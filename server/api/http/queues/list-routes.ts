@@ -7,7 +7,6 @@ import {
   keyIn,
   keyToJsonFields,
   nameOf,
-  splitFailure,
   textOfId,
   valueToJsonFields,
   ZERO_ID,
@@ -29,7 +28,7 @@ import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
 import { cursorOf, FIRST_POSITION } from "./job-cursor.ts";
-import { beginningOf, cutText, failureJson, valueIn } from "./jobs.ts";
+import { beginningOf, cutText, splitJob, valueIn } from "./jobs.ts";
 import { deadKeyOf, jobListQuery, queueListQuery, queueName } from "./queue-queries.ts";
 
 type JobList = Input<ByteString, z.output<typeof jobListQuery>>;
@@ -150,7 +149,7 @@ function jobsPage(call: RouteCall<JobList>, used: Used): PlainResponse {
 }
 
 function jobJson(id: ByteString, entry: ByteString, figures: object): string {
-  const { job, failure } = splitFailure(entry);
+  const { job, members } = splitJob(entry);
   const found = valueIn(job, SHOWN_VALUE_BYTES);
   const beginning = found instanceof Map ? beginningOf(found, SHOWN_VALUE_BYTES) : found;
   const { value, type, wholeLength = value.length } = beginning;
@@ -161,5 +160,5 @@ function jobJson(id: ByteString, entry: ByteString, figures: object): string {
   });
   const cut = isCut ? `,"wholeBytes":${wholeLength}` : "";
   const numbers = JSON.stringify(figures).slice(1, -1);
-  return `{"id":"${textOfId(id)}",${shown}${cut},${numbers}${failureJson(failure)}}`;
+  return `{"id":"${textOfId(id)}",${shown}${cut},${numbers}${members}}`;
 }

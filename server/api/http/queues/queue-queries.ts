@@ -1,7 +1,9 @@
 /** The parameters of the calls of a queue. */
+import { isUtf8 } from "node:buffer";
 import * as z from "zod";
 import {
   JOB_ERROR_BYTES_MAX,
+  JOB_GROUP_BYTES_MAX,
   JOB_STATES,
   LIMITS,
   VISIBILITY_MS_DEFAULT,
@@ -40,6 +42,7 @@ const DELIVERIES_MAX = 1_000_000;
 /** A claim reads each queue in turn. */
 export const OTHER_QUEUES_MAX = 15;
 const QUEUES_MAX = 1_000;
+const GROUPS_MAX = 1_000;
 
 const VISIBILITY = {
   visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
@@ -83,12 +86,26 @@ export const queueName = keyInPath.describe(
   "The name of the queue, which is the key of its stream.",
 );
 
+export const A_GROUP = `must be a text of 1 to ${JOB_GROUP_BYTES_MAX} bytes in UTF-8`;
+
+export function isGroupName(name: ByteString): boolean {
+  return name !== "" && name.length <= JOB_GROUP_BYTES_MAX && isUtf8(Buffer.from(name, "latin1"));
+}
+
+const group = z
+  .string()
+  .refine(isGroupName, A_GROUP)
+  .meta({ minLength: 1, maxLength: JOB_GROUP_BYTES_MAX })
+  .optional();
+const onlyGroup = group.describe("This group of jobs instead of the whole queue.");
+
 const queueQuery = forwardQuery.extend({ db: QUERY.db });
 
 const delayQuery = queueQuery.extend(DELAY).check(atMostOne("delay", "delayMs"));
 
 export const addQuery = delayQuery
   .safeExtend({
+    group: group.describe("The group of the job. Claims take the groups in turn."),
     at: dateText
       .transform(dateMs)
       .optional()
@@ -179,6 +196,41 @@ export const promoteQuery = queueQuery.extend({
   id: z.array(jobId, IDS).max(LIMITS.jobsMax).describe("The id of a delayed job."),
 });
 export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
+
+export const groupQuery = queueQuery.extend({ group: onlyGroup });
+export const pauseQuery = groupQuery
+  .extend({
+    for: duration("for", 0, LIMITS.ttlMsMax).describe("How long: `30s`. By default until resumed."),
+    forMs: inMilliseconds(0, LIMITS.ttlMsMax),
+  })
+  .check(atMostOne("for", "forMs"));
+export const cancelQuery = queueQuery
+  .extend({
+    id: z.array(jobId, IDS).max(LIMITS.jobsMax).optional().describe("The id of a job."),
+    group: group.describe("All jobs that this group has now."),
+    continue: flag.describe("Only delete more of the group's jobs that are already cancelled."),
+  })
+  .refine(
+    (given) => (given.id === undefined) !== (given.group === undefined),
+    "Give either id or group.",
+  )
+  .refine((given) => !given.continue || given.id === undefined, "Give continue only with group.");
+
+const queueReadQuery = readQuery.extend({ db: QUERY.db });
+export const limitsQuery = queueReadQuery.extend({ group: onlyGroup });
+export const heldQuery = queueReadQuery.extend({ receipt: receipts.describe(A_RECEIPT) });
+export const groupListQuery = queueReadQuery
+  .extend({
+    after: keyPart.optional().describe("Only groups after this name."),
+    cursor: z
+      .string()
+      .regex(/^x([0-9a-f]{2})*$/, "is not a valid cursor")
+      .transform((text) => Buffer.from(text.slice(1), "hex").toString("latin1"))
+      .optional()
+      .describe("Continue after the page that returned this cursor."),
+    limit: limitOf("groups", 100, GROUPS_MAX),
+  })
+  .check(atMostOne("after", "cursor"));
 
 export const jobListQuery = countsQuery
   .extend({

@@ -33,7 +33,7 @@ interface Line {
   shouldLook: boolean;
 }
 
-/** How much later than its visibility timeout a job may reach a waiting worker. */
+/** A line looks at least this often, since cluster time can jump, as at an election. */
 const LOOK_MS = 250;
 
 export class QueueWaits {
@@ -77,15 +77,28 @@ export class QueueWaits {
     };
   }
 
+  /** Says when a job of this queue can start without any write. */
+  lookAfter(key: ByteString, delayMs: number): void {
+    const line = delayMs < LOOK_MS ? this.#lines.get(key) : undefined;
+    if (line === undefined) return;
+    line.timer.cancel();
+    line.timer = this.#tick(key, Math.ceil(delayMs));
+  }
+
   #open(key: ByteString): Line {
-    const tick = (): Timer =>
-      this.#clock.after(LOOK_MS, () => {
-        line.timer = tick();
-        this.#wake(key, line);
-      });
-    const line: Line = { workers: new Set(), timer: tick(), trying: undefined, shouldLook: false };
+    const timer = this.#tick(key, LOOK_MS);
+    const line: Line = { workers: new Set(), timer, trying: undefined, shouldLook: false };
     this.#lines.set(key, line);
     return line;
+  }
+
+  #tick(key: ByteString, delayMs: number): Timer {
+    return this.#clock.after(delayMs, () => {
+      const line = this.#lines.get(key);
+      if (line === undefined) return;
+      line.timer = this.#tick(key, LOOK_MS);
+      this.#wake(key, line);
+    });
   }
 
   #leave(key: ByteString, line: Line, worker: Worker): boolean {

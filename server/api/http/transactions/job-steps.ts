@@ -1,7 +1,8 @@
 /** Converts the fields of the operations on jobs. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type Operation, rangeOf, textOf } from "../../../kv/index.ts";
+import { type Operation, rangeOf, textOf, withLane } from "../../../kv/index.ts";
 import { entryOf, receiptFrom } from "../queues/jobs.ts";
+import { A_GROUP, isGroupName } from "../queues/queue-queries.ts";
 import { A_DATE, DATE_MS_MAX, dateMs, dateText } from "../request/dates.ts";
 import type { Fields } from "./fields.ts";
 
@@ -13,7 +14,15 @@ export function additionFrom(fields: Fields): Operation {
   const { value, type } = fields.value();
   if (value.from === value.to) fields.refuse("A job cannot be empty.");
   const { delayMs, atMs } = dueFrom(fields);
-  return { kind: "add-job", key, value: rangeOf(entryOf(textOf(value), type)), delayMs, atMs };
+  const entry = withLane(laneFrom(fields), entryOf(textOf(value), type));
+  return { kind: "add-job", key, value: rangeOf(entry), delayMs, atMs };
+}
+
+function laneFrom(fields: Fields): string {
+  if (!fields.has("group")) return "";
+  const name = fields.text("group");
+  if (!isGroupName(name)) fields.refuse(`Its group ${A_GROUP}.`);
+  return name;
 }
 
 export function acknowledgementFrom(fields: Fields): Operation {
