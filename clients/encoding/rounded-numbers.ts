@@ -26,11 +26,12 @@ let hasForgotten = false;
 /** Like `JSON.parse`, for an answer that may contain stored values. */
 export function parseAnswer(json: string): unknown {
   const parsed: unknown = JSON.parse(json);
-  if (LONG.test(json) && LARGE.test(json)) noteRounded(json);
+  noteRounded(json);
   return parsed;
 }
 
-function noteRounded(json: string): void {
+export function noteRounded(json: string): void {
+  if (!LONG.test(json) || !LARGE.test(json)) return;
   for (const stored of largeNumbersIn(json)) {
     const number = Number(stored);
     // The writer of an exponent has had a floating-point number itself.

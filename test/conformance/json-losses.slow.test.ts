@@ -33,7 +33,15 @@ async function storedText(kv: KvClient, key = "c/k"): Promise<string> {
 
 test("Each call refuses each part that JSON would lose, and names its place", async () => {
   const kv = openKv(":memory:");
+  class Money {
+    readonly #cents = 5;
+    get cents(): number {
+      return this.#cents;
+    }
+  }
   const parts: readonly unknown[] = [
+    new Money(),
+    new (class extends Money {})(),
     new Set([1]),
     new Map([[1, 2]]),
     Object.assign(new Map([[1, 2]]), { name: "with a field" }),
@@ -87,7 +95,7 @@ test("A Date and an instance of a class stay allowed in puts, and a job refuses 
     readonly x = 1;
   }
   const inherited = Object.assign(Object.create({ method: () => 1 }), { own: 1 });
-  const value = [new Date(0), new URL("http://a/"), new Point(), inherited];
+  const value = [new Date(0), new URL("http://a/"), new Point(), new (class {})(), inherited];
   for (const [name, write] of Object.entries(PUTS)) {
     await write(kv, value);
     assert.equal(await storedText(kv), JSON.stringify(value), name);
@@ -142,6 +150,16 @@ test("Each kind of read tells the writes what it has rounded", async () => {
     await kv.put("k", `${at + 50}34567890123456789`, { type: "json" });
     await assert.rejects(kv.putJson("copy", await read()), INVALID, String(read));
   }
+});
+
+test("A serializer does not write back a large number that it has rounded", async () => {
+  const kv = openKv(":memory:");
+  const text = '{"id":8134567890123456789,"n":1}';
+  await kv.put("c/k", text);
+  const items = kv.collection<object>("c", undefined, { serializer: JSON });
+  const update = items.update("k", (value) => ({ ...value, n: 2 }));
+  await assert.rejects(update, { ...INVALID, message: /8134567890123456789/u });
+  assert.equal(await storedText(kv), text);
 });
 
 test("An update of a text refuses a rounded number, unless its client reads texts", async () => {
