@@ -3,7 +3,7 @@
  * memory. A file is read twice. A snapshot of Redis from a pipe is copied to a temporary file,
  * because its checksum comes last. Other input from a pipe is checked record by record.
  */
-import { type FileHandle, open, unlink } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { invalid } from "../import/record.ts";
@@ -23,6 +23,8 @@ export async function* checkedInput(io: ClientIo, check: (input: Input) => Promi
   }
   const { start, all } = await withBeginning(io.stdin, HEADER_BYTES);
   if (!isSnapshot(textOf(start))) return yield* all;
+  // Loading this module would slow the start of every command.
+  const { open, unlink } = await import("node:fs/promises");
   const path = join(io.env["TMPDIR"] || tmpdir(), `raft-kv-import-${crypto.randomUUID()}`);
   const file = await open(path, "wx+", 0o600).catch(cannotCopy);
   try {

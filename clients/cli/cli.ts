@@ -9,6 +9,7 @@ import { KvClient } from "../kv-client.ts";
 import { parseEndpoints } from "../transport/endpoint.ts";
 import { checkUsage, parse, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
+import { exportKeys, importKeys } from "./bulk.ts";
 import { fetchWithCertificates } from "./certificates.ts";
 import { clients, slowlog } from "./clients.ts";
 import { COMMANDS, type CommandName, commandFirst, isClientCommand, usageOf } from "./commands.ts";
@@ -28,6 +29,7 @@ import { queue } from "./queue.ts";
 import { get, list, status, watch } from "./reading.ts";
 import { tellingOfRefusals } from "./refusals.ts";
 import { quota, settings } from "./settings.ts";
+import { shell } from "./shell/shell.ts";
 import { role, token, tokenOf } from "./tokens.ts";
 import { upgrade } from "./upgrade.ts";
 import { del, lock, put, txn } from "./writing.ts";
@@ -63,13 +65,10 @@ const RUNS: Readonly<Record<CommandName, Run>> = {
   upgrade,
   clients,
   slowlog,
-  // These load late, because their modules would slow the start of every short command.
-  export: async (...given) => (await import("./bulk.ts")).exportKeys(...given),
-  import: async (...given) => (await import("./bulk.ts")).importKeys(...given),
-  shell: async (context) => {
-    const { shell } = await import("./shell/shell.ts");
-    return shell(context, (words, io, signal) => execute(words, io, { ...context, signal }));
-  },
+  export: exportKeys,
+  import: importKeys,
+  shell: (context) =>
+    shell(context, (words, io, signal) => execute(words, io, { ...context, signal })),
 };
 
 /** With one of these, a command in the shell needs its own client. */
