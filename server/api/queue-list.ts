@@ -51,7 +51,7 @@ export function countQueue(source: QueueSource, key: ByteString, deadKey: ByteSt
 
 /** Says why a queue or a lane waits. Without a hold or a pause, the object is empty. */
 export function holdJson(
-  { clocks }: QueueSource,
+  { clocks }: Pick<QueueSource, "clocks">,
   hold: Hold | undefined,
   pausedUntil: number,
 ): Pick<QueueCounts, "limitedBy" | "paused" | "resumesInMs"> {

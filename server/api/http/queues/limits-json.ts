@@ -7,8 +7,10 @@ import {
   LIMITS,
   type StoredLimits,
 } from "../../../../clients/contract.ts";
-import type { JobLimits } from "../../../kv/index.ts";
+import type { ByteString, JobLimits, QueueChange } from "../../../kv/index.ts";
 import { whole } from "../request/field-schemas.ts";
+import { parseFields } from "../request/json-fields.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 
 const PER = `is ${A_DURATION}, from 1ms to 100 years`;
 
@@ -45,7 +47,6 @@ const fitting = z.superRefine<Fields>(({ concurrency = 1, rate, per, perMs, orde
     refuse("ordered", "runs one job at a time, so leave out concurrency");
 });
 
-/** `limitsOf` converts it, and its `eachGroup`. */
 export const limitsBody = fields
   .extend({
     eachGroup: fields.check(fitting).optional().describe("The limits of each group."),
@@ -53,7 +54,23 @@ export const limitsBody = fields
   .check(fitting)
   .describe("All limits. Those that are left out are removed.");
 
-export function limitsOf({ concurrency, rate, per, perMs = per, ordered }: Fields = {}): JobLimits {
+export function limitsChange(
+  body: Buffer,
+  lane: ByteString | undefined,
+): QueueChange<ByteString> | RequestRefusal {
+  const given = parseFields(body, limitsBody);
+  if (given instanceof RequestRefusal) return given;
+  const limits = limitsOf(given);
+  if (lane !== undefined) {
+    if (given.eachGroup === undefined) return { does: "set-lane-limits", lane, limits };
+    return badRequest("Only a queue has eachGroup. Leave out either eachGroup or the group.");
+  }
+  if (given.ordered === undefined)
+    return { does: "set-limits", limits, eachLane: limitsOf(given.eachGroup) };
+  return badRequest('Only groups are ordered. Name a group, or set "eachGroup":{"ordered":true}.');
+}
+
+function limitsOf({ concurrency, rate, per, perMs = per, ordered }: Fields = {}): JobLimits {
   const window = rate === undefined || perMs === undefined ? undefined : { count: rate, perMs };
   return { concurrency, rate: window, ordered };
 }
