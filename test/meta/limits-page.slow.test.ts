@@ -5,7 +5,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import { JOB_ERROR_BYTES_MAX, LIMITS } from "../../clients/contract.ts";
+import {
+  JOB_ERROR_BYTES_MAX,
+  JOB_GROUP_BYTES_MAX,
+  JOB_LIMIT_MAX,
+  LIMITS,
+} from "../../clients/contract.ts";
 import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
 import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
 import { CONTENDERS_MAX } from "../../server/api/etcd/services/contenders.ts";
@@ -90,6 +95,8 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "keys in a transaction's ranges, or a range delete": [LIMITS.rangeKeysMax],
   "page or change of a collection": [LIMITS.elementsMax, LIMITS.transactionBytesMax],
   "call of a queue": [LIMITS.jobsMax, 1 + OTHER_QUEUES_MAX, LIMITS.claimWaitMsMax],
+  "name of a group of jobs": [JOB_GROUP_BYTES_MAX],
+  "concurrency and rate of a queue or a group": [JOB_LIMIT_MAX],
   "error of a job": [JOB_ERROR_BYTES_MAX],
   "wait for a lock": [LIMITS.lockWaitMsMax],
   "reads waiting for a future minRevision": [UNWRITTEN_MAX],
