@@ -42,6 +42,9 @@ const NONE: Items = { items: [] };
 const ENTRIES_PER_LISTPACK = 100;
 const PENDING_PER_READ = 1_000;
 const TIME_BYTES = 8;
+const HAS_LANES =
+  "ERR the key is a queue with job groups, limits or a pause, which DUMP cannot carry; " +
+  "use COPY, or raft-kv export";
 
 const FORMS: Readonly<Record<Exclude<CollectionKind, "stream">, (element: Element) => ByteString>> =
   {
@@ -60,6 +63,8 @@ export function dump([key = ""]: readonly ByteString[], { node }: Session): Acti
       const record = described?.kind === "described" ? described.record : undefined;
       if (record === undefined) return (reply) => reply.none();
       const kind = record.collection?.kind ?? "string";
+      if (kind === "stream" && (yield* hasLanes(key, readMore)))
+        return (reply) => reply.error(HAS_LANES);
       const { wallTimeMs, clusterTime } = node.clocks;
       const value = new ValueWriter(key, readMore, Math.round(wallTimeMs - clusterTime));
       let type: PlainType = kind;
@@ -70,6 +75,13 @@ export function dump([key = ""]: readonly ByteString[], { node }: Session): Acti
       return (reply) => reply.bulk(payload);
     },
   };
+}
+
+/** The format of Redis has no place for the limits of a queue. */
+function* hasLanes(key: ByteString, readMore: ReadMore): Steps<boolean> {
+  const found = yield* readMore({ kind: "read-stream", key, part: { part: "state" } });
+  const state = found?.kind === "elements" ? found.items[0] : undefined;
+  return state !== undefined && streamStateAt(rangeOf(state.value).bytes, 0).hasLanes;
 }
 
 /** If a read finds nothing, the command has read too much, and its reply is an error. */

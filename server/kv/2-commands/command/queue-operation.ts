@@ -45,7 +45,7 @@ export type LaneChange<Text> =
   /** Without `forMs`, the pause lasts until `resume`. It never shortens an earlier one. */
   | { readonly does: "pause"; readonly lane: Text | undefined; readonly forMs: number | undefined }
   | { readonly does: "resume"; readonly lane: Text | undefined }
-  /** One step of sorting the jobs into lanes. Claims take these steps by themselves. */
+  /** One step of sorting the jobs into lanes, as claims take it. `count` is 0 after the last. */
   | { readonly does: "index" };
 
 export type QueueChange<Text> =
@@ -122,4 +122,11 @@ const LANE_CHANGES: Readonly<Record<LaneChange<unknown>["does"], true>> = {
 
 export function isLaneChange<Text>(change: QueueChange<Text>): change is LaneChange<Text> {
   return change.does in LANE_CHANGES;
+}
+
+/** Whether a change sets limits, or begins or ends a pause. Its result is of the kind "changed". */
+export function isSetting({ does }: QueueChange<unknown>): boolean {
+  return (
+    does === "set-limits" || does === "set-lane-limits" || does === "pause" || does === "resume"
+  );
 }

@@ -21,7 +21,14 @@ export const QUEUE_CONSUMERS: Readonly<Record<JobState, ByteString>> = {
   delayed: "http:delayed",
 };
 
+/**
+ * In a queue with lanes, this consumer has the delayed jobs that were started, but whose only
+ * delivery was taken back. So an ordered lane knows its started job, also after an import.
+ */
+export const POSTPONED_CONSUMER = "http:postponed";
+
 export function jobStateOf(consumer: ByteString): JobState {
+  if (consumer === POSTPONED_CONSUMER) return "delayed";
   return JOB_STATES.find((state) => QUEUE_CONSUMERS[state] === consumer) ?? "delivered";
 }
 

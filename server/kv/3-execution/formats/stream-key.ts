@@ -8,10 +8,28 @@
  *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
  *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
+ *
+ * From feature level 13 on, the group of a queue may have these, too (lane-records.ts). `lane` is a
+ * name after its length.
+ *
+ *     4 | group 4 | 6                   the limits and the pause of the queue
+ *     4 | group 4 | 7 | number 6        when a job of the queue started, while a rate applies
+ *     4 | group 4 | 8 | name            a lane
+ *     4 | group 4 | 9 | lane | number 6     when a job of the lane started
+ *     4 | group 4 | 10 | lane | state 1 | time 6 | id 16     a job
+ *     4 | group 4 | 11 | time 6 | sequence 12 | name         the turn of a lane
+ *     4 | group 4 | 12 | time 6 | name  when an empty lane may be removed
  */
+
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type ByteRange, lengthOf, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  lengthOf,
+  pooledRangeOf,
+  rangeOf,
+} from "../../1-store/bytes/byte-range.ts";
 import { writeBytes } from "../../1-store/bytes/bytes.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordView } from "../../1-store/records/record-store.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import { setUint32, setUint48 } from "../numbers/big-endian.ts";
@@ -24,14 +42,16 @@ import {
   rangeBehind,
   rangeOfCollection,
 } from "./element-key.ts";
-import { JOB_STATES, type JobState } from "./job-state.ts";
+import { JOB_STATES, type JobState, QUEUE_GROUP } from "./job-state.ts";
 import { idIn, LAST_ID, ZERO_ID } from "./stream-id.ts";
-import { atMost, groupIn } from "./stream-records.ts";
+import { atMost, type GroupState, groupIn } from "./stream-records.ts";
 
 const ID_BYTES = 16;
 const TIME_BYTES = 6;
 const ORDINAL_BYTES = 4;
-const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5 } as const;
+const LANE_PARTS = { queue: 6, queueStart: 7, lane: 8, start: 9, job: 10, turn: 11, sweep: 12 };
+const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5, ...LANE_PARTS } as const;
+export type LanePart = keyof typeof LANE_PARTS;
 type Part = keyof typeof PARTS;
 
 /** An engine takes keys of up to 1,200 bytes. */
@@ -71,6 +91,31 @@ function partKey(
   key.bytes[at - gapBytes - 1] = PARTS[part];
   writeBytes(key.bytes, ending, at);
   return key;
+}
+
+export function laneKey(
+  id: CollectionId,
+  group: number,
+  part: LanePart,
+  ending: ByteString,
+): ByteRange {
+  return partKey(id, group, part, ending);
+}
+
+/** A number or a time as a part of the ending of a key. */
+export function sixBytes(number: number): ByteString {
+  const high = Math.floor(atMost(number) / 2 ** 24);
+  const low = atMost(number) % 2 ** 24;
+  const bytes = [high >> 16, (high >> 8) & 255, high & 255, low >> 16, (low >> 8) & 255, low & 255];
+  return String.fromCharCode(...bytes);
+}
+
+export function queueGroupOf(
+  elements: Pick<RecordView, "find">,
+  id: CollectionId,
+): GroupState | undefined {
+  const record = elements.find(groupKey(id, rangeOf(QUEUE_GROUP)));
+  return record && groupIn(record.valueBytes);
 }
 
 export function consumerKey(id: CollectionId, group: number, name: ByteRange): ByteRange {
@@ -157,10 +202,16 @@ export function consumersOf(id: CollectionId, group: number): KeyRange {
   return rangeBehind(partKey(id, group, "consumer", ""));
 }
 
+const ENDING_AT = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
+
+/** Returns the rest of the key of a group's record, such as the name of a consumer or a lane. */
+export function endingIn({ bytes, from, to }: ByteRange, skipped = 0): ByteRange {
+  return { bytes, from: from + ENDING_AT + skipped, to };
+}
+
 /** Returns the name in the key of a consumer. */
-export function consumerInKey({ bytes, from, to }: ByteRange): ByteRange {
-  const before = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
-  return { bytes, from: from + before, to };
+export function consumerInKey(key: ByteRange): ByteRange {
+  return endingIn(key);
 }
 
 /** Returns the id at the end of a key. */

@@ -25,6 +25,8 @@ export interface StreamState {
   readonly groupsMade: number;
   /** Whether a group was ever ordered by time. Other streams delete entries without a look-up. */
   readonly isQueue: boolean;
+  /** Whether the queue has lanes, limits or a pause (lane-records.ts). */
+  readonly hasLanes: boolean;
 }
 
 export interface GroupState {
@@ -91,6 +93,7 @@ const COUNT_MAX = 2 ** 48 - 2;
 const UNKNOWN = COUNT_MAX + 1;
 /** Stored with the number of groups, which is far lower. */
 const QUEUE_BIT = 2 ** 24;
+const LANES_BIT = 2 ** 25;
 /** The last number that a group or a consumer can have. */
 export const ORDINAL_MAX = 2 ** 32 - 1;
 
@@ -104,7 +107,8 @@ export function writeStreamState(target: Buffer, at: number, state: StreamState)
   const rest = at + 2 * ID_BYTES;
   setUint48(target, rest, atMost(state.added));
   setUint48(target, rest + NUMBER_BYTES, state.records);
-  setUint32(target, rest + 2 * NUMBER_BYTES, state.groups + (state.isQueue ? QUEUE_BIT : 0));
+  const bits = (state.isQueue ? QUEUE_BIT : 0) + (state.hasLanes ? LANES_BIT : 0);
+  setUint32(target, rest + 2 * NUMBER_BYTES, state.groups + bits);
   setUint32(target, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES, state.groupsMade);
 }
 
@@ -118,7 +122,8 @@ export function streamStateAt(source: Buffer, at: number): StreamState {
     records: uint48At(source, rest + NUMBER_BYTES),
     groups: groups % QUEUE_BIT,
     groupsMade: uint32At(source, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES),
-    isQueue: groups >= QUEUE_BIT,
+    isQueue: (groups & QUEUE_BIT) !== 0,
+    hasLanes: (groups & LANES_BIT) !== 0,
   };
 }
 

@@ -1,6 +1,9 @@
 /** What readers learn about the lanes, limits and pauses of a queue. Times are cluster times. */
+
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
+import type { QueueRecord } from "../formats/lane-records.ts";
+import { LAST_ID } from "../formats/stream-id.ts";
 
 /** Why no job of a queue or of a lane may start now. */
 export interface Hold {
@@ -36,4 +39,21 @@ export interface LaneStatus extends LaneSettings {
   readonly claimed: number;
   /** The holds of the whole queue are not repeated here. */
   readonly hold: Hold | undefined;
+}
+
+export interface LanePage {
+  readonly items: readonly LaneStatus[];
+  /** The name after which the list continues; undefined on the last page. */
+  readonly next: ByteString | undefined;
+}
+
+export function settingsOf(queue: QueueRecord): QueueSettings {
+  const { limits, eachLane, pausedUntil, indexedUpTo } = queue;
+  const index = indexedUpTo === LAST_ID ? "whole" : indexedUpTo === "" ? "none" : "partial";
+  return { limits, eachLane, pausedUntil, index };
+}
+
+/** Whether the index and the turns are complete. Until then, no job starts. */
+export function isPrepared({ indexedUpTo, staleFrom }: QueueRecord): boolean {
+  return (indexedUpTo === "" || indexedUpTo === LAST_ID) && staleFrom === undefined;
 }

@@ -17,3 +17,6 @@ export function mayBeCrowded(head: Head): boolean {
 export function mayHaveManyConsumers({ stream, length }: Head): boolean {
   return (stream?.records ?? 0) - length >= RECORDS_PER_CONSUMER * NEAR_LIMIT * CONSUMERS_MAX;
 }
+
+/** How many jobs one command delivers, moves or discards. */
+export const JOBS_PER_COMMAND = 500;

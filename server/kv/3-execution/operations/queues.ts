@@ -1,8 +1,13 @@
 /** The row of the operation on queues. */
 
-import { type QueueOperation, targetOf } from "../../2-commands/command/queue-operation.ts";
+import {
+  isSetting,
+  type QueueOperation,
+  targetOf,
+} from "../../2-commands/command/queue-operation.ts";
+import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { executeInQueue } from "../queues/queue-execution.ts";
-import { grownByQueue, JOBS_PER_COMMAND, refusalInQueue } from "../queues/queue-limits.ts";
+import { grownByQueue, refusalInQueue } from "../queues/queue-limits.ts";
 import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
 import { unbounded } from "./bound.ts";
 import { writesAndReadsKey } from "./rights.ts";
@@ -19,7 +24,11 @@ export const QUEUE_ROWS: Rows<"change-queue"> = {
     bound: unbounded,
     // No run has this operation. As a command of its own, see queues/large-jobs.ts.
     createdBytes: zero,
-    cost: { ...NO_COST, changed: () => JOBS_PER_COMMAND * ELEMENTS_PER_DELIVERY },
+    cost: {
+      ...NO_COST,
+      changed: (_collections, { change }) =>
+        (isSetting(change) ? 1 : JOBS_PER_COMMAND) * ELEMENTS_PER_DELIVERY,
+    },
     growth: (keys, operation) => [grownByQueue(keys, operation)],
     execute: executeInQueue,
   },

@@ -10,6 +10,8 @@ import type { Operation } from "../../2-commands/command/operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import type { Head } from "../formats/head.ts";
+import { queueGroupOf } from "../formats/stream-key.ts";
+import { bytesFreedInLanes } from "../lanes/lane-sizes.ts";
 import type { Allowance } from "../limits/allowance.ts";
 import type { Moment } from "../limits/moment.ts";
 import { elementsOf } from "../streams/executed.ts";
@@ -17,8 +19,7 @@ import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { entryBytes } from "../streams/stream-sizes.ts";
 import type { Grown, Usage } from "../system/usage.ts";
 import { OpenQueue } from "./open-queue.ts";
-import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
-import { queueGroupOf } from "./queue-view.ts";
+import { bytesInLanes, grownByJobs } from "./queue-limits.ts";
 
 type Addition = AddJobOperation<ByteRange>;
 type Acknowledgement = AcknowledgeJobOperation<ByteRange>;
@@ -39,10 +40,10 @@ export function addJob(
   { key, value, delayMs, atMs }: Addition,
 ): OperationResult {
   const queue = new OpenQueue(keys, key, revision, moment);
-  const id = queue.stream.addEntry({ kind: "now" }, value, moment.wallMs);
+  const id = queue.append(value);
   if (id === undefined) return { kind: "refused", reason: "overflow", at: 0 };
-  // The jobs of one transaction share the work of indexing older pending entries.
-  allowance.elements -= queue.group.orderByTime(allowance.isExhausted ? 1 : JOBS_PER_COMMAND);
+  if (keys.features.hasLanes) queue.beginLanesFor(value);
+  queue.prepare(allowance);
   const forMs = Math.min(Math.max(delayMs, atMs - moment.wallMs), LIMITS.ttlMsMax);
   if (forMs > 0) queue.delayNew(id, forMs);
   queue.save();
@@ -92,12 +93,16 @@ export function mayBeDelayed({ delayMs, atMs }: Addition): boolean {
 
 export function grownByAddition(keys: KeyStores, job: Addition): Grown {
   const pendingBytes = mayBeDelayed(job) ? PENDING_JOB_BYTES : 0;
-  return grownByJobs(keys, job.key, entryBytes(job.value) + pendingBytes);
+  const bytes = entryBytes(job.value) + pendingBytes + bytesInLanes(keys, job.key, job.value);
+  return grownByJobs(keys, job.key, bytes);
 }
 
 /** The freed space counts, so that a worker can replace a job by its result under a full quota. */
 export function grownByAcknowledgement(keys: KeyStores, operation: Acknowledgement): Grown {
+  const { key, receipt } = operation;
+  const { collections } = keys;
   const job = heldJob(keys, operation);
-  const bytes = job === undefined ? 0 : -(entryBytes(job) + PENDING_JOB_BYTES);
-  return { key: operation.key, bytes, keys: 0 };
+  if (job === undefined) return { key, bytes: 0, keys: 0 };
+  const ofLanes = bytesFreedInLanes(collections, collections.headOf(key), receipt.id, job);
+  return { key, bytes: -(entryBytes(job) + PENDING_JOB_BYTES + ofLanes), keys: 0 };
 }

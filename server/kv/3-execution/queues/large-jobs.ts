@@ -4,8 +4,10 @@ import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { QueueChange, QueueOperation } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { JOBS_PER_COMMAND } from "./queue-limits.ts";
-import { type Candidate, QueueView } from "./queue-view.ts";
+import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
+import { firstOf } from "./candidates.ts";
+import { viewOfQueue } from "./limited-view.ts";
+import type { QueueView } from "./queue-view.ts";
 
 /** Whether a call of a queue may move a large job, or store an error with one. */
 export function rewritesLargeJob(
@@ -18,7 +20,7 @@ export function rewritesLargeJob(
   const head = collections.headOf(key);
   if (head?.kind !== "stream" || head.bytes <= ENTRY_VALUE_BYTES_MAX) return false;
   // The wall clock only decides the order between new jobs and due ones.
-  const queue = new QueueView(collections, head.id, { time, wallMs: 0 });
+  const queue = viewOfQueue(collections, head, { time, wallMs: 0 });
   return rewrittenBy(change, queue).some((id) => queue.bytesOf(id) > ENTRY_VALUE_BYTES_MAX);
 }
 
@@ -31,20 +33,14 @@ function rewrittenBy(change: QueueChange<ByteRange>, queue: QueueView): readonly
     case "claim":
       return change.deadLetter === undefined
         ? []
-        : firstOf(queue.due(change.visibilityMs), change.limit);
+        : queue.mayDie(Math.min(change.limit, JOBS_PER_COMMAND), change.visibilityMs);
     case "move":
-      return [queue.unread(), queue.due()].flatMap((jobs) => firstOf(jobs, change.limit));
+      return [queue.unread(), queue.due()].flatMap((jobs) =>
+        firstOf(jobs, Math.min(change.limit, JOBS_PER_COMMAND)),
+      );
     case "move-jobs":
       return change.ids;
     default:
       return [];
   }
-}
-
-function firstOf(jobs: Iterable<Candidate>, limit: number): readonly EntryId[] {
-  const ids: EntryId[] = [];
-  for (const { id } of jobs) {
-    if (ids.push(id) >= Math.min(limit, JOBS_PER_COMMAND)) break;
-  }
-  return ids;
 }

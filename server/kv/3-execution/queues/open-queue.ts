@@ -1,23 +1,43 @@
 /** A queue while one operation changes it. Its stream and its group are created if necessary. */
 
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import { laneOf } from "../../2-commands/command/job-lane.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
+import {
+  type JobState,
+  POSTPONED_CONSUMER,
+  QUEUE_CONSUMERS,
+  QUEUE_GROUP,
+} from "../formats/job-state.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
-import { entryKey } from "../formats/stream-key.ts";
+import { entryKey, queueGroupOf } from "../formats/stream-key.ts";
+import { isPrepared } from "../lanes/lane-status.ts";
+import { OpenLanes } from "../lanes/open-lanes.ts";
+import type { Allowance } from "../limits/allowance.ts";
 import type { Moment } from "../limits/moment.ts";
+import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { type Member, OpenGroup } from "../streams/open-group.ts";
 import { OpenStream } from "../streams/open-stream.ts";
-import { QueueView, queueGroupOf } from "./queue-view.ts";
+import { QueueView } from "./queue-view.ts";
+
+type Hidden = JobState | "postponed";
+
+const CONSUMERS: Readonly<Record<Hidden, ByteString>> = {
+  ...QUEUE_CONSUMERS,
+  postponed: POSTPONED_CONSUMER,
+};
 
 export class OpenQueue {
   readonly key: ByteRange;
   readonly stream: OpenStream;
   readonly group: OpenGroup;
+  /** Undefined for a queue without lanes, limits and pauses. */
+  lanes: OpenLanes | undefined;
   readonly #revision: number;
   readonly #moment: Moment;
-  readonly #members: Partial<Record<JobState, Member>> = {};
+  readonly #members: Partial<Record<Hidden, Member>> = {};
 
   constructor(keys: KeyStores, key: ByteRange, revision: number, moment: Moment) {
     this.key = key;
@@ -30,6 +50,43 @@ export class OpenQueue {
       rangeOf(QUEUE_GROUP),
       state ?? this.stream.newGroup(ZERO_ID, undefined),
     );
+    if (this.stream.state.hasLanes) this.openLanes();
+  }
+
+  openLanes(): OpenLanes {
+    this.lanes ??= new OpenLanes(this.stream, this.group.state, this.#revision, this.#moment);
+    return this.lanes;
+  }
+
+  /**
+   * Takes one step of building the indexes. Returns whether those of the lanes are complete. The
+   * operations of one transaction share this work.
+   */
+  prepare(allowance: Allowance): boolean {
+    const limit = allowance.isExhausted ? 1 : JOBS_PER_COMMAND;
+    const timed = this.group.orderByTime(limit);
+    allowance.elements -= timed;
+    const { lanes } = this;
+    if (lanes === undefined) return true;
+    if (timed > 0) lanes.changing();
+    allowance.elements -= lanes.prepare(limit);
+    return this.view().isOrdered && isPrepared(lanes.view.queue);
+  }
+
+  /** Lets a job that names a lane give the queue an index. Returns whether the job did. */
+  beginLanesFor(entry: ByteRange): boolean {
+    if (laneOf(entry) === "" || this.lanes?.hasIndex === true) return false;
+    this.openLanes().beginIndex();
+    // The bit `isQueue` makes the operations on streams release the jobs that they delete.
+    this.group.orderByTime(1);
+    return true;
+  }
+
+  /** Returns undefined if the stream has no ids left. */
+  append(entry: ByteRange): EntryId | undefined {
+    const id = this.stream.addEntry({ kind: "now" }, entry, this.#moment.wallMs);
+    if (id !== undefined) this.lanes?.enter(id);
+    return id;
   }
 
   view(): QueueView {
@@ -46,10 +103,31 @@ export class OpenQueue {
   }
 
   /** Makes a job pending until `forMs` from now. An earlier receipt becomes invalid. */
-  hide(id: EntryId, state: JobState, forMs: number, deliveries: number, receipt = 0): void {
+  hide(id: EntryId, state: Hidden, forMs: number, deliveries: number, receipt = 0): void {
     const { time } = this.#moment;
-    this.#members[state] ??= this.group.member(rangeOf(QUEUE_CONSUMERS[state]), time);
+    this.#members[state] ??= this.group.member(rangeOf(CONSUMERS[state]), time);
+    const lane = this.lanes?.leave(id);
     this.group.give(id, this.#members[state], time + forMs, deliveries, receipt);
+    this.lanes?.enter(id, lane);
+  }
+
+  /** Delays a pending job. In a lane, a job that has been started stays recognisable as such. */
+  delay(id: EntryId, forMs: number, deliveries: number): void {
+    const isStarted = this.lanes?.hasIndex === true && this.lanes.placeOf(id)?.state !== "delayed";
+    this.hide(id, isStarted && deliveries === 0 ? "postponed" : "delayed", forMs, deliveries);
+  }
+
+  /** A claim that has expired may have lost its slot to another job. */
+  mayRenew(id: EntryId): boolean {
+    const { lanes } = this;
+    const delivery = lanes && this.group.deliveryOf(id);
+    if (lanes === undefined || delivery === undefined) return true;
+    const { time } = this.#moment;
+    if (this.group.timeOf(delivery) > time) return true;
+    if (lanes.view.freeSlots === 0) return false;
+    if (!lanes.hasIndex) return true;
+    const lane = isPrepared(lanes.view.queue) ? lanes.laneOfJob(id) : undefined;
+    return lane !== undefined && lanes.view.slotOf(lane) <= time;
   }
 
   /** Delays a job that was just added. */
@@ -64,12 +142,15 @@ export class OpenQueue {
     this.stream.put(entryKey(this.stream.id, id), value);
   }
 
-  delete(id: EntryId): void {
+  /** Returns false if there is no such job. */
+  delete(id: EntryId): boolean {
+    this.lanes?.leave(id);
     this.group.release(id);
-    this.stream.deleteEntry(id);
+    return this.stream.deleteEntry(id);
   }
 
   save(): void {
+    this.lanes?.save();
     this.group.save();
     this.stream.save(this.key, this.#revision, this.#moment);
   }

@@ -12,6 +12,7 @@ import {
 } from "../../1-store/bytes/byte-range.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
+import { laneOf } from "../../2-commands/command/job-lane.ts";
 import {
   type DeadLetter,
   isLaneChange,
@@ -23,15 +24,19 @@ import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element, OperationResult } from "../../2-commands/results/result.ts";
 import { receiptOfVisibility } from "../formats/job-state.ts";
 import { textOfId } from "../formats/stream-id.ts";
+import { indexBytes } from "../lanes/lane-sizes.ts";
+import type { OpenLanes } from "../lanes/open-lanes.ts";
 import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
+import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
+import { type Candidate, firstOf, oldestFirst } from "./candidates.ts";
 import { CLAIM_EXPIRED, packFailure, splitFailure } from "./failure.ts";
 import type { JobExecution } from "./job-operations.ts";
+import { changeLanes, SETTINGS_CHANGED, type Take, takeInTurns } from "./lane-changes.ts";
 import { OpenQueue } from "./open-queue.ts";
-import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
-import { type Candidate, oldestFirst } from "./queue-view.ts";
+import { createsQueue, grownByJobs } from "./queue-limits.ts";
 
 type Change<Does> = Extract<QueueChange<ByteRange>, { readonly does: Does }>;
 
@@ -42,8 +47,9 @@ export function executeInQueue(
   execution: JobExecution,
   { key, change }: QueueOperation<ByteRange>,
 ): OperationResult {
-  if (execution.head !== undefined || change.does === "add")
+  if (execution.head !== undefined || createsQueue(change))
     return new QueueExecution(execution, key).do(change);
+  if (change.does === "resume") return SETTINGS_CHANGED;
   // Opening an absent stream would use up an id, which a replica that restarts would not know.
   return elementsOf(
     0,
@@ -71,7 +77,7 @@ class QueueExecution {
 
   do(change: QueueChange<ByteRange>): OperationResult {
     const result = this.#execute(change);
-    if (this.#isChanged) this.#queue.save();
+    if (this.#isChanged || this.#queue.lanes?.isChanged) this.#queue.save();
     this.#target?.save();
     return result;
   }
@@ -83,7 +89,11 @@ class QueueExecution {
 
   #execute(change: QueueChange<ByteRange>): OperationResult {
     const queue = this.#queue;
-    if (isLaneChange(change)) return elementsOf(queue.stream.length, 0);
+    if (isLaneChange(change)) {
+      const { isChanged, result } = changeLanes(queue, change, this.#execution.allowance);
+      this.#isChanged = isChanged;
+      return result;
+    }
     switch (change.does) {
       case "add":
         return this.#add(change);
@@ -98,15 +108,18 @@ class QueueExecution {
       case "acknowledge":
         return this.#withReceipts(change.receipts, ({ id }) => queue.delete(id));
       case "renew":
-        return this.#withReceipts(change.receipts, ({ id, revision }) =>
-          queue.hide(id, "claimed", change.visibilityMs, queue.deliveriesOf(id), revision),
+        return this.#withReceipts(
+          change.receipts,
+          ({ id, revision }) =>
+            queue.hide(id, "claimed", change.visibilityMs, queue.deliveriesOf(id), revision),
+          queue.lanes && ((id) => queue.mayRenew(id)),
         );
       case "release":
       case "fail":
         return this.#withReceipts(change.receipts, ({ id }) => this.#release(id, change));
       case "postpone":
         return this.#withReceipts(change.receipts, ({ id }) =>
-          queue.hide(id, "delayed", change.delayMs, Math.max(0, queue.deliveriesOf(id) - 1)),
+          queue.delay(id, change.delayMs, Math.max(0, queue.deliveriesOf(id) - 1)),
         );
     }
   }
@@ -165,14 +178,16 @@ class QueueExecution {
   #add({ value, delayMs }: Change<"add">): OperationResult {
     const queue = this.#queue;
     const id = this.#append(queue, value);
+    if (this.#execution.keys.features.hasLanes) queue.beginLanesFor(value);
     queue.group.orderByTime(JOBS_PER_COMMAND);
+    queue.lanes?.prepare(JOBS_PER_COMMAND);
     queue.delayNew(id, delayMs);
     this.#isChanged = true;
     return elementsOf(queue.stream.length, 1, [{ name: id, value: "", score: 0 }]);
   }
 
-  #append({ stream }: OpenQueue, value: ByteRange): EntryId {
-    const id = stream.addEntry({ kind: "now" }, value, this.#execution.moment.wallMs);
+  #append(queue: OpenQueue, value: ByteRange): EntryId {
+    const id = queue.append(value);
     assert(id !== undefined, "a queue without enough ids is refused");
     return id;
   }
@@ -183,7 +198,11 @@ class QueueExecution {
     const { allowance, keys, revision } = this.#execution;
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
-    const isMore = this.#take(this.#candidates(change, items), ({ id, kind, state }, value) => {
+    const { lanes } = queue;
+    let slots = Math.min(limit, lanes?.view.freeSlots ?? limit);
+    const take: Take = ({ id, kind, state }, value) => {
+      // A Redis client or an import has added this job. The next claim takes the lanes in turn.
+      if (keys.features.hasLanes && queue.beginLanesFor(value)) return "left";
       const error = state === "delayed" ? undefined : CLAIM_EXPIRED;
       if (kind === "due" && this.#setAside(id, deadLetter, error)) return "next";
       roomBytes -= lengthOf(value);
@@ -194,9 +213,37 @@ class QueueExecution {
       if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
       else if (!keys.features.hasDeadlineInEveryClaim) queue.hide(id, "delivered", 0, deliveries);
       else queue.hide(id, "claimed", visibilityMs, deliveries, receiptOfVisibility(visibilityMs));
-      return items.length < limit ? "next" : "enough";
-    });
+      slots -= 1;
+      const hasRate = lanes === undefined || lanes.noteStart(id);
+      return slots > 0 && hasRate ? "next" : "enough";
+    };
+    const isMore =
+      lanes === undefined
+        ? this.#take(this.#candidates(change, items), take)
+        : this.#takeWithinLimits(lanes, change, items, take);
     return { ...elementsOf(queue.stream.length, items.length > 0 ? revision : 0, items), isMore };
+  }
+
+  #takeWithinLimits(
+    lanes: OpenLanes,
+    change: Change<"claim">,
+    taken: readonly Element[],
+    take: Take,
+  ): boolean {
+    const queue = this.#queue;
+    const { allowance, moment } = this.#execution;
+    if (!queue.prepare(allowance)) return true;
+    if (lanes.view.openingOf(lanes.view.queue) > moment.time) return false;
+    if (!lanes.hasIndex) return this.#take(this.#candidates(change, taken), take);
+    // A turn cannot depend on a claim's visibility, so idle jobs without a deadline get one here.
+    const idle = queue.view().due(change.visibilityMs, ["delivered"]);
+    for (const id of firstOf(idle, JOBS_PER_COMMAND)) {
+      if (queue.find(id) === undefined) queue.group.release(id);
+      else queue.delay(id, 0, queue.deliveriesOf(id));
+      this.#isChanged = true;
+    }
+    const mayMove = change.deadLetter !== undefined;
+    return takeInTurns(queue, lanes, { allowance, mayMove }, take);
   }
 
   /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
@@ -225,7 +272,7 @@ class QueueExecution {
     let count = 0;
     let isFull = false;
     const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
-      isFull = !this.#move(id, to, this.#entryOf(id));
+      isFull = !this.#moveBack(id, to);
       if (isFull) return "left";
       count += 1;
       return count < limit ? "next" : "enough";
@@ -240,7 +287,7 @@ class QueueExecution {
     let isMore = false;
     for (const id of ids) {
       if (queue.find(id) === undefined) continue;
-      isMore = this.#execution.allowance.isExhausted || !this.#move(id, to, this.#entryOf(id));
+      isMore = this.#execution.allowance.isExhausted || !this.#moveBack(id, to);
       if (isMore) break;
       count += 1;
     }
@@ -254,7 +301,7 @@ class QueueExecution {
     let count = 0;
     for (const id of ids) {
       if (!queue.group.isDelayed(id, this.#execution.moment.time)) continue;
-      queue.hide(id, "delayed", 0, queue.deliveriesOf(id));
+      queue.delay(id, 0, queue.deliveriesOf(id));
       count += 1;
     }
     this.#isChanged = count > 0;
@@ -262,10 +309,7 @@ class QueueExecution {
   }
 
   /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */
-  #take(
-    candidates: Iterable<Candidate>,
-    take: (job: Candidate, value: ByteRange) => "next" | "enough" | "left",
-  ): boolean {
+  #take(candidates: Iterable<Candidate>, take: Take): boolean {
     const queue = this.#queue;
     this.#isChanged = queue.group.orderByTime(JOBS_PER_COMMAND) > 0;
     if (!queue.view().isOrdered) return true;
@@ -296,11 +340,18 @@ class QueueExecution {
     return isMore;
   }
 
-  #withReceipts(receipts: readonly Receipt[], change: (held: Receipt) => void): OperationResult {
+  #withReceipts(
+    receipts: readonly Receipt[],
+    change: (held: Receipt) => void,
+    isAllowed?: (id: EntryId) => boolean,
+  ): OperationResult {
     const queue = this.#queue;
     const items = receipts.map((receipt): Element => {
       const { id, revision } = receipt;
-      const isHeld = queue.group.receiptOf(id) === revision && queue.find(id) !== undefined;
+      const isHeld =
+        queue.group.receiptOf(id) === revision &&
+        queue.find(id) !== undefined &&
+        isAllowed?.(id) !== false;
       if (isHeld) change(receipt);
       return used(receipt, isHeld);
     });
@@ -335,14 +386,28 @@ class QueueExecution {
     return (failed !== undefined && this.#move(id, to, entry, failed)) || this.#move(id, to, entry);
   }
 
+  /** Unlike a dead letter, a job that is moved on purpose gives its new queue an index. */
+  #moveBack(id: EntryId, to: ByteRange): boolean {
+    const { keys, allowance } = this.#execution;
+    const entry = this.#entryOf(id);
+    if (!this.#move(id, to, entry)) return false;
+    if (keys.features.hasLanes && this.#target?.beginLanesFor(entry))
+      this.#target.prepare(allowance);
+    return true;
+  }
+
   /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
   #move(id: EntryId, to: ByteRange, entry: ByteRange, value = entry): boolean {
     const queue = this.#queue;
     const { keys, allowance } = this.#execution;
     allowance.writtenBytes -= lengthOf(value);
-    const bytes = this.#movedBytes + entryBytes(value);
+    // A full queue must drain, so the lane's own records in the other queue do not count.
+    const ofIndex = indexBytes(laneOf(entry));
+    const hasIndex = this.#target?.lanes?.hasIndex ?? keys.collections.headOf(to)?.stream?.hasLanes;
+    const bytes = this.#movedBytes + entryBytes(value) + (hasIndex ? ofIndex : 0);
     const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
-    const freedBytes = this.#freedBytes + entryBytes(entry) + pendingBytes;
+    const freedBytes =
+      this.#freedBytes + entryBytes(entry) + pendingBytes + (queue.lanes?.hasIndex ? ofIndex : 0);
     const freed = { key: queue.key, bytes: -freedBytes, keys: 0 };
     if (keys.usage.refusesGrowth(keys, [freed, grownByJobs(keys, to, bytes)])) return false;
     this.#movedBytes = bytes;

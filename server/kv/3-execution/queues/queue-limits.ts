@@ -1,26 +1,31 @@
 /** Why an operation on a queue is refused, and what it adds to quotas. */
 
 import { type ByteRange, isSameKey, lengthOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
-import { type QueueOperation, targetOf } from "../../2-commands/command/queue-operation.ts";
+import { LANE_BYTES_MAX } from "../../2-commands/command/job-lane.ts";
+import {
+  isLaneChange,
+  type JobLimits,
+  type LaneChange,
+  type QueueChange,
+  type QueueOperation,
+  targetOf,
+} from "../../2-commands/command/queue-operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { isOtherThan } from "../formats/head.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
 import { LAST_IDS, ZERO_ID } from "../formats/stream-id.ts";
-import { consumerKey } from "../formats/stream-key.ts";
+import { consumerKey, queueGroupOf } from "../formats/stream-key.ts";
 import { ORDINAL_MAX } from "../formats/stream-records.ts";
+import { bytesAddedInLanes } from "../lanes/lane-sizes.ts";
 import type { CommandLimits } from "../limits/limits.ts";
-import { CONSUMERS_MAX } from "../limits/stream-limits.ts";
+import { CONSUMERS_MAX, JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { hasAllGroups } from "../streams/stream-refusals.ts";
 import { entryBytes, grownByStream } from "../streams/stream-sizes.ts";
 import type { Grown } from "../system/usage.ts";
-import { queueGroupOf } from "./queue-view.ts";
 
 type Reason = Refused["reason"];
-
-/** How many jobs one command delivers, moves or discards. */
-export const JOBS_PER_COMMAND = 500;
 
 export function refusalInQueue(
   keys: KeyStores,
@@ -31,9 +36,29 @@ export function refusalInQueue(
   if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
   if ("ids" in change && change.ids.length > JOBS_PER_COMMAND) return "too-many-keys";
+  const ofLanes = isLaneChange(change) ? refusalOfSettings(change) : undefined;
+  if (ofLanes !== undefined) return ofLanes;
   const to = targetOf(change);
   if (to !== undefined && isSameKey(key, to)) return "out-of-range";
   return refusalOfKey(keys, key, change.does === "add") ?? (to && refusalOfKey(keys, to, true));
+}
+
+function refusalOfSettings(change: LaneChange<ByteRange>): Reason | undefined {
+  if ("lane" in change && change.lane && lengthOf(change.lane) > LANE_BYTES_MAX) return "too-large";
+  if (!("limits" in change)) return undefined;
+  const isBad =
+    hasZero(change.limits) ||
+    (change.does === "set-limits" && (hasZero(change.eachLane) || change.limits.ordered === true));
+  return isBad ? "out-of-range" : undefined;
+}
+
+function hasZero({ concurrency, rate }: JobLimits): boolean {
+  return concurrency === 0 || rate?.count === 0 || rate?.perMs === 0;
+}
+
+/** Whether the change creates a queue that does not exist. */
+export function createsQueue({ does }: QueueChange<ByteRange>): boolean {
+  return does === "add" || does === "set-limits" || does === "set-lane-limits" || does === "pause";
 }
 
 export function refusalOfKey(
@@ -55,11 +80,28 @@ export function refusalOfKey(
   return room < names.length && room < names.filter(isMissing).length ? "no-room" : undefined;
 }
 
-/** Which jobs move depends on the time, so the quota for a move is checked during execution. */
+/**
+ * Which jobs move depends on the time, so the quota for a move is checked during execution. A full
+ * queue must drain and must be stoppable, so settings count as work, like claims. In lanes, claims
+ * are never refused, since the next turn may belong to a new job while others are pending.
+ */
 export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<ByteRange>): Grown {
-  return change.does === "add"
-    ? grownByJobs(keys, key, entryBytes(change.value) + PENDING_JOB_BYTES)
-    : { key, bytes: 0, keys: 0, isWork: change.does === "claim" && !change.onlyPending };
+  if (change.does === "add") {
+    const bytes = entryBytes(change.value) + PENDING_JOB_BYTES;
+    return grownByJobs(keys, key, bytes + bytesInLanes(keys, key, change.value));
+  }
+  const nothing = { key, bytes: 0, keys: 0 };
+  if (change.does === "claim") {
+    const isWork = !change.onlyPending && keys.collections.headOf(key)?.stream?.hasLanes !== true;
+    return { ...nothing, isWork };
+  }
+  if (!createsQueue(change)) return nothing;
+  return keys.collections.find(key) ? { ...nothing, isWork: true } : grownByJobs(keys, key, 0);
+}
+
+/** What a new job adds to the records of lanes. */
+export function bytesInLanes({ collections }: KeyStores, key: ByteRange, entry: ByteRange): number {
+  return bytesAddedInLanes(collections, collections.headOf(key), entry, true);
 }
 
 /** Adds the stream and the group to the size of new jobs, if the queue lacks them. */

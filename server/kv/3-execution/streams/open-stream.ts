@@ -22,6 +22,7 @@ const NEW: StreamState = {
   groups: 0,
   groupsMade: 0,
   isQueue: false,
+  hasLanes: false,
 };
 
 export class OpenStream {
@@ -74,12 +75,21 @@ export class OpenStream {
 
   /** Returns undefined if the id would not be the highest. */
   addEntry(wanted: NewId, value: ByteRange, wallMs: number): EntryId | undefined {
-    const { last, deleted, added, records, groups, groupsMade, isQueue } = this.state;
+    const { last, deleted, added, records, groups, groupsMade, isQueue, hasLanes } = this.state;
     const id = nextId(wanted, last, wallMs);
     if (id === undefined) return undefined;
     this.put(entryKey(this.id, id), value, true);
     this.length += 1;
-    this.state = { last: id, deleted, added: added + 1, records, groups, groupsMade, isQueue };
+    this.state = {
+      last: id,
+      deleted,
+      added: added + 1,
+      records,
+      groups,
+      groupsMade,
+      isQueue,
+      hasLanes,
+    };
     return id;
   }
 
@@ -109,10 +119,19 @@ export class OpenStream {
     const { collections, records } = this.#keys;
     const expiresAt = collections.expiryOf(key);
     const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
-    const { last, deleted, groups, groupsMade, isQueue } = this.state;
+    const { last, deleted, groups, groupsMade, isQueue, hasLanes } = this.state;
     // Clamp here, because a draft keeps the head without encoding it.
     const added = atMost(this.state.added);
-    const stream = { last, deleted, added, records: this.#records, groups, groupsMade, isQueue };
+    const stream = {
+      last,
+      deleted,
+      added,
+      records: this.#records,
+      groups,
+      groupsMade,
+      isQueue,
+      hasLanes,
+    };
     const { id, length } = this;
     const head: Head = { kind: "stream", id, length, bytes: this.#bytes, stream };
     collections.save(key, head, written);

@@ -18,6 +18,8 @@ import { rangeOfCollection } from "../formats/element-key.ts";
 import type { Head } from "../formats/head.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { entryInKey, entryKey } from "../formats/stream-key.ts";
+import type { OpenLanes } from "../lanes/open-lanes.ts";
+import { changeGroup, lanesOf } from "../lanes/stream-hooks.ts";
 import { Allowance } from "../limits/allowance.ts";
 import type { Moment } from "../limits/moment.ts";
 import { releaseDeleted } from "../queues/open-queue.ts";
@@ -39,6 +41,8 @@ export class StreamOperations {
   readonly #shared: Allowance;
   /** The allowance of the current operation: `#shared`, or a fresh one for a script. */
   #allowance: Allowance;
+  /** The lanes of the current operation's stream, if it is a queue that has any. */
+  #lanes: OpenLanes | undefined;
 
   constructor(keys: Keys, allowance: Allowance) {
     this.#keys = keys;
@@ -99,7 +103,10 @@ export class StreamOperations {
     if (head === undefined && !isMade) return elementsOf(0, 0);
     const stream = new OpenStream(this.#keys, head, revision);
     const now = at === undefined ? moment : { ...at, time: at.time + stream.pausedMs };
+    this.#lanes = lanesOf(stream, revision, moment);
     const { isChanged, result } = this.#execute(stream, change, now);
+    if (isChanged) this.#lanes?.save();
+    this.#lanes = undefined;
     if (isChanged || head === undefined) stream.save(key, revision, moment);
     return result;
   }
@@ -117,23 +124,28 @@ export class StreamOperations {
         return done(count > 0, { ...elementsOf(stream.length, count), isMore });
       }
       case "delete": {
-        const count = change.ids.filter((id) => stream.deleteEntry(id)).length;
+        const count = change.ids.filter((id) => {
+          this.#lanes?.leave(id);
+          return stream.deleteEntry(id);
+        }).length;
         if (stream.state.isQueue) releaseDeleted(stream, change.ids);
         this.#allowance.elements -= count;
         return done(count > 0, elementsOf(stream.length, count));
       }
       case "set-last":
         return setLast(stream, change);
-      default:
-        return new GroupOperations(stream, this.#allowance, now.time, this.#keys.features).do(
-          change,
-        );
+      default: {
+        const groups = new GroupOperations(stream, this.#allowance, now.time, this.#keys.features);
+        if (this.#lanes === undefined) return groups.do(change);
+        return changeGroup(stream, this.#lanes, change, () => groups.do(change));
+      }
     }
   }
 
   #add(stream: OpenStream, { id: wanted, value, trim }: Adding, wallMs: number): Executed {
     const id = stream.addEntry(wanted, value, wallMs);
     if (id === undefined) return done(false, { kind: "refused", reason: "out-of-range", at: 0 });
+    this.#lanes?.enter(id);
     this.#allowance.elements -= 1;
     const isMore = trim !== undefined && this.#trimByAdding(stream, trim);
     const items = [{ name: id, value: "", score: 0 }];
@@ -170,7 +182,10 @@ export class StreamOperations {
       if (!isMore) keys.push(pooledCopyOf(key));
       return !isMore && keys.length < surplus;
     });
-    for (const key of keys) stream.remove(key, true);
+    for (const key of keys) {
+      this.#lanes?.leave(entryInKey(key));
+      stream.remove(key, true);
+    }
     if (stream.state.isQueue) releaseDeleted(stream, keys.map(entryInKey));
     stream.length -= keys.length;
     this.#allowance.elements -= keys.length;

@@ -13,6 +13,7 @@ import { type Head, isOtherThan } from "../formats/head.ts";
 import { LAST_ID, nextId, ZERO_ID } from "../formats/stream-id.ts";
 import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "../formats/stream-key.ts";
 import { type GroupState, groupIn, ORDINAL_MAX } from "../formats/stream-records.ts";
+import { bypassesLanes } from "../lanes/stream-hooks.ts";
 import type { CommandLimits } from "../limits/limits.ts";
 import { CONSUMERS_MAX, GROUPS_MAX } from "../limits/stream-limits.ts";
 import { deliveredMax } from "./stream-sizes.ts";
@@ -26,6 +27,7 @@ export function refusalOfWrite(
   limits: CommandLimits,
 ): Reason | undefined {
   if (isOtherThan("stream", keys, key, head)) return "wrong-type";
+  if (head?.stream?.hasLanes === true && bypassesLanes(change)) return "has-lanes";
   return refusalOfSize(change, limits) ?? refusalOfChange(keys, head, change);
 }
 

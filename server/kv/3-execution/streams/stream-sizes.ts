@@ -11,7 +11,7 @@ import type {
 } from "../../2-commands/command/stream-operation.ts";
 import type { Collections } from "../collections/collections.ts";
 import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
-import { HEAD_BYTES } from "../formats/head.ts";
+import { HEAD_BYTES, headIn } from "../formats/head.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { consumerKey, entryKey, groupKey } from "../formats/stream-key.ts";
 import {
@@ -21,6 +21,7 @@ import {
   groupIn,
   STREAM_STATE_BYTES,
 } from "../formats/stream-records.ts";
+import { bytesAddedInLanes } from "../lanes/lane-sizes.ts";
 import type { CommandLimits } from "../limits/limits.ts";
 import type { Grown } from "../system/usage.ts";
 
@@ -50,13 +51,16 @@ export function grownByStream(
   { key, change }: ChangeStreamOperation<ByteRange>,
 ): Grown {
   const nothing = { key, bytes: 0, keys: 0 };
-  const isNew = collections.find(key) === undefined;
+  const record = collections.find(key);
+  const isNew = record === undefined;
   const keys = isNew ? 1 : 0;
   const headBytes = keys * emptyStreamBytes(key);
   switch (change.does) {
     case "add": {
       if (isNew && change.onlyExisting) return nothing;
-      return { key, bytes: headBytes + entryBytes(change.value), keys, elements: 1 };
+      const head = record && headIn(record.valueBytes);
+      const ofLanes = bytesAddedInLanes(collections, head, change.value, false);
+      return { key, bytes: headBytes + entryBytes(change.value) + ofLanes, keys, elements: 1 };
     }
     case "create-group": {
       if (isNew && !change.makesStream) return nothing;

@@ -6,7 +6,7 @@ import { viewsOf } from "../../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { MergedKeys, visitAllChanges } from "../../3-execution/collections/merged-keys.ts";
 import type { Expiring } from "../../3-execution/expiry/deadlines.ts";
-import { QueueView } from "../../3-execution/queues/queue-view.ts";
+import { viewOfQueue } from "../../3-execution/queues/limited-view.ts";
 import { KeyView } from "./key-view.ts";
 import { PausableReader } from "./pausable-reader.ts";
 import type { KeyReader, PinnedReader } from "./reader.ts";
@@ -67,7 +67,7 @@ export function keyReader(present: () => Present): KeyReader {
     queue: (key, now) => {
       const { collections } = present();
       const head = collections.headOf(passingRangeOf(key));
-      return head?.stream && new QueueView(collections, head.id, now);
+      return head?.stream && viewOfQueue(collections, head, now);
     },
     get queueIndex() {
       return present().collections.queues;

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
-import { passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type {
   HeldView,
@@ -18,17 +18,27 @@ import { holdAll, releaseAll, type Views } from "../../3-execution/collections/a
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { elementByScore, elementOf } from "../../3-execution/formats/element.ts";
-import { keyBehind, nameInKey, rangeOfCollection } from "../../3-execution/formats/element-key.ts";
+import {
+  keyBehind,
+  nameInKey,
+  rangeBehind,
+  rangeOfCollection,
+} from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn } from "../../3-execution/formats/head.ts";
 import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
+import { laneIn, queueIn } from "../../3-execution/formats/lane-records.ts";
 import { ZERO_ID } from "../../3-execution/formats/stream-id.ts";
 import {
   consumerInKey,
   consumersOf,
   deliveriesFrom,
+  endingIn,
   entryInKey,
   entryKey,
   groupKey,
+  type LanePart,
+  laneKey,
+  queueGroupOf,
 } from "../../3-execution/formats/stream-key.ts";
 import {
   type ConsumerState,
@@ -38,7 +48,11 @@ import {
   groupIn,
   type StreamState,
 } from "../../3-execution/formats/stream-records.ts";
-import type { LaneSettings, QueueSettings } from "../../3-execution/lanes/lane-status.ts";
+import {
+  type LaneSettings,
+  type QueueSettings,
+  settingsOf,
+} from "../../3-execution/lanes/lane-status.ts";
 import { nameOfConsumer } from "../../3-execution/streams/open-group.ts";
 import { listPage } from "./list-page.ts";
 import type { ListPage, ListQuery } from "./reader.ts";
@@ -157,13 +171,22 @@ export class KeyView {
   }
 
   /** Undefined for a stream without lanes, limits or a pause. */
-  queueSettings(_key: ByteString): QueueSettings | undefined {
-    return undefined;
+  queueSettings(key: ByteString): QueueSettings | undefined {
+    const record = this.#elements.find(this.#laneKey(key, "queue"));
+    return record && settingsOf(queueIn(record.valueBytes));
   }
 
   /** All lanes of a queue by name, also those without settings. */
-  laneSettings(_key: ByteString, _query: PageQuery): Paged<LaneSettings> {
-    return { items: [], next: undefined };
+  laneSettings(key: ByteString, query: PageQuery): Paged<LaneSettings> {
+    return this.#page(rangeBehind(this.#laneKey(key, "lane")), query, (record) => {
+      const { name, limits, pausedUntil } = laneIn(textOf(endingIn(record.key)), record.valueBytes);
+      return { name, limits, pausedUntil };
+    });
+  }
+
+  #laneKey(key: ByteString, part: LanePart): ByteRange {
+    const { id } = this.#head(key);
+    return laneKey(id, queueGroupOf(this.#elements, id)?.number ?? 0, part, "");
   }
 
   #head(key: ByteString): Head {

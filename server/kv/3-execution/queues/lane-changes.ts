@@ -1,0 +1,131 @@
+/** Executes the changes of limits and pauses, cancels jobs, and takes the lanes in turn. */
+
+import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
+import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import type { LaneChange } from "../../2-commands/command/queue-operation.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
+import { hasLimits, type LaneRecord } from "../formats/lane-records.ts";
+import { ZERO_ID } from "../formats/stream-id.ts";
+import { prefixOf } from "../lanes/lane-view.ts";
+import type { OpenLanes } from "../lanes/open-lanes.ts";
+import type { Allowance } from "../limits/allowance.ts";
+import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
+import { done, type Executed, elementsOf } from "../streams/executed.ts";
+import type { Candidate } from "./candidates.ts";
+import type { OpenQueue } from "./open-queue.ts";
+
+type Change = LaneChange<ByteRange>;
+type Setting = Exclude<Change, { readonly does: "cancel" | "cancel-lane" | "index" }>;
+export type Take = (job: Candidate, value: ByteRange) => "next" | "enough" | "left";
+
+export const SETTINGS_CHANGED: OperationResult = {
+  kind: "changed",
+  length: 0,
+  created: 0,
+  changed: 0,
+};
+
+export function changeLanes(queue: OpenQueue, change: Change, allowance: Allowance): Executed {
+  const counted = (count: number, isMore = false): Executed =>
+    done(count > 0, { ...elementsOf(queue.stream.length, count), isMore });
+  switch (change.does) {
+    case "cancel":
+      return counted(change.ids.filter((id) => queue.find(id) && queue.delete(id)).length);
+    case "index":
+      queue.openLanes().beginIndex();
+      return queue.prepare(allowance) ? counted(0) : counted(1, true);
+    case "cancel-lane": {
+      const name = textOf(change.lane);
+      const lanes = change.isContinued ? queue.lanes : queue.openLanes();
+      if (lanes === undefined) return counted(0);
+      if (!change.isContinued) {
+        lanes.beginIndex();
+        const lane = lanes.changing(name);
+        lane.cancelledUpTo = queue.stream.state.last;
+        lane.cancelledBefore = "";
+      }
+      const lane = lanes.lane(name);
+      if (lane.cancelledUpTo === "") return counted(0);
+      if (!queue.prepare(allowance)) return counted(0, true);
+      const count = cancelSome(queue, lanes, lane);
+      return counted(count, lane.cancelledUpTo !== "");
+    }
+    default:
+      set(queue.openLanes(), change);
+      queue.prepare(allowance);
+      return done(true, SETTINGS_CHANGED);
+  }
+}
+
+function set(lanes: OpenLanes, change: Setting): void {
+  if (change.does === "set-limits") {
+    lanes.changing().limits = change.limits;
+    lanes.setEachLane(change.eachLane);
+    return;
+  }
+  const name = change.lane && textOf(change.lane);
+  const gate = lanes.changing(name);
+  if (change.does === "set-lane-limits") gate.limits = change.limits;
+  else if (change.does === "resume") gate.pausedUntil = 0;
+  else {
+    const until = lanes.view.now.time + (change.forMs ?? Infinity);
+    gate.pausedUntil = Math.max(gate.pausedUntil, until);
+  }
+  if (name !== undefined && (hasLimits(gate.limits) || gate.pausedUntil > 0)) lanes.beginIndex();
+}
+
+/** Takes one step through the index of a lane that is being cancelled. Newer jobs stay. */
+function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): number {
+  const lane = lanes.changing(name);
+  const found = lanes.view.endings("job", JOBS_PER_COMMAND, prefixOf(name), lane.cancelledBefore);
+  const ids = found.map((position) => position.slice(-ZERO_ID.length));
+  const count = ids.filter((id) => id <= lane.cancelledUpTo && queue.delete(id)).length;
+  const isMore = found.length === JOBS_PER_COMMAND;
+  lane.cancelledBefore = isMore ? `${found.at(-1)}\0` : "";
+  if (!isMore) lane.cancelledUpTo = "";
+  return count;
+}
+
+/**
+ * Offers `take` the next job of the first lane whose turn has come, again and again. Returns
+ * whether a limit of the command stopped the loop early. With `mayMove`, a large job that may
+ * become a dead letter is only offered first, since large-jobs.ts examines only that one.
+ */
+export function takeInTurns(
+  queue: OpenQueue,
+  lanes: OpenLanes,
+  { allowance, mayMove }: { readonly allowance: Allowance; readonly mayMove: boolean },
+  take: Take,
+): boolean {
+  const { view } = lanes;
+  const now = view.now.time;
+  const offered = new Set<string>();
+  lanes.fileChanged();
+  for (let step = 0; step < JOBS_PER_COMMAND && !allowance.isExhausted; step += 1) {
+    const [turn] = view.turns(1);
+    if (turn === undefined || turn.time > now) return false;
+    const lane = lanes.lane(turn.name);
+    if (lane.cancelledUpTo !== "") {
+      cancelSome(queue, lanes, lane);
+      return true;
+    }
+    const [job] = view.openingOf(lane) <= now ? view.dueJobs(lane, 1) : [];
+    const value = job && queue.find(job.id);
+    if (job !== undefined && value !== undefined) {
+      const { id, since, state } = job;
+      // A claim without any visibility leaves its jobs due.
+      if (offered.has(id)) return false;
+      offered.add(id);
+      const isLarge = mayMove && state !== "new" && lengthOf(value) > ENTRY_VALUE_BYTES_MAX;
+      if (isLarge && lanes.isChanged) return true;
+      const kind = state === "new" ? "new" : "due";
+      const outcome = take(
+        { id, since, kind, state: state === "claimed" ? state : "delayed" },
+        value,
+      );
+      if (outcome !== "next") return outcome === "left";
+    }
+    lanes.file(lane);
+  }
+  return true;
+}
