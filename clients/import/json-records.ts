@@ -125,13 +125,16 @@ function whyNotJson(text: string): string {
 export async function* lineItems(bytes: Bytes, from: number, chosen?: JsonForm): ReadItems {
   const records = new JsonRecords(chosen);
   let number = 0;
-  for await (const line of linesOf(bytes)) {
-    number += 1;
-    if (number < from) continue;
-    const place = { unit: "line", number, name: `line ${number}` } as const;
-    const text = inText(line, place);
-    yield text.trim() === "" ? records.skip(place) : records.read(place, text);
+  function* itemsIn(lines: readonly Uint8Array[]): Generator<ReadItem> {
+    for (const line of lines) {
+      number += 1;
+      if (number < from) continue;
+      const place = { unit: "line", number, name: `line ${number}` } as const;
+      const text = inText(line, place);
+      yield text.trim() === "" ? records.skip(place) : records.read(place, text);
+    }
   }
+  for await (const lines of linesOf(bytes)) yield itemsIn(lines);
   records.end();
 }
 
@@ -148,7 +151,7 @@ export async function* arrayItems(
   let number = 0;
   let left = opening.length;
   let hasValues = false;
-  for await (const text of textOf(bytes)) {
+  function* itemsIn(text: string): Generator<ReadItem> {
     const chunk = text.slice(left);
     left = Math.max(0, left - text.length);
     for (const element of array.take(chunk)) {
@@ -157,6 +160,7 @@ export async function* arrayItems(
       if (number >= from) yield records.read(placeOf(number, element), element.json);
     }
   }
+  for await (const text of textOf(bytes)) yield itemsIn(text);
   if (array.rest === undefined) invalid("the array is not closed: the file is incomplete");
   checkEnd(opening, array.rest, isAnswer);
   records.end();

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, mock, test } from "node:test";
 import { InvalidArgumentError } from "../errors.ts";
-import { readImport } from "./read-import.ts";
+import { oneByOne, readImport } from "./read-import.ts";
 import type { SnapshotSelection } from "./record.ts";
+
+const readItems = (...given: Parameters<typeof readImport>) => oneByOne(readImport(...given));
 
 const ENCODER = new TextEncoder();
 /** The time at which `SNAPSHOT` was saved, which is before all expiries in the other snapshots. */
@@ -27,7 +29,7 @@ async function read(file: string | Uint8Array, { from = 1, step = 7 } = {}) {
   })();
   const records: unknown[] = [];
   let form = "";
-  for await (const item of readImport(source, from)) {
+  for await (const item of readItems(source, from)) {
     ({ form } = item);
     if (typeof item.record === "string") records.push(item.record);
     else if (item.record !== undefined) {
@@ -197,7 +199,7 @@ test("the strings of a snapshot of Redis are read", async () => {
 
 /** Returns the refusal of a snapshot, which must come before its first record. */
 async function refusalOf(...parts: readonly (Uint8Array | string)[]): Promise<string> {
-  const items = readImport(Readable.from(parts));
+  const items = readItems(Readable.from(parts));
   const error = await items.next().then(
     () => assert.fail("a record was returned"),
     (thrown: unknown) => thrown,
@@ -281,7 +283,7 @@ test("the strings are read from among other types when only they are wanted", as
     yield file;
   };
   const records = [];
-  for await (const { record } of readImport(source(), 1, { stringsOnly: true })) {
+  for await (const { record } of readItems(source(), 1, { stringsOnly: true })) {
     records.push(
       typeof record === "object" && "value" in record ? [record.key, record.value] : record,
     );
@@ -309,7 +311,7 @@ test("one database of a snapshot is read if it is named", async () => {
       yield file;
     };
     const keys = [];
-    for await (const { record } of readImport(source(), 1, selection)) {
+    for await (const { record } of readItems(source(), 1, selection)) {
       keys.push(
         typeof record === "object" && "value" in record ? `${record.key}=${record.value}` : record,
       );
@@ -485,7 +487,7 @@ test("what is not known is refused by name", async () => {
 });
 
 async function itemOf(record: object, format?: "cloudflare") {
-  const items = readImport(Readable.from([JSON.stringify([record])]), 1, { format });
+  const items = readItems(Readable.from([JSON.stringify([record])]), 1, { format });
   return (await items.next()).value ?? assert.fail("there is no record");
 }
 

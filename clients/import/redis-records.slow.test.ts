@@ -3,14 +3,16 @@ import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { readImport } from "./read-import.ts";
+import { oneByOne, readImport } from "./read-import.ts";
 import type { ReadItem, SnapshotSelection } from "./record.ts";
+
+const readItems = (...given: Parameters<typeof readImport>) => oneByOne(readImport(...given));
 
 const NEWEST = gunzipSync(readFileSync("clients/rdb/testing/redis-8.8.rdb.gz"));
 
 async function itemsOf(file: Uint8Array, selection: SnapshotSelection = {}, from = 1) {
   const items: ReadItem[] = [];
-  for await (const item of readImport(Readable.from([file]), from, selection)) items.push(item);
+  for await (const item of readItems(Readable.from([file]), from, selection)) items.push(item);
   return items;
 }
 
@@ -28,7 +30,7 @@ test("keys that cannot be stored are all named, and skipped only on request", as
     '"array" in database 5 is an array',
     '"vectors" in database 5 is a value of a module',
   ];
-  await assert.rejects(readImport(Readable.from([NEWEST])).next(), ({ message }: Error) => {
+  await assert.rejects(readItems(Readable.from([NEWEST])).next(), ({ message }: Error) => {
     assert.deepEqual(
       message
         .replace(", which raft-kv cannot store", "")
@@ -104,6 +106,24 @@ test("a checked snapshot is read only as far as its records are taken", async ()
     yield Buffer.from("REDIS0010");
     for (;;) yield Buffer.from("\0\x01k\x01v".repeat(1_000));
   }
-  const { value } = await readImport(endless(), 50_000, { checked: true }).next();
+  const { value } = await readItems(endless(), 50_000, { checked: true }).next();
   assert.equal(value?.place.number, 50_000);
+});
+
+test("packed values keep their bytes while later ones are unpacked", async () => {
+  const bytes = Array.from({ length: 128 }, (_, at) => 0x80 + at);
+  // One byte, and a reference that repeats the byte 199 times.
+  const packed = (byte: number) => `\xc3\x05\x40\xc8\x00${String.fromCharCode(byte)}\xe0\xbe\x00`;
+  const body = bytes.map((byte) => `\0\x03${byte}${packed(byte)}`).join("");
+  assert.deepEqual(
+    recordsOf(await itemsOf(snapshot(body))).map((record) => "value" in record && record.value),
+    bytes.map((byte) => new Uint8Array(200).fill(byte)),
+  );
+});
+
+test("a key is ordered by its bytes, whether it is ASCII, other text or no text", async () => {
+  const keys = ["a\x7f", "a\xc2\x80", "a\xc3\xa9", "a\xe9"];
+  const body = keys.map((key) => `\0${String.fromCharCode(key.length)}${key}\x01v`).join("");
+  const orders = recordsOf(await itemsOf(snapshot(body))).map(({ order }) => order);
+  assert.deepEqual(orders, keys);
 });

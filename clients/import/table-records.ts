@@ -31,10 +31,11 @@ export async function* tableItems(bytes: Bytes, header: Header, from: number): R
     }
   };
   const first = Math.max(from, header.line + 1);
-  for await (const text of textOf(bytes)) {
-    for (const row of table.take(text)) if (row.line >= first) yield read(row);
+  function* itemsIn(rows: Iterable<Row>): Generator<ReadItem> {
+    for (const row of rows) if (row.line >= first) yield read(row);
   }
-  for (const row of table.end()) if (row.line >= first) yield read(row);
+  for await (const text of textOf(bytes)) yield itemsIn(table.take(text));
+  yield itemsIn(table.end());
 }
 
 function soleColumn({ names, line }: Header, name: string): number {

@@ -104,8 +104,8 @@ export function both(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer
   return bytes;
 }
 
-/** Returns the lines without their ends. */
-export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array, void, undefined> {
+/** Returns the lines that end in each chunk, without their ends. */
+export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array[], void, undefined> {
   // The pieces of a long line are joined once.
   let pieces: Uint8Array[] = [];
   let length = 0;
@@ -114,21 +114,23 @@ export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array, void, 
   for await (const bytes of source) {
     // If the file has no line feeds, carriage returns end its lines.
     lineEnd ??= bytes.includes(RETURN) && !bytes.includes(LINE_END) ? RETURN : LINE_END;
+    const lines: Uint8Array[] = [];
     let start = 0;
     for (let end = bytes.indexOf(lineEnd); end !== -1; end = bytes.indexOf(lineEnd, start)) {
       const last = bytes.subarray(start, end);
-      yield length === 0 ? last : joined([...pieces, last]);
+      lines.push(length === 0 ? last : joined([...pieces, last]));
       pieces = [];
       length = 0;
       start = end + 1;
       number += 1;
     }
+    yield lines;
     // The source may reuse its memory.
     if (start < bytes.length) pieces.push(new Uint8Array(bytes.subarray(start)));
     length += bytes.length - start;
     if (length > RECORD_CHARACTERS_MAX) invalid(`line ${number}: it is longer than any record`);
   }
-  if (length > 0) yield joined(pieces);
+  if (length > 0) yield [joined(pieces)];
 }
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

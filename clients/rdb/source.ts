@@ -29,16 +29,21 @@ export type Decoding<Item, Result = void> = Generator<Item | typeof MORE, Result
 const SHORT = new RdbError("the snapshot is incomplete");
 /** LZF makes this many bytes of one at most. */
 const PACKING_MAX = 88;
+const SHARED_BYTES = 8_192;
 const CHARACTERS_PER_CALL = 4_096;
 
 export class Source {
   #bytes: Uint8Array = new Uint8Array();
+  /** `#bytes` is all of this buffer. */
+  #buffer = this.#bytes.buffer;
   #at = 0;
   /** Chunks behind `#bytes`, which are joined once they complete the read that has failed. */
   #waiting: Uint8Array[] = [];
   #missing = 0;
   /** The checksum of all that came before `#bytes`. */
   #sumBefore = 0n;
+  #shared: ArrayBuffer | undefined = undefined;
+  #sharedUsed = 0;
   readonly #stringBytesMax: number;
 
   constructor(stringBytesMax: number) {
@@ -52,6 +57,7 @@ export class Source {
     if (this.#missing > 0) return;
     this.#sumBefore = this.sum;
     this.#bytes = joined([this.unread, ...this.#waiting]);
+    this.#buffer = this.#bytes.buffer;
     this.#at = 0;
     this.#waiting = [];
     this.#missing = 0;
@@ -82,8 +88,8 @@ export class Source {
   }
 
   take(length: number): Uint8Array {
-    const start = this.#advance(length);
-    return this.#bytes.subarray(start, start + length);
+    // The constructor is several times as fast as `subarray`.
+    return new Uint8Array(this.#buffer, this.#advance(length), length);
   }
 
   byte(): number {
@@ -118,7 +124,7 @@ export class Source {
     const length = this.length();
     if (length > packedLength * PACKING_MAX) damaged();
     this.allowed(length);
-    return unpacked(this.take(this.allowed(packedLength)), length);
+    return unpacked(this.take(this.allowed(packedLength)), this.#room(length));
   }
 
   text(): ByteString {
@@ -129,6 +135,17 @@ export class Source {
   allowed(length: number): number {
     if (length <= this.#stringBytesMax) return length;
     throw new RdbSizeError(`the snapshot is damaged, or has a string of ${length} bytes`);
+  }
+
+  /** A buffer for each short string would cost more than unpacking the string. */
+  #room(length: number): Uint8Array {
+    if (length > SHARED_BYTES / 4) return new Uint8Array(length);
+    if (this.#sharedUsed + length > SHARED_BYTES || this.#shared === undefined) {
+      this.#shared = new ArrayBuffer(SHARED_BYTES);
+      this.#sharedUsed = 0;
+    }
+    this.#sharedUsed += length;
+    return new Uint8Array(this.#shared, this.#sharedUsed - length, length);
   }
 
   #short(first: number): number {
@@ -177,23 +194,21 @@ export function bytesOf(text: ByteString): Uint8Array {
 }
 
 /** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */
-function unpacked(packed: Uint8Array, length: number): Uint8Array {
-  const full = new Uint8Array(length);
+function unpacked(packed: Uint8Array, full: Uint8Array): Uint8Array {
+  const { length } = full;
   let from = 0;
   let to = 0;
-  const next = () => packed[from++] ?? damaged();
   while (from < packed.length) {
-    const control = next();
+    const control = packed[from++] ?? 0;
     if (control < 0x20) {
       if (to + control >= length || from + control >= packed.length) damaged();
-      full.set(packed.subarray(from, from + control + 1), to);
-      from += control + 1;
-      to += control + 1;
+      // At most 32 bytes, for which a view would cost more than the loop.
+      for (let left = control; left >= 0; left -= 1) full[to++] = packed[from++] ?? 0;
       continue;
     }
     let count = control >> 5;
-    if (count === 7) count += next();
-    let source = to - ((control & 0x1f) << 8) - next() - 1;
+    if (count === 7) count += packed[from++] ?? damaged();
+    let source = to - ((control & 0x1f) << 8) - (packed[from++] ?? damaged()) - 1;
     if (source < 0 || to + count + 2 > length) damaged();
     // The copied range may overlap the bytes that were just written.
     for (count += 2; count > 0; count -= 1) full[to++] = full[source++] ?? 0;

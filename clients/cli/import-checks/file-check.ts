@@ -4,6 +4,7 @@
  */
 import type { Existing, Line } from "../../import/batch.ts";
 import { badPlace, KeyExistsError, VALUE_BYTES_CEILING } from "../../import/record.ts";
+import type { Value } from "../../options.ts";
 import { shown } from "../text.ts";
 import { SeenKeys } from "./seen-keys.ts";
 import { elementBytes, valueBytes } from "./sizes.ts";
@@ -42,8 +43,11 @@ export class FileCheck {
     if (isContinued && previous.type !== line.type) {
       throw badPlace(line.place, `it continues a ${previous.type}, but has another type`);
     }
-    const sizes = "elements" in line ? line.elements.map(elementBytes) : [valueBytes(line.value)];
-    if (sizes.some((size) => size > VALUE_BYTES_CEILING)) {
+    const isTooLarge =
+      "elements" in line
+        ? line.elements.some((element) => elementBytes(element) > VALUE_BYTES_CEILING)
+        : isTooLong(line.value);
+    if (isTooLarge) {
       throw badPlace(line.place, `a value or element has at most ${VALUE_BYTES_CEILING} bytes`);
     }
     if (line.type === "stream") {
@@ -61,4 +65,9 @@ export class FileCheck {
       `${place.name}: its key exists already, in ${place.unit} ${earlier}: ${shown(key)}`,
     );
   }
+}
+
+/** A character has at most three bytes, so the bytes of most values need not be counted. */
+function isTooLong(value: Value): boolean {
+  return 3 * value.length > VALUE_BYTES_CEILING && valueBytes(value) > VALUE_BYTES_CEILING;
 }

@@ -2,7 +2,7 @@
  * Remembers the keys of a file, to find those that are repeated. A `Map` holds at most 16 million
  * keys and would exhaust the heap, so this hash table keeps 96 bits of a digest for each key.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 
 /** A slot has three words of the digest, then the key's place, which is 0 in a free slot. */
 const SLOT_WORDS = 4;
@@ -10,38 +10,51 @@ const PLACE = 3;
 const LOAD_MAX = 0.75;
 
 export class SeenKeys {
-  #slots = new Uint32Array(1024 * SLOT_WORDS);
+  #slots = new Int32Array(1024 * SLOT_WORDS);
   #count = 0;
 
   /** Returns the earlier place of the key, if it has one. Places are numbered from 1. */
   add(key: string, place: number): number | undefined {
-    const digest = createHash("sha256").update(key).digest();
-    const slot = [digest.readUInt32LE(0), digest.readUInt32LE(4), digest.readUInt32LE(8), place];
-    const at = this.#find(slot);
-    if (this.#slots[at + PLACE] !== 0) return this.#slots[at + PLACE];
-    this.#slots.set(slot, at);
+    // A buffer for each key would cost several times as much as this string.
+    const digest = hash("sha256", key, "binary");
+    const earlier = this.#put(wordAt(digest, 0), wordAt(digest, 4), wordAt(digest, 8), place);
+    if (earlier !== 0) return earlier;
     this.#count += 1;
     if (this.#count * SLOT_WORDS > LOAD_MAX * this.#slots.length) this.#grow();
     return undefined;
   }
 
-  /** Returns the position of the slot with this digest, or of the free slot where it belongs. */
-  #find(slot: ArrayLike<number>): number {
+  /** Returns the place in the slot with this digest, or fills a free slot and returns 0. */
+  #put(first: number, second: number, third: number, place: number): number {
     const slots = this.#slots;
-    let at = ((slot[0] ?? 0) * SLOT_WORDS) % slots.length;
-    while (slots[at + PLACE] !== 0) {
-      if (slots[at] === slot[0] && slots[at + 1] === slot[1] && slots[at + 2] === slot[2]) break;
-      at = (at + SLOT_WORDS) % slots.length;
+    const mask = slots.length / SLOT_WORDS - 1;
+    for (let slot = first & mask; ; slot = (slot + 1) & mask) {
+      const at = slot * SLOT_WORDS;
+      const earlier = slots[at + PLACE] ?? 0;
+      if (earlier === 0) {
+        slots[at] = first;
+        slots[at + 1] = second;
+        slots[at + 2] = third;
+        slots[at + PLACE] = place;
+        return 0;
+      }
+      if (slots[at] === first && slots[at + 1] === second && slots[at + 2] === third)
+        return earlier;
     }
-    return at;
   }
 
   #grow(): void {
     const old = this.#slots;
-    this.#slots = new Uint32Array(2 * old.length);
+    this.#slots = new Int32Array(2 * old.length);
     for (let at = 0; at < old.length; at += SLOT_WORDS) {
-      const slot = old.subarray(at, at + SLOT_WORDS);
-      if (slot[PLACE] !== 0) this.#slots.set(slot, this.#find(slot));
+      const place = old[at + PLACE] ?? 0;
+      if (place !== 0) this.#put(old[at] ?? 0, old[at + 1] ?? 0, old[at + 2] ?? 0, place);
     }
   }
+}
+
+function wordAt(bytes: string, at: number): number {
+  let word = 0;
+  for (let next = at; next < at + 4; next += 1) word = (word << 8) | bytes.charCodeAt(next);
+  return word;
 }
