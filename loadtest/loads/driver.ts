@@ -21,6 +21,8 @@ const REQUESTS_MAX = 32_768;
 const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
 /** The interval at which autocannon checks whether it should stop. */
 const SAMPLE_MS = 100;
+/** With fewer jobs, the start of the workers would decide the speed. */
+const JOBS_MIN = 2_000;
 const MIXED_WRITES = 0.1;
 
 export function runDriver(): void {
@@ -65,7 +67,7 @@ function quantilesOf(latenciesMs: number[]) {
 /** The latencies are those of `add`. */
 async function runJobs({ address, client, seconds, requestsPerSecond }: Shot): Promise<Outcome> {
   const Client = client && (await import(pathToFileURL(client).href)).KvClient;
-  const requests = Math.ceil(requestsPerSecond * seconds);
+  const requests = Math.max(JOBS_MIN, Math.ceil(requestsPerSecond * seconds));
   const latenciesMs: number[] = [];
   const before = process.cpuUsage();
   const ms = await timeWork(address, requests, "live", {
