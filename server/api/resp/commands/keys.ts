@@ -164,7 +164,7 @@ function object([what = "", key = ""]: readonly ByteString[]): Action {
     kind: "read",
     keys: [key],
     collections: "shown",
-    isSummary: true,
+    parts: [{ first: 0, last: EMBEDDED_BYTES_MAX }],
     answer: ([record], reply) => {
       if (record === undefined) reply.none();
       else if (name === "ENCODING") reply.bulk(encodingOf(record));

@@ -210,12 +210,12 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
     kind: "read",
     keys: [key],
     collections: "shown",
-    isSummary: true,
+    parts: ["length"],
     answer: ([record], reply) => {
       if (record === undefined) reply.none();
       else
         reply.integer(
-          record.collection?.bytes ?? recordBytes(nameOf(key).length, record.value.length),
+          record.collection?.bytes ?? recordBytes(nameOf(key).length, record.wholeLength ?? 0),
         );
     },
   };

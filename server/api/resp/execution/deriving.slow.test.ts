@@ -38,3 +38,65 @@ test("a slow command at the leader is done if its reply says so, and only then",
   }
   assert.equal(outcomes.size, 2);
 });
+
+const SMALL_WRITES = [
+  "SMOVE a b 1",
+  "BITFIELD bits INCRBY u8 0 1",
+  "BITOP NOT to text",
+  "SUNIONSTORE to a b",
+  "ZINTERSTORE to 2 a a",
+];
+
+async function withSources(): Promise<Talker> {
+  const client = new Talker();
+  await client.say("SADD a 1 2\r\nSADD b 3\r\nSET text abc\r\n");
+  await client.command("SET", "large", "x".repeat(100_000));
+  return client;
+}
+
+test("small derived writes of a pipeline share an entry, and reply as they do alone", async () => {
+  const [together, apart] = [await withSources(), await withSources()];
+  const lines = [...SMALL_WRITES, ...SMALL_WRITES].map((line) => `${line}\r\n`);
+  let replies = "";
+  for (const line of lines) replies += await apart.say(line);
+  const { submitted } = together.gateway;
+  // A set that SMOVE has written may be large, for all that the run knows.
+  assert.equal(await together.say(lines.join("")), replies);
+  assert.ok(together.gateway.submitted - submitted <= 4);
+  for (const line of SMALL_WRITES) {
+    const before = together.gateway.submitted;
+    await together.say(`${line}\r\n`.repeat(20));
+    assert.equal(together.gateway.submitted - before, 1, line);
+  }
+});
+
+test("a write with a large source does not run at the leader, however the source grew", async () => {
+  for (const growth of ["PING", "RENAME large text", "BITFIELD text SET u8 800000 1"]) {
+    const client = await withSources();
+    const source = growth === "PING" ? "large" : "text";
+    // At the leader, each command would exceed the time of a script.
+    client.gateway.workMs = 6_000;
+    const replies = await client.say(`${growth}\r\n${`BITOP NOT to ${source}\r\n`.repeat(2)}`);
+    assert.match(replies, /^[^-]*(?::10000[01]\r\n){2}$/u, growth);
+  }
+});
+
+test("derived reads join the other reads of a run, and of a transaction", async () => {
+  const client = await withSources();
+  const { gateway } = client;
+  const read = gateway.read.bind(gateway);
+  let readCount = 0;
+  gateway.read = (request, done) => {
+    readCount += 1;
+    read(request, done);
+  };
+  const { submitted } = gateway;
+  const reads = "SINTER a b\r\nGET text\r\nSORT b\r\nZINTERCARD 1 a\r\n";
+  const replies = "*0\r\n$3\r\nabc\r\n*1\r\n$1\r\n3\r\n:2\r\n";
+  assert.equal(await client.say(reads), replies);
+  assert.equal(readCount, 1);
+  assert.ok((await client.say(`MULTI\r\n${reads}EXEC\r\n`)).endsWith(`*4\r\n${replies}`));
+  assert.equal(gateway.submitted, submitted);
+  const written = await client.say(`MULTI\r\n${reads}DEL b\r\nEXEC\r\n`);
+  assert.ok(written.endsWith(`*5\r\n${replies}:1\r\n`));
+});

@@ -34,10 +34,12 @@ export function nextRun(
     if (run.length > 0 && (isAlone || isMuch)) return run;
     // A key that is written with a time in the past lives until its run has ended.
     if (expiredNames !== undefined && mayUse(next, expiredNames)) return run;
-    if (action.kind !== "now") {
-      if (way !== undefined && way !== wayOf(action)) return run;
-      way = wayOf(action);
-    }
+    const own = action.kind === "now" ? undefined : wayOf(action);
+    // An immediate reply joins any run but one of derived writes.
+    const isApart =
+      way === "derive" || own === "derive" || (way !== undefined && own !== undefined);
+    if (run.length > 0 && isApart && own !== way) return run;
+    way ??= own;
     run.push(action);
     if (isAlone || ("isLast" in action && action.isLast === true)) return run;
     if (action.kind === "write" && action.expiredNames !== undefined) {

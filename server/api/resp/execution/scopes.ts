@@ -16,6 +16,8 @@ function scopesOf(action: Short, reader: KvReader): readonly Scope[] {
       return action.keys.map(keyScope);
     case "ask":
       return action.operations.flatMap((operation) => scopesOfOperation(inRanges(operation)));
+    case "derived":
+      return scopesOfDerived(action);
     case "look":
       return action.shows(reader);
     case "exec": {
