@@ -167,6 +167,36 @@ for (const reverse of [false, true]) {
   }
 }
 
+for (const reverse of [false, true]) {
+  for (const at of [10, 1_000, 1_900]) {
+    const scans = reverse ? "Reverse scans" : "Scans";
+    test(`${scans} skip deleted keys, while short-lived keys land behind ${at} of them`, (context) => {
+      const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+      const engine = new DurableEngine(file, true, () => {});
+      const nth = (n: number): Buffer => item(reverse ? 9_000 - n : n);
+      for (let n = 0; n <= 2_000; n += 1) engine.put(nth(n), nth(n));
+      engine.beginKeeping();
+      for (let n = 0; n < 2_000; n += 1) engine.delete(nth(n));
+      const looks = context.mock.method(Layer.prototype, "hasDeleted");
+      const first = (): string | undefined => {
+        const found: string[] = [];
+        engine.scan(
+          { start: item(0), end: item(9_999), reverse },
+          (key) => !found.push(textOf(key)),
+        );
+        return found[0];
+      };
+      for (let n = at; n < at + 50; n += 1) {
+        assert.equal(first(), textOf(nth(2_000)));
+        engine.put(nth(n), nth(n));
+        assert.equal(first(), textOf(nth(n)));
+        engine.delete(nth(n));
+      }
+      assert.ok(looks.mock.callCount() < 4_000, `${looks.mock.callCount()} looks`);
+    });
+  }
+}
+
 test("a scan that ends early does not pass over the deleted keys behind its end", () => {
   const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
   const engine = new DurableEngine(file, true, () => {});
