@@ -1,6 +1,7 @@
 /** Members of sorted sets whose keys have only the first 900 bytes of their names. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
 import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
@@ -114,4 +115,43 @@ test("An entry of level 12 removes long members in the order of their hashes", a
   await talker.command("ZPOPMIN", "z", "3");
   const left = (await talker.command("ZRANGE", "z", "0", "-1")).match(/(?<=x)\d/gu);
   assert.equal(left?.join(""), "9231657");
+});
+
+test("A large group keeps its order while members come and go, also within one script", async (t) => {
+  const seed = 1;
+  t.diagnostic(`seed ${seed}`);
+  const random = new SeededRandom(seed);
+  const talker = new Talker();
+  const scores = new Map<string, number>();
+  const ordered = (): readonly string[] =>
+    [...scores]
+      .sort(([one, a], [other, b]) => a - b || (one < other ? -1 : 1))
+      .map(([name]) => name);
+  const draw = (): readonly [words: readonly string[], reply: string] => {
+    // Small groups and short names lie before and behind the large groups.
+    const name = `${["a", `${P.slice(1)}y`][random.below(20)] ?? P}${random.below(150)}`;
+    const all = ordered();
+    const at = random.below(all.length + 1);
+    const kind = random.below(8);
+    if (kind < 4) {
+      const reply = `:${Number(!scores.has(name))}\r\n`;
+      scores.set(name, random.below(2));
+      return [["ZADD", "z", `${scores.get(name)}`, name], reply];
+    }
+    if (kind === 4) {
+      const reply = `:${Number(scores.delete(all[at] ?? ""))}\r\n`;
+      return [["ZREMRANGEBYRANK", "z", `${at}`, `${at}`], reply];
+    }
+    if (kind === 5) return [["ZREVRANGE", "z", "0", "-1"], encode(all.toReversed())];
+    return [["ZRANGE", "z", `${at}`, `${at + 2}`], encode(all.slice(at, at + 3))];
+  };
+  for (let round = 0; round < 150; round += 1) {
+    const drawn = Array.from({ length: 6 }, draw);
+    const lines = drawn.map(([words]) => encode(words)).join("");
+    // A script makes the leader execute the whole transaction on one draft.
+    const first = ["", "INCR n\r\n", 'EVAL "return 1" 0\r\n'][round % 3];
+    const replies = await talker.say(first ? `MULTI\r\n${first}${lines}EXEC\r\n` : lines);
+    assert.ok(replies.endsWith(drawn.map(([, reply]) => reply).join("")), `round ${round}`);
+  }
+  assert.ok(scores.size > 80);
 });

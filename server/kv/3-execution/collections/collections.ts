@@ -33,6 +33,7 @@ import {
 } from "../formats/element-key.ts";
 import { type ChangingHead, type Head, headIn, recordsOf, writeHead } from "../formats/head.ts";
 import { HeadCache, type PlannedWrite } from "./head-cache.ts";
+import { type GroupPlace, KeptOrders } from "./name-groups.ts";
 import { QueueIndex } from "./queue-index.ts";
 
 const HEADS = 0;
@@ -100,6 +101,7 @@ export class Collections {
   #added = 0;
   #cache: HeadCache | undefined;
   #queues: QueueIndex | undefined;
+  #orders: KeptOrders | undefined;
 
   constructor(heads: LoadedStore, elements: LoadedStore, deadlines: Deadlines) {
     this.heads = heads;
@@ -285,11 +287,18 @@ export class Collections {
 
   // ---- Elements --------------------------------------------------------------------------------
 
+  /** Returns the hashes of a large group of long members, in the order of their names. */
+  orderOf(group: GroupPlace): readonly string[] {
+    this.#orders ??= new KeptOrders(this.elements);
+    return this.#orders.of(group);
+  }
+
   /** Returns by how much the size of all elements grew. */
   putElement(key: ByteRange, value: ByteRange, isLong: boolean, isNew = false): number {
     const { recordBytes } = this.elements;
     this.#written += 1;
     this.#added += 1;
+    this.#orders?.note(key, true);
     this.elements.put(key, value, {
       // Elements have no type, so this field says whether the value includes the name.
       type: isLong ? "text" : "binary",
@@ -307,6 +316,7 @@ export class Collections {
   removeElement(key: ByteRange): number {
     const { recordBytes } = this.elements;
     this.#written += 1;
+    this.#orders?.note(key, false);
     this.elements.remove(key, this.#index);
     return recordBytes - this.elements.recordBytes;
   }

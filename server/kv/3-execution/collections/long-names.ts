@@ -1,21 +1,13 @@
 /**
  * Shows the records of a sorted set as if their keys had whole names. The key of a long name has
  * only a prefix and a hash (formats/element-key.ts), so the members that share the prefix are
- * adjacent, but in the order of their hashes. Such a group is sorted when a read meets it.
+ * adjacent, but in the order of their hashes. name-groups.ts sorts such a group.
  *
  * - The keys of ranges, and of the records that are shown, have whole names.
  * - Without long names, the store gets the same calls as it would without this view.
- * - Sorting keeps a fixed number of bytes for each member, since the names may not fit into memory.
- * - The meter counts the calls of the store, so they must not depend on the runtime's way to sort.
  */
 import { assert } from "../../../../raft/index.ts";
-import {
-  type ByteRange,
-  compareRanges,
-  copyOf,
-  textOf,
-  wholeOf,
-} from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import type {
   KeyRange,
   PassOver,
@@ -23,14 +15,18 @@ import type {
   RecordView,
   StoredRecord,
 } from "../../1-store/records/record-store.ts";
-import { type ElementRecord, partsOf } from "../formats/element.ts";
+import type { ElementRecord } from "../formats/element.ts";
+import { type CollectionId, NAME_BYTES_MAX } from "../formats/element-key.ts";
 import {
-  type CollectionId,
-  isLongName,
-  keyByBytes,
-  NAME_BYTES_MAX,
-  nameInKey,
-} from "../formats/element-key.ts";
+  FEW_MEMBERS,
+  type GroupPlace,
+  hashIn,
+  isInGroup,
+  memberOf,
+  rangeOfGroup,
+  sortedByName,
+  startOf,
+} from "./name-groups.ts";
 
 export type Ranks = Pick<RecordStore, "count" | "isUncounted" | "nth">;
 type Visit = (record: ElementRecord) => boolean;
@@ -43,38 +39,31 @@ export interface ElementOrder {
   scan(range: KeyRange, visit: Visit, passOver?: PassOver): void;
 }
 
-interface Group {
-  /** The beginning of the members' keys, which ends with the prefix of their names. */
-  readonly start: Buffer;
+interface Group extends GroupPlace {
   /** The hashes of the members, in the order of their names. */
   readonly hashes: readonly string[];
 }
 
-/** How a name differs from the one with which its group is compared. */
-interface Difference {
-  readonly hash: string;
-  /** Increases with the order of the names. */
-  readonly distance: number;
-  /** The name from its first different byte on. */
-  readonly sample: string;
+export interface Grouped {
+  readonly elements: () => Pick<RecordView, "find" | "scan">;
+  /** Returns the order of a group with more than a few members. */
+  readonly orderOf: (group: GroupPlace) => readonly string[];
 }
-
-const SAMPLE_BYTES = 64;
-const BEFORE_HASHES = Buffer.of(0);
-const BEHIND_HASHES = Buffer.alloc(33, 0xff);
 
 export class LongNames implements ElementOrder {
   readonly hasWholeNames = true;
   readonly #id: CollectionId;
-  readonly #elements: () => Pick<RecordView, "find" | "scan">;
+  readonly #elements: Grouped["elements"];
+  readonly #orderOf: Grouped["orderOf"];
   readonly #ranks: Ranks | undefined;
   /** The last group that was sorted. The next page of a read begins in it. */
   #known: Group | undefined;
 
   /** The collection must not change meanwhile. Without `ranks`, the view can only scan. */
-  constructor(id: CollectionId, elements: () => Pick<RecordView, "find" | "scan">, ranks?: Ranks) {
+  constructor(id: CollectionId, { elements, orderOf }: Grouped, ranks?: Ranks) {
     this.#id = id;
     this.#elements = elements;
+    this.#orderOf = orderOf;
     this.#ranks = ranks;
   }
 
@@ -89,23 +78,35 @@ export class LongNames implements ElementOrder {
     const outside = range.reverse === true ? this.#from(range.end) : this.#before(range.start);
     const stored = this.#ranks.nth(widened(range), place + outside);
     if (stored === undefined || !isOfLongName(stored)) return stored;
-    const own = hashIn(stored.key);
-    const group = this.#groupAt(startOf(stored.key));
-    const at = group.hashes.filter((hash) => hash < own).length;
+    const end = copyOf(stored.key);
+    const group = this.#groupAt(startOf(end));
+    const at = this.#ranks.count({ start: rangeOfGroup(group.start).start, end });
     const [from, to] = this.#placesIn(group, range);
     return at >= from && at < to ? this.#recordOf(group, at) : undefined;
   }
 
   scan(range: KeyRange, visit: Visit, passOver?: PassOver): void {
+    const isReverse = range.reverse === true;
+    const first = isReverse ? range.end : range.start;
     let rest = widened(range);
-    const first = range.reverse === true ? range.end : range.start;
-    if (isInGroup(first)) {
-      const group = this.#groupAt(startOf(first));
-      if (!this.#visitGroup(group, range, visit)) return;
+    let group = isInGroup(first)
+      ? this.#groupAt(startOf(first))
+      : this.#scanToLargeGroup(rest, range, visit, passOver);
+    while (group !== undefined && this.#visitGroup(group, range, visit)) {
       const { start, end } = rangeOfGroup(group.start);
-      rest = range.reverse === true ? { ...rest, end: start } : { ...rest, start: end };
+      rest = isReverse ? { ...rest, end: start } : { ...rest, start: end };
       if (rest.end !== undefined && compareRanges(rest.start, rest.end) >= 0) return;
+      group = this.#scanToLargeGroup(rest, range, visit, passOver);
     }
+  }
+
+  /** Visits the records in `rest` that come before the first large group, and returns that group. */
+  #scanToLargeGroup(
+    rest: KeyRange,
+    range: KeyRange,
+    visit: Visit,
+    passOver: PassOver | undefined,
+  ): Group | undefined {
     let met: { readonly start: Buffer; readonly hashes: string[] } | undefined;
     const endGroup = (): boolean => {
       if (met === undefined) return true;
@@ -125,8 +126,7 @@ export class LongNames implements ElementOrder {
       const hash = hashIn(record.key);
       if (met?.start.equals(start) === false && !endGroup()) return false;
       met ??= { start, hashes: [] };
-      met.hashes.push(hash);
-      return true;
+      return met.hashes.push(hash) <= FEW_MEMBERS;
     };
     // A read must not pause within a group, nor behind one that it has not visited.
     const passStored: PassOver = (key) => {
@@ -135,7 +135,9 @@ export class LongNames implements ElementOrder {
       return endGroup() && passOver(kept);
     };
     this.#elements().scan(rest, visitStored, passOver && passStored);
+    if (met !== undefined && met.hashes.length > FEW_MEMBERS) return this.#sorted(met);
     endGroup();
+    return undefined;
   }
 
   /** Returns the part of the group that lies in the range. */
@@ -178,46 +180,28 @@ export class LongNames implements ElementOrder {
   #groupAt(start: Buffer): Group {
     if (this.#known?.start.equals(start) === true) return this.#known;
     const hashes: string[] = [];
-    this.#elements().scan(rangeOfGroup(start), ({ key }) => hashes.push(hashIn(key)) > 0);
+    this.#elements().scan(
+      rangeOfGroup(start),
+      ({ key }) => hashes.push(hashIn(key)) <= FEW_MEMBERS,
+    );
     return this.#sorted({ start, hashes });
   }
 
-  /** Each pass compares the names with one of them. Only equal samples need another pass. */
-  #sorted({ start, hashes: stored }: Group): Group {
-    const hashes: string[] = [];
-    const unsorted = [[...stored].sort(compareTexts)];
-    for (let some = unsorted.pop(); some !== undefined; some = unsorted.pop()) {
-      const [pivot] = some;
-      if (pivot === undefined) continue;
-      if (some.length === 1) {
-        hashes.push(pivot);
-        continue;
-      }
-      const name = copyOf(this.#partsOf(start, pivot).name);
-      const differences = some.map((hash) =>
-        differenceOf(hash, this.#partsOf(start, hash).name, name),
-      );
-      differences.sort((one, other) => compareDifferences(other, one));
-      for (const [at, difference] of differences.entries()) {
-        const before = differences[at - 1];
-        if (before === undefined || compareDifferences(before, difference) !== 0) unsorted.push([]);
-        unsorted.at(-1)?.push(difference.hash);
-      }
-    }
-    this.#known = { start, hashes };
+  /** `hashes` are all of a small group, or one more than a small group has. */
+  #sorted({ start, hashes: stored }: Omit<Group, "id">): Group {
+    const place = { id: this.#id, start };
+    const hashes =
+      stored.length > FEW_MEMBERS
+        ? this.#orderOf(place)
+        : sortedByName(this.#elements(), place, stored);
+    this.#known = { id: this.#id, start, hashes };
     return this.#known;
   }
 
-  #partsOf(start: Buffer, hash: string): ReturnType<typeof partsOf> {
-    const name = Buffer.concat([start.subarray(-NAME_BYTES_MAX), Buffer.from(hash, "latin1")]);
-    const record = this.#elements().find(keyByBytes(this.#id, "name", name));
-    assert(record !== undefined, "a member has a record by name");
-    return partsOf(record);
-  }
-
   /** Like a stored record, the result is valid only until the next call of the store. */
-  #recordOf({ start, hashes }: Group, place: number): ElementRecord {
-    const { name, value } = this.#partsOf(start, hashes[place] ?? "");
+  #recordOf(group: Group, place: number): ElementRecord {
+    const { start, hashes } = group;
+    const { name, value } = memberOf(this.#elements(), group, hashes[place] ?? "");
     return {
       // A read whose reply is full must copy no name.
       get key() {
@@ -234,26 +218,6 @@ function isOfLongName({ type }: StoredRecord): boolean {
   return type === "text";
 }
 
-function isInGroup(key: ByteRange | undefined): key is ByteRange {
-  return key !== undefined && isLongName(nameInKey(key));
-}
-
-function startOf(key: ByteRange): Buffer {
-  return Buffer.from(key.bytes.subarray(key.from, nameInKey(key).from + NAME_BYTES_MAX));
-}
-
-function hashIn(key: ByteRange): string {
-  const { bytes, from, to } = nameInKey(key);
-  return textOf({ bytes, from: from + NAME_BYTES_MAX, to });
-}
-
-function rangeOfGroup(start: Buffer): { readonly start: ByteRange; readonly end: ByteRange } {
-  return {
-    start: wholeOf(Buffer.concat([start, BEFORE_HASHES])),
-    end: wholeOf(Buffer.concat([start, BEHIND_HASHES])),
-  };
-}
-
 /** Returns the range of stored keys that has the whole groups at both ends. */
 function widened(range: KeyRange): KeyRange {
   const { start, end } = range;
@@ -263,23 +227,4 @@ function widened(range: KeyRange): KeyRange {
     start: isInGroup(start) ? rangeOfGroup(startOf(start)).start : start,
     end: isInGroup(end) ? rangeOfGroup(startOf(end)).end : end,
   };
-}
-
-function differenceOf(hash: string, name: ByteRange, pivot: ByteRange): Difference {
-  const most = Math.min(name.to - name.from, pivot.to - pivot.from);
-  let same = NAME_BYTES_MAX;
-  while (same < most && name.bytes[name.from + same] === pivot.bytes[pivot.from + same]) same += 1;
-  const from = name.from + same;
-  const sample = textOf({ bytes: name.bytes, from, to: Math.min(name.to, from + SAMPLE_BYTES) });
-  // The earlier a name differs, the further it is from the pivot.
-  return { hash, distance: Math.sign(compareRanges(name, pivot)) * (2 ** 32 - same), sample };
-}
-
-function compareDifferences(one: Difference, other: Difference): number {
-  if (one.distance !== other.distance) return one.distance - other.distance;
-  return compareTexts(one.sample, other.sample);
-}
-
-function compareTexts(one: string, other: string): number {
-  return one === other ? 0 : one < other ? -1 : 1;
 }

@@ -31,12 +31,14 @@ import type { CommandLimits } from "../limits/limits.ts";
 import { BLANK_ELEMENT } from "../limits/result-room.ts";
 import type { Collections } from "./collections.ts";
 import { drawRanks } from "./draw.ts";
-import { type ElementOrder, LongNames } from "./long-names.ts";
+import { type ElementOrder, type Grouped, LongNames } from "./long-names.ts";
 
 type Drawn = Extract<ElementPick<ByteRange>, { readonly by: "random" }>;
 type Elements = Pick<RecordStore, "count" | "find" | "isUncounted" | "nth" | "scan">;
 
-type Stored = Pick<Collections, "elements" | "hasWholeNameOrder">;
+type Stored =
+  | Pick<Collections, "elements" | "hasWholeNameOrder" | "orderOf">
+  | { readonly elements: Collections["elements"]; readonly hasWholeNameOrder: false };
 
 /** A contiguous range of elements. */
 interface Span {
@@ -98,9 +100,10 @@ export function orderIn(
   head: Head,
   by: ElementPick<ByteRange>["by"],
 ): ElementOrder {
-  const { elements, hasWholeNameOrder } = stored;
-  if (!hasWholeNameOrder || !needsWholeNames(head, by)) return elements;
-  return new LongNames(head.id, () => elements, elements);
+  const { elements } = stored;
+  if (!stored.hasWholeNameOrder || !needsWholeNames(head, by)) return elements;
+  const grouped: Grouped = { elements: () => elements, orderOf: (group) => stored.orderOf(group) };
+  return new LongNames(head.id, grouped, elements);
 }
 
 /** On an engine, one lookup by name takes as long as comparing this many items of a list. */

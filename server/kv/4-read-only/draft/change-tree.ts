@@ -51,6 +51,14 @@ export function firstAdded(tree: Tree, key: ByteString, isBehind: boolean): Tree
   );
 }
 
+export function* nodesIn(tree: Tree, range: TextRange): Iterable<ChangeNode> {
+  if (tree === undefined) return;
+  const { key } = tree;
+  if (key > range.start) yield* nodesIn(tree.left, range);
+  if (key >= range.start && key < range.end) yield tree;
+  if (key < range.end) yield* nodesIn(tree.right, range);
+}
+
 /** Returns the last node with a record before a key. */
 export function lastAdded(tree: Tree, end: ByteString): Tree {
   if (tree === undefined || tree.added === 0) return undefined;

@@ -11,10 +11,17 @@ import type {
   StoredRecord,
   Visit,
 } from "../../1-store/records/record-store.ts";
+import type { Collections } from "../../3-execution/collections/collections.ts";
+import {
+  type GroupChanges,
+  type GroupPlace,
+  rangeOfGroup,
+  withChanges,
+} from "../../3-execution/collections/name-groups.ts";
 import { revisionInKey } from "../../3-execution/formats/element-key.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
-import { type ChangeNode, findRank, growthOf } from "./change-tree.ts";
+import { type ChangeNode, findRank, growthOf, nodesIn } from "./change-tree.ts";
 import { DraftStore } from "./draft-store.ts";
 import { textRangeOf } from "./merged-scan.ts";
 
@@ -69,6 +76,22 @@ export class DraftElements extends DraftStore {
     );
     if (typeof found !== "number") return found;
     return this.#base.nth({ start: range.start, end: range.end }, found);
+  }
+
+  /**
+   * The meter must not depend on whether this node has kept the order. It counts one visit for each
+   * member, so that a group whose first sort would stall the node makes the command long work.
+   */
+  orderOf(group: GroupPlace, base: Pick<Collections, "orderOf">): readonly string[] {
+    const range = rangeOfGroup(group.start);
+    this.meter.spend(this.count(range));
+    const texts = textRangeOf(range);
+    const changes: GroupChanges = new Map();
+    for (const { key, record, isHiding } of nodesIn(this.changesIn(texts), texts)) {
+      const exists = record !== undefined;
+      if (exists !== isHiding) changes.set(key.slice(group.start.length), exists);
+    }
+    return withChanges(this, group, base.orderOf(group), changes);
   }
 
   #storedBetween(start: ByteString, change: ChangeNode): number {

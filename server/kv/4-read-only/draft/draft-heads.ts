@@ -7,7 +7,6 @@ import { type ByteRange, pooledRangeOf } from "../../1-store/bytes/byte-range.ts
 import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type {
-  LoadedStore,
   RecordNumbers,
   RecordView,
   StoredRecord,
@@ -15,8 +14,9 @@ import type {
 } from "../../1-store/records/record-store.ts";
 import { Collections } from "../../3-execution/collections/collections.ts";
 import { hasEnded } from "../../3-execution/collections/due-search.ts";
-import type { Deadlines } from "../../3-execution/expiry/deadlines.ts";
+import type { GroupPlace } from "../../3-execution/collections/name-groups.ts";
 import { type Head, headBytes, writeHead } from "../../3-execution/formats/head.ts";
+import type { DraftElements } from "./draft-elements.ts";
 import { DraftRecord } from "./draft-record.ts";
 import { DraftStore } from "./draft-store.ts";
 
@@ -66,10 +66,18 @@ export class DraftHeads extends DraftStore {
 
 export class DraftCollections extends Collections {
   readonly #heads: DraftHeads;
+  readonly #elements: DraftElements;
+  readonly #base: Collections;
 
-  constructor(heads: DraftHeads, elements: LoadedStore, deadlines: Deadlines) {
-    super(heads, elements, deadlines);
+  constructor(heads: DraftHeads, elements: DraftElements, base: Collections) {
+    super(heads, elements, base.deadlines);
     this.#heads = heads;
+    this.#elements = elements;
+    this.#base = base;
+  }
+
+  override orderOf(group: GroupPlace): readonly string[] {
+    return this.#elements.orderOf(group, this.#base);
   }
 
   override put(key: ByteRange, head: Head, written: Written): StoredRecord {

@@ -29,7 +29,7 @@ export class Overlay {
   /** Records that expire by `dueBy` count as deleted. */
   constructor(base: RecordExecutor, moment: Moment, dueBy: number, meter: Meter) {
     this.#meter = meter;
-    const { heads, elements, deadlines } = base.collections;
+    const { heads, elements } = base.collections;
     const usage = new Usage().copyFrom(base.usage);
     const counting = (role: RecordRole) =>
       usage.isLimited
@@ -39,7 +39,7 @@ export class Overlay {
     this.values = new DraftStore(base.records, dueBy, counting("value"), meter, this.lastKey);
     this.heads = new DraftHeads(heads, dueBy, counting("head"), meter, this.lastKey);
     this.elements = new DraftElements(elements, meter, base.revision);
-    const collections = new DraftCollections(this.heads, this.elements, deadlines);
+    const collections = new DraftCollections(this.heads, this.elements, base.collections);
     this.executor = base.draft({ records: this.values, collections }, usage, moment);
   }
 

@@ -15,6 +15,7 @@ import type { Refused } from "../../2-commands/results/result.ts";
 import { drawAll, numbersFrom } from "../../3-execution/collections/draw.ts";
 import {
   type ElementOrder,
+  type Grouped,
   LongNames,
   type Ranks,
 } from "../../3-execution/collections/long-names.ts";
@@ -50,7 +51,7 @@ import {
 } from "./pages.ts";
 
 /** The results of `elements` and `ranks` are only valid until the next pause. */
-export interface OpenCollection {
+export interface OpenCollection extends Grouped {
   readonly head: Head;
   readonly limits: Readonly<Record<"cursorPageBytes" | "pageBytes", number>>;
   readonly elements: () => RecordView;
@@ -105,7 +106,7 @@ function longNamesOf(
   ranks?: Ranks,
 ): ElementOrder | undefined {
   const isNeeded = open.hasWholeNameOrder && needsWholeNames(open.head, by);
-  return isNeeded ? new LongNames(open.head.id, open.elements, ranks) : undefined;
+  return isNeeded ? new LongNames(open.head.id, open, ranks) : undefined;
 }
 
 function* ranksInOrder(

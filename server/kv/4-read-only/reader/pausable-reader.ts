@@ -27,6 +27,7 @@ import {
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import type { Ranks } from "../../3-execution/collections/long-names.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
+import { orderOfGroup } from "../../3-execution/collections/name-groups.ts";
 import { describe } from "../../3-execution/formats/described.ts";
 import { rangeOfCollection } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn, isOfKind } from "../../3-execution/formats/head.ts";
@@ -173,8 +174,19 @@ export class PausableReader {
       elements: () => this.#views.elements,
       pausedMs: this.#present().collections.pausedMs,
       hasWholeNameOrder: this.#present().collections.hasWholeNameOrder,
+      orderOf: (group) =>
+        this.#isCurrent(key)
+          ? this.#present().collections.orderOf(group)
+          : orderOfGroup(this.#views.elements, group),
       ranks: () => this.#ranksOf(key, head),
     };
+  }
+
+  /** Whether the current store has the collection as this reader shows it. */
+  #isCurrent(key: ByteRange): boolean {
+    if (this.#held === undefined) return true;
+    const changedAt = this.#present().collections.find(key)?.revision;
+    return changedAt !== undefined && changedAt <= this.revision;
   }
 
   /**
@@ -184,9 +196,7 @@ export class PausableReader {
   *#ranksOf(key: ByteRange, head: Head): Steps<Ranks> {
     const held = this.#held;
     const { collections } = this.#present();
-    if (held === undefined) return collections.elements;
-    const changedAt = collections.find(key)?.revision ?? Number.POSITIVE_INFINITY;
-    if (changedAt <= this.revision) return collections.elements;
+    if (held === undefined || this.#isCurrent(key)) return collections.elements;
     const known = held.ranks.get(textOf(key));
     if (known !== undefined) return known;
     const whole = rangeOfCollection(head.id);
