@@ -6,6 +6,7 @@ import { rangeOf, textOf } from "../bytes/byte-range.ts";
 import { BtreeEngine } from "../engines/testing/btree.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import { EngineStore } from "./engine-store.ts";
+import { readNumbers, readRanks, writeNumbers, writeRanks } from "./store-numbers.ts";
 
 const NOBODY_TOLD = { add: () => {}, remove: () => {} };
 const PLAIN = { type: "text", lease: 0, expiresAt: 0, time: 0, principal: 0 } as const;
@@ -70,4 +71,92 @@ test("counts and ranks are right while keys come and go, and after a restart", (
       }
     }
   }
+});
+
+/** A store with history, as that of the values is, and the keys that it must have. */
+class Values {
+  readonly engine = new CountingEngine();
+  readonly keys = new Set<string>();
+  store = new EngineStore(this.engine, new HashSum(), NOBODY_TOLD);
+
+  /** Writes a key that is absent, and overwrites or removes one that exists. */
+  change(key: string, isRemoving: boolean): void {
+    const revision = this.store.revision + 1;
+    if (isRemoving && this.keys.delete(key)) this.store.remove(rangeOf(key), revision);
+    else {
+      this.keys.add(key);
+      this.store.put(rangeOf(key), NOTHING, { ...PLAIN, revision });
+    }
+  }
+
+  /** Release 1.1.0 leaves the saved ranks as they are, and drops the number that vouches for them. */
+  restart(by: "this release" | "1.1.0"): void {
+    this.store.noteNumbers();
+    const { isRanked: _, ...numbers } = readNumbers(this.engine);
+    if (by === "1.1.0") writeNumbers(this.engine, numbers);
+    this.store = new EngineStore(this.engine, new HashSum(), NOBODY_TOLD);
+  }
+
+  /** Returns the number of visited entries. */
+  checkCount(view: Pick<EngineStore, "count"> = this.store, keys = this.keys): number {
+    this.engine.visited = 0;
+    const count = view.count({ start: rangeOf("2"), end: rangeOf("9") });
+    assert.equal(count, [...keys].filter((key) => key >= "2" && key < "9").length);
+    return this.engine.visited;
+  }
+}
+
+function filled(random: SeededRandom): Values {
+  const values = new Values();
+  for (let left = 20_000; left > 0; left -= 1) values.change(String(random.below(1e5)), false);
+  return values;
+}
+
+test("an older file gets its ranks in slices, while its keys change", () => {
+  const random = new SeededRandom(1);
+  const values = filled(random);
+  assert.ok(values.checkCount() < 600);
+  values.restart("1.1.0");
+  let ticks = 0;
+  for (; values.store.isRanking; ticks += 1) {
+    // A restart before the end must not take the outdated ranks of the file for current.
+    if (ticks === 5) values.restart("this release");
+    for (let left = 200; left > 0; left -= 1) values.change(String(random.below(1e5)), true);
+    values.checkCount();
+    values.engine.visited = 0;
+    values.store.tick();
+    assert.ok(values.engine.visited < 600);
+  }
+  assert.ok(ticks > 30);
+  assert.ok(values.checkCount() < 600);
+  values.restart("this release");
+  assert.ok(values.checkCount() < 600);
+});
+
+test("the count of an earlier revision costs its changes, or else a scan", () => {
+  const random = new SeededRandom(2);
+  const values = filled(random);
+  const view = values.store.at(values.store.revision);
+  const keys = new Set(values.keys);
+  for (const [changes, visitedMax] of [
+    [0, 600],
+    [2_000, 7_000],
+    [20_000, 50_000],
+  ] as const) {
+    // The same keys come and go several times.
+    for (let left = changes; left > 0; left -= 1) values.change(String(random.below(999)), true);
+    assert.ok(values.checkCount(view, keys) < visitedMax, `${values.engine.visited} visited`);
+  }
+});
+
+test("the ranks of the longest keys are saved in values that an engine takes", () => {
+  const values = new Values();
+  const ranks = Array.from({ length: 500 }, () => ["A".repeat(22_000), 1] as const);
+  const put = values.engine.put.bind(values.engine);
+  values.engine.put = (key, value) => {
+    assert.ok(value.length < 4 * 1024 * 1024);
+    put(key, value);
+  };
+  writeRanks(values.engine, ranks);
+  assert.deepEqual(readRanks(values.engine), ranks);
 });

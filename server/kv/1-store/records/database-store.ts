@@ -216,6 +216,10 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     for (const store of this.#others) store.trim(versionsMax, freed);
   }
 
+  get isRanking(): boolean {
+    return this.views.some((store) => store?.isRanking === true);
+  }
+
   tick(): void {
     for (const store of this.views) store?.tick?.();
   }

@@ -155,6 +155,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.featureLevel;
   }
 
+  get isRanking(): boolean {
+    return this.#reader.isRanking;
+  }
+
   get expiredCount(): number {
     return this.#reader.expiredCount;
   }
