@@ -55,7 +55,8 @@ async function withSources(): Promise<Talker> {
 }
 
 test("small derived writes of a pipeline share an entry, and reply as they do alone", async () => {
-  const [together, apart] = [await withSources(), await withSources()];
+  const together = await withSources();
+  const apart = await withSources();
   const lines = [...SMALL_WRITES, ...SMALL_WRITES].map((line) => `${line}\r\n`);
   let replies = "";
   for (const line of lines) replies += await apart.say(line);

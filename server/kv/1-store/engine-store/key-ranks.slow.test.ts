@@ -89,7 +89,7 @@ class Values {
     }
   }
 
-  /** Release 1.1.0 leaves the saved ranks as they are, and drops the number that vouches for them. */
+  /** Release 1.1.0 keeps the saved ranks, but drops the flag that vouches for them. */
   restart(by: "this release" | "1.1.0"): void {
     this.store.noteNumbers();
     const { isRanked: _, ...numbers } = readNumbers(this.engine);

@@ -100,7 +100,7 @@ export class LongNames implements ElementOrder {
     }
   }
 
-  /** Visits the records in `rest` that come before the first large group, and returns that group. */
+  /** Visits the records in `rest` before the first large group, and returns that group. */
   #scanToLargeGroup(
     rest: KeyRange,
     range: KeyRange,

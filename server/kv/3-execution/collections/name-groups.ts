@@ -54,7 +54,7 @@ const BEHIND_HASHES = Buffer.alloc(33, 0xff);
 const KEPT_HASHES_MAX = 250_000;
 
 /**
- * The orders of the groups that were read last, so that a command does not sort a large group again.
+ * The orders of the groups that were read last, so that no command sorts a large group again.
  * They are no part of the state, and no result depends on them.
  */
 export class KeptOrders {
