@@ -13,6 +13,7 @@ import {
   UnrecoverableError,
   type WatchEvent,
 } from "../../clients/index.ts";
+import { jobGroups } from "./job-groups.ts";
 
 export interface Subject {
   readonly kv: KvClient;
@@ -40,6 +41,7 @@ export function conformance(subject: () => Subject): void {
   kinds(subject);
   redisCommands(subject);
   services(subject);
+  jobGroups(subject);
 }
 
 function services(subject: () => Subject): void {

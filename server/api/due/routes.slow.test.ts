@@ -68,6 +68,9 @@ const streamRange: Ask = async (gateway) => {
   return JSON.stringify(answer).replace(REVISIONS, "");
 };
 
+/** Of the claimed job in the store that was prepared last. */
+let receipt = "";
+
 const HTTP_EXAMPLES: Examples = {
   getKey: [http("/v1/kv/due:text"), http("/v1/kv/due:text?history=true&limit=1")],
   listKeys: [http("/v1/kv?prefix=due:"), http("/v1/kv?count=true"), http("/v1/kv?key=due:text")],
@@ -84,6 +87,12 @@ const HTTP_EXAMPLES: Examples = {
   waitForMany: [http("/v1/waits", { waits: [{ queue: "due:queue" }] })],
   countJobs: [http("/v1/queues/due:queue")],
   listQueues: [http("/v1/queues?prefix=due:")],
+  getLimits: [http("/v1/jobs/due:queue/limits")],
+  checkReceipts: [
+    async (gateway) =>
+      (await http(`/v1/jobs/due:queue/held?receipt=${receipt}`)(gateway)).replace(receipt, "R"),
+  ],
+  listJobGroups: [http("/v1/jobs/due:queue/groups")],
   listJobs: [http("/v1/jobs/due:queue/list?state=waiting")],
 };
 /** Other routes than those of GET write, and the routes of Redis use the table of commands. */
@@ -113,7 +122,17 @@ const OTHER_METHODS =
   /^(?:KV\/(?:Put|DeleteRange|Compact)|Lease\/Lease(?:Grant|Revoke|KeepAlive|TimeToLive|Leases)|Election\/(?:Campaign|Proclaim|Resign)|Lock\/(?:Lock|Unlock)|Watch\/Watch|(?:Cluster|Maintenance|Auth|Health)\/.*)$/u;
 
 async function prepare(gateway: FakeGateway): Promise<void> {
-  assert.match(await http("/v1/queues/due:queue", { job: 1 })(gateway), /^20/u);
+  const fixture = await startFixture({}, gateway);
+  const send = (method: string, path: string, body = "") =>
+    fetch(`http://127.0.0.1:${fixture.port}/v1/${path}`, { method, body });
+  try {
+    for (const job of ["1", "2"]) await send("POST", "queues/due:queue?group=a", job);
+    await send("PUT", "jobs/due:queue/limits", '{"concurrency":5}');
+    const claimed = await send("POST", "queues/due:queue/claim?receipts");
+    receipt = Object(await claimed.json()).jobs[0].receipt;
+  } finally {
+    await fixture.close();
+  }
   const lines = ["PEXPIRE due:queue 200", "SET office/1 old PX 200", "SET office/2 next"];
   await repliesTo(new Talker(gateway), lines);
 }
