@@ -1,10 +1,17 @@
 /** LPOS: the places of an item in a list. */
 
 import type { ByteString, Steps } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import {
+  type Action,
+  type Derivation,
+  fail,
+  NOT_AN_INTEGER,
+  type ReadMore,
+  SYNTAX_ERROR,
+} from "../action.ts";
 import { eachOf, pagesIn } from "../execution/steps.ts";
 import { placeIn } from "../wire/numbers.ts";
-import { ask } from "./elements.ts";
+import { ALL } from "./elements.ts";
 
 interface Options {
   /** From which match on; negative from the end of the list. */
@@ -16,6 +23,7 @@ interface Options {
 }
 
 const PLACE_BYTES = 8;
+const FIRST_ITEMS = 64;
 const RANK_ZERO = fail(
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use " +
     "negative to start from the end of the list",
@@ -38,34 +46,58 @@ function parse(words: readonly ByteString[]): Options | Action {
   return options;
 }
 
-export function findPlaces([key = "", item = "", ...words]: readonly ByteString[]): Action {
-  const options = parse(words);
-  if (!("most" in options)) return options;
-  const { rank, count, most } = options;
+/** A draft reads all picked items at once, so the list is searched in growing parts. */
+function* placesOf(
+  key: ByteString,
+  item: ByteString,
+  length: number,
+  { rank, count, most }: Options,
+  read: ReadMore,
+): Steps<readonly number[]> {
   const reverse = rank < 0;
-  const pick = { by: "rank", first: 0, last: most === 0 ? -1 : most - 1, reverse } as const;
   const wanted = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
-  return ask({ of: "list", key, pick }, function* answer(found, reply): Steps {
-    const places: number[] = [];
-    let at = 0;
-    let matches = 0;
+  const end = most === 0 ? length : Math.min(length, most);
+  const places: number[] = [];
+  let matches = 0;
+  for (let at = 0; at < end; ) {
+    const last = Math.min(end, 4 * at + FIRST_ITEMS) - 1;
+    const pick = { by: "rank", first: at, last, reverse } as const;
+    const found = yield* read({ kind: "elements", of: "list", key, pick, shows: "all" });
+    if (found?.kind !== "elements" || found.count === 0) break;
     for (const page of pagesIn(found)) {
       const before = places.length;
       for (const one of page) {
-        if (one?.value === item && places.length < wanted) {
+        if (one?.value === item) {
           matches += 1;
-          if (matches >= Math.abs(rank)) places.push(reverse ? found.length - 1 - at : at);
+          if (matches >= Math.abs(rank)) places.push(reverse ? length - 1 - at : at);
+          if (places.length === wanted) return places;
         }
         at += 1;
       }
-      if (places.length === wanted) break;
       yield PLACE_BYTES * (places.length - before);
     }
-    if (count !== undefined) reply.list(places.length);
-    else if (places.length === 0) reply.none();
-    yield* eachOf(places, (place) => {
-      reply.integer(place);
-      return PLACE_BYTES;
-    });
-  });
+  }
+  return places;
+}
+
+export function findPlaces([key = "", item = "", ...words]: readonly ByteString[]): Action {
+  const options = parse(words);
+  if (!("most" in options)) return options;
+  return {
+    kind: "derived",
+    needs: [],
+    reads: [{ kind: "elements", of: "list", key, pick: ALL, shows: "count" }],
+    *then([list], _revision, read): Steps<Derivation> {
+      const length = list?.kind === "elements" ? list.length : 0;
+      const places = yield* placesOf(key, item, length, options, read);
+      return (reply) => {
+        if (options.count !== undefined) reply.list(places.length);
+        else if (places.length === 0) reply.none();
+        return eachOf(places, (place) => {
+          reply.integer(place);
+          return PLACE_BYTES;
+        });
+      };
+    },
+  };
 }
