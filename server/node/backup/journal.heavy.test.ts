@@ -13,6 +13,7 @@ import {
   encodeDelete,
   encodePut,
   encodeRun,
+  encodeSystemWrite,
   KvStateMachine,
   type StateHash,
 } from "../../kv/index.ts";
@@ -189,6 +190,22 @@ test("The latest moment is the end of the journal, and a restore of less is refu
   assert.deepEqual([await latest(), await objectionTo(newer.name)], [history.machine.hash, ""]);
   writeFileSync(join(directory, journalName(CLUSTER, 5)), "damaged");
   assert.match(await objectionTo(newer.name), /may have later writes.*cannot be read/u);
+});
+
+test("What an idle cluster records by itself is no later write, but a setting is", async () => {
+  const history = new History();
+  const backup = history.backUp();
+  const journal = await backupFiles.directory(directory).journal(backup);
+  for (const [name, objection] of [
+    ["backup/place", /^$/u],
+    ["setting/clock-offset-ms", /^$/u],
+    ["setting/history-ms", /has later writes/u],
+  ] as const) {
+    history.write(encodeSystemWrite({ compares: [], changes: [{ name, value: "1", ttlMs: 0 }] }));
+    journal.add(history.bytes(journal.after));
+    await journal.publish();
+    assert.match(await objectionTo(backup.name), objection, name);
+  }
 });
 
 test("A restore is refused only for later writes, and never for a chosen moment", async () => {

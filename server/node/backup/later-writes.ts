@@ -5,8 +5,11 @@
  */
 import { realpath } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { commandCount } from "../../../raft/index.ts";
+import { type Entry, forEachCommand } from "../../../raft/index.ts";
+import { isBackupNote } from "../../api/access/backup-notes.ts";
+import { CLOCK_OFFSET } from "../../kv/3-execution/system/system-space.ts";
 import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
+import { decodeCommand } from "../../kv/index.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { JournalParser, piecesOf } from "./journal.ts";
 import { backupsIn } from "./names.ts";
@@ -67,16 +70,12 @@ async function laterPieces(
   return pieces.slice(Math.max(0, first)).map(({ name }) => place.addressOf(name));
 }
 
-/** An idle cluster also logs its time and its elections, which a restore does not need. */
 async function problemOf(addresses: readonly string[], index: number): Promise<string | undefined> {
   let hasWrites = false;
   try {
     for (const address of addresses) {
       const parser = new JournalParser(address, (entries) => {
-        hasWrites ||= entries.some(
-          (entry) =>
-            entry.index > index && entry.type === "command" && commandCount(entry.data) > 0,
-        );
+        hasWrites ||= entries.some((entry) => entry.index > index && hasWrite(entry));
       });
       for await (const bytes of readBackup(address)) {
         parser.feed(bytes);
@@ -88,4 +87,17 @@ async function problemOf(addresses: readonly string[], index: number): Promise<s
   } catch (error) {
     return `may have later writes, but cannot be read (${String(error)})`;
   }
+}
+
+/** An idle cluster also logs its elections, its clock and its backups. A restore needs none. */
+function hasWrite(entry: Entry): boolean {
+  if (entry.type !== "command") return false;
+  let isFound = false;
+  forEachCommand(entry.data, (bytes) => {
+    const command = decodeCommand(bytes);
+    isFound ||=
+      command.kind !== "system" ||
+      !(isBackupNote(command.write) || command.write.changes[0]?.name === CLOCK_OFFSET);
+  });
+  return isFound;
 }
