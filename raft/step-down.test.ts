@@ -147,6 +147,7 @@ const SCENES: readonly (readonly [title: string, Scene, End])[] = [
 
   ["A quorum that answers late ends a leadership", LATE, ["slow-links", LATE_MS + NOTICE_MS]],
   ["A leader waits while its own entries may have delayed the answers", LOADED, UNLOADED],
+  ["A leader waits while held writes arrive", { ...LATE, heldBytes: LARGE_BYTES }, "stays"],
 
   ["A hanging flush ends a leadership", HANGING, ["slow-disk", 4 * TIMEOUT_MS + NOTICE_MS]],
   [

@@ -8,7 +8,7 @@
  *   no-quorum   a quorum is silent                  while answers wait behind forwarded writes
  *                                                   while it has an inherited backlog
  *                                                   before its first commit, after a slow election
- *   slow-links  a quorum answers late               while its own entries may have caused that
+ *   slow-links  a quorum answers late               while writes may have caused that
  *   slow-disk   a flush outlasts the followers'     if it is the only voter
  *
  * Invariant: these rules affect only timers. No commit and no read is safe because of them.
@@ -137,6 +137,13 @@ export function noteForwarded({ role, time, timing }: NodeState, bytes: number):
   const awakeMs = time.heard();
   const untilMs = Math.max(role.linkFullUntilMs, awakeMs) + bytes / THIN_LINK_BYTES_PER_MS;
   role.linkFullUntilMs = Math.min(untilMs, awakeMs + timing.followerSilenceMs);
+}
+
+/** Held writes show a load as entries would, and may have filled the link on their way here. */
+export function noteHeld({ role }: NodeState, bytes: number): void {
+  if (role.kind !== "leader") return;
+  role.heldBytes += bytes;
+  for (const { window } of role.peers) window.sentBehind(role.heldBytes);
 }
 
 /** The writes that the last leader has left behind reach a new one in one burst. */

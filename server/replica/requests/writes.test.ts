@@ -19,6 +19,7 @@ type Node = Pick<
   | "isLeaderChanging"
   | "uncommittedBytes"
   | "isReplicating"
+  | "held"
   | "propose"
 >;
 
@@ -40,6 +41,7 @@ function setUp(longRules?: LongRules<string>, calls?: CallRunner<string>) {
     isLeaderChanging: false,
     uncommittedBytes: 0,
     isReplicating: (_index) => false,
+    held: () => {},
     propose: (data) => {
       const names: number[] = [];
       forEachCommand(data, ([name = 0]) => names.push(name));

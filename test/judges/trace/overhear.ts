@@ -72,6 +72,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   worked: other("has worked"),
   excuse: other("excuses a busy member"),
   forwarded: other("gets forwarded writes"),
+  held: other("holds a write"),
   applied: other("has applied"),
   skippedTo: other("has skipped entries"),
   tellCommit: other("tells what is committed"),
