@@ -85,10 +85,11 @@ test("A leader with a thin link stays while only a few of its writes time out", 
   const cluster = new UnevenCluster();
   const term = cluster.newestTerm;
   cluster.thin([cluster.leader]);
-  // A write then takes over 4 s, and a few miss their timeout.
-  for (let client = 0; client < 54; client += 1) {
+  // With 45 clients, a write takes about 4 s. More join slowly, until a write misses its timeout.
+  for (let clients = 1; cluster.outcomes["timeout"] === undefined; clients += 1) {
+    assert.ok(clients < 100);
     cluster.saturate(1);
-    cluster.run(100);
+    cluster.run(clients < 45 ? 100 : TIMEOUT_MS);
   }
   cluster.run(40_000);
   assert.equal(cluster.newestTerm, term);
