@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { Talker } from "../testing/talker.ts";
 import { cachedCount, decodeInto, EMPTY, encode, isDense, raiseDense } from "./format.ts";
-import { mergeInto, REGISTER_COUNT, type Registers } from "./registers.ts";
+import { murmurOf } from "./murmur.ts";
+import { mergeInto, placeOf, REGISTER_COUNT, type Registers } from "./registers.ts";
 
 const RANK_MAX = 63;
 
@@ -66,6 +67,35 @@ test("the changed part of a dense value raises its registers, and makes its coun
     if (part === undefined) continue;
     value = value.slice(0, part.offset) + part.value + value.slice(part.offset + part.value.length);
     assert.deepEqual([decoded(value), cachedCount(value)], [registers, undefined]);
+  }
+});
+
+function plainHashOf(text: string): bigint {
+  const multiplied = (value: bigint): bigint => BigInt.asUintN(64, value * 0xc6a4a7935bd1e995n);
+  const mixed = (value: bigint): bigint => value ^ (value >> 47n);
+  const words = Buffer.from(text.padEnd(8 * Math.ceil(text.length / 8), "\0"), "latin1");
+  let hash = 0xadc83b19n ^ multiplied(BigInt(text.length));
+  for (let at = 0; at < text.length; at += 8) {
+    const word = words.readBigUInt64LE(at);
+    hash = multiplied(hash ^ (at + 8 > text.length ? word : multiplied(mixed(multiplied(word)))));
+  }
+  return mixed(multiplied(mixed(hash)));
+}
+
+test("an element has the hash and the place that bigints give", () => {
+  const random = new SeededRandom(5);
+  const texts = Array.from({ length: 5_000 }, (_, at) =>
+    String.fromCharCode(...Array.from({ length: at % 41 }, () => random.below(256))),
+  );
+  // One element in 262,144 has a rank that depends on the high word.
+  let rare = 0;
+  while (murmurOf(`${rare}`).low >>> 14 !== 0) rare += 1;
+  for (const text of [...texts, `${rare}`]) {
+    const hash = plainHashOf(text);
+    const { high, low } = murmurOf(text);
+    assert.equal((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0), hash);
+    const rank = /10*$/u.exec((hash >> 14n).toString(2))?.[0].length;
+    assert.deepEqual(placeOf(text), { index: Number(hash % 16_384n), rank });
   }
 });
 
