@@ -1,4 +1,4 @@
-/** BITCOUNT and BITOP work on words and blocks. These tests compare them with loops over bytes. */
+/** BITCOUNT, BITPOS and BITOP work on words. These tests compare them with plain loops. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
@@ -12,6 +12,10 @@ async function withValues(random: SeededRandom) {
   const values = LENGTHS.map((length) => Buffer.alloc(length).map(() => random.below(256)));
   for (const [at, value] of values.entries())
     await talker.command("SET", `k${at}`, Buffer.from(value).toString("latin1"));
+  // An edit splits one block of the large value into its pieces.
+  const large = values.at(-1) ?? assert.fail();
+  large[250_000] = 0x41;
+  await talker.command("SETRANGE", `k${values.length - 1}`, "250000", "A");
   return { talker, values };
 }
 
@@ -34,6 +38,29 @@ test("BITCOUNT counts each span of bits or bytes", async () => {
         ones(from, to + 1) + ones(from & ~7, (to | 7) + 1),
         line,
       );
+    }
+  }
+});
+
+test("BITPOS finds the only such bit from each place before it, and from none behind it", async () => {
+  const talker = new Talker();
+  for (const [bit, filling] of ["\xff", "\0"].entries()) {
+    for (const place of [0, 7, 31, 32, 95, 99, 8 * 195_840 - 1, 8 * 195_840, 8 * 250_001 + 3]) {
+      await talker.command("SET", "k", filling.repeat(place < 100 ? 13 : 250_003));
+      await talker.command("SETBIT", "k", `${place}`, `${bit}`);
+      const ranges = [
+        ["", place],
+        [`${Math.max(0, place - 33)} ${place} BIT`, place],
+        [`${place} -1 BIT`, place],
+        [`${place + 1} -1 BIT`, -1],
+        ...(place > 0 ? [[`0 ${place - 1} BIT`, -1]] : []),
+      ];
+      for (const [range, expected] of ranges)
+        assert.equal(
+          await talker.say(`BITPOS k ${bit} ${range}\r\n`),
+          `:${expected}\r\n`,
+          `${range}`,
+        );
     }
   }
 });

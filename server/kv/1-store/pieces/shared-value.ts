@@ -5,7 +5,7 @@
  */
 
 import type { PieceNode } from "./piece-node.ts";
-import { blocksOf, readTree, spanOf } from "./piece-tree.ts";
+import { blocksOf, partsOf, readTree, spanOf } from "./piece-tree.ts";
 import { isText } from "./utf8-transitions.ts";
 
 export class SharedValue {
@@ -25,6 +25,11 @@ export class SharedValue {
     for (let at = 0; at < content.length; at += spanOf(1)) {
       yield Buffer.from(content.slice(at, at + spanOf(1)), "latin1");
     }
+  }
+
+  /** Like `blocks`, for a reader that keeps none of the buffers. */
+  parts(): IterableIterator<Buffer> {
+    return typeof this.#content === "string" ? this.blocks() : partsOf(this.#content);
   }
 
   /** Returns views of the blocks. They can be encoded as base64 if 3 divides `bytesMax`. */
