@@ -119,7 +119,7 @@ export class Observer implements Finished {
     const { activity } = this.#meters;
     const text = this.#replies;
     const startedMs = this.startedMs;
-    const replies = text.startsWith("-") || text.includes("\n-") ? new Replies(text) : undefined;
+    const replies = mayHaveError(text) ? new Replies(text) : undefined;
     const nowMs = activity.clock.now();
     this.#meters.traffic.finished(count, nowMs);
     this.#replies = "";
@@ -167,6 +167,12 @@ export class Observer implements Finished {
       return isNew;
     });
   }
+}
+
+/** Most replies have no "-", which is found far sooner than one behind any of their line ends. */
+function mayHaveError(replies: ByteString): boolean {
+  const first = replies.indexOf("-");
+  return first === 0 || (first > 0 && replies.includes("\n-", first - 1));
 }
 
 /** The words do not show all that is written, such as the database of a MOVE. */

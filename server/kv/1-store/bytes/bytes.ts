@@ -14,6 +14,7 @@ import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { SnapshotFormatError } from "../errors.ts";
 import type { ByteString } from "../records/record.ts";
 import { type ByteRange, copyRange } from "./byte-range.ts";
+import { latin1Of } from "./latin1.ts";
 import { beginReading } from "./words.ts";
 
 export { asBuffer, viewOf } from "../../../../storage/index.ts";
@@ -297,7 +298,7 @@ export class FieldReader {
   rawLatin1(count: number): ByteString {
     progressed(stepsFor(count));
     const at = this.#advance(count);
-    return this.#buffer.toString("latin1", at, at + count);
+    return latin1Of(this.#buffer, at, at + count);
   }
 
   /** Checks that everything was read. */

@@ -2,7 +2,8 @@
  * The id of an entry in a stream: milliseconds and a sequence number, each in eight bytes,
  * big-endian. So ids sort in byte order.
  */
-import { writeBytes } from "../../1-store/bytes/bytes.ts";
+import { viewOf, writeBytes } from "../../1-store/bytes/bytes.ts";
+import { latin1Of } from "../../1-store/bytes/latin1.ts";
 import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
 import { setUint32, uint32At } from "../numbers/big-endian.ts";
 
@@ -16,12 +17,11 @@ export const LAST_IDS = LAST_ID.slice(0, -4);
 
 const TWO_32 = 2 ** 32;
 const SCRATCH = Buffer.alloc(2 * HALF_BYTES);
-const ID_CODES = [...SCRATCH];
+const SCRATCH_WORDS = viewOf(SCRATCH);
 
-/** Every read of a stream's head decodes two ids, and a call into native code would be slower. */
+/** Every read of a stream's head decodes two ids. */
 export function idIn(bytes: Buffer, at: number): EntryId {
-  for (let next = 0; next < ID_CODES.length; next += 1) ID_CODES[next] = bytes[at + next] ?? 0;
-  return String.fromCharCode(...ID_CODES);
+  return latin1Of(bytes, at, at + 2 * HALF_BYTES);
 }
 
 /** The next call uses the same buffer. */
@@ -79,10 +79,9 @@ function half(text: string): bigint | undefined {
 }
 
 export function idOf(ms: bigint, sequence: bigint): EntryId {
-  const bytes = Buffer.allocUnsafe(16);
-  bytes.writeBigUInt64BE(ms, 0);
-  bytes.writeBigUInt64BE(sequence, 8);
-  return bytes.toString("latin1");
+  SCRATCH_WORDS.setBigUint64(0, ms);
+  SCRATCH_WORDS.setBigUint64(HALF_BYTES, sequence);
+  return idIn(SCRATCH, 0);
 }
 
 /** Parses `1700000000000-0`. `sequence` is the default if the client gives only milliseconds. */
