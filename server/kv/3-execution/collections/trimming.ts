@@ -24,9 +24,13 @@ export interface Trimming {
 
 type Kept = Pick<TrimOperation<ByteRange>, "first" | "last">;
 
-function remainderOf({ length }: Head, { first, last }: Kept, limits: CommandLimits) {
+export function ranksKeptBy(length: number, { first, last }: Kept): Pick<Trimming, "from" | "to"> {
   const from = Math.min(length, Math.max(0, first < 0 ? length + first : first));
-  const to = Math.min(length, Math.max(from, (last < 0 ? length + last : last) + 1));
+  return { from, to: Math.min(length, Math.max(from, (last < 0 ? length + last : last) + 1)) };
+}
+
+function remainderOf({ length }: Head, ranks: Kept, limits: CommandLimits) {
+  const { from, to } = ranksKeptBy(length, ranks);
   const kept = to - from;
   const removed = length - (to - from);
   const isFew = kept < removed && kept <= limits.elementsMax;
