@@ -22,7 +22,6 @@ import {
 } from "../action.ts";
 import { databaseOfSession } from "../connection/session.ts";
 import { literalPrefix, matchingKeys, TOO_SLOW_PATTERN } from "../keys/glob.ts";
-import { drawKey } from "../keys/random-key.ts";
 import { isCursorOf, parseCursor, ScanCursors } from "../keys/scan-cursors.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -37,10 +36,17 @@ const COUNT_DEFAULT = 10;
 const COUNT_MAX = 1_000;
 /** The size of the keys that one step compares with a pattern. */
 const PAGE_BYTES_MAX = 1024 * 1024;
+/** KEYS keeps the slices of its reply until they have this size. */
+const KEPT_BYTES = 16 * 1024;
 
 type Range = { readonly start: ByteString; readonly end: ByteString | undefined };
-/** `keys` is undefined if the pattern takes too long. */
-type Slice = { readonly keys: readonly ByteString[] | undefined; readonly isLast: boolean };
+
+interface Slice {
+  /** Undefined if the pattern takes too long. */
+  readonly keys: readonly ByteString[] | undefined;
+  readonly next: ByteString | undefined;
+}
+
 type Listing = Pick<KvReader, "list">;
 
 /** Shows the keys of one database by their names, so that no cursor leads into another one. */
@@ -75,23 +81,54 @@ function keysFor({ length }: ByteString, keys: number): number {
   return Math.ceil(keys * Math.min(1, SHORT_PATTERN_BYTES / length));
 }
 
-/** Yields the keys that match, one slice at a time. */
-function* matching(reader: Listing, pattern: ByteString): Generator<Slice, undefined> {
-  let next: ByteString | undefined = literalPrefix(pattern);
-  const end = prefixEnd(next);
-  while (next !== undefined) {
+/** Yields the keys from `start` on that match, one slice at a time. */
+function* matching(
+  reader: Listing,
+  pattern: ByteString,
+  start: ByteString | undefined,
+): Generator<Slice, undefined> {
+  const end = prefixEnd(literalPrefix(pattern));
+  for (let next = start; next !== undefined; ) {
     const slice = keysIn(reader, { start: next, end }, keysFor(pattern, SLICE_KEYS));
     next = slice.next;
-    yield { keys: matchingKeys(pattern, slice.keys), isLast: next === undefined };
+    yield { keys: matchingKeys(pattern, slice.keys), next };
   }
 }
 
-/** The keys were counted in the same state, so the pattern does not take too long. */
-function* piecesOf(reader: Listing, pattern: ByteString, count: number): Generator<ByteString> {
-  yield `*${count}\r\n`;
-  for (const { keys = [] } of matching(reader, pattern)) {
-    yield keys.map((key) => `$${key.length}\r\n${key}\r\n`).join("");
+function bulksOf(keys: readonly ByteString[]): ByteString {
+  return keys.map((key) => `$${key.length}\r\n${key}\r\n`).join("");
+}
+
+/**
+ * Counts the keys that match, because clients need the number before the first key. Returns the
+ * pieces of the reply, which visit the same state again for the keys that were too many to keep.
+ */
+function* counting(reader: Listing, pattern: ByteString): Steps<IterableIterator<ByteString>> {
+  let count = 0;
+  let kept = "";
+  let rest: ByteString | undefined = literalPrefix(pattern);
+  for (const { keys, next } of matching(reader, pattern, rest)) {
+    if (keys === undefined) return [`-${TOO_SLOW_PATTERN}\r\n`].values();
+    count += keys.length;
+    if (kept.length < KEPT_BYTES) {
+      kept += bulksOf(keys);
+      rest = next;
+    }
+    if (next !== undefined) yield 0;
   }
+
+  return piecesOf(reader, pattern, `*${count}\r\n${kept}`, rest);
+}
+
+function* piecesOf(
+  reader: Listing,
+  pattern: ByteString,
+  beginning: ByteString,
+  rest: ByteString | undefined,
+): Generator<ByteString> {
+  yield beginning;
+  // The keys were counted in the same state, so the pattern does not take too long.
+  for (const { keys = [] } of matching(reader, pattern, rest)) yield bulksOf(keys);
 }
 
 /** For a command that may show any key that matches the pattern. */
@@ -102,25 +139,17 @@ function keysLike(pattern: ByteString, database: number): Pick<Long, "keysLike" 
   };
 }
 
-/** Visits the same state twice, because clients need the number before the first key. */
 function listKeys(pattern: ByteString, database: number): Action {
   return {
     kind: "long",
     ...keysLike(pattern, database),
     start: ({ reader, work }, done) => {
       const pinned = reader.pin();
-      const names = namesIn(database, pinned);
-      const slices = matching(names, pattern);
-      let count = 0;
+      const steps = counting(namesIn(database, pinned), pattern);
       work(() => {
-        const { keys, isLast } = slices.next().value ?? { keys: [], isLast: true };
-        if (keys === undefined) {
-          done(releasing(pinned, [`-${TOO_SLOW_PATTERN}\r\n`].values()));
-          return true;
-        }
-        count += keys.length;
-        if (isLast) done(releasing(pinned, piecesOf(names, pattern, count)));
-        return isLast;
+        const step = steps.next();
+        if (step.done === true) done(releasing(pinned, step.value));
+        return step.done === true;
       });
     },
   };
@@ -128,20 +157,16 @@ function listKeys(pattern: ByteString, database: number): Action {
 
 /** In a transaction, the keys are part of one reply, which is sent when it is complete. */
 function collectKeys(pattern: ByteString, database: number): Action {
-  function* look({ withCollections }: Looked, reply: Reply): Steps {
-    const names = namesIn(database, withCollections);
-    let count = 0;
-    for (const { keys } of matching(names, pattern)) {
-      if (keys === undefined) return reply.error(TOO_SLOW_PATTERN);
-      count += keys.length;
-      yield 0;
-    }
-    for (const piece of piecesOf(names, pattern, count)) {
-      reply.whole(piece);
-      yield 0;
-    }
-  }
+  const look = ({ withCollections }: Looked, reply: Reply): Steps =>
+    collecting(namesIn(database, withCollections), pattern, reply);
   return { kind: "look", ...keysLike(pattern, database), look };
+}
+
+function* collecting(reader: Listing, pattern: ByteString, reply: Reply): Steps {
+  for (const piece of yield* counting(reader, pattern)) {
+    reply.whole(piece);
+    yield 0;
+  }
 }
 
 /**
@@ -281,8 +306,10 @@ class Scans {
 }
 
 function randomKey(database: number): Action {
-  const look = ({ withCollections }: Looked, reply: Reply): void =>
-    reply.bulkOrNone(drawKey(namesIn(database, withCollections), Math.random));
+  const look = ({ withCollections }: Looked, reply: Reply): void => {
+    const key = withCollections.randomKey(database, Math.random());
+    reply.bulkOrNone(key && nameOf(key));
+  };
   return { kind: "look", ...keysLike("*", database), look };
 }
 

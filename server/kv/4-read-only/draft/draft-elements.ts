@@ -1,10 +1,6 @@
-/**
- * The overlay for the elements of collections. Elements never expire, so counts and searches by
- * rank can be delegated to the base store.
- */
+/** The overlay for the elements of collections. They never expire, so the base store can count. */
 
-import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
-import type { ByteString } from "../../1-store/records/record.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type {
   KeyRange,
   RecordStore,
@@ -21,25 +17,14 @@ import {
 import { revisionInKey } from "../../3-execution/formats/element-key.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
-import { type ChangeNode, findRank, growthOf, nodesIn } from "./change-tree.ts";
+import { growthOf, nodesIn } from "./change-tree.ts";
 import { DraftStore } from "./draft-store.ts";
 import { textRangeOf } from "./merged-scan.ts";
-
-/** Up to this rank, a scan finds a record faster than a search by rank. */
-const SCANNED_MAX = 4;
-
-/** The number of records in the base store from `start` up to a change. */
-interface Counted {
-  readonly start: ByteString;
-  readonly count: number;
-}
 
 export class DraftElements extends DraftStore {
   /** True even if the base store is in memory: the meter must count the same on every engine. */
   readonly isUncounted = true;
   readonly #base: RecordStore;
-  /** A cache: searches by rank visit the same changes repeatedly, and an engine counts slowly. */
-  #counted: Map<ChangeNode, Counted> | undefined;
   readonly #stateRevision: number;
 
   /** The base store has no collection that was created after `stateRevision`. */
@@ -62,22 +47,6 @@ export class DraftElements extends DraftStore {
     return this.#base.count(range) + growthOf(this.sumsIn(textRangeOf(range)));
   }
 
-  override nth(range: KeyRange, place: number): StoredRecord | undefined {
-    if (place <= SCANNED_MAX) return super.nth(range, place);
-    this.meter.spend(WORK.rank);
-    const texts = textRangeOf(range);
-    const { added, hidden } = this.sumsIn(texts);
-    if (added + hidden === 0) return this.#base.nth(range, place);
-    const isReverse = range.reverse === true;
-    const rank = isReverse ? this.#base.count(range) + added - hidden - 1 - place : place;
-    if (rank < 0) return undefined;
-    const found = findRank(this.changesIn(texts), texts, rank, (change) =>
-      this.#storedBetween(texts.start, change),
-    );
-    if (typeof found !== "number") return found;
-    return this.#base.nth({ start: range.start, end: range.end }, found);
-  }
-
   /**
    * The meter must not depend on whether this node has kept the order. It counts one visit for each
    * member, so that a group whose first sort would stall the node makes the command long work.
@@ -92,17 +61,6 @@ export class DraftElements extends DraftStore {
       if (exists !== isHiding) changes.set(key.slice(group.start.length), exists);
     }
     return withChanges(this, group, base.orderOf(group), changes);
-  }
-
-  #storedBetween(start: ByteString, change: ChangeNode): number {
-    // An engine may reject an empty range.
-    if (change.key === start) return 0;
-    this.#counted ??= new Map();
-    const known = this.#counted.get(change);
-    if (known?.start === start) return known.count;
-    const count = this.#base.count({ start: rangeOf(start), end: rangeOf(change.key) });
-    this.#counted.set(change, { start, count });
-    return count;
   }
 
   protected override stored(key: ByteRange): StoredRecord | undefined {

@@ -8,7 +8,7 @@
  */
 
 import { type ByteRange, keyRangeOf } from "../../1-store/bytes/byte-range.ts";
-import { ALL_DATABASES, nameOf } from "../../1-store/records/database.ts";
+import { ALL_DATABASES, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { DueScope } from "../../2-commands/command/due-scope.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
@@ -103,16 +103,23 @@ export class DraftExpiry {
         const hidden = isWhole ? this.#dueKeysIn(scopeOf(start, end)).length : 0;
         return reader.countKeys(start, end) - hidden;
       },
-      list: (query) => {
-        const scope = scopeOf(query.start, query.end);
-        const limits = { foundMax: HANDLED_MAX + 1 };
-        if (findDue(this.#base, [scope], this.#now, limits).due.length <= HANDLED_MAX) {
-          return reader.list(query);
-        }
-        this.#await(scope);
-        return { items: [], groups: [], next: undefined };
-      },
+      list: (query) =>
+        this.#maySkipDue(scopeOf(query.start, query.end))
+          ? reader.list(query)
+          : { items: [], groups: [], next: undefined },
+      randomKey: (database, share) =>
+        this.#maySkipDue(scopeOf(keyIn(database, ""), undefined))
+          ? reader.randomKey(database, share)
+          : undefined,
     };
+  }
+
+  /** Stops the draft if the range has too many due keys. */
+  #maySkipDue(range: DueScope): boolean {
+    const limits = { foundMax: HANDLED_MAX + 1 };
+    if (findDue(this.#base, [range], this.#now, limits).due.length <= HANDLED_MAX) return true;
+    this.#await(range);
+    return false;
   }
 
   #dueKeysIn(range: DueScope): readonly KeyScope[] {

@@ -14,6 +14,7 @@ import {
   isWholeDatabase,
   lengthOf,
   pooledRangeOf,
+  rangeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import { PIECE_BYTES } from "../../1-store/pieces/piece-node.ts";
 import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
@@ -36,7 +37,14 @@ import { numbersOfWrite, recordBytes } from "../../1-store/records/version.ts";
 import { hasDeadlinePassed } from "../../3-execution/collections/due-search.ts";
 import { WORK } from "../../3-execution/limits/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
-import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
+import {
+  type ChangeNode,
+  findRank,
+  growthOf,
+  type Sums,
+  sumsIn,
+  type TextRange,
+} from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { CopiedRecord, DraftRecord, PiecedRecord } from "./draft-record.ts";
 import { LastKey } from "./last-key.ts";
@@ -51,6 +59,15 @@ const CHANGE_BYTES = 192;
 const RECORD_BYTES = 80;
 /** How often a key that was read is copied on its way through the log as a condition. */
 const SEEN_COPIES = 6;
+
+/** Up to this rank, a scan finds a record faster than a search by rank. */
+const SCANNED_MAX = 4;
+
+/** The number of records in the base store from `start` up to a change. */
+interface Counted {
+  readonly start: ByteString;
+  readonly count: number;
+}
 
 export class DraftStore implements LoadedStore {
   readonly revision: number;
@@ -76,6 +93,8 @@ export class DraftStore implements LoadedStore {
   readonly #now: ClusterTime;
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
+  /** A cache: searches by rank visit the same changes repeatedly, and an engine counts slowly. */
+  #counted: Map<ChangeNode, Counted> | undefined;
   #merged: MergedScan | undefined;
   readonly #lastKey: LastKey;
   #lastText: ByteString = "";
@@ -244,8 +263,36 @@ export class DraftStore implements LoadedStore {
     return this.#base.count(range) + growthOf(this.sumsIn(textRangeOf(range)));
   }
 
+  get isRanking(): boolean {
+    return this.#base.isRanking === true;
+  }
+
+  /** Behind the first few ranks, the expired records of the base store count, too. */
   nth(range: KeyRange, place: number): StoredRecord | undefined {
-    return nthByScan(this, range, place);
+    if (place <= SCANNED_MAX) return nthByScan(this, range, place);
+    this.meter.spend(WORK.rank);
+    const texts = textRangeOf(range);
+    const { added, hidden } = this.sumsIn(texts);
+    if (added + hidden === 0) return this.#base.nth(range, place);
+    const isReverse = range.reverse === true;
+    const rank = isReverse ? this.#base.count(range) + added - hidden - 1 - place : place;
+    if (rank < 0) return undefined;
+    const found = findRank(this.changesIn(texts), texts, rank, (change) =>
+      this.#storedBetween(texts.start, change),
+    );
+    if (typeof found !== "number") return found;
+    return this.#base.nth({ start: range.start, end: range.end }, found);
+  }
+
+  #storedBetween(start: ByteString, change: ChangeNode): number {
+    // An engine may reject an empty range.
+    if (change.key === start) return 0;
+    this.#counted ??= new Map();
+    const known = this.#counted.get(change);
+    if (known?.start === start) return known.count;
+    const count = this.#base.count({ start: rangeOf(start), end: rangeOf(change.key) });
+    this.#counted.set(change, { start, count });
+    return count;
   }
 
   /** A draft does not advance its revision for changes outside the records. */

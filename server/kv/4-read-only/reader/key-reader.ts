@@ -9,6 +9,7 @@ import type { Expiring } from "../../3-execution/expiry/deadlines.ts";
 import { viewOfQueue } from "../../3-execution/queues/limited-view.ts";
 import { KeyView } from "./key-view.ts";
 import { PausableReader } from "./pausable-reader.ts";
+import { drawKey } from "./random-key.ts";
 import type { KeyReader, PinnedReader } from "./reader.ts";
 import { readerOf } from "./revision-reader.ts";
 
@@ -33,6 +34,7 @@ export function keyReader(present: () => Present): KeyReader {
     },
     ...readerOf(merged),
     get: (key, part) => merged().get(passingRangeOf(key), part),
+    randomKey: (database, share) => drawKey(present(), merged(), database, share),
     countCollections: ({ start, end, revision, limit }) => {
       let count = 0;
       const { heads } = present().collections;

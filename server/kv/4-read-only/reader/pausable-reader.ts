@@ -35,6 +35,7 @@ import { boundsOfPart, resultOfPart } from "../../3-execution/formats/value-part
 import { findItem, type OpenCollection, readCollection } from "./collection-reads.ts";
 import { listPage } from "./list-page.ts";
 import { ITEM_BYTES, pagesOf, type ReadResult, type Room, type Steps, scanOf } from "./pages.ts";
+import { drawKey } from "./random-key.ts";
 import type { ListPage, ListQuery } from "./reader.ts";
 
 export interface PausableLimits {
@@ -103,6 +104,10 @@ export class PausableReader {
 
   list(query: ListQuery): ListPage {
     return listPage(this.#keys, query);
+  }
+
+  randomKey(database: number, share: number): ByteString | undefined {
+    return drawKey(this.#present(), this.#keys, database, share);
   }
 
   /** Reads one named element of an existing collection. Returns undefined for any other read. */
