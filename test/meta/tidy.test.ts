@@ -425,6 +425,13 @@ describe("the rules of style", () => {
     assert.equal(style("server/a.ts", "socket.setTimeout(0);"), "");
   });
 
+  test("a Redis command declares no generator within a function", () => {
+    const path = "server/api/resp/a.ts";
+    assert.match(style(path, "  return function* answer() {};"), /new prototype/u);
+    assert.match(style(path, "    *then(results) {},"), /new prototype/u);
+    assert.equal(style(path, "export function* answer() {}", "  *method() {}"), "");
+  });
+
   test("sloppy things are named: any, a sort without an order, unfinished work", () => {
     const mark = ["TO", "DO"].join("");
     assert.match(style("server/a.ts", "const a: any = 1;"), /`any`/u);

@@ -58,6 +58,11 @@ const BANS: readonly Ban[] = [
     appliesTo: (path) => isProduction(path) && ["server", "storage"].includes(topFolder(path)),
   },
   {
+    pattern: /^ .*\bfunction\*|^ {4,}\*\w+\(/gmu,
+    message: "V8 gives such a generator a new prototype for each command: move it to the top level",
+    appliesTo: (path) => isProduction(path) && path.startsWith("server/api/resp/"),
+  },
+  {
     pattern: /(?<![.\w$#])console\s*\./gu,
     message: "only the logger and the command lines speak",
     appliesTo: (path) =>

@@ -87,17 +87,21 @@ export function findPlaces([key = "", item = "", ...words]: readonly ByteString[
     kind: "derived",
     needs: [],
     reads: [{ kind: "elements", of: "list", key, pick: ALL, shows: "count" }],
-    *then([list], _revision, read): Steps<Derivation> {
+    then: ([list], _revision, read) => {
       const length = list?.kind === "elements" ? list.length : 0;
-      const places = yield* placesOf(key, item, length, options, read);
-      return (reply) => {
-        if (options.count !== undefined) reply.list(places.length);
-        else if (places.length === 0) reply.none();
-        return eachOf(places, (place) => {
-          reply.integer(place);
-          return PLACE_BYTES;
-        });
-      };
+      return answering(placesOf(key, item, length, options, read), options);
     },
+  };
+}
+
+function* answering(search: Steps<readonly number[]>, { count }: Options): Steps<Derivation> {
+  const places = yield* search;
+  return (reply) => {
+    if (count !== undefined) reply.list(places.length);
+    else if (places.length === 0) reply.none();
+    return eachOf(places, (place) => {
+      reply.integer(place);
+      return PLACE_BYTES;
+    });
   };
 }

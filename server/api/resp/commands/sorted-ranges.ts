@@ -1,7 +1,7 @@
 /** ZRANGE and the other commands for a part of a sorted set. */
 
-import type { ByteString } from "../../../kv/index.ts";
-import { type Action, TOO_MUCH_TO_READ } from "../action.ts";
+import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
+import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import { collect } from "../execution/steps.ts";
 import type { Commands } from "./command.ts";
 import { store, toStore } from "./derived.ts";
@@ -30,13 +30,20 @@ function storeRange([to = "", key = "", ...words]: readonly ByteString[]): Actio
     kind: "derived",
     needs: toStore(to),
     reads: [{ kind: "elements", of, key, pick, shows: "all" }],
-    *then([found], revision) {
-      if (found?.kind !== "elements" || found.isMore) {
-        return (reply) => reply.error(TOO_MUCH_TO_READ);
-      }
-      return store({ of, to, elements: yield* collect(found), keys: [key], revision });
-    },
+    then: ([found], revision) => storing(found, key, to, revision),
   };
+}
+
+function* storing(
+  found: ReadResult | undefined,
+  key: ByteString,
+  to: ByteString,
+  revision: number,
+): Steps<Derivation> {
+  if (found?.kind !== "elements" || found.isMore) {
+    return (reply) => reply.error(TOO_MUCH_TO_READ);
+  }
+  return store({ of, to, elements: yield* collect(found), keys: [key], revision });
 }
 
 function count(order: Order) {

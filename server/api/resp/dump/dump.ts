@@ -12,6 +12,7 @@ import {
   groupIn,
   idBehind,
   type Operation,
+  type ReadResult,
   rangeOf,
   type Steps,
   type StreamPart,
@@ -59,22 +60,29 @@ export function dump([key = ""]: readonly ByteString[], { node }: Session): Acti
     kind: "derived",
     needs: [],
     reads: [{ kind: "describe", key }],
-    *then([described], _revision, readMore): Steps<Derivation> {
-      const record = described?.kind === "described" ? described.record : undefined;
-      if (record === undefined) return (reply) => reply.none();
-      const kind = record.collection?.kind ?? "string";
-      if (kind === "stream" && (yield* hasLanes(key, readMore)))
-        return (reply) => reply.error(HAS_LANES);
-      const { wallTimeMs, clusterTime } = node.clocks;
-      const value = new ValueWriter(key, readMore, Math.round(wallTimeMs - clusterTime));
-      let type: PlainType = kind;
-      if (kind === "string") yield* value.string();
-      else if (kind === "hash") type = yield* value.hash(node.clockOffset.between(node.clocks));
-      else yield* kind === "stream" ? value.stream() : value.elements(kind);
-      const payload = yield* payloadOf(type, value.chunks, value.versionMin);
-      return (reply) => reply.bulk(payload);
-    },
+    then: ([described], _revision, readMore) => dumping(key, described, node, readMore),
   };
+}
+
+function* dumping(
+  key: ByteString,
+  described: ReadResult | undefined,
+  node: Session["node"],
+  readMore: ReadMore,
+): Steps<Derivation> {
+  const record = described?.kind === "described" ? described.record : undefined;
+  if (record === undefined) return (reply) => reply.none();
+  const kind = record.collection?.kind ?? "string";
+  if (kind === "stream" && (yield* hasLanes(key, readMore)))
+    return (reply) => reply.error(HAS_LANES);
+  const { wallTimeMs, clusterTime } = node.clocks;
+  const value = new ValueWriter(key, readMore, Math.round(wallTimeMs - clusterTime));
+  let type: PlainType = kind;
+  if (kind === "string") yield* value.string();
+  else if (kind === "hash") type = yield* value.hash(node.clockOffset.between(node.clocks));
+  else yield* kind === "stream" ? value.stream() : value.elements(kind);
+  const payload = yield* payloadOf(type, value.chunks, value.versionMin);
+  return (reply) => reply.bulk(payload);
 }
 
 /** The format of Redis has no place for the limits of a queue. */

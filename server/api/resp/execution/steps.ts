@@ -38,6 +38,11 @@ export function* stepsOf<Result extends object>(work: Result | Steps<Result>): S
   return isSteps(work) ? yield* work : work;
 }
 
+/** Gives the result of the steps to `take`. */
+export function* passing<Result>(steps: Steps<Result>, take: (result: Result) => void): Steps {
+  take(yield* steps);
+}
+
 function isSteps<Result extends object>(work: Result | Steps<Result>): work is Steps<Result> {
   return "next" in work;
 }

@@ -6,7 +6,7 @@ import type { Commands } from "../commands/command.ts";
 import { storedKeyFrom } from "../commands/description.ts";
 import { ask, named } from "../commands/elements.ts";
 import { addMembers } from "../commands/sorted-sets.ts";
-import { collect, eachItem, sizeOf } from "../execution/steps.ts";
+import { collect, eachItem, type Items, sizeOf } from "../execution/steps.ts";
 import type { Reply } from "../wire/reply.ts";
 import { distanceOf, geohashOf, type Position, positionOf, scoreOf } from "./geohash.ts";
 import { search, searchAndStore, searchRadius } from "./search.ts";
@@ -40,11 +40,13 @@ function distance([key = "", ...words]: readonly ByteString[]): Action {
   const unit = unitFrom(words[2] ?? "m");
   if (typeof unit !== "number") return unit;
   const pick = named(words.slice(0, 2));
-  return ask({ of: "sorted-set", key, pick }, function* answer(found, reply): Steps {
-    const [from, to] = (yield* collect(found)).map(({ score }) => positionOf(score));
-    if (from === undefined || to === undefined) reply.none();
-    else answerDistance(distanceOf(from, to) / unit, reply);
-  });
+  return ask({ of: "sorted-set", key, pick }, (found, reply) => answerBetween(found, unit, reply));
+}
+
+function* answerBetween(found: Items, unit: number, reply: Reply): Steps {
+  const [from, to] = (yield* collect(found)).map(({ score }) => positionOf(score));
+  if (from === undefined || to === undefined) reply.none();
+  else answerDistance(distanceOf(from, to) / unit, reply);
 }
 
 const reading = { group: "geo", keys: [1, 1, 1], flags: ["readonly"] } as const;

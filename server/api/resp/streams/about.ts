@@ -19,6 +19,7 @@ import {
   type Derivation,
   fail,
   NOT_AN_INTEGER,
+  type ReadMore,
   unknownPart,
   wrongPart,
 } from "../action.ts";
@@ -66,14 +67,19 @@ function list<Item>(
   items: readonly Item[],
   answer: (item: Item, reply: Reply) => Rest,
 ): Pair {
-  function* answerAll(reply: Reply): Steps {
-    reply.list(items.length);
-    for (const item of items) {
-      yield* answer(item, reply) ?? [];
-      yield 0;
-    }
+  return [name, (reply) => answerAll(items, answer, reply)];
+}
+
+function* answerAll<Item>(
+  items: readonly Item[],
+  answer: (item: Item, reply: Reply) => Rest,
+  reply: Reply,
+): Steps {
+  reply.list(items.length);
+  for (const item of items) {
+    yield* answer(item, reply) ?? [];
+    yield 0;
   }
-  return [name, answerAll];
 }
 
 const NO_SUCH_KEY = { "no-such-key": errorOf("ERR no such key") };
@@ -136,34 +142,48 @@ function aboutStream(
 
 /** `limit` applies to the entries, and to each list of pending ones. */
 function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
-  const oldest = endOf(key, false);
   return {
     kind: "derived",
     needs: [],
     reads: [stateOf(key)],
-    *then([state], _revision, read): Steps<Derivation> {
-      if (firstOf(state) === undefined) return NO_SUCH_KEY["no-such-key"];
-      const entries = yield* read({ ...oldest, pick: { ...oldest.pick, last: limit - 1 } });
-      const stream = streamIn(state, entries);
-      if (stream === undefined) return NO_SUCH_KEY["no-such-key"];
-      function* parts(part: StreamPart<ByteString>): Steps<readonly Element[]> {
-        return yield* collect(itemsOf(yield* read(reads(key, part))));
-      }
-      const offsetMs = node.clockOffset.between(node.clocks);
-      const isLegacy = node.hasLegacyXinfo();
-      const groups: (readonly Pair[])[] = [];
-      for (const group of yield* parts({ part: "groups" })) {
-        groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs, isLegacy }));
-      }
-      const first = yield* collect(itemsOf(entries));
-      const pairs: readonly Pair[] = [
-        ...summaryOf(stream),
-        list("entries", first, answerEntry),
-        list("groups", groups, answerPairs),
-      ];
-      return (reply) => answerPairs(pairs, reply);
-    },
+    then: ([state], _revision, read) => describingAll(key, limit, node, state, read),
   };
+}
+
+function* describingAll(
+  key: ByteString,
+  limit: number,
+  node: Session["node"],
+  state: ReadResult | undefined,
+  read: ReadMore,
+): Steps<Derivation> {
+  const oldest = endOf(key, false);
+  if (firstOf(state) === undefined) return NO_SUCH_KEY["no-such-key"];
+  const entries = yield* read({ ...oldest, pick: { ...oldest.pick, last: limit - 1 } });
+  const stream = streamIn(state, entries);
+  if (stream === undefined) return NO_SUCH_KEY["no-such-key"];
+  const parts: Whole["parts"] = (part) => partOf(key, part, read);
+  const offsetMs = node.clockOffset.between(node.clocks);
+  const isLegacy = node.hasLegacyXinfo();
+  const groups: (readonly Pair[])[] = [];
+  for (const group of yield* parts({ part: "groups" })) {
+    groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs, isLegacy }));
+  }
+  const first = yield* collect(itemsOf(entries));
+  const pairs: readonly Pair[] = [
+    ...summaryOf(stream),
+    list("entries", first, answerEntry),
+    list("groups", groups, answerPairs),
+  ];
+  return (reply) => answerPairs(pairs, reply);
+}
+
+function* partOf(
+  key: ByteString,
+  part: StreamPart<ByteString>,
+  read: ReadMore,
+): Steps<readonly Element[]> {
+  return yield* collect(itemsOf(yield* read(reads(key, part))));
 }
 
 interface Whole {
@@ -175,25 +195,9 @@ interface Whole {
   readonly isLegacy: boolean;
 }
 
-function* wholeGroup(
-  { name, value }: Element,
-  { stream, parts, limit, offsetMs, isLegacy }: Whole,
-): Steps<readonly Pair[]> {
-  const all = { first: ZERO_ID, last: LAST_ID, reverse: false, until: Number.MAX_SAFE_INTEGER };
-  function* pending(consumer: ByteString | undefined): Steps<Pair> {
-    return list(
-      "pending",
-      yield* parts({ part: "pending", group: name, consumer, limit, ...all }),
-      (one, reply) => {
-        const delivery = deliveryIn(rangeOf(one.value));
-        reply.list(consumer === undefined ? 4 : 3);
-        bulkId(one.name, reply);
-        if (consumer === undefined) reply.bulk(one.value.slice(DELIVERY_BYTES));
-        reply.integer(delivery.time + offsetMs);
-        reply.integer(delivery.count);
-      },
-    );
-  }
+function* wholeGroup({ name, value }: Element, whole: Whole): Steps<readonly Pair[]> {
+  const { stream, parts, offsetMs, isLegacy } = whole;
+
   const consumers: (readonly Pair[])[] = [];
   for (const one of yield* parts({ part: "consumers", group: name })) {
     const consumer = consumerIn(rangeOf(one.value));
@@ -202,7 +206,7 @@ function* wholeGroup(
       ["name", (to) => to.bulk(one.name)],
       count("seen-time", consumer.seen + offsetMs),
       count("pel-count", consumer.pending),
-      yield* pending(one.name),
+      yield* pendingOf(name, one.name, whole),
       // Redis has this field in the middle, where it would move fields that programs read by place.
       ...(isLegacy ? [] : [count("active-time", activeMs)]),
     ]);
@@ -214,9 +218,29 @@ function* wholeGroup(
     count("entries-read", group.read),
     count("lag", lagOf(stream, group)),
     count("pel-count", group.pending),
-    yield* pending(undefined),
+    yield* pendingOf(name, undefined, whole),
     list("consumers", consumers, answerPairs),
   ];
+}
+
+function* pendingOf(
+  name: ByteString,
+  consumer: ByteString | undefined,
+  { parts, limit, offsetMs }: Whole,
+): Steps<Pair> {
+  const all = { first: ZERO_ID, last: LAST_ID, reverse: false, until: Number.MAX_SAFE_INTEGER };
+  return list(
+    "pending",
+    yield* parts({ part: "pending", group: name, consumer, limit, ...all }),
+    (one, reply) => {
+      const delivery = deliveryIn(rangeOf(one.value));
+      reply.list(consumer === undefined ? 4 : 3);
+      bulkId(one.name, reply);
+      if (consumer === undefined) reply.bulk(one.value.slice(DELIVERY_BYTES));
+      reply.integer(delivery.time + offsetMs);
+      reply.integer(delivery.count);
+    },
+  );
 }
 
 function aboutEnds(key: ByteString): Action {
@@ -242,26 +266,28 @@ function aboutGroups(key: ByteString): Action {
     kind: "ask",
     operations: [reads(key, { part: "groups" }), stateOf(key), endOf(key, false)],
     refusals: NO_SUCH_KEY,
-    answer: ofAll(function* answer([groups, found, oldest], reply): Steps {
-      const stream = streamIn(found, oldest);
-      if (stream === undefined) return;
-      const items = yield* collect(itemsOf(groups));
-      reply.list(items.length);
-      for (const { name, value } of items) {
-        const group = groupIn(rangeOf(value));
-        const pairs: readonly Pair[] = [
-          ["name", (to) => to.bulk(name)],
-          count("consumers", group.consumers),
-          count("pending", group.pending),
-          id("last-delivered-id", group.last),
-          count("entries-read", group.read),
-          count("lag", lagOf(stream, group)),
-        ];
-        yield* answerPairs(pairs, reply);
-        yield 0;
-      }
-    }),
+    answer: ofAll(answerGroups),
   };
+}
+
+function* answerGroups([groups, found, oldest]: readonly ReadResult[], reply: Reply): Steps {
+  const stream = streamIn(found, oldest);
+  if (stream === undefined) return;
+  const items = yield* collect(itemsOf(groups));
+  reply.list(items.length);
+  for (const { name, value } of items) {
+    const group = groupIn(rangeOf(value));
+    const pairs: readonly Pair[] = [
+      ["name", (to) => to.bulk(name)],
+      count("consumers", group.consumers),
+      count("pending", group.pending),
+      id("last-delivered-id", group.last),
+      count("entries-read", group.read),
+      count("lag", lagOf(stream, group)),
+    ];
+    yield* answerPairs(pairs, reply);
+    yield 0;
+  }
 }
 
 function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): Action {
@@ -270,25 +296,31 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
     kind: "ask",
     operations: [{ kind: "read-stream", key, part: { part: "consumers", group } }],
     refusals: { ...NO_SUCH_KEY, "no-such-group": errorOf(error) },
-    answer: ofAll(function* answer([found], reply): Steps {
-      const items = yield* collect(itemsOf(found));
-      const isLegacy = node.hasLegacyXinfo();
-      const { clusterTime } = node.clocks;
-      const since = (time: number): number => Math.max(0, clusterTime - time);
-      reply.list(items.length);
-      for (const { name, value } of items) {
-        const { pending, seen, active } = consumerIn(rangeOf(value));
-        const pairs: readonly Pair[] = [
-          ["name", (to) => to.bulk(name)],
-          count("pending", pending),
-          count("idle", since(seen)),
-          ...(isLegacy ? [] : [count("inactive", active === undefined ? NEVER : since(active))]),
-        ];
-        yield* answerPairs(pairs, reply);
-        yield 0;
-      }
-    }),
+    answer: ofAll(([found], reply) => answerConsumers(found, node, reply)),
   };
+}
+
+function* answerConsumers(
+  found: ReadResult | undefined,
+  node: Session["node"],
+  reply: Reply,
+): Steps {
+  const items = yield* collect(itemsOf(found));
+  const isLegacy = node.hasLegacyXinfo();
+  const { clusterTime } = node.clocks;
+  const since = (time: number): number => Math.max(0, clusterTime - time);
+  reply.list(items.length);
+  for (const { name, value } of items) {
+    const { pending, seen, active } = consumerIn(rangeOf(value));
+    const pairs: readonly Pair[] = [
+      ["name", (to) => to.bulk(name)],
+      count("pending", pending),
+      count("idle", since(seen)),
+      ...(isLegacy ? [] : [count("inactive", active === undefined ? NEVER : since(active))]),
+    ];
+    yield* answerPairs(pairs, reply);
+    yield 0;
+  }
 }
 
 function about([what = "", key = "", ...words]: readonly ByteString[], session: Session): Action {

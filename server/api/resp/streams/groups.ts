@@ -175,19 +175,24 @@ function summarize(key: ByteString, own: ByteString): Action {
       reads(key, { part: "consumers", group: own }),
     ],
     refusals: neitherOf(key, own),
-    answer: ofAll(function* answer([found, first, last, consumers], reply): Steps {
-      const state = firstOf(found);
-      const count = state === undefined ? 0 : groupIn(rangeOf(state.value)).pending;
-      reply.list(4);
-      reply.integer(count);
-      for (const end of [firstOf(first), firstOf(last)]) {
-        if (end === undefined) reply.none();
-        else bulkId(end.name, reply);
-      }
-      if (count === 0) reply.noList();
-      else answerOwners(yield* collect(itemsOf(consumers)), reply);
-    }),
+    answer: ofAll(answerSummary),
   };
+}
+
+function* answerSummary(
+  [found, first, last, consumers]: readonly ReadResult[],
+  reply: Reply,
+): Steps {
+  const state = firstOf(found);
+  const count = state === undefined ? 0 : groupIn(rangeOf(state.value)).pending;
+  reply.list(4);
+  reply.integer(count);
+  for (const end of [firstOf(first), firstOf(last)]) {
+    if (end === undefined) reply.none();
+    else bulkId(end.name, reply);
+  }
+  if (count === 0) reply.noList();
+  else answerOwners(yield* collect(itemsOf(consumers)), reply);
 }
 
 function answerOwners(consumers: readonly Element[], reply: Reply): void {
@@ -231,22 +236,24 @@ function listPending(
     kind: "ask",
     operations: [reads(key, part)],
     refusals: neitherOf(key, own),
-    answer: ofAll(function* answer([found], reply): Steps {
-      // How many have been idle for so long is only known at the end.
-      const entries = yield* collect(itemsOf(found));
-      const answeredAt = node.clocks.clusterTime;
-      reply.list(entries.length);
-      yield* eachOf(entries, ({ name, value }) => {
-        const delivery = deliveryIn(rangeOf(value));
-        reply.list(4);
-        bulkId(name, reply);
-        reply.bulk(value.slice(DELIVERY_BYTES));
-        reply.integer(Math.max(0, answeredAt - delivery.time));
-        reply.integer(delivery.count);
-        return value.length;
-      });
-    }),
+    answer: ofAll(([found], reply) => answerPending(found, node, reply)),
   };
+}
+
+function* answerPending(found: ReadResult | undefined, node: Session["node"], reply: Reply): Steps {
+  // How many have been idle for so long is only known at the end.
+  const entries = yield* collect(itemsOf(found));
+  const answeredAt = node.clocks.clusterTime;
+  reply.list(entries.length);
+  yield* eachOf(entries, ({ name, value }) => {
+    const delivery = deliveryIn(rangeOf(value));
+    reply.list(4);
+    bulkId(name, reply);
+    reply.bulk(value.slice(DELIVERY_BYTES));
+    reply.integer(Math.max(0, answeredAt - delivery.time));
+    reply.integer(delivery.count);
+    return value.length;
+  });
 }
 
 export const GROUP_COMMANDS: Commands = {
