@@ -159,7 +159,7 @@ function upgradeText({ waitsFor }: WaitingUpgrade): string {
 export function tableOf(rows: readonly (readonly (string | number)[])[]): string {
   const cells = rows.map((row) => row.map((cell) => shown(String(cell))));
   const widths = (cells[0] ?? []).map((_, column) =>
-    Math.max(...cells.map((row) => width(row[column]))),
+    cells.reduce((most, row) => Math.max(most, width(row[column])), 0),
   );
   const lines = cells.map((row) => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join("  "));
   return lines.map((line) => `${line.trimEnd()}\n`).join("");

@@ -4,7 +4,7 @@ export interface OptionSpelling {
   readonly type: "string" | "boolean";
   readonly short?: string;
   readonly multiple?: true;
-  /** The placeholder for its value in a help text. */
+  /** The placeholder for its value in a help text. An optional value is an argument. */
   readonly value?: string;
   /** All allowed values. */
   readonly choices?: readonly string[];
@@ -66,6 +66,12 @@ export const OPTIONS = {
   empty: { type: "boolean" },
   schedules: { type: "boolean" },
   unschedule: { type: "string", value: "NAME" },
+  limits: { type: "boolean", value: "[JSON]" },
+  pause: { type: "boolean", value: "[TIME]" },
+  resume: { type: "boolean" },
+  cancel: { type: "boolean" },
+  groups: { type: "boolean" },
+  group: { type: "string", value: "NAME" },
   id: { type: "string", multiple: true, value: "ID" },
   jobs: { type: "string", value: "STATE", choices: ["waiting", "delayed", "claimed", "dead"] },
   "dead-letter": { type: "string", value: "NAME" },

@@ -1,17 +1,35 @@
-/** The command that lists queues, and shows and changes their jobs and schedules. */
+/** The command that lists, limits and pauses queues, and shows and changes their jobs and schedules. */
 import type { ListedJob } from "../calls/jobs.ts";
 import type { Queue } from "../calls/queue.ts";
 import type { ListedSchedule } from "../calls/schedules/schedule-types.ts";
-import { JOB_STATES, type JobState } from "../contract.ts";
+import { JOB_STATES, type JobState, type ListedGroup } from "../contract/queue-contract.ts";
 import { toBase64 } from "../encoding/request-json.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
-import { type Context, EXIT } from "./context.ts";
+import { type Context, checkedJson, EXIT } from "./context.ts";
+import { storedMs } from "./durations.ts";
 import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
 import { shownJson } from "./text.ts";
 
-const ACTIONS = ["jobs", "redrive", "promote", "empty", "schedules", "unschedule"] as const;
-const OF_ONE_QUEUE = [...ACTIONS, "id", "limit", "dead-letter"] as const;
+const OF_GROUPS = ["limits", "pause", "resume", "cancel"] as const;
+const ACTIONS = [
+  "jobs",
+  "redrive",
+  "promote",
+  "empty",
+  "schedules",
+  "unschedule",
+  "groups",
+  ...OF_GROUPS,
+] as const;
+/** The actions that take each option. */
+const TAKERS = [
+  ["id", ["redrive", "promote", "cancel"]],
+  ["limit", ["jobs", "groups"]],
+  ["group", OF_GROUPS],
+] as const;
+const OF_ONE_QUEUE = [...ACTIONS, "id", "limit", "group", "dead-letter"] as const;
+const LIKE_LIMITS = `; limits are like '{"concurrency":5,"rate":20,"per":"1s"}'`;
 const TIME_HEADS: Readonly<Record<JobState, readonly string[]>> = {
   waiting: [],
   delayed: ["DUE IN"],
@@ -21,39 +39,54 @@ const TIME_HEADS: Readonly<Record<JobState, readonly string[]>> = {
 
 export async function queue(
   context: Context,
-  [name]: readonly string[],
+  [name, argument]: readonly string[],
   values: Values,
 ): Promise<number> {
   const misplaced = OF_ONE_QUEUE.find((option) => values[option] !== undefined);
   if (name === undefined && misplaced !== undefined)
     throw new UsageError(`--${misplaced} needs the name of a queue`);
-  if (values.id !== undefined && !values.redrive && !values.promote)
-    throw new UsageError("--id needs --redrive or --promote");
-  if (values.promote && values.id === undefined) throw new UsageError("--promote needs --id");
-  if (values.empty && values["dead-letter"] !== undefined)
-    throw new UsageError("to delete dead letters, give their queue as KEY, without --dead-letter");
-  if (values.limit !== undefined && !values.jobs) throw new UsageError("--limit needs --jobs");
-  const [action, other] = ACTIONS.filter((option) => (values[option] ?? false) !== false);
-  if (other !== undefined) throw new UsageError(`give either --${action} or --${other}`);
-  const text = await (name === undefined ? allQueues(context) : oneQueue(context, name, values));
+  checkOptions(argument, values);
+  const text = await (name === undefined
+    ? allQueues(context)
+    : oneQueue(context, name, argument, values));
   await write(context.io.stdout, text);
   return EXIT.ok;
+}
+
+function checkOptions(argument: string | undefined, values: Values): void {
+  const [action, other] = ACTIONS.filter((option) => values[option] !== undefined);
+  if (other !== undefined) throw new UsageError(`give either --${action} or --${other}`);
+  for (const [option, takers] of TAKERS) {
+    if (values[option] !== undefined && !takers.some((taker) => taker === action))
+      throw new UsageError(`--${option} needs --${takers.join(" or --")}`);
+  }
+  if (argument !== undefined && !values.limits && !values.pause)
+    throw new UsageError("too many arguments: only --limits and --pause take a second one");
+  if (values.promote && values.id === undefined) throw new UsageError("--promote needs --id");
+  if (values.cancel && (values.id === undefined) === (values.group === undefined))
+    throw new UsageError("--cancel needs either --id or --group; --empty deletes all jobs");
+  if (values.empty && values["dead-letter"] !== undefined)
+    throw new UsageError("to delete dead letters, give their queue as KEY, without --dead-letter");
 }
 
 async function allQueues({ client, isJson, signal }: Context): Promise<string> {
   const queues = await client.queues("", { signal });
   if (isJson) return linesOf(queues.map((one) => jsonLine({ ...one, ...jsonKey(one.key) })));
+  const isLimited = queues.some((one) => one.paused ?? one.limitedBy);
   const rows = queues.map((one) => [
     typeof one.key === "string" ? one.key : `base64:${toBase64(one.key)}`,
     ...JOB_STATES.map((state) => one[state]),
     one.waiting > 0 ? `${Math.floor(one.oldestMs / 1_000)}s` : "-",
+    ...(isLimited ? [reasonText(one)] : []),
   ]);
-  return tableOf([["QUEUE", "WAITING", "DELAYED", "CLAIMED", "DEAD", "LONGEST WAIT"], ...rows]);
+  const heads = ["QUEUE", "WAITING", "DELAYED", "CLAIMED", "DEAD", "LONGEST WAIT"];
+  return tableOf([isLimited ? [...heads, "LIMITED BY"] : heads, ...rows]);
 }
 
 async function oneQueue(
   { client, isJson, signal }: Context,
   name: string,
+  argument: string | undefined,
   values: Values,
 ): Promise<string> {
   const jobs = client.queue(name, { deadLetter: values["dead-letter"] });
@@ -63,6 +96,20 @@ async function oneQueue(
     return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state);
   }
   if (values.schedules) return schedulesText(await jobs.schedules({ signal }), isJson);
+  const options = { group: values.group, signal };
+  if (values.groups) {
+    const limit = wholeNumber("limit", values.limit);
+    return groupsText(await jobs.groups({ limit, signal }), isJson);
+  }
+  if (values.limits && argument === undefined)
+    return linesOf([jsonLine(await jobs.limits(options))]);
+  if (values.limits || values.pause || values.resume) {
+    if (argument !== undefined && values.limits)
+      await jobs.setLimits(JSON.parse(checkedJson(argument, LIKE_LIMITS)), options);
+    else if (values.pause) await jobs.pause({ ...options, forMs: storedMs("pause", argument) });
+    else await jobs.resume(options);
+    return "";
+  }
   const figures = await changeOrCount(jobs, values, signal);
   const pairs = Object.entries(figures).map((pair) => pair.join("\t"));
   return linesOf(isJson ? [jsonLine(figures)] : pairs);
@@ -73,14 +120,42 @@ async function changeOrCount(
   values: Values,
   signal: Context["signal"],
 ): Promise<object> {
+  const { id: ids = [], group } = values;
+  if (values.cancel)
+    return {
+      cancelled: await jobs.cancel(group === undefined ? { ids, signal } : { group, signal }),
+    };
   if (values.redrive) return { moved: await jobs.redrive({ ids: values.id, signal }) };
   if (values.empty) return { deleted: await jobs.empty({ signal }) };
   if (values.unschedule !== undefined)
     return { ended: Number(await jobs.unschedule(values.unschedule, { signal })) };
   if (!values.promote) return jobs.counts({ signal });
   let promoted = 0;
-  for (const id of values.id ?? []) if (await jobs.promote(id, { signal })) promoted += 1;
+  for (const id of ids) if (await jobs.promote(id, { signal })) promoted += 1;
   return { promoted };
+}
+
+function groupsText(groups: readonly ListedGroup[], isJson: boolean): string {
+  if (isJson) return linesOf(groups.map((one) => jsonLine(one)));
+  const rows = groups.map((one) => [
+    one.group || "(none)",
+    one.waiting,
+    one.delayed,
+    one.claimed,
+    reasonText(one),
+    one.limits === undefined ? "-" : JSON.stringify(one.limits),
+  ]);
+  return tableOf([["GROUP", "WAITING", "DELAYED", "CLAIMED", "LIMITED BY", "OWN LIMITS"], ...rows]);
+}
+
+/** A pause also shows while no job waits. */
+function reasonText({
+  limitedBy,
+  paused,
+  resumesInMs,
+}: Pick<ListedGroup, "limitedBy" | "paused" | "resumesInMs">): string {
+  if (!paused) return limitedBy ?? "-";
+  return resumesInMs === undefined ? "pause" : `pause, ${timeText(resumesInMs)} left`;
 }
 
 function schedulesText(schedules: readonly ListedSchedule[], isJson: boolean): string {
@@ -99,14 +174,16 @@ function jsonJob({ value, ...job }: ListedJob<unknown>): string {
 
 function jobsTable(jobs: readonly ListedJob<unknown>[], state: JobState): string {
   const timeHeads = TIME_HEADS[state];
-  const rows = jobs.map(({ id, deliveries, dueInMs, expiresInMs, failure, value }) => [
+  const groupHeads = jobs.some(({ group }) => group !== undefined) ? ["GROUP"] : [];
+  const rows = jobs.map(({ id, group = "-", deliveries, dueInMs, expiresInMs, failure, value }) => [
     id,
+    ...groupHeads.map(() => group),
     state === "dead" ? (failure?.deliveries ?? "-") : deliveries,
     ...timeHeads.map(() => timeText(dueInMs ?? expiresInMs)),
     failure?.error || "-",
     valueText(value),
   ]);
-  return tableOf([["ID", "DELIVERIES", ...timeHeads, "ERROR", "VALUE"], ...rows]);
+  return tableOf([["ID", ...groupHeads, "DELIVERIES", ...timeHeads, "ERROR", "VALUE"], ...rows]);
 }
 
 /** Such as `1h59m30s`. */

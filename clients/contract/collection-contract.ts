@@ -12,6 +12,7 @@ import {
   signed,
   text,
   whole,
+  yes,
 } from "./schema.ts";
 
 export const COLLECTION_TYPES = ["hash", "list", "set", "sorted-set", "stream"] as const;
@@ -104,6 +105,30 @@ export const pendingSchema = object({
   deliveries: whole,
 });
 
+const jobLimitFields = {
+  concurrency: optional(whole),
+  rate: optional(whole),
+  perMs: optional(whole),
+  ordered: optional(flag),
+} as const;
+
+const queueSettingFields = {
+  group: optional(text),
+  ...jobLimitFields,
+  eachGroup: optional(object(jobLimitFields)),
+  paused: optional(yes),
+  resumesInMs: optional(whole),
+} as const;
+/** The limits and the pause of a queue, or of one `group` of its jobs. */
+export interface QueueSetting extends Infer<typeof queueSettingFields> {}
+const queueSettingSchema: Schema<QueueSetting> = object(queueSettingFields);
+
+/** Only exports and changes have these parts of a queue. */
+const queueFields = {
+  limits: optional(listOf(queueSettingSchema)),
+  grouped: optional(yes),
+} as const;
+
 /** What a stream has besides its entries. */
 const streamFields = {
   stream: optional(streamStateSchema),
@@ -129,6 +154,7 @@ const changeFields = {
   add: elements,
   maxLength: optional(whole),
   ...streamFields,
+  ...queueFields,
 } as const;
 /** The body of `POST /v1/collections/{key}`. Its parts are executed in this order. */
 export interface JsonChange extends Infer<typeof changeFields> {}
@@ -148,6 +174,7 @@ export const pieceSchema = object({
   type: collectionType,
   elements,
   ...streamFields,
+  ...queueFields,
   piece: optional(whole),
   more: optional(flag),
 });

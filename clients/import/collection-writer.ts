@@ -92,7 +92,7 @@ export class CollectionWriter {
       ...changesOf(piece),
     ];
     const [only] = changes;
-    if (isFirst && more !== true && only !== undefined && changes.length === 1) {
+    if (isFirst && more !== true && only !== undefined && changes.length === 1 && !only.grouped) {
       const isWritten = await this.#change(key, only, { ttlMs, ifAbsent: true });
       if (isWritten || !this.#mayExist) return isWritten;
     }
@@ -136,7 +136,14 @@ export class CollectionWriter {
     change: ElementChange,
     options: ChangeOptions & AnyCondition,
   ): Promise<boolean> {
-    return (await this.#ports.changeElements(key, change, { ...this.#options, ...options })).ok;
+    for (;;) {
+      const answer = await this.#ports.changeElements(key, change, {
+        ...this.#options,
+        ...options,
+      });
+      // Each call sorts only some jobs into their groups.
+      if (!answer.ok || change.grouped !== true || answer.changed === 0) return answer.ok;
+    }
   }
 }
 
@@ -180,6 +187,8 @@ function changesOf({
   groups = [],
   consumers = [],
   pending = [],
+  limits = [],
+  grouped,
 }: CollectionPiece): readonly ElementChange[] {
   return [
     ...divided<CollectionPiece["elements"][number]>(elements).map((add) => ({ type, add })),
@@ -191,6 +200,8 @@ function changesOf({
       divided(consumers).map((some) => ({ type, consumers: some })),
       divided(pending).map((some) => ({ type, pending: some })),
     ),
+    ...divided(limits).map((some) => ({ type, limits: some })),
+    ...(grouped ? [{ type, grouped }] : []),
   ];
 }
 

@@ -32,7 +32,7 @@ function among(names: string): (field: string) => boolean {
 
 const isOfEveryKey = among("key keyEncoding type database ttl ttlMs expiresAt piece more");
 const isOfValue = among("value text");
-const isOfCollection = among("elements stream groups consumers pending");
+const isOfCollection = among("elements stream groups consumers pending limits grouped");
 const isOfExport = among("revision createRevision version time principal bytes length");
 const isOfConsulHttp = among("Key Value CreateIndex ModifyIndex LockIndex");
 const isOfRedisDump = among("db key ttl type value size");

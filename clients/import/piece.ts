@@ -10,7 +10,8 @@ import { InvalidArgumentError } from "../errors.ts";
 /**
  * A hash, a list, a set, a sorted set or a stream, or a piece of one. A piece can have any size:
  * the writer divides it. The pieces of a key follow each other, and each needs only those before
- * it: the entries of a stream in order, its `stream`, `groups`, `consumers`, and `pending`.
+ * it: the entries of a stream in order, its `stream`, `groups`, `consumers` and `pending`, and the
+ * `limits` and `grouped` of a queue.
  */
 export type CollectionPiece = Contents & {
   readonly key: Key;
@@ -31,7 +32,7 @@ export function contentsIn(line: unknown): Contents & Pick<CollectionPiece, "mor
     if (!(error instanceof TypeError)) throw error;
     throw new InvalidArgumentError(error.message.replace("value.", ""));
   }
-  const { type, elements = [], stream, groups, consumers, pending, more } = piece;
+  const { type, elements = [], stream, groups, consumers, pending, limits, grouped, more } = piece;
   const fields: readonly string[] = ELEMENT_FIELDS[type];
   const allowed = type === "hash" ? [...fields, ...DEADLINE_FIELDS] : fields;
   const isWhole = (element: object) =>
@@ -45,7 +46,17 @@ export function contentsIn(line: unknown): Contents & Pick<CollectionPiece, "mor
     const fault = faultOfDeadline(element, nowMs);
     if (fault !== undefined) throw new InvalidArgumentError(fault);
   }
-  return fromJsonBytes({ type, elements, stream, groups, consumers, pending, more }) as Contents;
+  return fromJsonBytes({
+    type,
+    elements,
+    stream,
+    groups,
+    consumers,
+    pending,
+    limits,
+    grouped,
+    more,
+  }) as Contents;
 }
 
 /** Returns the elements without the fields that have expired by now. */

@@ -40,6 +40,7 @@ import {
   jsonPending,
   jsonStreamState,
 } from "./collection-json.ts";
+import { jsonSettings } from "./queue-settings.ts";
 import { readableDatabases } from "./read-routes.ts";
 
 const SLICE_KEYS = 250;
@@ -223,11 +224,8 @@ function* collectionLines(
 }
 
 /** Each piece needs only the entries and the pieces before it. */
-function* piecesOfStream(
-  view: KeyView,
-  key: ByteString,
-  { clusterTime }: Clocks,
-): IterableIterator<object> {
+function* piecesOfStream(view: KeyView, key: ByteString, clocks: Clocks): IterableIterator<object> {
+  const { clusterTime } = clocks;
   yield { stream: jsonStreamState(view, key) };
   for (const groups of pagesOf((query) => view.groups(key, query))) {
     yield { groups: groups.map((group) => jsonGroup(group.name, group)) };
@@ -245,6 +243,14 @@ function* piecesOfStream(
       }
     }
   }
+  const queue = view.queueSettings(key);
+  if (queue === undefined) return;
+  const own = jsonSettings(queue, clocks);
+  if (own.length > 0) yield { limits: own };
+  // A page without settings gets a line, too, so that no step reads more than one page.
+  for (const lanes of pagesOf((query) => view.laneSettings(key, query)))
+    yield { limits: lanes.flatMap((lane) => jsonSettings(lane, clocks)) };
+  if (queue.index !== "none") yield { grouped: true };
 }
 
 function* pagesOf<Item>(

@@ -1,4 +1,5 @@
 /** The schemas of collections and queues for the API document; see answers.ts. */
+import { receiptsUsedSchema } from "../../../../clients/contract/queue-contract.ts";
 import {
   collectionChangedSchema,
   collectionChangeSchema,
@@ -9,7 +10,6 @@ import {
   elementSchema,
   groupSchema,
   pendingSchema,
-  receiptsUsedSchema,
   streamStateSchema,
 } from "../../../../clients/contract.ts";
 import { described } from "./described.ts";
@@ -54,6 +54,8 @@ export const change = described(
     groups: "Groups to create.",
     consumers: "Consumers to create in existing groups.",
     pending: "Entries to give to consumers of existing groups.",
+    limits: "Replaces the limits of a queue or of groups of its jobs, and pauses them.",
+    grouped: "Sorts some jobs of a queue into their groups. Repeat it until `changed` is 0.",
   },
 );
 export const changed = described(collectionChangedSchema, "The result of a change.", {
