@@ -13,6 +13,7 @@ import {
   FEATURE_LEVEL_MAX,
   KvStateMachine,
   type QueueChange,
+  withLane,
 } from "../../server/kv/index.ts";
 import { commandEntry, LogWriter } from "../../server/kv/testing/entries.ts";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
@@ -45,15 +46,15 @@ class Queues {
     this.#machine.apply([entry], () => {});
   }
 
-  add(key: string, jobs: number): void {
+  add(key: string, jobs: number, lane = ""): void {
     for (let job = 0; job < jobs; job += 1)
-      this.change(key, { does: "add", value: "j", delayMs: 0 });
+      this.change(key, { does: "add", value: withLane(lane, "j"), delayMs: 0 });
   }
 
-  /** The worker takes the jobs for longer than the test runs. */
-  work(key: string, limit: number): void {
+  /** By default, the worker takes the jobs for longer than the test runs. */
+  work(key: string, limit: number, visibilityMs = 3_600_000): void {
     const claim = { ...CLAIM, limit, hasReceipts: true, deadLetter: undefined };
-    this.change(key, { ...claim, visibilityMs: 3_600_000 });
+    this.change(key, { ...claim, visibilityMs });
   }
 
   /** A job's only delivery expires, so the next claim moves the job to `to`. */
@@ -94,6 +95,29 @@ async function scrapesOf(story: Story, mayRead: boolean): Promise<ReadonlyMap<st
   return scrapes;
 }
 
+const HOUR_MS = 3_600_000;
+const ONE_PER_MINUTE = { rate: { count: 1, perMs: 60_000 } } as const;
+/** Each of them lets the backlog of the lane "a" grow, although a worker asks for jobs. */
+const HOLDS: Readonly<Record<string, QueueChange<string>>> = {
+  "a pause": { does: "pause", lane: undefined, forMs: undefined },
+  "a paused group": { does: "pause", lane: "a", forMs: HOUR_MS },
+  "a concurrency": { does: "set-limits", limits: { concurrency: 1 }, eachLane: {} },
+  "a rate": { does: "set-limits", limits: ONE_PER_MINUTE, eachLane: {} },
+  "a rate of each group": { does: "set-limits", limits: {}, eachLane: ONE_PER_MINUTE },
+  "an ordered group": { does: "set-lane-limits", lane: "a", limits: { ordered: true } },
+};
+
+/** The worker is there until the minute `workedUntil`, and each limit is free again after it. */
+function heldStory(hold: QueueChange<string>, workedUntil: number): Story {
+  return (queues, minute) => {
+    if (minute === 0) queues.change("q", hold);
+    queues.add("q", 2, "a");
+    if (minute < workedUntil) queues.work("q", 100, workedUntil > MINUTES ? HOUR_MS : 60_000);
+    if (minute !== workedUntil) return;
+    for (const lane of [undefined, "a"]) queues.change("q", { does: "resume", lane });
+  };
+}
+
 /** What happens, and the only alert that fires at the end. */
 const STORIES: Readonly<Record<string, readonly [Story, string | undefined]>> = {
   "a queue without workers beside a busy one": [
@@ -101,6 +125,20 @@ const STORIES: Readonly<Record<string, readonly [Story, string | undefined]>> = 
       if (minute === 0) queues.add("forgotten", 5);
       queues.work("busy", 100);
       queues.add("busy", MINUTES - minute);
+    },
+    "RaftKvQueueStuck",
+  ],
+  ...Object.fromEntries(
+    Object.entries(HOLDS).flatMap(([name, hold]) => [
+      [`a backlog behind ${name}`, [heldStory(hold, Infinity), undefined]],
+      [`a backlog that ${name} held until lately`, [heldStory(hold, MINUTES - 5), undefined]],
+      [`a backlog without workers after ${name}`, [heldStory(hold, 5), "RaftKvQueueStuck"]],
+    ]),
+  ),
+  "a group without workers beside a paused one": [
+    (queues, minute) => {
+      if (minute === 0) queues.change("q", { does: "pause", lane: "a", forMs: undefined });
+      for (const lane of ["a", "b"]) queues.add("q", 1, lane);
     },
     "RaftKvQueueStuck",
   ],

@@ -3,7 +3,7 @@
  * without a name. Many queues are counted less often, so counting takes a fixed share of the CPU.
  */
 
-import { JOB_STATES, type QueueCounts } from "../../../clients/contract.ts";
+import { JOB_STATES, type QueueCounts } from "../../../clients/contract/queue-contract.ts";
 import type { Clock } from "../../../raft/index.ts";
 import { type ByteString, databaseOf, nameOf, textOfId, utf8Of } from "../../kv/index.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
@@ -107,7 +107,8 @@ export class QueueCensus {
 
 /**
  * Nothing records which queue takes the dead letters of another one, so its jobs must tell. They
- * count as deaths, and not as jobs that wait for a worker.
+ * count as deaths, and not as jobs that wait for a worker. Nor does a job wait for a worker while
+ * a pause or a limit holds it.
  */
 function countedOf(source: QueueSource, { key, counts, lastDeathMs }: ListedQueue): Counted {
   const queue = { key, counts, lastDeathMs, oldestBacklog: counts.waiting };
@@ -117,7 +118,7 @@ function countedOf(source: QueueSource, { key, counts, lastDeathMs }: ListedQueu
   const hasDied = newest !== undefined && view.isDeadLetter(newest);
   return {
     ...queue,
-    counts: view.startsWithDeadLetter ? { ...counts, oldestMs: 0 } : counts,
+    counts: { ...counts, oldestMs: view.startsWithDeadLetter ? 0 : view.readyMs },
     lastDeathMs: Math.max(lastDeathMs, hasDied ? Number.parseInt(textOfId(newest), 10) : 0),
   };
 }
@@ -150,7 +151,7 @@ export const QUEUE_FIGURES: readonly Figure[] = [
   {
     name: "raft_kv_queue_longest_wait_seconds",
     type: "gauge",
-    help: "How long the oldest waiting job of each queue has been due.",
+    help: "How long a job of each queue has been free to start; pauses and limits do not count.",
     read: ({ queues }) =>
       queues.map(({ labels, counts }) => [labels, counts.oldestMs / 1_000] as const),
   },
