@@ -23,6 +23,7 @@ const BENCH = comparison(
     "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
     "npm run bench -- restart measures starts with a million keys, beside Redis.\n\n" +
+    "npm run bench -- cli measures raft-kv get and import, beside another build.\n\n" +
     "npm run bench -- counts counts the calls and instructions of fixed work.\n\n" +
     "npm run bench -- --micro [--save] measures parser, commands, log and state beside a loop that " +
     "never changes. It ends with code 1 when one takes 15 % more than was saved.",
@@ -31,6 +32,7 @@ const BENCH = comparison(
 type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
+  cli: ["raft-kv get and import, beside another build", () => import("./runs/cli.ts")],
   client: ["the TypeScript client beside ioredis", () => import("./runs/client.ts")],
   commands: ["each Redis command beside Redis", () => import("./runs/commands/commands.ts")],
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
