@@ -127,7 +127,7 @@ async function fill(server: Server, rows: readonly Row[], size: number): Promise
   await untilIdle(server, size > WARM_UP.size ? FILL_SECONDS_MAX : 1);
 }
 
-/** The code that runs once for each pipeline needs thousands of pipelines, so short ones come first. */
+/** The code that runs once for each pipeline needs thousands of them, so short ones come first. */
 async function warmUp(server: Server, rows: readonly Row[]): Promise<void> {
   const { size, rowMicros, allMicros, expectedMicros } = WARM_UP;
   const micros = Math.max(rowMicros, allMicros / rows.length);

@@ -1,4 +1,4 @@
-/** The keys that the rows of `npm run bench -- commands` use, and the random words of those rows. */
+/** The keys that the rows of `npm run bench -- commands` use, and their random words. */
 import type { Words } from "../../loads/redis-line.ts";
 
 export const VALUE = "v".repeat(32);

@@ -1,12 +1,11 @@
 /**
  * The rows of `npm run bench -- commands`. Each command that touches data is in one of them. A row
- * leaves the data as large as it was, so a command that removes something has a partner that adds it.
+ * leaves the data as large as it was, so a command that removes has a partner that adds.
  *
- * In a row, `;` separates commands, and data.ts has the keys. `#` is the number of a random element,
- * `%` that of a new one, `@` a random place, `N` the size of the keys, and `V` a value.
+ * In a row, `;` separates commands, and data.ts has the keys. `#` is the number of a random
+ * element, `%` that of a new one, `@` a random place, `N` the size of the keys, and `V` a value.
  */
 import { createHash } from "node:crypto";
-import { crc64, PLAIN_TYPES } from "../../../clients/rdb/index.ts";
 import type { Words } from "../../loads/redis-line.ts";
 import { type Draws, times, VALUE } from "./data.ts";
 
@@ -212,13 +211,8 @@ const SCRIPTS = [
   script("EVALSHA_RO", "EVALSHA_RO", hashOf(ONE_READ), 1, "h"),
 ];
 
-/** A string in version 9 of Redis's format. */
-const PAYLOAD = ((): string => {
-  const head = String.fromCharCode(PLAIN_TYPES.string, VALUE.length);
-  const bytes = Buffer.from(`${head}${VALUE}\x09\0${"\0".repeat(8)}`, "latin1");
-  bytes.writeBigUInt64LE(crc64(bytes.subarray(0, -8)), bytes.length - 8);
-  return bytes.toString("latin1");
-})();
+/** `VALUE` in version 9 of Redis's format, with its checksum. */
+const PAYLOAD = `\0\x20${VALUE}\x09\0\x2b\x75\xdd\x60\x59\x85\x29\x12`;
 
 /**
  * The groups are measured one after the other. A node removes the elements of a replaced key within

@@ -74,7 +74,7 @@ test(`an operation that skips its dry run would have passed it within the bound 
     execute(operation);
   }
   const kinds = ["change-stream", "copy", "insert-item", "remove-items", "trim"];
-  assert.deepEqual([...skipping].toSorted(), kinds);
+  assert.deepEqual(skipping, new Set(kinds));
 });
 
 function pushOf(count: number): Operation<string> {

@@ -1,6 +1,6 @@
 /**
  * Bounds that follow from the size of a key, for operations whose rows have none, such as the trim
- * of a capped list. They decide which commands an entry defers, so they are part of the log's meaning.
+ * of a capped list. They decide which commands an entry defers, so the log depends on them.
  */
 import { lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";

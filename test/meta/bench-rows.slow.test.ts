@@ -1,11 +1,12 @@
+/** The rows of `npm run bench -- commands`, and its summary. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandTable } from "../../../server/api/resp/command-table.ts";
-import { Talker } from "../../../server/api/resp/testing/talker.ts";
-import type { Words } from "../../loads/redis-line.ts";
-import { Draws, fillsFor } from "./data.ts";
-import { summaryOf } from "./report.ts";
-import { GROUPS, PREPARATION } from "./rows.ts";
+import type { Words } from "../../loadtest/loads/redis-line.ts";
+import { Draws, fillsFor } from "../../loadtest/runs/commands/data.ts";
+import { summaryOf } from "../../loadtest/runs/commands/report.ts";
+import { GROUPS, PREPARATION } from "../../loadtest/runs/commands/rows.ts";
+import { CommandTable } from "../../server/api/resp/command-table.ts";
+import { Talker } from "../../server/api/resp/testing/talker.ts";
 
 const SIZE = 100;
 const ROWS = GROUPS.flat();
