@@ -5,12 +5,11 @@ import type { ClientRead } from "../api/due/shown.ts";
 import type { NodeGateway, ReadLog } from "../api/gateway.ts";
 import type { Clocks, KvReader, KvResult } from "../kv/index.ts";
 import type { MemberAnswer, MemberQuestion, Replica } from "../replica/index.ts";
-import {
-  type ClientWrite,
-  type ReadOutcome,
-  readTimeoutMsOf,
-  type SharedConnection,
-  type WriteOutcome,
+import type {
+  ClientWrite,
+  ReadOutcome,
+  SharedConnection,
+  WriteOutcome,
 } from "../replica/outcome.ts";
 import type { NodeContext } from "./mode.ts";
 
@@ -42,7 +41,7 @@ export function gatewayPartsOf({
   clock,
   config,
 }: NodeContext): Pick<Parts, "alwaysForwards" | "clock" | "timeoutMs"> {
-  return { alwaysForwards: isEmbedded, clock, timeoutMs: readTimeoutMsOf(config.requestTimeoutMs) };
+  return { alwaysForwards: isEmbedded, clock, timeoutMs: config.requestTimeoutMs };
 }
 
 export class ReplicaGateway implements NodeGateway {

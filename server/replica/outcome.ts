@@ -165,14 +165,6 @@ export interface ReadRequest {
 export const LINEARIZABLE = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 export const STALE = { consistency: "stale", minRevision: 0, forward: true } as const;
 
-/**
- * A read ends a little early, so that a client with the same timeout gets the refusal. After its
- * own timeout, redis-py would repeat the whole pipeline, also the writes before the read.
- */
-export function readTimeoutMsOf(requestTimeoutMs: number): number {
-  return 0.9 * requestTimeoutMs;
-}
-
 /** Whether this node will not serve reads again: it stops, or the majority has another state. */
 export function isOver(read: ReadOutcome): boolean {
   return read.kind === "refused" && (read.reason === "fenced" || read.reason === "stopping");

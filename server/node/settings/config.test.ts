@@ -56,6 +56,11 @@ test("settings that contradict --discover, or leave its addresses open, are refu
   assert.match(refusal("--discover", "members"), /must be host:port/u);
 });
 
+test("by default, a request ends well before redis-py gives up and repeats it", () => {
+  const redisPyTimeoutMs = 5_000;
+  assert.ok(load({ args: ["--id", "1"] }).requestTimeoutMs <= redisPyTimeoutMs - 500);
+});
+
 test("a config file may begin with a byte order mark", () => {
   const files = new Map([["bom.json", '\uFEFF{"id":7}']]);
   assert.equal(load({ args: ["--config", "bom.json"], files }).id, 7);

@@ -12,7 +12,7 @@ import {
   type RaftNode,
   type Ready,
 } from "../../../raft/index.ts";
-import { type ReadOutcome, type ReadRequest, readTimeoutMsOf } from "../outcome.ts";
+import type { ReadOutcome, ReadRequest } from "../outcome.ts";
 import { type Applied, PendingReads } from "./pending-reads.ts";
 import type { Service } from "./service.ts";
 
@@ -110,7 +110,7 @@ export class Reads {
     const { consistency, minRevision, forward, awaitsWrites = consistency !== "past" } = request;
     const { node, requestClock, requestTimeoutMs, hasLease, service, askTurn } = this.#deps;
     const nowMs = requestClock.now();
-    const deadlineMs = nowMs + readTimeoutMsOf(requestTimeoutMs);
+    const deadlineMs = nowMs + requestTimeoutMs;
     const patientUntilMs = request.awaitsLeader === true ? deadlineMs : nowMs + service.patienceMs;
     const writesUntilMs = awaitsWrites ? nowMs + WRITES_WAIT_MS : undefined;
     this.#pending.gather({ done, minRevision, patientUntilMs, deadlineMs, forward, writesUntilMs });
