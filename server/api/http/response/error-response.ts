@@ -312,7 +312,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   ],
   "has-lanes": [
     "WRONG_TYPE",
-    "The queue has groups, limits or a pause, which this call would bypass. Claim its jobs with receipts, and name them by those.",
+    "The queue has groups, limits or a pause, which this call would bypass. Use the calls for queues instead.",
   ],
   "not-comparable": [
     "NOT_A_NUMBER",

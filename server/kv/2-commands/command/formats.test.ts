@@ -153,6 +153,35 @@ test("an uncounted release keeps its format of feature level 12", () => {
   );
 });
 
+test("the changes of lanes and limits keep their format of feature level 13", () => {
+  const limits = { concurrency: 2, rate: { count: 3, perMs: 4 } };
+  const changes = [
+    { does: "cancel", ids: ["0123456789abcdef"] },
+    { does: "cancel-lane", lane: "a", isContinued: true },
+    { does: "set-limits", limits, eachLane: { ordered: true } },
+    { does: "set-lane-limits", lane: "a", limits: { ordered: false } },
+    { does: "pause", lane: "a", forMs: 5 },
+    { does: "resume", lane: undefined },
+    { does: "index" },
+  ] as const;
+  const commands = changes.map((change) =>
+    encodeOperation({ kind: "change-queue", key: "q", change }, {}).toString("hex"),
+  );
+  const header = "040d000000000301001c00010071";
+  assert.deepEqual(
+    commands,
+    [
+      "0a0100000030313233343536373839616263646566",
+      "0b010000006101",
+      "0c0102000000010300000004000000000000000000000101",
+      "0d010000006100000100",
+      "0e010100000061010500000000000000",
+      "0f00",
+      "10",
+    ].map((change) => header + change),
+  );
+});
+
 test("the fingerprint of a request keeps its format of feature level 8", () => {
   const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
   const commands = [

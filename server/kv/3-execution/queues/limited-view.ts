@@ -71,11 +71,6 @@ class LimitedView extends QueueView {
     return Math.max(0, Math.min(super.readyMs, now.time - since));
   }
 
-  override get startable(): number {
-    const { freeSlots, queue } = this.#lanes;
-    return Math.min(super.startable, freeSlots, queue.limits.rate?.count ?? Infinity);
-  }
-
   override get settings(): QueueSettings {
     return settingsOf(this.#lanes.queue);
   }
