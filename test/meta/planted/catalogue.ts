@@ -2,6 +2,7 @@
  * The 53 bugs from a list of known ones, in its order (some of its lines have two), and then bugs
  * that are specific to this project.
  */
+
 import { ANSWER_BUGS } from "./answer-bugs.ts";
 import { CLIENT_BUGS } from "./client-bugs.ts";
 import { CLOCK_BUGS } from "./clock-bugs.ts";
@@ -13,6 +14,7 @@ import { ETCD_BUGS } from "./etcd-bugs.ts";
 import { FIELD_BUGS } from "./field-bugs.ts";
 import { FIRST_RELEASE_BUGS } from "./first-release-bugs.ts";
 import { HISTORY_BUGS } from "./history-bugs.ts";
+import { LANE_BUGS } from "./lane-bugs.ts";
 import { LIMIT_BUGS } from "./limit-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LONG_BUGS } from "./long-bugs.ts";
@@ -63,4 +65,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SCRIPT_BUGS,
   ...ORIGIN_BUGS,
   ...FIELD_BUGS,
+  ...LANE_BUGS,
 ].toSorted((a, b) => a.number - b.number);

@@ -121,6 +121,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   tally.count("steps judged", traces.steps);
   tally.count("records expired", ledger.expired);
   tally.add(ledger.specification.fieldTally);
+  for (const [what, count] of ledger.specification.lanes.judge.seen)
+    tally.count(`lanes: ${what}`, count);
   tally.count("keys evicted", ledger.specification.evicted);
   tally.count("items popped", cluster.queues.popped);
   tally.count("entries delivered", cluster.groups.delivered);

@@ -24,7 +24,7 @@ const GONE = "gone";
 /** The jobs that are left in the groups a and b, and the key that then has the queue. */
 type Outcome = readonly [a: number, b: number, key?: string] | typeof REFUSED | typeof GONE;
 
-/** The queue has three jobs of a, then two of b. `$a` and `$b` are claimed, and `$c` is a's last. */
+/** Three jobs of a precede two of b. `$a` and `$b` are claimed, and `$c` is a's last. */
 const EXAMPLES: Readonly<Record<string, Outcome>> = {
   "XADD q * job:group a value new": [4, 2],
   "XADD q MAXLEN 2 * job:group a value new": [1, 1],
@@ -145,7 +145,7 @@ test("The examples have every command for streams, and every one that writes any
   );
   assert.ok(wanted.length > 20);
   const missing = wanted.filter(([name]) => !shown.has(name)).map(([name]) => name);
-  assert.deepEqual(missing.sort(), UNRELATED);
+  assert.deepEqual(new Set(missing), new Set(UNRELATED));
 });
 
 test("A pause refuses a waiting XREADGROUP its jobs, and resume allows the command again", async () => {

@@ -115,7 +115,7 @@ export class LaneView {
       : this.key("start", prefixOf(name) + sixBytes(number));
   }
 
-  /** When a start leaves the window of the rate; 0 if the start is forgotten, or no rate applies. */
+  /** When a start leaves the window of the rate; 0 for a forgotten start, or without a rate. */
   endOfStart(gate: LaneRecord | QueueRecord, number: number): number {
     const { rate } = this.limitsOf(gate);
     if (rate === undefined || number < gate.firstStart) return 0;

@@ -1,8 +1,6 @@
 /** What the random test of lanes does not reach: steps, quotas, moves, outages and costs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withPause } from "../../../../raft/command-list.ts";
-import { encodeCommands } from "../../../../raft/index.ts";
 import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
@@ -10,8 +8,7 @@ import { splitLane, withLane } from "../../2-commands/command/job-lane.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { QueueChange } from "../../2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../2-commands/command/stream-operation.ts";
-import { encodeOperation, encodeTransaction } from "../../2-commands/command/wide-command.ts";
-import { LogWriter } from "../../testing/entries.ts";
+import { encodeTransaction } from "../../2-commands/command/wide-command.ts";
 import { LEVEL_12, LEVEL_13 } from "../../testing/levels.ts";
 import { CLAIM, RecordedLog, STORES } from "../../testing/recorded-log.ts";
 import { POSTPONED_CONSUMER } from "../formats/job-state.ts";
@@ -263,8 +260,9 @@ test("An outage frees no slot, and the turn that it has outdated costs one write
   queue.claim();
   queue.log.wait(5_000);
   const { log } = queue;
-  const claim = encodeOperation({ kind: "change-queue", key: "q", change: CLAIM }, {});
-  LogWriter.prototype.apply.call(log, withPause(encodeCommands([claim], log.wallMs), 5_000));
+  // All time before an entry of Raft's own counts as an outage.
+  log.raiseLevel(LEVEL_13);
+  assert.deepEqual([queue.view().isReady(0), queue.claim().lanes], [true, ""]);
   assert.equal(queue.view().counts().claimed, 1);
   assert.equal(queue.view().nextStart(0), log.time + CLAIM.visibilityMs);
 });

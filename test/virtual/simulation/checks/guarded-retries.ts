@@ -3,8 +3,9 @@
  * While tokens are needed, a session's retry can lose its records on a node that has loaded a
  * snapshot since the first attempt, if one of them has been replaced and has left the history.
  */
+
 import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
-import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
+import type { KvReader, KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import { isSameResult } from "../specification/same.ts";
 import { inNumbers, type Specification, withoutPrevious } from "../specification/specification.ts";
 import type { ShownItem } from "../specification/versions.ts";
@@ -15,6 +16,8 @@ export interface Executing {
   readonly id: number;
   /** The index of the last snapshot that it has loaded; 0 for none. */
   readonly restoredIndex: number;
+  /** Its state right after the command. */
+  readonly reader?: KvReader;
 }
 
 type History = Pick<

@@ -300,7 +300,7 @@ export class Ledger {
       () => `attempt ${attempt.id} stands in the log twice: ${attempt.index} and ${entry.index}`,
     );
     const { intent, author } = attempt;
-    const moment = { ...this.#momentOf(entry), isEffects: isEffects(command) };
+    const moment = { ...this.#momentOf(entry), isEffects: isEffects(command), reader: node.reader };
     if (result.kind === "deferred") {
       this.specification.defer(author, intent, moment);
       return;

@@ -140,7 +140,11 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     const sessions = this.#machine.sessionCount;
     const count = apply((entry, ordinal, result) => {
       admitFirst(offered.indexOf(entry) + 1);
-      const node = { id: this.#nodeId, restoredIndex: this.#restoringIndex };
+      const node = {
+        id: this.#nodeId,
+        restoredIndex: this.#restoringIndex,
+        reader: this.#machine.reader,
+      };
       this.#ledger.executed(node, entry, ordinal, result);
       if (result.kind === "run" && result.results.length === 0)
         this.#longSteps.staged(this.#nodeId);

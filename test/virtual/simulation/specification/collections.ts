@@ -334,6 +334,12 @@ export class PlainCollections {
     return { ...elementsResult(stream.items.length, items), count };
   }
 
+  /** Counts a change of a collection whose contents are judged elsewhere (lanes.ts). */
+  noteJudged(key: string, revision: number, bytes: number): void {
+    this.#advance(key, revision);
+    this.#writtenBytes += bytes;
+  }
+
   /** The effects of a script name its uptime. */
   #timeOf(at: StreamTime | undefined): StreamTime | undefined {
     return at && { ...at, time: at.time + this.#pausedMs };

@@ -106,7 +106,7 @@ export class PlainQueue {
       if (this.#unread()[0]?.id === id) this.#changed().last = id;
       return { count: 1, items: [item] };
     }
-    if (!("receipts" in change)) throw new Error(`the specification lacks ${change.does}`);
+    if (!("receipts" in change)) throw new Error(`only lanes.ts knows ${change.does}`);
     const items = change.receipts.map((one) => ({
       name: one.id,
       value: this.#use(one, change) ? "held" : "lost",

@@ -10,7 +10,7 @@ import type { Victim } from "../../../../server/kv/2-commands/command/eviction.t
 import type { Run } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import { ANSWER_BYTES_MAX } from "../../../../server/kv/3-execution/sessions/whole-answer.ts";
-import type { KvRecord, KvResult, SessionStamp } from "../../../../server/kv/index.ts";
+import type { KvReader, KvRecord, KvResult, SessionStamp } from "../../../../server/kv/index.ts";
 import { LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import { promised, require } from "../checks/violation.ts";
 import type { Tally } from "../tally.ts";
@@ -21,6 +21,7 @@ import { removeDue, type Scopes, scopesOf, scopesOfPart } from "./due.ts";
 import { PlainExecutor, type Stamp } from "./executor.ts";
 import type { HashHistory } from "./hash-history.ts";
 import { LIMITED_HASHES, withinQuota } from "./hash-quota.ts";
+import { JudgedLanes, LANE_QUEUE } from "./lanes.ts";
 import { PlainNested } from "./nested.ts";
 import { type Answer, PlainRequests } from "./requests.ts";
 import { isSameRecord, isSameResult } from "./same.ts";
@@ -55,6 +56,8 @@ export interface Moment extends Stamp {
   readonly pausedMs?: number;
   /** Whether the command is the effects of scripts. */
   readonly isEffects?: boolean;
+  /** The state of the node that has just executed the command. */
+  readonly reader?: KvReader | undefined;
 }
 
 /**
@@ -92,6 +95,7 @@ export class Specification {
   readonly #collections = new PlainCollections(this.#versions);
   readonly #executor = new PlainExecutor(this.#versions, this.#coordinator, this.#collections);
   readonly #nested = new PlainNested(this.#versions, this.#coordinator);
+  readonly lanes = new JudgedLanes(this.#collections);
   readonly #requests = new PlainRequests();
   readonly #sessions = new Map<string, Session>();
   /** All executions under a session so far. None may occur twice. */
@@ -245,6 +249,7 @@ export class Specification {
     this.#pausedMs += ms;
     this.#coordinator.pause(ms);
     this.#collections.pause(ms);
+    this.lanes.judge.pause(ms);
     for (const session of this.#sessions.values()) session.lastUse += ms;
   }
 
@@ -525,6 +530,8 @@ export class Specification {
       }
       case "operation": {
         const { operation } = intent;
+        if ("key" in operation && operation.key === LANE_QUEUE)
+          return this.lanes.execute(operation, this.revision + 1, stamp, answered);
         const isFull =
           operation.kind === "put" && !this.#system.hasRoomFor(operation.key, operation.value);
         if (isFull) return { kind: "refused", reason: "over-quota", at: 0 };

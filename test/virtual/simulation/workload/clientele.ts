@@ -13,6 +13,7 @@ import { CacheClient } from "./cache-client.ts";
 import type { Client } from "./client.ts";
 import { EarlyCaller } from "./early-caller.ts";
 import { FieldClient } from "./field-client.ts";
+import { LaneClient } from "./lane-client.ts";
 import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
 import { MassClient } from "./mass-client.ts";
@@ -50,6 +51,8 @@ export interface Clientele {
   readonly hasFieldClient?: boolean;
   /** Whether a further client lets more expire at once than an entry removes. */
   readonly hasMassClient?: boolean;
+  /** Whether a further client uses a queue with groups and limits. */
+  readonly hasLaneClient?: boolean;
 }
 
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
@@ -58,6 +61,7 @@ const TOKENS_CHANCE = 0.15;
 const CACHE_CHANCE = 0.12;
 const FIELD_CLIENT_CHANCE = 0.4;
 const MASS_CLIENT_CHANCE = 0.1;
+const LANE_CLIENT_CHANCE = 0.25;
 const LARGE_CLIENTS = 2;
 /** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
 const PIPED_BYTES_MAX = 1024;
@@ -73,6 +77,7 @@ export function drawClientele(seed: number, clients: number): Clientele {
     hasEarlyCaller: !usesTokens,
     hasFieldClient: !usesTokens && chance(fork(seed, "field client"), FIELD_CLIENT_CHANCE),
     hasMassClient: !usesTokens && chance(fork(seed, "mass client"), MASS_CLIENT_CHANCE),
+    hasLaneClient: !usesTokens && chance(fork(seed, "lane client"), LANE_CLIENT_CHANCE),
     habits: {
       lists: pick(random, [0, 0.1, 0.3]),
       store: pick(store, [0.2, 0.4, 0.6, 0.8]),
@@ -155,8 +160,9 @@ export function createClients(
   const early = clientele.hasEarlyCaller === true ? [new EarlyCaller(earlyId, cluster, front)] : [];
   const fields = clientele.hasFieldClient === true ? [new FieldClient(earlyId + 1, cluster)] : [];
   const mass = clientele.hasMassClient === true ? [new MassClient(earlyId + 2, cluster)] : [];
+  const lanes = clientele.hasLaneClient === true ? [new LaneClient(earlyId + 3, cluster)] : [];
   const special = [redis, contenders, offices, workers, large, caches, scripts, early].flat();
-  return [others, pipes, watching, special, fields, mass].flat();
+  return [others, pipes, watching, special, fields, mass, lanes].flat();
 }
 
 function scriptClientsOf(
