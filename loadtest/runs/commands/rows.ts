@@ -68,8 +68,8 @@ const STRINGS = [
     "MSET 100",
     several(100, "MSET", (at) => `k:${at} V`),
   ),
-  ...rows("SETBIT bits #7 1; SETBIT bits #7 0", "GETBIT bits #", "BITCOUNT bits"),
-  ...rows("BITPOS bits 1", "BITFIELD bits INCRBY u8 #0 1", "BITFIELD_RO bits GET u8 #0"),
+  ...rows("SETBIT bits 7# 1; SETBIT bits 7# 0", "GETBIT bits #", "BITCOUNT bits"),
+  ...rows("BITPOS bits 1", "BITFIELD bits INCRBY u8 7# 1", "BITFIELD_RO bits GET u8 7#"),
   ...rows("PFADD hll %", "PFCOUNT hll2", "PFMERGE merged hll hll2"),
   row("PFCOUNT 2", "PFCOUNT hll hll2"),
 ];

@@ -15,7 +15,7 @@ export interface Server {
 }
 
 export const PIPELINE_MAX = 64;
-/** A pipeline has only as many repetitions as take this time. */
+/** A pipeline has only as many repetitions as it needs to take this time. */
 const PIPELINE_MICROS = 8_000;
 const PIPELINES_UNTIMED_MAX = 16;
 /** A server that uses less of a core than this is idle. */
@@ -36,7 +36,7 @@ export async function sample(
   { server, row, draws, micros, expectedMicros = Infinity }: Sample,
   pipelineMax = PIPELINE_MAX,
 ): Promise<number> {
-  const count = Math.max(1, Math.min(pipelineMax, Math.floor(PIPELINE_MICROS / expectedMicros)));
+  const count = Math.max(1, Math.min(pipelineMax, Math.ceil(PIPELINE_MICROS / expectedMicros)));
   const before = scheduledMicrosOf(server.pid);
   let done = 0;
   let used = 0;
