@@ -1,9 +1,9 @@
 /**
- * Deletes a whole folder or all jobs of a queue, after it has shown their number and the user has
- * typed the name.
+ * Deletes a whole folder, or all jobs of a queue or a group, after it has shown what it deletes and
+ * the user has typed the name.
  */
 import { type ComponentChild, h } from "preact";
-import { useState } from "preact/hooks";
+import { useId, useState } from "preact/hooks";
 import type { Refused } from "./api.ts";
 import { onText } from "./controls.ts";
 import { useLive } from "./reading.ts";
@@ -31,6 +31,7 @@ function confirmation(props: MassDeletionProps & { readonly close: () => void })
   const [typed, setTyped] = useState("");
   const [deleted, setDeleted] = useState(0);
   const writer = useWrite();
+  const id = useId();
   const isTyped = typed === name;
   const onSubmit = (event: Event): void => {
     event.preventDefault();
@@ -54,8 +55,8 @@ function confirmation(props: MassDeletionProps & { readonly close: () => void })
     { class: "mass-deletion", onSubmit },
     writer.outcome(),
     h("p", { role: "status" }, said),
-    h("label", { for: "typed" }, `Type ${name} to delete them`),
-    h("input", { id: "typed", class: "mono", value: typed, onInput, autocomplete: "off" }),
+    h("label", { for: id }, `Type ${name} to delete them`),
+    h("input", { id, class: "mono", value: typed, onInput, autocomplete: "off" }),
     h("button", { class: "danger", disabled: !isTyped }, "Delete them all"),
     h("button", { type: "button", onClick: close }, "Cancel"),
   );

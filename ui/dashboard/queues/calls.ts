@@ -1,5 +1,12 @@
 /** The calls for queues. */
-import type { JobListPage, JobState, KeyRecord, QueueListPage } from "../../../clients/contract.ts";
+import type {
+  JobListPage,
+  JobState,
+  KeyRecord,
+  ListedGroup,
+  QueueListPage,
+  StoredLimits,
+} from "../../../clients/contract.ts";
 import { call, look, parseExactly, type Refused, refusalIn } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import type { Once } from "../once.ts";
@@ -10,12 +17,24 @@ export interface Queue {
   readonly deadLetter: ByteString;
 }
 
+/** A queue, or one of its groups. */
+export interface Target {
+  readonly name: ByteString;
+  readonly group?: ByteString | undefined;
+}
+
+interface GroupPage {
+  readonly groups: readonly ListedGroup[];
+  readonly cursor?: string;
+}
+
 interface SchedulePage {
   readonly schedules: readonly { readonly name: ByteString; readonly next: number | undefined }[];
   readonly cursor: string | undefined;
 }
 
 const JOBS_PER_PAGE = 25;
+const GROUPS_PER_PAGE = 10;
 const MOVED_MAX = 100;
 
 export function readQueues(
@@ -105,6 +124,58 @@ export async function retry(
     left = moved.count === 0 ? 0 : left - moved.count;
   }
   return undefined;
+}
+
+export function readGroups(
+  name: ByteString,
+  place: { readonly after: ByteString | undefined } | { readonly cursor: string },
+): Promise<GroupPage | Refused> {
+  return read(
+    pathOf(`v1/jobs/${escaped(name)}/groups`, { ...place, limit: String(GROUPS_PER_PAGE) }),
+  );
+}
+
+export function readLimits(target: Target): Promise<StoredLimits | Refused> {
+  return read(targetPath(target, "limits"));
+}
+
+/** The user may open another database before the write, so its path is chosen here. */
+export function limitsWriter(
+  target: Target,
+): (once: Once, limits: object) => Promise<Refused | undefined> {
+  const path = targetPath(target, "limits");
+  const headers = { "Content-Type": "application/json" };
+  return (once, limits) =>
+    once.write(path, { method: "PUT", headers, body: JSON.stringify(limits) });
+}
+
+export function setPause(
+  once: Once,
+  target: Target,
+  action: "pause" | "resume",
+): Promise<Refused | undefined> {
+  return once.write(targetPath(target, action), { method: "POST" });
+}
+
+/** Only the first call chooses the jobs. */
+export async function cancelGroup(
+  target: Target,
+  tell: (deleted: number) => void,
+): Promise<Refused | undefined> {
+  const path = targetPath(target, "cancel");
+  let deleted = 0;
+  for (let query = ""; ; query = "&continue=true") {
+    const answer = await call(path + query, { method: "POST" });
+    if (answer.kind === "refused") return answer;
+    const step: { readonly count: number; readonly more: boolean } = await answer.response.json();
+    deleted += step.count;
+    tell(deleted);
+    if (!step.more) return undefined;
+  }
+}
+
+function targetPath({ name, group }: Target, action: string): string {
+  return pathOf(`v1/jobs/${escaped(name)}/${action}`, { group });
 }
 
 async function read<Page>(path: string): Promise<Page | Refused> {

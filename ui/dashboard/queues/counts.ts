@@ -1,15 +1,23 @@
 /** The counts of a queue, and a small chart of its waiting jobs since the view was opened. */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { QueueCounts } from "../../../clients/contract.ts";
+import type { ListedGroup, QueueCounts } from "../../../clients/contract.ts";
 import { niceMaximum } from "../chart.ts";
-import { duration, grouped } from "../words.ts";
+import { ahead, duration, grouped } from "../words.ts";
 
 /** Two minutes. */
 const SAMPLES_MAX = 60;
 const HEIGHT = 30;
 /** A few jobs do not fill the chart. */
 const SCALE_MIN = 10;
+
+const REASONS = {
+  pause: "Waits for the end of a pause.",
+  concurrency: "Waits for a running job to end: the concurrency is reached.",
+  rate: "Waits for the next window: the rate is reached.",
+  order: "Waits for an earlier job, which runs or will be retried.",
+  groups: "Waits because each group with jobs is paused or at a limit.",
+} as const;
 
 export function countsView({ counts }: { readonly counts: QueueCounts }): ComponentChild {
   const [backlog, setBacklog] = useState<readonly number[]>([]);
@@ -28,7 +36,22 @@ export function countsView({ counts }: { readonly counts: QueueCounts }): Compon
       figure("Longest wait", waiting > 0 ? duration(oldestMs) : "–"),
     ),
     backlogChart(backlog),
+    reasonView(counts),
   );
+}
+
+/** Says why jobs wait. A pause also shows while no job waits. */
+export function reasonView({
+  limitedBy,
+  paused,
+  resumesInMs,
+}: Pick<ListedGroup, "limitedBy" | "paused" | "resumesInMs">): ComponentChild {
+  const pause =
+    resumesInMs === undefined
+      ? "Paused until it is resumed."
+      : `Paused; resumes ${ahead(resumesInMs)}.`;
+  const text = paused ? pause : limitedBy && REASONS[limitedBy];
+  return text && h("p", { class: "reason" }, text);
 }
 
 function figure(name: string, text: string, tone = ""): ComponentChild {

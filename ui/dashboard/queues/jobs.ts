@@ -2,7 +2,7 @@
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobFailure, JobListPage, JobState } from "../../../clients/contract.ts";
-import { shown } from "../bytes.ts";
+import { shown, shownText } from "../bytes.ts";
 import { pager } from "../controls.ts";
 import { failedRead } from "../outcome.ts";
 import { useLive } from "../reading.ts";
@@ -48,6 +48,7 @@ function jobItem(job: Job, { queue, state, send }: JobsProps): ComponentChild {
       "div",
       { class: "about" },
       h("b", { class: "mono" }, id),
+      job.group !== undefined && h("span", {}, `group ${shownText(job.group)}`),
       deliveries !== undefined &&
         h("span", {}, `${grouped(deliveries)} ${deliveries === 1 ? "delivery" : "deliveries"}`),
       dueInMs !== undefined && h("span", {}, `due ${ahead(dueInMs)}`),

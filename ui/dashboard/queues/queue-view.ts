@@ -1,4 +1,4 @@
-/** Shows one queue: its counts, its schedules, its jobs by state, and a form for a new job. */
+/** Shows one queue: its counts, limits, groups, schedules and jobs, and a form for a new job. */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { JobState } from "../../../clients/contract.ts";
@@ -16,7 +16,9 @@ import { grouped } from "../words.ts";
 import { useWrite } from "../writing.ts";
 import { addJob, type Queue, retry } from "./calls.ts";
 import { countsView } from "./counts.ts";
+import { groupsView } from "./groups.ts";
 import { jobsView } from "./jobs.ts";
+import { limitsView } from "./limits.ts";
 import { schedulesView } from "./schedules.ts";
 
 const STATES = [
@@ -55,6 +57,8 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
     outcome(),
     failedRead(refused),
     counts && h("section", { class: "card", "aria-label": "Counts" }, h(countsView, { counts })),
+    counts && h(limitsView, { name, isPaused: counts.paused === true }),
+    h(groupsView, { name }),
     h(schedulesView, { queue: name, send }),
     h(
       "section",
