@@ -152,12 +152,15 @@ groups:
       - alert: RaftKvQueueStuck
         # A node that lags reports too long a wait. Workers that reduce a backlog are no problem.
         # The sum of the unnamed queues moves with any busy one, so only the slowest one counts.
+        # During a pause the wait is 0, and afterwards the workers get ten minutes, too.
         expr: >-
           min by (namespace, job, db, queue) (raft_kv_queue_longest_wait_seconds) > 600
           unless on (namespace, job, db, queue)
           raft_kv_queue_jobs{state="waiting",queue!=""} < raft_kv_queue_jobs offset 10m
           unless on (namespace, job, db, queue)
           raft_kv_queue_longest_wait_jobs < raft_kv_queue_longest_wait_jobs offset 10m
+          unless on (namespace, job, db, queue)
+          min_over_time(raft_kv_queue_longest_wait_seconds[10m]) == 0
         for: 2m
         labels: { severity: warning }
         annotations:
