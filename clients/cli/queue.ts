@@ -1,4 +1,4 @@
-/** The command that lists, limits and pauses queues, and shows and changes their jobs and schedules. */
+/** The command that shows and changes queues, with their jobs, groups, limits and schedules. */
 import type { ListedJob } from "../calls/jobs.ts";
 import type { Queue } from "../calls/queue.ts";
 import type { ListedSchedule } from "../calls/schedules/schedule-types.ts";

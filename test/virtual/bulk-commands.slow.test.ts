@@ -14,15 +14,15 @@ import { SystemClock } from "../../server/platform/clock.ts";
 let fetch: Fetch;
 let gateway: FakeGateway;
 /** Runs the command line against the application itself, without a socket. */
-function startEmpty(): void {
-  gateway = new FakeGateway();
+function startEmpty(empty = new FakeGateway()): void {
+  gateway = empty;
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
   const app = createApp({ gateway, clock: new SystemClock(), logger, version: "0.0.0" });
   const node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
   fetch = async (url, { method, headers, body }) =>
     answerFetch(app, node, new Request(url, { method, headers, body }));
 }
-beforeEach(startEmpty);
+beforeEach(() => startEmpty());
 
 /** Returns the exit code, the output and the error output. */
 async function run(words: readonly string[], stdin: string | Uint8Array = "", env = {}) {
@@ -327,4 +327,30 @@ test("The first revision can be shown and taken back", async () => {
   assert.deepEqual(await run(["undo", "1"]), [0, "color\nas before, revision 2\n", ""]);
   assert.deepEqual(await run(["list", "--count"]), [0, "0\n", ""]);
   assert.deepEqual(await run(["diff", "0"]), [0, "", ""]);
+});
+
+test("a cluster that cannot have groups and limits yet imports no queue with them", async () => {
+  startEmpty(FakeGateway.at(12));
+  const direct = fetch;
+  // The client repeats a call that is refused as UPGRADING, until its time is over.
+  fetch = async (url, init) => {
+    const answer = await direct(url, init);
+    if (answer.status !== 503) return answer;
+    const { error } = Object(await answer.json());
+    assert.equal(error.code, "UPGRADING");
+    return Response.json(
+      { error: { ...error, code: "FORBIDDEN", retryable: false } },
+      { status: 403, headers: answer.headers },
+    );
+  };
+  const elements = [{ id: "1-0", fields: [["job:group", "a"]] }];
+  for (const part of [{ limits: [{ concurrency: 1 }] }, { grouped: true }]) {
+    const line = JSON.stringify({ key: "q", type: "stream", elements, ...part });
+    for (const words of [["import"], ["import", "--fast"], ["import", "--dry-run"]]) {
+      const [code, , told] = await run(words, line);
+      assert.equal(code, 3, told);
+      assert.match(told, /upgrade finish/u);
+      assert.equal((await run(["export"]))[1], "");
+    }
+  }
 });
