@@ -137,10 +137,12 @@ function speaksTls(endpoint: string): string {
 async function ask(endpoint: string, { fetch, clock }: DiagnosisPorts): Promise<Found> {
   const controller = new AbortController();
   const { signal } = controller;
-  const cancel = clock.after(TIMEOUT_MS, () => controller.abort());
   const init = { method: "GET", headers: {}, body: null, signal, redirect: "manual" } as const;
+  // The first call loads `fetch`, which must not use up the time limit on a slow machine.
+  const answering = fetch(`${endpoint}/livez`, init);
+  const cancel = clock.after(TIMEOUT_MS, () => controller.abort());
   try {
-    const response = await fetch(`${endpoint}/livez`, init);
+    const response = await answering;
     // The beginning of an endless body is enough.
     const text = response.status === 400 ? await response.text().catch(() => "") : "";
     return { kind: "response", response, text };

@@ -2,6 +2,7 @@
  * How a command sends its requests. Loading the global `fetch` takes longer than all the rest of a
  * short command, so commands use the client's own connections where they can.
  */
+import { setFlagsFromString } from "node:v8";
 import { onAbort } from "../transport/aborts.ts";
 import { Cancellation } from "../transport/cancellation.ts";
 import { sharedSend } from "../transport/connections/pool.ts";
@@ -32,7 +33,6 @@ let isPrepared = false;
  */
 export const globalFetch: Fetch = async (url, init) => {
   if (!isPrepared) {
-    const { setFlagsFromString } = await import("node:v8");
     // Node.js cannot use its precompiled modules after a change of flags, so `fetch` loads first.
     void Response;
     setFlagsFromString("--wasm-tiering-budget=2000000000");

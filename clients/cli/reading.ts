@@ -198,10 +198,12 @@ export async function whyUnready(
   endpoint: string,
 ): Promise<string | undefined> {
   const controller = new AbortController();
-  const cancel = ports.clock.after(STATUS_TIMEOUT_MS, () => controller.abort());
   const init = { method: "GET", headers: {}, body: null, redirect: "manual" } as const;
+  // The first call loads `fetch`, which must not use up the time limit on a slow machine.
+  const answering = ports.fetch(`${endpoint}/readyz`, { ...init, signal: controller.signal });
+  const cancel = ports.clock.after(STATUS_TIMEOUT_MS, () => controller.abort());
   try {
-    const answer = await ports.fetch(`${endpoint}/readyz`, { ...init, signal: controller.signal });
+    const answer = await answering;
     const body: unknown = JSON.parse(await answer.text());
     return errorBodySchema.accepts(body) ? body.error.message : undefined;
   } catch {

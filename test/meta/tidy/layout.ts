@@ -111,6 +111,7 @@ function extraFor(path: string): Extra {
         "node:fs/promises",
         "node:os",
         "node:path",
+        "node:v8",
       ]
     : [];
   return { doors, node };
