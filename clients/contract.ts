@@ -18,36 +18,24 @@ import {
   wordLike,
 } from "./contract/schema.ts";
 
-export {
-  type BackupInfo,
-  type ClusterSettings,
-  clusterSettingsSchema,
-  EVICTION_POLICIES,
-  type EvictionPolicy,
-  type NewToken,
-  type QuotaInfo,
-  type QuotaLimits,
-  RIGHTS,
-  type SettingsChange,
-  type TokenGrant,
-  type TokenInfo,
-  type TokenLimits,
-  type TokenRole,
-} from "./contract/access-contract.ts";
-export * from "./contract/client-contract.ts";
+// A page would load the values of these parts at once, so only their types are exported here.
+export type * from "./contract/access-contract.ts";
+export type * from "./contract/client-contract.ts";
 export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
-export * from "./contract/findings.ts";
+export type * from "./contract/findings.ts";
 export * from "./contract/insight-contract.ts";
 export * from "./contract/member-contract.ts";
-export * from "./contract/queue-contract.ts";
+export type * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";
 export type { Schema } from "./contract/schema.ts";
 export { sizeBytes } from "./contract/size.ts";
 export * from "./contract/status-contract.ts";
 
 export const API_PREFIX = "/v1";
+/** The longest name of a group of jobs, in UTF-8. */
+export const JOB_GROUP_BYTES_MAX = 255;
 /** Takes a request whose URL is too long, with that URL in the body. */
 export const TUNNEL_PATH = "/v1/tunnel";
 

@@ -1,4 +1,4 @@
-/** Downloads the bytes of a backup, without interpreting them. */
+/** Downloads the bytes of a backup, without interpreting them. Loaded on demand. */
 
 import { API_PREFIX } from "../contract.ts";
 import { integerOf } from "../encoding/any-value.ts";

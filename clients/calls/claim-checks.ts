@@ -7,7 +7,7 @@ import { LIMITS } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { KvClientError } from "../errors.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
-import { jobsPath } from "./claims.ts";
+import { jobsPath } from "./queue-paths.ts";
 
 interface Watched {
   readonly queue: string;

@@ -25,9 +25,9 @@ import type {
   PauseOptions,
   QueueLimits,
 } from "../options.ts";
-import { jobsPath } from "./claims.ts";
 import type { QueueTarget } from "./jobs.ts";
 import { type Steps, sumOf } from "./queue-admin.ts";
+import { jobsPath } from "./queue-paths.ts";
 
 const { call, duration, exact, group, guarded, whole } = Rule;
 const OF_GROUP = {

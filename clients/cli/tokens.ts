@@ -1,6 +1,7 @@
 /** The commands for tokens and roles, and the token of a command line. */
 import { readFileSync } from "node:fs";
-import { RIGHTS, type TokenInfo, type TokenLimits, type TokenRole } from "../contract.ts";
+import { RIGHTS } from "../contract/access-contract.ts";
+import type { TokenInfo, TokenLimits, TokenRole } from "../contract.ts";
 import { KvClientError } from "../errors.ts";
 import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";

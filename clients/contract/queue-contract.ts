@@ -39,8 +39,6 @@ export const receiptsLostSchema = object({ lost: listOf(text) });
 /** With `more`, cancelled jobs of a group remain to be deleted. */
 export const jobsCancelledSchema = object({ count: whole, more: flag });
 
-/** The longest name of a group of jobs, in UTF-8. */
-export const JOB_GROUP_BYTES_MAX = 255;
 /** The highest `concurrency` and `rate`. */
 export const JOB_LIMIT_MAX = 1_000_000;
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { runClientCommand } from "../../clients/cli/cli.ts";
-import { JOB_STATES } from "../../clients/contract.ts";
+import { JOB_STATES } from "../../clients/contract/queue-contract.ts";
 import { type JobState, KvClient, type Queue } from "../../clients/index.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";

@@ -5,12 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import {
-  JOB_ERROR_BYTES_MAX,
-  JOB_GROUP_BYTES_MAX,
-  JOB_LIMIT_MAX,
-  LIMITS,
-} from "../../clients/contract.ts";
+import { JOB_ERROR_BYTES_MAX, JOB_LIMIT_MAX } from "../../clients/contract/queue-contract.ts";
+import { JOB_GROUP_BYTES_MAX, LIMITS } from "../../clients/contract.ts";
 import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
 import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
 import { CONTENDERS_MAX } from "../../server/api/etcd/services/contenders.ts";

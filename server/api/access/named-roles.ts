@@ -5,7 +5,8 @@
  *     role/NAME     its rights, as JSON
  */
 import * as z from "zod";
-import { RIGHTS, type TokenRole } from "../../../clients/contract.ts";
+import { RIGHTS } from "../../../clients/contract/access-contract.ts";
+import type { TokenRole } from "../../../clients/contract.ts";
 import { keyIn, type SystemReader } from "../../kv/index.ts";
 import { bytesOf, textOf } from "../../kv/utf8.ts";
 import type { Gateway } from "../gateway.ts";

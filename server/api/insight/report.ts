@@ -1,10 +1,6 @@
 /** Encodes what a member tells of itself, and checks it, since it comes from another process. */
-import {
-  type NodeClients,
-  nodeActivitySchema,
-  type Report,
-  reportSchema,
-} from "../../../clients/contract.ts";
+import { nodeActivitySchema } from "../../../clients/contract/client-contract.ts";
+import { type NodeClients, type Report, reportSchema } from "../../../clients/contract.ts";
 import { parseJson } from "../../platform/json.ts";
 import type { Reported } from "../../replica/peer/index.ts";
 

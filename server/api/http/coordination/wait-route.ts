@@ -5,12 +5,12 @@
  */
 import * as z from "zod";
 import {
-  LIMITS,
   VISIBILITY_MS_DEFAULT,
   WAITS_BODY_BYTES_MAX,
   WAITS_PER_REQUEST_MAX,
   waitsEndedSchema,
-} from "../../../../clients/contract.ts";
+} from "../../../../clients/contract/queue-contract.ts";
+import { LIMITS } from "../../../../clients/contract.ts";
 import { type ByteString, keyIn } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { keyScope } from "../../due/shown.ts";

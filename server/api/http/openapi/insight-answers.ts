@@ -2,15 +2,17 @@
 import * as z from "zod";
 import {
   clientsResponseSchema,
-  clusterResponseSchema,
   connectedClientSchema,
-  findingSchema,
-  memberViewSchema,
   nodeActivitySchema,
   nodeClientsSchema,
+  slowRequestSchema,
+} from "../../../../clients/contract/client-contract.ts";
+import { findingSchema } from "../../../../clients/contract/findings.ts";
+import {
+  clusterResponseSchema,
+  memberViewSchema,
   nodeEventSchema,
   sampleSchema,
-  slowRequestSchema,
   waitingUpgradeSchema,
 } from "../../../../clients/contract.ts";
 import { described } from "./described.ts";

@@ -2,7 +2,7 @@
  * A queue is a stream with the group `workers`, so that Redis clients can share it. A job is an
  * entry with the field `value`, and with `type` unless the value is text.
  */
-import { JOB_ERROR_BYTES_MAX } from "../../../../clients/contract.ts";
+import { JOB_ERROR_BYTES_MAX } from "../../../../clients/contract/queue-contract.ts";
 import {
   type ByteString,
   type DeadLetter,

@@ -1,12 +1,7 @@
 /** The limits of a queue and of its groups in JSON, which an import and an export use, too. */
 import * as z from "zod";
-import {
-  A_DURATION,
-  durationMs,
-  JOB_LIMIT_MAX,
-  LIMITS,
-  type StoredLimits,
-} from "../../../../clients/contract.ts";
+import { JOB_LIMIT_MAX } from "../../../../clients/contract/queue-contract.ts";
+import { A_DURATION, durationMs, LIMITS, type StoredLimits } from "../../../../clients/contract.ts";
 import type { ByteString, JobLimits, QueueChange } from "../../../kv/index.ts";
 import { whole } from "../request/field-schemas.ts";
 import { parseFields } from "../request/json-fields.ts";

@@ -1,6 +1,6 @@
 /** The routes that show queues and their jobs, and change nothing. */
 import type * as z from "zod";
-import { jobListSchema, queueListSchema } from "../../../../clients/contract.ts";
+import { jobListSchema, queueListSchema } from "../../../../clients/contract/queue-contract.ts";
 import {
   type ByteString,
   databaseOf,

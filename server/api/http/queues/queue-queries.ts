@@ -3,11 +3,10 @@ import { isUtf8 } from "node:buffer";
 import * as z from "zod";
 import {
   JOB_ERROR_BYTES_MAX,
-  JOB_GROUP_BYTES_MAX,
   JOB_STATES,
-  LIMITS,
   VISIBILITY_MS_DEFAULT,
-} from "../../../../clients/contract.ts";
+} from "../../../../clients/contract/queue-contract.ts";
+import { JOB_GROUP_BYTES_MAX, LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type DeadLetter,

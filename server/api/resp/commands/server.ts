@@ -1,5 +1,5 @@
 /** Commands for the node, and for the commands themselves. */
-import { EVICTION_POLICIES } from "../../../../clients/contract.ts";
+import { EVICTION_POLICIES } from "../../../../clients/contract/access-contract.ts";
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
 import { SLOW_ENTRIES_MAX } from "../../insight/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";

@@ -3,11 +3,8 @@
  * value has four numbers, and from feature level 8 on possibly a policy of eviction.
  */
 
-import {
-  EVICTION_POLICIES,
-  type EvictionPolicy,
-  type QuotaLimits,
-} from "../../../../clients/contract.ts";
+import { EVICTION_POLICIES } from "../../../../clients/contract/access-contract.ts";
+import type { EvictionPolicy, QuotaLimits } from "../../../../clients/contract.ts";
 import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { SystemReader } from "./system-space.ts";

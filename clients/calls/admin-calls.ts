@@ -1,0 +1,223 @@
+/** The requests behind the methods of `kv.admin`, and backups. Loaded on demand. */
+
+import {
+  type BackupInfo,
+  type BackupTold,
+  backupListSchema,
+  type ClusterSettings,
+  clusterSettingsSchema,
+  type NewToken,
+  newTokenSchema,
+  type QuotaInfo,
+  type QuotaLimits,
+  quotaListSchema,
+  type RoleInfo,
+  roleListSchema,
+  type SettingsChange,
+  type TokenInfo,
+  type TokenLimits,
+  type TokenRole,
+  tokenListSchema,
+} from "../contract/access-contract.ts";
+import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
+import { checkupSchema, type Finding } from "../contract/findings.ts";
+import { API_PREFIX } from "../contract.ts";
+import { integerOf, nameOf, requireObject } from "../encoding/any-value.ts";
+import { STATUS, TOKEN_TTL, UNGUARDED } from "../encoding/arguments.ts";
+import { decode } from "../encoding/decode.ts";
+import { toJson } from "../encoding/json-value.ts";
+import { withQuery } from "../encoding/key.ts";
+import { inMs } from "../encoding/request-options.ts";
+import type { CallOptions, StatusOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import type { TokenWanted } from "./admin.ts";
+import { type CollectionCountOptions, countCollections as countInRange } from "./strings-only.ts";
+
+export { downloadBackup, downloadJournal } from "./backup.ts";
+
+const TOKENS = `${API_PREFIX}/tokens`;
+const ROLES = `${API_PREFIX}/roles`;
+const QUOTAS = `${API_PREFIX}/quotas`;
+const BACKUPS = `${API_PREFIX}/backups`;
+const SETTINGS = `${API_PREFIX}/cluster/settings`;
+
+function tokenPath(id: number): string {
+  return `${TOKENS}/${integerOf("the id of a token", id)}`;
+}
+
+export async function createToken(
+  caller: ClusterCaller,
+  wanted: TokenWanted,
+  options: CallOptions,
+): Promise<NewToken> {
+  requireObject("the grant of a token", wanted);
+  const { ttlMs, ttl, ...grant } = wanted;
+  UNGUARDED.check(options, "admin.createToken");
+  TOKEN_TTL.check({ ttlMs, ttl }, "admin.createToken");
+  const body = toJson({ ...grant, ttlMs: inMs(ttlMs, ttl) });
+  const call = {
+    name: "admin.createToken",
+    method: "POST",
+    path: TOKENS,
+    body,
+    needsAnswer: true,
+  } as const;
+  const answer = await caller.call(call, options);
+  return decode(newTokenSchema, answer, "unknown");
+}
+
+export async function tokens(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<readonly TokenInfo[]> {
+  UNGUARDED.check(options, "admin.tokens");
+  const answer = await caller.read({ name: "admin.tokens", path: TOKENS }, options);
+  return decode(tokenListSchema, answer?.body).tokens;
+}
+
+export async function limitToken(
+  caller: ClusterCaller,
+  id: number,
+  limits: TokenLimits,
+  options: CallOptions,
+): Promise<void> {
+  UNGUARDED.check(options, "admin.limitToken");
+  const body = toJson({ limits });
+  await caller.call(
+    { name: "admin.limitToken", method: "PATCH", path: tokenPath(id), body },
+    options,
+  );
+}
+
+export async function revokeToken(
+  caller: ClusterCaller,
+  id: number,
+  options: CallOptions,
+): Promise<void> {
+  UNGUARDED.check(options, "admin.revokeToken");
+  await caller.call({ name: "admin.revokeToken", method: "DELETE", path: tokenPath(id) }, options);
+}
+
+export async function roles(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<readonly RoleInfo[]> {
+  UNGUARDED.check(options, "admin.roles");
+  const answer = await caller.read({ name: "admin.roles", path: ROLES }, options);
+  return decode(roleListSchema, answer?.body).roles;
+}
+
+export async function setRole(
+  caller: ClusterCaller,
+  name: string,
+  roles: readonly TokenRole[] | undefined,
+  options: CallOptions,
+): Promise<void> {
+  UNGUARDED.check(options, "admin.setRole");
+  const path = withQuery(ROLES, [["name", name]]);
+  const method = roles === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.setRole", method, path, body: toJson({ roles }) }, options);
+}
+
+export async function quotas(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<readonly QuotaInfo[]> {
+  UNGUARDED.check(options, "admin.quotas");
+  const answer = await caller.read({ name: "admin.quotas", path: QUOTAS }, options);
+  return decode(quotaListSchema, answer?.body).quotas;
+}
+
+export async function setQuota(
+  caller: ClusterCaller,
+  prefix: string,
+  limits: QuotaLimits | undefined,
+  given: CallOptions & { readonly db?: number | undefined },
+): Promise<void> {
+  requireObject("options", given);
+  const { db, ...options } = given;
+  UNGUARDED.check(options, "admin.setQuota");
+  const path = withQuery(QUOTAS, [
+    ["db", db?.toString()],
+    ["prefix", nameOf("the prefix of a quota", prefix)],
+  ]);
+  const method = limits === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.setQuota", method, path, body: toJson(limits ?? {}) }, options);
+}
+
+export async function countCollections(
+  caller: ClusterCaller,
+  range: CollectionCountOptions,
+): Promise<number> {
+  requireObject("a range", range);
+  return countInRange(caller, range);
+}
+
+export async function backups(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<readonly BackupInfo[]> {
+  UNGUARDED.check(options, "admin.backups");
+  const answer = await caller.read({ name: "admin.backups", path: BACKUPS }, options);
+  return decode(backupListSchema, answer?.body).backups;
+}
+
+export async function noteBackup(
+  caller: ClusterCaller,
+  place: string,
+  told: BackupTold | undefined,
+  options: CallOptions,
+): Promise<void> {
+  UNGUARDED.check(options, "admin.noteBackup");
+  const path = withQuery(BACKUPS, [["place", place]]);
+  const method = told === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.noteBackup", method, path, body: toJson(told ?? {}) }, options);
+}
+
+export async function clients(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<readonly NodeClients[]> {
+  UNGUARDED.check(options, "admin.clients");
+  const answer = await caller.readNode(
+    { name: "admin.clients", path: `${API_PREFIX}/clients` },
+    options,
+  );
+  return decode(clientsResponseSchema, answer?.body).nodes;
+}
+
+export async function checkup(
+  caller: ClusterCaller,
+  options: StatusOptions,
+): Promise<{ readonly findings: readonly Finding[]; readonly advice: readonly Finding[] }> {
+  const path = `${API_PREFIX}/cluster`;
+  const answer = await caller.readNode(
+    { name: "admin.checkup", path },
+    STATUS.check(options, "admin.checkup"),
+  );
+  const { findings, advice = [] } = decode(checkupSchema, answer?.body);
+  return { findings, advice };
+}
+
+export async function settings(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<ClusterSettings> {
+  UNGUARDED.check(options, "admin.settings");
+  const answer = await caller.read({ name: "admin.settings", path: SETTINGS }, options);
+  return decode(clusterSettingsSchema, answer?.body);
+}
+
+export async function changeSettings(
+  caller: ClusterCaller,
+  changes: SettingsChange,
+  options: CallOptions,
+): Promise<ClusterSettings> {
+  UNGUARDED.check(options, "admin.changeSettings");
+  const body = toJson(changes);
+  const answer = await caller.call(
+    { name: "admin.changeSettings", method: "PATCH", path: SETTINGS, body },
+    options,
+  );
+  return decode(clusterSettingsSchema, answer, "unknown");
+}
