@@ -29,11 +29,11 @@ import type { QueueTarget } from "./jobs.ts";
 import { type Steps, sumOf } from "./queue-admin.ts";
 import { jobsPath } from "./queue-paths.ts";
 
-const { call, duration, exact, group, guarded, whole } = Rule;
+const { call, duration, exact, group, guarded, milliseconds, whole } = Rule;
 const OF_GROUP = {
   concurrency: whole,
   rate: whole,
-  perMs: whole,
+  perMs: milliseconds,
   per: duration,
   ordered: Rule.flag,
 };
@@ -41,7 +41,7 @@ const GROUP_LIMITS = exact<GroupLimits>(OF_GROUP);
 const QUEUE_LIMITS = exact<QueueLimits>({ ...OF_GROUP, eachGroup: Rule.object });
 const CHANGE = exact<GroupOptions>({ ...guarded, group });
 const READ = exact<LimitsOptions>({ ...call, group });
-const PAUSE = exact<PauseOptions>({ ...guarded, group, forMs: whole, for: duration });
+const PAUSE = exact<PauseOptions>({ ...guarded, group, forMs: milliseconds, for: duration });
 const CANCEL = exact<CancelOptions>({ ...guarded, group, ids: Rule.names });
 const LIST = exact<ListGroupsOptions>({ ...call, after: Rule.text, limit: whole });
 
