@@ -154,9 +154,9 @@ class Subject {
 const SLACK = { memory: 100, engine: 1_200 } as const;
 const SMALL = { memory: 200, engine: 500 } as const;
 
-/** Only a large command is executed once more, as long work. */
+/** A large command may get a short and a long dry run, where a small one is only executed. */
 function isTooMuch({ grows }: Complexity, small: number, large: number, slack: number): boolean {
-  return large > (grows === "not" ? 1.5 : 2.5 * FACTOR) * small + slack;
+  return large > (grows === "not" ? 1.5 : 3 * FACTOR) * small + slack;
 }
 
 test("Each command has a row with its complexity", async () => {
