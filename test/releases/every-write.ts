@@ -187,3 +187,16 @@ export const WRITES_OF_LEVEL_12: readonly Write[] = [
   // The key has no expiry, since the remaining time differs between an answer and its repetition.
   transaction('{"then":[{"op":"add","key":"<at>t/count","by":1}]}', "?showTtl"),
 ];
+
+export const WRITES_OF_LEVEL_13: readonly Write[] = [
+  { line: "POST /v1/queues/<at>pages?group=a", body: "a" },
+  transaction('{"then":[{"op":"enqueue","key":"<at>pages","value":"b","group":"b"}]}'),
+  { line: "PUT /v1/jobs/<at>pages/limits?db=0", body: '{"eachGroup":{"rate":5,"per":"1s"}}' },
+  { line: "PUT /v1/jobs/<at>pages/limits?group=a", body: '{"ordered":true}' },
+  { line: "POST /v1/jobs/<at>pages/pause?for=1h&db=0" },
+  { line: "POST /v1/jobs/<at>pages/pause?group=a&forMs=3600000" },
+  { line: "POST /v1/jobs/<at>pages/resume?group=a&db=0" },
+  { line: "POST /v1/jobs/<at>pages/cancel?group=a&db=0" },
+  { line: "POST /v1/jobs/<at>pages/cancel?group=a&continue" },
+  { line: "POST /v1/jobs/<at>pages/cancel?id=1-1" },
+];

@@ -15,6 +15,7 @@ import {
   WRITES_OF_LEVEL_7,
   WRITES_OF_LEVEL_8,
   WRITES_OF_LEVEL_12,
+  WRITES_OF_LEVEL_13,
 } from "./every-write.ts";
 import { leavesUpgradeUnfinished } from "./reported.ts";
 import {
@@ -54,6 +55,7 @@ test("the writes cover every route that remembers answers, with all its paramete
     WRITES_OF_LEVEL_8,
     WRITES_AFTER_0_5_0,
     WRITES_OF_LEVEL_12,
+    WRITES_OF_LEVEL_13,
   ];
   for (const { line } of writes.flat()) {
     const [method, target = ""] = line.split(" ");

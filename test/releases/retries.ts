@@ -9,6 +9,7 @@ import {
   WRITES_OF_LEVEL_7,
   WRITES_OF_LEVEL_8,
   WRITES_OF_LEVEL_12,
+  WRITES_OF_LEVEL_13,
   type Write,
 } from "./every-write.ts";
 
@@ -60,6 +61,10 @@ export async function hasLevel12(url: string): Promise<boolean> {
   return (await hasLevel7(url)) && accepts(url, { line: release, status: 412 });
 }
 
+async function hasLevel13(url: string): Promise<boolean> {
+  return (await hasLevel12(url)) && acceptsJob(url, "level-13?group=a");
+}
+
 function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> {
   return accepts(url, { line: `POST /v1/queues/${queueAndQuery}`, body: "a delayed job" });
 }
@@ -107,6 +112,7 @@ export async function sendEveryWrite(
     ...((await hasLevel8(url)) ? WRITES_OF_LEVEL_8 : []),
     ...(mayKeepExpiry && (await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
     ...((await hasLevel12(url)) ? WRITES_OF_LEVEL_12 : []),
+    ...((await hasLevel13(url)) ? WRITES_OF_LEVEL_13 : []),
   ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');
