@@ -335,7 +335,7 @@ test("a cluster that cannot have groups and limits yet imports no queue with the
   // The client repeats a call that is refused as UPGRADING, until its time is over.
   fetch = async (url, init) => {
     const answer = await direct(url, init);
-    if (answer.status !== 503) return answer;
+    if (!(answer instanceof Response) || answer.status !== 503) return answer;
     const { error } = Object(await answer.json());
     assert.equal(error.code, "UPGRADING");
     return Response.json(
