@@ -1,6 +1,6 @@
 /**
  * How many bytes a leader may have in flight to one follower, and whether they can explain a late
- * answer (docs/design/timeouts.md).
+ * answer (docs/design/replica.md#timeouts).
  *
  * Heartbeats share their link with the entries. A full link and a slow link give the same round
  * trips, so the leader finds out by sending less: the window drops to its minimum while the

@@ -1,4 +1,4 @@
-/** Tests each port by the table "The same rules at every port" in docs/operations-caveats.md. */
+/** Tests each port by the table "The same rules at every port" in docs/access.md. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";

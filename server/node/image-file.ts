@@ -1,5 +1,5 @@
 /**
- * The file with an image of the state in memory (docs/design/start.md). It is only a cache: any
+ * The file with an image of the state in memory (docs/design/disk.md). It is only a cache: any
  * doubt about it makes a start read the snapshot and the log instead.
  *
  * - The file names its cluster, its node, its last entry and the build that wrote it. The storage

@@ -8,7 +8,7 @@ export const MIB = 1024 * KIB;
 
 /**
  * The largest value below feature level 8. Processing it in one step takes up to 20 ms. A longer
- * one is a large value (docs/design/large-values.md).
+ * one is a large value (docs/design/large.md#large-values).
  */
 export const ENTRY_VALUE_BYTES_MAX = 4 * MIB;
 /** The room beside a large value for its key, the name of its element, and options. */
@@ -32,7 +32,7 @@ export const GATHERED_BYTES_MAX = 256 * KIB;
  */
 export const FRAME_BYTES_MAX = 2 * ENTRY_VALUE_BYTES_MAX;
 
-/** The log carries the reply of a forwarded script up to this size (docs/design/forwarding.md). */
+/** The log carries the reply of a forwarded script up to this size (docs/design/replica.md). */
 export const LOGGED_REPLY_BYTES_MAX = MIB;
 
 /** The frame of one forwarded long command, or of its result, with the data around each value. */

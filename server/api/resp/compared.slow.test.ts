@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { textOf } from "../../kv/index.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
-/** The replies that are different on purpose. docs/redis-caveats.md explains why. */
+/** The replies that are different on purpose. docs/redis.md#differences-from-redis explains why. */
 const OTHERWISE: ReadonlyMap<string, string> = new Map([
   // Decimals are added exactly, while Redis uses floating-point numbers with 80 bits.
   ['["INCRBYFLOAT","f","5.0e3"]', "$6\r\n5005.6\r\n"],

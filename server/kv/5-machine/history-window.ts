@@ -4,7 +4,7 @@
  *
  * - The maximum age can be set for the cluster; the maximum size depends on the memory.
  * - Old versions of large values have a limit of the same size for themselves, beyond which only
- *   those values are dropped (docs/design/large-values.md).
+ *   those values are dropped (docs/design/large.md#large-values).
  * - The age is in cluster time, which does not advance while there is no leader.
  * - An infinite age keeps history until a client compacts it. Then the limits on the size are
  *   higher, and only protect the nodes from clients that never do.

@@ -3,7 +3,7 @@
  * that add nothing, such as deletes, are always accepted, so that clients can free space.
  *
  * With a cache, a write is refused only if it would not fit after the evictions that are due. Until
- * then it may have to wait (docs/design/eviction.md).
+ * then it may have to wait (docs/design/kv.md#eviction).
  */
 import type { KvStateMachine } from "./kv-state-machine.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Decides when the leader proposes evictions, and holds the writes that must wait for them
- * (docs/design/eviction.md). The other nodes tell the leader which keys were read.
+ * (docs/design/kv.md#eviction). The other nodes tell the leader which keys were read.
  */
 import type { RaftNode } from "../../../raft/index.ts";
 import type { Quota } from "../options.ts";

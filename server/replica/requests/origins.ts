@@ -1,6 +1,6 @@
 /**
  * The trailer of an entry (raft/command-list.ts) names the origins of its forwarded commands
- * (docs/design/forwarding.md). The state machine never reads the trailer.
+ * (docs/design/replica.md#forwarded-writes). The state machine never reads the trailer.
  *
  * The trailer is a series of records. Numbers are little-endian:
  *

@@ -12,9 +12,7 @@ import { surroundings, type } from "../support/typing.ts";
 const skip = spawnSync("age", ["--version"]).status === 0 ? false : "needs Debian's package age";
 
 test("a backup is encrypted and restored as the manual says", { skip }, async () => {
-  const snippets = snippetsOf("docs/operations-caveats.md").filter(({ text }) =>
-    text.startsWith("age"),
-  );
+  const snippets = snippetsOf("docs/backup.md").filter(({ text }) => text.startsWith("age"));
   assert.equal(snippets.length, 2);
   await withCluster({ nodes: 1, flags: [] }, async (cluster) => {
     const { env, cwd } = surroundings(cluster);

@@ -232,6 +232,8 @@ test("a directory of backups keeps the newest, and never half of one", async () 
 
 test("the lines about backups in docs/backup.md do what they are for", async () => {
   const lines = snippetsOf("docs/backup.md")
+    // backup-job.e2e.test.ts runs the commands that encrypt.
+    .filter(({ text }) => !text.startsWith("age"))
     .flatMap(({ text }) => text.trimEnd().split("\n"))
     .filter((line) => line.includes("backup") && !line.includes("s3://"))
     // These commands have tests of their own.

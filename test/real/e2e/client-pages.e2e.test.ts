@@ -57,7 +57,7 @@ test("client.md: each program has the effect that the page describes", { skip },
     `curl -s -X PUT -d blue ${reader.url}/v1/kv/config/a; cat changes`,
     /'blue'/u,
   );
-  assert.deepEqual(untyped(), []);
+  assert.deepEqual(untyped(), ["exact", "traced"].map(block), "a later test runs these blocks");
 });
 
 test("client-reference.md: a file is imported", { skip }, async () => {
@@ -70,8 +70,8 @@ test("client-reference.md: a file is imported", { skip }, async () => {
   assert.deepEqual(untyped(), []);
 });
 
-test("client-caveats.md: a mock sees a call, and a large number survives", { skip }, async () => {
-  const { block, untyped } = pageOf("docs/client-caveats.md");
+test("client.md: a mock sees a call, and a large number survives", { skip }, async () => {
+  const { block } = pageOf("docs/client.md");
   await reader.startAlone();
   const spied = await reader.runProgram(`${IMPORT_CLIENT}${moved(block("traced"))}
     const versions = { revision: 1, createRevision: 1, version: 1 };
@@ -86,7 +86,6 @@ test("client-caveats.md: a mock sees a call, and a large number survives", { ski
     console.log(version, value);
     await Promise.all([kv.close(), exact.close()]);`);
   assert.equal(await reader.runProgram(program), '2 {"id":106242075399214372653}\n');
-  assert.deepEqual(untyped(), []);
 });
 
 test("cache.md: the commands set two quotas that evict", { skip }, async () => {

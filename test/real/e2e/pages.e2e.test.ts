@@ -107,6 +107,8 @@ test("access.md: a running cluster gets tokens, roles, limits and quotas", { ski
   assert.match(await asAnn("raft-kv token list"), /^1\tann.*100 requests\/s\n2\tann.*staff/u);
   const quotas = await asAnn(access.block("quota").replaceAll("\n", "\nraft-kv quota\n"));
   assert.equal(quotas, "shop/\t0/10000000 bytes\t0/1000 keys\n");
+  await asAnn(access.block("apiserver"));
+  assert.match(await asAnn("raft-kv token list"), /^3\tapiserver\t.*compact/mu);
 });
 
 test("sizing.md: an application gets a token and a quota", { skip }, async () => {
@@ -136,7 +138,7 @@ test("engines.md: a module passes the check, and stores a node's keys", { skip }
   assert.equal(await reader.type("raft-kv put a 1; raft-kv get a"), "revision 1\n1\n");
 });
 
-test("backup.md and disk-caveats.md: undo, and backups from a disk", { skip }, async () => {
+test("backup.md and operations.md: undo, and backups from a disk", { skip }, async () => {
   const { block, inline } = pageOf("docs/backup.md");
   // The report of the backup is revision 2.
   const early = (words: string) => block(words).replace("18203", "1").replace("18204", "3");
@@ -159,12 +161,10 @@ test("backup.md and disk-caveats.md: undo, and backups from a disk", { skip }, a
   const identity = findIdentity(fileSystem, directory) ?? assert.fail("the node has an identity");
   const unused = { clock: new ManualClock(), onFailure: assert.fail, mintIncarnation: assert.fail };
   setAside({ ...identity, ...unused, fileSystem, directory }, 0);
-  assert.match(
-    await reader.type(pageOf("docs/disk-caveats.md").block("diverged-")),
-    /1 keys? at revision 4/u,
-  );
+  assert.match(await reader.type(operations.block("diverged-")), /1 keys? at revision 4/u);
 });
 
 test("every block of access.md and operations.md has run", { skip }, () => {
-  assert.deepEqual([...access.untyped(), ...operations.untyped()], []);
+  const left = [...access.untyped(), ...operations.untyped()];
+  assert.deepEqual(left, [operations.block("mv -T")], "walk.e2e.test.ts runs this block");
 });

@@ -92,7 +92,7 @@ function faultsIn(held: Answers, healthy: Answers, stage: Stage, tokens: Tokens)
   const isPermitted = (name: string, answer: string): boolean => {
     if (answer === healthy.get(name)) return true;
     if (!isDiagnostic(name)) return stage.refusals.test(answer);
-    // The exception in docs/operations-caveats.md.
+    // The exception in docs/operations.md.
     if (answer === "ok") return stage.hearsNobody === true && tokens === "setting";
     const mustWork = tokens === "off" || (tokens === "file" && name.startsWith("admin"));
     return !mustWork && stage.refusals.test(answer);

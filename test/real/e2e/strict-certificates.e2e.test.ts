@@ -22,7 +22,7 @@ function assertStrict(cwd: string, authority: string, file: string, purpose = "s
 
 for (const [page, authority, file] of [
   ["three-machines.md", "secrets/authority.pem", "secrets/node1.pem"],
-  ["operations-caveats.md", "node.pem", "node.pem"],
+  ["kubernetes.md", "node.pem", "node.pem"],
   ["deploy/compose.yaml", "secrets/node.pem", "secrets/node.pem"],
 ] as const) {
   test(`the certificate of docs/${page} passes a strict check`, { skip }, (context) => {

@@ -1,6 +1,6 @@
 /**
  * Tests tokens on real nodes: from their first start, over crashes, and when they are revoked
- * during use. A table in docs/operations-caveats.md says what each token may do at both ports.
+ * during use. A table in docs/access.md says what each token may do at both ports.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -234,7 +234,7 @@ test("no diagnostic route or command shows a token the data or the names of othe
 
 /** Returns the rows of the table: the kind of token, with `yes` or `no` for each action. */
 function documented(): Readonly<Record<string, readonly string[]>> {
-  const text = readFileSync(join(ROOT, "docs", "operations-caveats.md"), "utf8");
+  const text = readFileSync(join(ROOT, "docs", "access.md"), "utf8");
   const rows = (text.match(/^\| (?:no|the) .*token.*\| (?:yes|no) \|$/gmu) ?? []).map((row) => {
     const [name = "", ...cells] = row.split("|").slice(1, -1);
     return [name.trim(), cells.map((cell) => cell.trim())] as const;

@@ -14,7 +14,7 @@ const skip = skipWithoutProgram("nutcracker") || skipWithoutProgram("redis-cli")
 const REFUSED = ["multi", "xadd s 1-1 a b", "blpop l 1", "publish c m", "scan 0"];
 
 function blockWith(part: string) {
-  const block = snippetsOf("docs/proxy-caveats.md").find(({ text }) => text.includes(part));
+  const block = snippetsOf("docs/proxies.md").find(({ text }) => text.includes(part));
   assert.ok(block !== undefined, `the page has no "${part}"`);
   return block;
 }

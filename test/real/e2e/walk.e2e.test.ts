@@ -118,7 +118,7 @@ test("The commands of docs/troubleshooting.md work with TLS and tokens", OPTIONS
 test("a node that moves its data to the systemd unit keeps that data", OPTIONS, async () => {
   await nodes.stop(2);
   await nodes.type(2, `mv ${DATA} data; mkdir ${DATA}`);
-  await nodes.type(2, pageOf("docs/operations-caveats.md").block("mv -T"));
+  await nodes.type(2, pageOf("docs/operations.md").block("mv -T"));
   nodes.start(2);
   await typeUntil("raft-kv get greeting --endpoint https://10.0.0.2:8001", /^hello\n$/u);
   await typeUntil(block("member list"), /5 voters, all up/u);

@@ -218,7 +218,7 @@ function firstDifference(
 
 /**
  * Redis versions differ in these counts of XINFO, which follow from the data
- * (docs/redis-caveats.md).
+ * (docs/redis.md#differences-from-redis).
  */
 const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$entries-read", "$lag"]);
 

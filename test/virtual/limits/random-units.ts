@@ -121,7 +121,7 @@ export class RandomClient extends Drawing {
   #isComparable(words: Words): boolean {
     const [name = "", , , ...options] = words;
     if (NEVER.test(name) || words.some((word) => TIMED_OPTIONS.has(word))) return false;
-    // A consumer that gets no entry exists here, as since Redis 7.2 (docs/redis-caveats.md).
+    // A consumer that gets no entry exists here, as since Redis 7.2 (docs/redis.md).
     if (words.includes("CONSUMERS") || words.includes("CREATECONSUMER")) return false;
     if (hasNewerOption(words) || maySetLowId(words)) return false;
     // GT and LT compare two deadlines.

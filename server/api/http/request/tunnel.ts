@@ -1,6 +1,6 @@
 /**
  * Query tunnelling: a request whose URL would be too long sends its method and target as the first
- * line of a body (docs/design/long-keys.md). The application then answers the request within, so
+ * line of a body (docs/design/large.md). The application then answers the request within, so
  * that every route keeps its rights, audit and fingerprint.
  */
 import { LIMITS, TUNNEL_PATH } from "../../../../clients/contract.ts";

@@ -1,6 +1,6 @@
 /**
  * Turns the replies of calls into answers once their effects are applied: on the leader, and at the
- * origin of a forwarded call, which finds the replies in the log (docs/design/forwarding.md).
+ * origin of a forwarded call, which finds the replies in the log (docs/design/replica.md).
  */
 import {
   answerToCall,

@@ -1,5 +1,5 @@
 /**
- * Chooses the node that the Sentinel ports name as the master (docs/design/sentinel.md). Every node
+ * Chooses the node that the Sentinel ports name as the master (docs/design/api.md). Every node
  * takes every command, so a wrong choice costs clients time, but never data.
  *
  * - Each node with a Sentinel port sends the others a beacon: its state, and the choice it knows.

@@ -1,6 +1,6 @@
 /**
  * An image is a copy of the buffers of the stores in memory, from which the same build continues
- * without reading single records (docs/design/start.md). Each class writes its own parts, and reads
+ * without reading single records (docs/design/disk.md). Each class writes its own parts, and reads
  * them back in the same order.
  */
 import { assert } from "../../../../raft/index.ts";

@@ -1,5 +1,5 @@
 /**
- * What feature level 8 says about large values (docs/design/large-values.md). The numbers in this
+ * What feature level 8 says about large values (docs/design/large.md). The numbers in this
  * file are part of the log's meaning.
  */
 import { type ByteRange, lengthOf } from "../bytes/byte-range.ts";

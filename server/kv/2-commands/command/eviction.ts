@@ -1,4 +1,4 @@
-/** The keys that a leader proposes to evict (docs/design/eviction.md). From feature level 8 on. */
+/** The keys that a leader proposes to evict (docs/design/kv.md). From feature level 8 on. */
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { type Format, list, struct, UINT } from "../../1-store/bytes/format.ts";
 import { KEY, U16 } from "./field-formats.ts";

@@ -5,7 +5,7 @@
  *
  * Only growth is refused: deletes, expiry, and writes of shorter values always succeed, so that
  * clients can free space. A quota that evicts refuses only the growth for which no eviction could
- * make room (docs/design/eviction.md).
+ * make room (docs/design/kv.md#eviction).
  */
 
 import type { EvictionPolicy } from "../../../../clients/contract.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides which keys of one quota are cold, and learns from a sample of the keys how much the
- * number of uses should count beside the time of the last one (docs/design/eviction.md).
+ * number of uses should count beside the time of the last one (docs/design/kv.md#eviction).
  */
 import { COUNT_MAX, type UseTable } from "./use-table.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Chooses the victims of one quota. A hand sweeps its values and then its collections, and takes
- * each key that is cold (docs/design/eviction.md).
+ * each key that is cold (docs/design/kv.md#eviction).
  */
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";

@@ -9,10 +9,7 @@ import { ROOT, serverScript } from "../../support/cluster-process.ts";
 import { snippetsOf } from "../../support/snippets.ts";
 import type { World } from "./world.ts";
 
-const CAVEATS = snippetsOf("docs/operations-caveats.md").filter(({ text }) =>
-  /kubectl|helm/u.test(text),
-);
-const BLOCKS = [...snippetsOf("docs/kubernetes.md"), ...CAVEATS]
+const BLOCKS = snippetsOf("docs/kubernetes.md")
   .filter(({ language }) => language === "sh")
   .map(({ text }) => text);
 const LIMIT_SECONDS = 120;

@@ -139,7 +139,7 @@ class Drawing {
 
   /**
    * Without an end of "\0", for which etcd does not notice that the transaction also writes one of
-   * the keys. This store refuses that (docs/etcd-caveats.md).
+   * the keys. This store refuses that (docs/etcd.md#differences-from-etcd).
    */
   #deleteInTransaction(): Message {
     const message = this.#delete();

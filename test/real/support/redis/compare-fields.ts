@@ -96,7 +96,7 @@ function drawRound(drawing: FieldDrawing, size: number): readonly Sent[] {
 
 /**
  * WATCH does not notice a key that one command creates and removes, as HSETEX does with a time in
- * the past (docs/redis-caveats.md). So the key is created beforehand for that command.
+ * the past (docs/redis.md). So the key is created beforehand for that command.
  */
 function watching(key: string, commands: readonly Sent[]): readonly Sent[] {
   const mayCreate = commands.some(({ words }) => words[0] === "HSETEX" && words[1] === key);

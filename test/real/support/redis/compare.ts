@@ -15,9 +15,9 @@ import { firstReply, type Parsed } from "./reply.ts";
 
 type Words = readonly string[];
 
-/** These commands are not atomic here, so transactions refuse them (docs/redis-caveats.md). */
+/** These commands are not atomic here, so transactions refuse them (docs/redis.md). */
 const NOT_IN_MULTI = new Set(["KEYS", "LCS", "DBSIZE", "SCAN", "FLUSHALL", "FLUSHDB"]);
-/** The answers for a missing key, regardless of the other arguments (docs/redis-caveats.md). */
+/** The answers for a missing key, regardless of the other arguments (docs/redis.md). */
 const NOTHING_THERE: ReadonlyMap<string, readonly string[]> = new Map([
   ["BITCOUNT", [":0"]],
   ["BITPOS", [":0", ":-1"]],
@@ -35,7 +35,7 @@ const NOT_IN_SCRIPTS = new Set([
   "DBSIZE",
 ]);
 /**
- * Redis refuses the first in scripts (docs/redis-caveats.md), and Redis 7.0 most of the others,
+ * Redis refuses the first in scripts (docs/redis.md), and Redis 7.0 most of the others,
  * too.
  */
 const BLOCKING_READ = /^XREAD .*BLOCK/u;
@@ -60,7 +60,7 @@ const IN_ANY_ORDER = new Set([
 ]);
 /** Redis 7.0 writes more digits of a score than necessary. */
 const SCORE = /^[$,]-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/u;
-/** Invalid arguments are refused here whatever the key has (docs/redis-caveats.md). */
+/** Invalid arguments are refused here whatever the key has (docs/redis.md). */
 const WRONG_TYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value";
 const ABOUT_THE_KEY = /^-(?:NOGROUP |BUSYKEY |ERR could not decode requested zset member$)/u;
 const NOTHING: readonly string[] = [":0", "$-1", "*-1", "_", "$0", "-ERR no such key"];
@@ -181,7 +181,7 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
 
 /**
  * Creates the consumer beforehand if only one side would create it without an entry: this store for
- * XREADGROUP beside Redis 7.0, and a later Redis for a claim (docs/redis-caveats.md).
+ * XREADGROUP beside Redis 7.0, and a later Redis for a claim (docs/redis.md).
  */
 function consumerFor(words: Words, isOld: boolean): readonly Words[] {
   const [name = "", first = "", group = "", consumer = "", ...rest] = words;
@@ -191,7 +191,7 @@ function consumerFor(words: Words, isOld: boolean): readonly Words[] {
 }
 
 /**
- * Leaves out the counts of groups that may differ after removals (docs/redis-caveats.md). Redis 7.0
+ * Leaves out the counts of groups that may differ after removals (docs/redis.md). Redis 7.0
  * counts both in another way. A later one checks the lag wherever `entries-read` is equal.
  */
 function withSameCounts(theirs: Parsed, ours: Parsed, isOld: boolean): readonly [Parsed, Parsed] {
@@ -213,12 +213,12 @@ export function hasNewerOption(words: Words): boolean {
   return /^Z(?:REV)?RANK$/u.test(words[0] ?? "") && words.length > 3;
 }
 
-/** Since 7.2, XSETID refuses an id below a deleted one (docs/redis-caveats.md). Those end at 20. */
+/** Since 7.2, XSETID refuses an id below a deleted one (docs/redis.md). Those end at 20. */
 export function maySetLowId([name, _key, id = ""]: Words): boolean {
   return name === "XSETID" && Number.parseInt(id, 10) < 20;
 }
 
-/** Redis 8 takes the lowest 64-bit number for a place in the list (docs/redis-caveats.md). */
+/** Redis 8 takes the lowest 64-bit number for a place in the list (docs/redis.md). */
 function isLowestIndex([name, _key, index]: Words): boolean {
   return (name === "LSET" || name === "LINDEX") && index === "-9223372036854775808";
 }

@@ -6,7 +6,7 @@ import type { Intent } from "./operation.ts";
 import { NO_CONDITION } from "./wishes.ts";
 
 export interface Load {
-  /** Enough for the largest burst to pass within an election timeout (docs/design/timeouts.md). */
+  /** Enough for the largest burst to pass within an election timeout (docs/design/replica.md). */
   readonly mbitPerSecond: number;
   /** Each connection has one write under way. */
   readonly connections: number;
