@@ -1,5 +1,5 @@
 /**
- * When a leader gives up its leadership by itself. docs/design/timeouts.md gives the reasons, and
+ * When a leader gives up its leadership by itself. docs/design/replica.md gives the reasons, and
  * step-down.test.ts has a scene for each line.
  *
  *   reason      condition                           the leader stays

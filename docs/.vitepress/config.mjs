@@ -58,14 +58,6 @@ const PARTS = {
     "metrics",
     "stability",
   ],
-  Caveats: [
-    "client-caveats",
-    "redis-caveats",
-    "etcd-caveats",
-    "disk-caveats",
-    "proxy-caveats",
-    "operations-caveats",
-  ],
 };
 const BACKGROUND = ["internals", "playground", "reliability", "performance"];
 
