@@ -7,6 +7,7 @@ import superjson from "superjson";
 import { z } from "zod";
 import {
   ClientClosedError,
+  DelayedError,
   type KvClient,
   type LeaseOptions,
   SKIP,
@@ -46,10 +47,10 @@ function run<Result = void>(part: string, own: Given, result?: string): Promise<
 }
 
 /** real/e2e/recipes.e2e.test.ts runs these programs in several processes. */
-const RUN_IN_PROCESSES = ["exportPages", "function split(", "DelayedError", "@opentelemetry/api"];
+const RUN_IN_PROCESSES = ["exportPages", "function split(", "retry-after", "@opentelemetry/api"];
 
 test("each program of the pages is run, except the common beginning of the recipes", () => {
-  assert.equal(PROGRAMS.length, 1 + 15 + RUN_IN_PROCESSES.map(programWith).length);
+  assert.equal(PROGRAMS.length, 1 + 16 + RUN_IN_PROCESSES.map(programWith).length);
 });
 
 const rateLimitOf = (kv: KvClient) => run<Hono>("rateLimit", { kv, Hono }, "app");
@@ -240,6 +241,22 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
   assert.equal((await kv.queue("mails").counts()).dead, 1);
   await kv.advance(1_000);
   assert.deepEqual(tried.slice(7), ["bob"]);
+  await kv.close();
+});
+
+test("groups: a 429 pauses only its group, and cancelling deletes that group's job", async () => {
+  const kv = openKv(":memory:");
+  const fetched: string[] = [];
+  const fetch = async (url: string) => ({ status: fetched.push(url) === 1 ? 429 : 200 });
+  const program = programWith("eachGroup").replace(/^await pages\.cancel.*/mu, "");
+  await evaluate(program, { kv, fetch, DelayedError });
+  await kv.advance(1);
+  for (const group of ["acme", "bank"]) await kv.queue("pages").add({ url: group }, { group });
+  await kv.advance(29_000);
+  assert.deepEqual(fetched, ["https://example.com", "bank"]);
+  await run("eachGroup", { kv, fetch: () => new Promise(() => {}), DelayedError });
+  await kv.advance(MINUTE_MS);
+  assert.deepEqual([fetched.length, await jobsOf(kv, "pages")], [2, []]);
   await kv.close();
 });
 

@@ -53,7 +53,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   {
     number: 221,
     title: "the close uses up a delivery of each job that it gives back",
-    edits: [{ file: "clients/calls/claims.ts", find: '["uncounted", "true"],', replace: "" }],
+    edits: [{ file: "clients/calls/queue-paths.ts", find: '["uncounted", "true"],', replace: "" }],
     finders: [testFile("test/conformance/closing.slow.test.ts")],
   },
   {
@@ -134,7 +134,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/encoding/rounded-numbers.ts",
-        find: "if (LONG.test(json) && LARGE.test(json)) noteRounded(json);",
+        find: "noteRounded(json);",
         replace: "",
       },
     ],

@@ -57,7 +57,11 @@ function serverRules(): readonly (readonly [string, FolderRule])[] {
     "raft/index.ts",
     "storage/index.ts",
     "clients/contract.ts",
+    "clients/contract/access-contract.ts",
+    "clients/contract/client-contract.ts",
     "clients/contract/element-deadline.ts",
+    "clients/contract/findings.ts",
+    "clients/contract/queue-contract.ts",
   ];
   return ROOMS.map(([name, packages]) => [name, { doors, packages, node: "all" }]);
 }

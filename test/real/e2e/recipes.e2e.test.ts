@@ -196,7 +196,7 @@ test("The parts of two processes give one merge each, also if a part is a dead l
 test("A relay delays the job of a busy receiver, and gives up that of a missing one", async () => {
   const hooks = kv.queue("hooks");
   await hooks.addMany([429, 410, 204].map((status) => ({ url: status })));
-  const relay = queues.block("DelayedError").replace("await fetch(", "await receive(");
+  const relay = queues.block("retry-after").replace("await fetch(", "await receive(");
   const receive = `const receive = async (status) =>
     new Response(null, { status, headers: { "retry-after": "3600" } });`;
   runTwice([receive, relay]);
@@ -227,7 +227,7 @@ test("A relay keeps the job of a redirect, and obeys a Retry-After that is a dat
   const moved = kv.queue("moved");
   await moved.addMany([301, 302, 303, 429].map((status) => ({ url: `${origin}/${status}` })));
   const options = '"moved", { maxDeliveries: 1 }';
-  runTwice([queues.block("DelayedError").replace(/"hooks", \{.*?\}/u, options)]);
+  runTwice([queues.block("retry-after").replace(/"hooks", \{.*?\}/u, options)]);
   await eventually("the jobs are decided", async () => {
     const { waiting, claimed } = await moved.counts();
     return waiting + claimed === 0;
