@@ -10,7 +10,7 @@ import {
   storedLimitsSchema,
 } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
-import { requireObject } from "../encoding/any-value.ts";
+import { shown } from "../encoding/any-value.ts";
 import * as Rule from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import type { QueryParameters } from "../encoding/key.ts";
@@ -30,9 +30,13 @@ import { type Steps, sumOf } from "./queue-admin.ts";
 import { jobsPath } from "./queue-paths.ts";
 
 const { call, duration, exact, group, guarded, milliseconds, whole } = Rule;
+const positive = {
+  what: "a whole number from 1",
+  accepts: (value: unknown) => whole.accepts(value) && value !== 0,
+};
 const OF_GROUP = {
-  concurrency: whole,
-  rate: whole,
+  concurrency: positive,
+  rate: positive,
   perMs: milliseconds,
   per: duration,
   ordered: Rule.flag,
@@ -53,16 +57,33 @@ export async function setLimits(
   options: GroupOptions,
 ): Promise<void> {
   const name = "queue.setLimits";
-  requireObject("limits", limits);
-  const { eachGroup } = QUEUE_LIMITS.check(limits, name);
-  CHANGE.check(options, name);
+  const { eachGroup } = QUEUE_LIMITS.check(definedLimits("limits", limits), name);
+  requireDefined(CHANGE.check(options, name), ["group"]);
   const body = JSON.stringify({
     ...inMilliseconds(limits),
-    eachGroup: eachGroup && inMilliseconds(GROUP_LIMITS.check(eachGroup, "eachGroup")),
+    eachGroup:
+      eachGroup &&
+      inMilliseconds(GROUP_LIMITS.check(definedLimits("eachGroup", eachGroup), "eachGroup")),
   });
   const path = jobsPath(queue, "limits", [["group", options.group]]);
   const headers = { "content-type": "application/json" };
   await queue.caller.write({ name, method: "PUT", path, body, headers }, options);
+}
+
+/** Anything without fields, such as a promise, would remove all limits. */
+function definedLimits<Limits extends object>(what: string, limits: Limits): Limits {
+  if (Object.prototype.toString.call(limits) !== "[object Object]")
+    throw new InvalidArgumentError(`${what} must be a plain object, not ${shown(limits)}`);
+  requireDefined(limits, Object.keys(limits));
+  return limits;
+}
+
+/** Without one of these options, a call acts on the whole queue, for ever, or removes a limit. */
+function requireDefined(options: object, names: readonly string[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined && names.includes(name))
+      throw new InvalidArgumentError(`${name} is undefined; if you mean none, leave it out`);
+  }
 }
 
 function inMilliseconds({ concurrency, rate, perMs, per, ordered }: GroupLimits): GroupLimits {
@@ -77,12 +98,12 @@ export async function limits(queue: QueueTarget, options: LimitsOptions): Promis
 }
 
 export async function pause(queue: QueueTarget, options: PauseOptions): Promise<void> {
-  PAUSE.check(options, "queue.pause");
+  requireDefined(PAUSE.check(options, "queue.pause"), ["group", "for", "forMs"]);
   await change(queue, "pause", [["forMs", decimal(inMs(options.forMs, options.for))]], options);
 }
 
 export async function resume(queue: QueueTarget, options: GroupOptions): Promise<void> {
-  CHANGE.check(options, "queue.resume");
+  requireDefined(CHANGE.check(options, "queue.resume"), ["group"]);
   await change(queue, "resume", [], options);
 }
 

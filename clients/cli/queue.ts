@@ -96,7 +96,7 @@ async function oneQueue(
     return isJson ? linesOf(listed.map(jsonJob)) : jobsTable(listed, state);
   }
   if (values.schedules) return schedulesText(await jobs.schedules({ signal }), isJson);
-  const options = { group: values.group, signal };
+  const options = values.group === undefined ? { signal } : { group: values.group, signal };
   if (values.groups) {
     const limit = wholeNumber("limit", values.limit);
     return groupsText(await jobs.groups({ limit, signal }), isJson);
@@ -106,8 +106,9 @@ async function oneQueue(
   if (values.limits || values.pause || values.resume) {
     if (argument !== undefined && values.limits)
       await jobs.setLimits(JSON.parse(checkedJson(argument, LIKE_LIMITS)), options);
-    else if (values.pause) await jobs.pause({ ...options, forMs: storedMs("pause", argument) });
-    else await jobs.resume(options);
+    else if (values.resume) await jobs.resume(options);
+    else if (argument === undefined) await jobs.pause(options);
+    else await jobs.pause({ ...options, forMs: storedMs("pause", argument) });
     return "";
   }
   const figures = await changeOrCount(jobs, values, signal);

@@ -164,6 +164,23 @@ describe("settings", () => {
     }
     for (const unclear of [{}, { group: undefined }, { ids: ["1-1"], group: "a" }])
       await assert.rejects(Reflect.apply(queue.cancel, queue, [unclear]), /either ids or a group/u);
+    const lost = { group: undefined };
+    for (const [call, message] of [
+      [() => queue.setLimits({ concurrency: 9 }, lost), /^group is undefined/u],
+      [() => queue.pause(lost), /^group is undefined/u],
+      [() => queue.resume(lost), /^group is undefined/u],
+      [() => queue.pause({ for: undefined }), /^for is undefined/u],
+      [() => queue.pause({ forMs: undefined }), /^forMs is undefined/u],
+      [() => queue.setLimits({ concurrency: undefined }), /^concurrency is undefined/u],
+      [() => queue.setLimits({ eachGroup: undefined }), /^eachGroup is undefined/u],
+      [() => queue.setLimits({ eachGroup: { ordered: undefined } }), /^ordered is undefined/u],
+    ] as const) {
+      await assert.rejects(call(), { code: "INVALID_ARGUMENT", message }, String(call));
+    }
+    for (const other of [[], new Map(), Promise.resolve({})]) {
+      for (const limits of [other, { eachGroup: other }])
+        await assert.rejects(Reflect.apply(queue.setLimits, queue, [limits]), /a plain object/u);
+    }
     assert.equal(await lastIndex(), before);
   });
 
@@ -242,15 +259,17 @@ describe("settings", () => {
 });
 
 /** Each keeps the waiting job of the group `a` from starting for 1,100 ms. */
-const HOLDS: Readonly<Record<string, (queue: Queue, group?: string) => Promise<unknown>>> = {
-  pause: (own, group) => own.pause({ group, forMs: 1_100 }),
-  rate: async (own, group) => {
-    await own.setLimits({ rate: 1, perMs: 1_100 }, { group });
+const HOLDS: Readonly<
+  Record<string, (queue: Queue, scope: { group?: string }) => Promise<unknown>>
+> = {
+  pause: (own, scope) => own.pause({ ...scope, forMs: 1_100 }),
+  rate: async (own, scope) => {
+    await own.setLimits({ rate: 1, perMs: 1_100 }, scope);
     await own.add("first", { group: "a" });
     await (await own.receive())[0]?.acknowledge();
   },
-  "slot of a dead worker": async (own, group) => {
-    await own.setLimits({ concurrency: 1 }, { group });
+  "slot of a dead worker": async (own, scope) => {
+    await own.setLimits({ concurrency: 1 }, scope);
     await own.add("first", { group: "a" });
     await ask("POST queues/q/claim?receipts&visibilityMs=1100");
   },
@@ -286,7 +305,7 @@ for (const [waiter, wait] of Object.entries(WAITERS)) {
     for (const [name, hold] of Object.entries(HOLDS)) {
       for (const group of [undefined, "a"]) {
         test(`it writes nothing until the ${name} of a ${group ? "group" : "queue"} ends`, async () => {
-          await hold(queue, group);
+          await hold(queue, group === undefined ? {} : { group });
           const hasJob = await waiting();
           await kv.advance(2);
           assert.ok(hasJob());
