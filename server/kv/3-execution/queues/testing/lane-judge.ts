@@ -98,7 +98,7 @@ export class LaneJudge {
     this.#noteEligible();
     this.#checkCounts(queue);
     this.#checkNextStart(queue);
-    if (isChanged) this.#checkRecords(reader);
+    if (isChanged) this.#checkRecords(reader, queue);
     return isChanged;
   }
 
@@ -362,13 +362,15 @@ export class LaneJudge {
     return !isSet && Math.max(pausedUntil, windowEnd) <= this.#now;
   }
 
-  #checkRecords(reader: KvReader): void {
+  #checkRecords(reader: KvReader, queue: QueueView): void {
     const view = reader.withCollections.view();
     const stream = view.stream(this.key) ?? assert.fail("the queue is a stream");
     const lanes = view.laneSettings(this.key, ALL).items.map(({ name }) => name);
+    // The next claim goes on with the index, which the writes of Redis clients do not build.
+    const isIndexing = queue.settings.index === "partial" && this.#jobs.size > 0;
     const isKept = (name: string | undefined) =>
       name === undefined
-        ? stream.hasLanes && lanes.length === 0
+        ? stream.hasLanes && lanes.length === 0 && !isIndexing
         : lanes.includes(name) && this.#of(name).length === 0;
     for (const name of [undefined, ...new Set([...lanes, ...this.#gates.keys()])]) {
       const gate = this.#gate(name);
