@@ -208,4 +208,10 @@ export const REGRESSIONS: readonly Regression[] = [
     ],
     durationMs: 8_000,
   },
+  {
+    found: "a wall clock that stepped back hid the time that a frozen monotonic clock had lost",
+    seed: 9_747_290,
+    faults: ["drop", "frozen-clock", "counted-outages"],
+    durationMs: 8_000,
+  },
 ];
