@@ -30,7 +30,7 @@ function readAll(talker: Talker): Promise<string> {
 
 /** Stores keys that take several steps to list. Returns how many revisions are pinned. */
 async function withKeys(talker: Talker, context: TestContext): Promise<() => number> {
-  const keys = Array.from({ length: 1_500 }, (_, n) => encode(["SET", `key ${n}`, "x"]));
+  const keys = Array.from({ length: 5_000 }, (_, n) => encode(["SET", `key ${n}`, "x"]));
   await new Talker(talker.gateway).say(keys.join(""));
   const reader = talker.gateway.reader.withCollections;
   const pin = reader.pin.bind(reader);
@@ -99,9 +99,10 @@ test("KEYS pins no revision for a client that does not read", async (context) =>
   const talker = await stalled();
   const pinned = await withKeys(talker, context);
   talker.connection.drained();
-  assert.equal(await talker.command("KEYS", "key *"), "*1500\r\n");
+  const beginning = await talker.command("KEYS", "key *");
+  assert.ok(beginning.startsWith("*5000\r\n") && !beginning.includes("key 999"));
   assert.equal(pinned(), 0);
-  assert.equal((await readAll(talker)).match(/key \d+/gu)?.length, 1_500);
+  assert.equal((beginning + (await readAll(talker))).match(/key \d+/gu)?.length, 5_000);
 });
 
 test("KEYS without room for its reply ends with the connection", async (context) => {
