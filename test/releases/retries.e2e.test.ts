@@ -40,6 +40,8 @@ const WITHOUT_RETRIES = [
   ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
   ["addMember", "promoteMember", "moveMember", "removeMember"],
   ["transferLeadership", "finishUpgrade"],
+  // This POST only waits.
+  ["waitForMany"],
   // The request within the tunnel has a route of its own.
   ["tunnel"],
 ].flat();
