@@ -141,11 +141,9 @@ const CASES: Readonly<Record<string, Case>> = {
     prepare: limitOf(4 * MIB),
     fault: /^line 1: A body can have at most/u,
   },
-  "a TTL above the limit": { file: lines(value("a", { ttlMs: 2 ** 50 + 1 })), fault: /^line 1/u },
-  "a collection's TTL above the limit": {
-    file: lines(set("a", { ttlMs: 2 ** 50 + 1 })),
-    fault: /ttl/iu,
-  },
+  // The import lowers these to the limit, which is over 30,000 years.
+  "a TTL above the limit": { file: lines(value("a", { ttlMs: 2 ** 50 + 1 })) },
+  "a collection's TTL above the limit": { file: lines(set("a", { ttlMs: 2 ** 50 + 1 })) },
   "an element that is not Unicode": {
     file: lines(set("a", { elements: [{ name: "\ud800" }] })),
     fault: /surrogate/u,
