@@ -15,19 +15,25 @@ const KEPT_BYTES_MAX = 1.25 * 1024 * 1024;
 const SPARE_BYTES = 4096;
 const TWO_TO_32 = 0x1_0000_0000;
 
+function highWord(value: number): number {
+  assert(Number.isSafeInteger(value) && value >= 0, "an integer to write is safe and unsigned");
+  return (value / TWO_TO_32) >>> 0;
+}
+
 export class ByteWriter {
   /** Free space in front of the written bytes, for the caller of `take`. */
   readonly #prefixBytes: number;
   readonly #initialBytes: number;
-  #buffer: Buffer;
-  #view: DataView;
+  /** `extend` may replace both, so call it first. */
+  protected buffer: Buffer;
+  protected view: DataView;
   #length: number;
 
   constructor(prefixBytes = 0, initialBytes = INITIAL_BYTES) {
     this.#prefixBytes = prefixBytes;
     this.#initialBytes = initialBytes;
-    this.#buffer = Buffer.allocUnsafeSlow(initialBytes);
-    this.#view = viewOf(this.#buffer);
+    this.buffer = Buffer.allocUnsafeSlow(initialBytes);
+    this.view = viewOf(this.buffer);
     this.#length = prefixBytes;
   }
 
@@ -40,8 +46,8 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    const at = this.#extend(1);
-    this.#view.setUint8(at, value);
+    const at = this.extend(1);
+    this.view.setUint8(at, value);
   }
 
   flag(value: boolean): void {
@@ -49,34 +55,34 @@ export class ByteWriter {
   }
 
   u16(value: number): void {
-    const at = this.#extend(2);
-    this.#view.setUint16(at, value, true);
+    const at = this.extend(2);
+    this.view.setUint16(at, value, true);
   }
 
   u32(value: number): void {
-    const at = this.#extend(4);
-    this.#view.setUint32(at, value, true);
+    const at = this.extend(4);
+    this.view.setUint32(at, value, true);
   }
 
   /** Writes a safe integer in eight bytes. */
   uint(value: number): void {
-    assert(Number.isSafeInteger(value) && value >= 0, "an integer to write is safe and unsigned");
-    const at = this.#extend(8);
-    const high = Math.floor(value / TWO_TO_32);
-    this.#view.setUint32(at, value - high * TWO_TO_32, true);
-    this.#view.setUint32(at + 4, high, true);
+    const low = value >>> 0;
+    const high = low === value ? 0 : highWord(value);
+    const at = this.extend(8);
+    this.view.setUint32(at, low, true);
+    this.view.setUint32(at + 4, high, true);
   }
 
   /** Writes an integer that need not be safe. Safe ones have the same bytes as with `uint`. */
   int(value: Int64): void {
-    const at = this.#extend(8);
-    setInt64(this.#view, at, value);
+    const at = this.extend(8);
+    setInt64(this.view, at, value);
   }
 
   /** Writes bytes without their length. */
   raw(value: Uint8Array): void {
-    const at = this.#extend(value.length);
-    this.#buffer.set(value, at);
+    const at = this.extend(value.length);
+    this.buffer.set(value, at);
   }
 
   /** Writes bytes with their length in front, in four bytes. */
@@ -88,8 +94,13 @@ export class ByteWriter {
   /** Writes a string of one byte per character with its length, for keys and values. */
   latin1(value: string): void {
     this.u32(value.length);
-    const at = this.#extend(value.length);
-    this.#buffer.write(value, at, "latin1");
+    this.rawLatin1(value);
+  }
+
+  /** Writes such a string without its length. */
+  rawLatin1(value: string): void {
+    const at = this.extend(value.length);
+    this.buffer.write(value, at, "latin1");
   }
 
   /** Writes any string as UTF-8 with its length. */
@@ -106,11 +117,14 @@ export class ByteWriter {
     this.#utf8(value);
   }
 
+  /** Overwrites four earlier bytes, for lengths that are known only at the end. */
   patchU32(offset: number, value: number): void {
-    this.#view.setUint32(offset, value, true);
+    this.view.setUint32(offset, value, true);
   }
 
+  /** Keeps only the first bytes. */
   truncate(length: number): void {
+    assert(length <= this.#length, "no more is kept than was written");
     this.#length = length;
   }
 
@@ -119,13 +133,13 @@ export class ByteWriter {
    * before writing more.
    */
   take(): Buffer {
-    return this.#buffer.subarray(0, this.#length);
+    return this.buffer.subarray(0, this.#length);
   }
 
   /** The taken bytes were copied, so their memory can be used again. */
   reuse(): void {
     this.#length = this.#prefixBytes;
-    if (this.#buffer.length > KEPT_BYTES_MAX) this.renew();
+    if (this.buffer.length > KEPT_BYTES_MAX) this.renew();
   }
 
   /** The taken bytes are still in use, so writing continues in new memory. */
@@ -135,26 +149,27 @@ export class ByteWriter {
   }
 
   #utf8(value: string): void {
-    const at = this.#extend(Buffer.byteLength(value, "utf8"));
-    this.#buffer.write(value, at, "utf8");
+    const at = this.extend(Buffer.byteLength(value, "utf8"));
+    this.buffer.write(value, at, "utf8");
   }
 
   /** Makes room for `count` bytes, counts them as written, and returns their position. */
-  #extend(count: number): number {
+  protected extend(count: number): number {
     const at = this.#length;
-    const needed = at + count;
-    if (needed > this.#buffer.length) {
-      const spare = count > SPARE_BYTES ? SPARE_BYTES : 0;
-      const grown = Buffer.allocUnsafeSlow(Math.max(needed + spare, this.#buffer.length * 2));
-      this.#buffer.copy(grown, 0, 0, at);
-      this.#replace(grown);
-    }
-    this.#length = needed;
+    if (at + count > this.buffer.length) this.#grow(count);
+    this.#length = at + count;
     return at;
   }
 
+  #grow(count: number): void {
+    const needed = this.#length + count + (count > SPARE_BYTES ? SPARE_BYTES : 0);
+    const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.buffer.length * 2));
+    this.buffer.copy(grown, 0, 0, this.#length);
+    this.#replace(grown);
+  }
+
   #replace(buffer: Buffer): void {
-    this.#buffer = buffer;
-    this.#view = viewOf(buffer);
+    this.buffer = buffer;
+    this.view = viewOf(buffer);
   }
 }

@@ -20,7 +20,7 @@ function assertWritesAndReads(): void {
   const writer = new FieldWriter(64);
   format.write(writer, line);
   format.write(writer, { kind: "dot" });
-  const bytes = writer.shift(writer.length);
+  const bytes = writer.moveOut();
   assert.equal(bytes.toString("hex"), "07 01 0100000000000000 0100000061 00 03".replace(/ /gu, ""));
   const reader = new FieldReader();
   reader.reset(bytes, 0, bytes.length);

@@ -35,7 +35,7 @@ const RUN = encodeRun([{ kind: "operation", operation: APPEND }], { requestId: 7
 function wrapped(content: Uint8Array, level = LEVEL_9): Buffer {
   const writer = new FieldWriter(16);
   writeEnvelope(writer, level);
-  return Buffer.concat([writer.shift(writer.length), content]);
+  return Buffer.concat([writer.moveOut(), content]);
 }
 
 function logAt(level: number): LogWriter {

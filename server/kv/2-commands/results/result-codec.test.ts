@@ -19,7 +19,7 @@ const writer = new FieldWriter(1_024);
 
 function encode(result: KvResult): Buffer {
   writeResult(writer, result);
-  return writer.shift(writer.length);
+  return writer.moveOut();
 }
 
 function decode(bytes: Buffer): KvResult {

@@ -237,7 +237,7 @@ function encodeValue(
   writer.range(wholeOf(encoded));
   for (const key of isShort ? keys : []) writer.latin1(key);
   if (database !== 0) writer.u8(database);
-  return writer.shift(writer.length);
+  return writer.moveOut();
 }
 
 /** A settled key has no answer. */

@@ -32,7 +32,7 @@ export function encodeWhole(result: WriteResult): Buffer | undefined {
   // An answer may have 4 MiB, so its size is checked before it is encoded.
   if (valueBytesOf(kept) > ANSWER_BYTES_MAX) return undefined;
   writeResult(writer, kept);
-  const bytes = writer.shift(writer.length);
+  const bytes = writer.moveOut();
   return bytes.length > ANSWER_BYTES_MAX ? undefined : bytes;
 }
 
@@ -41,7 +41,7 @@ export function encodeAnswer(result: KeyedAnswer): Buffer {
   const whole = isWriteResult(result) ? encodeWhole(result) : undefined;
   if (whole !== undefined) return whole;
   writeResult(writer, isWriteResult(result) ? withoutRecords(result) : result);
-  return writer.shift(writer.length);
+  return writer.moveOut();
 }
 
 export function decodeWhole(bytes: ByteString): WriteResult {

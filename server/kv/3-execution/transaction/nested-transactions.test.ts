@@ -49,7 +49,7 @@ function throughBytes(result: KvResult): KvResult {
   writeResult(writer, result);
   const { length } = writer;
   const reader = new FieldReader();
-  reader.reset(writer.shift(length), 0, length);
+  reader.reset(writer.moveOut(), 0, length);
   const read = readResult(reader);
   reader.end();
   return read;

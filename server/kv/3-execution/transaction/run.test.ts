@@ -30,7 +30,7 @@ function throughBytes(result: KvResult): KvResult {
   writeResult(writer, result);
   const reader = new FieldReader();
   const { length } = writer;
-  reader.reset(writer.shift(length), 0, length);
+  reader.reset(writer.moveOut(), 0, length);
   const read = readResult(reader);
   reader.end();
   return read;

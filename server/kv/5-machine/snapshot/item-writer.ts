@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { wholeOf } from "../../1-store/bytes/byte-range.ts";
-import { FieldWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldWriter, ownCopyOf } from "../../1-store/bytes/bytes.ts";
 import { checksumOfPiece } from "../../1-store/pieces/checksum.ts";
 import type { LeafSearch, NodePair } from "../../1-store/pieces/piece-tree.ts";
 
@@ -29,14 +29,25 @@ export class ItemWriter extends FieldWriter {
   /** Completes the last item, and yields all full chunks. */
   *chunks(chunkBytes: number): IterableIterator<Uint8Array> {
     const leaves = this.leaves === undefined ? [] : yield* this.#findLeaves(this.leaves);
-    while (this.length >= chunkBytes) yield this.shift(chunkBytes);
+    if (this.length >= chunkBytes) yield* this.#fullChunks(chunkBytes);
     for (const { node } of leaves) {
       const { piece, checksum } = node;
       // The hash of the state uses the checksums of the pieces, so it would not reveal damage.
       assert(checksumOfPiece(piece).crc === checksum.crc, "a piece is what was written");
       this.range(wholeOf(piece));
-      while (this.length >= chunkBytes) yield this.shift(chunkBytes);
+      if (this.length >= chunkBytes) yield* this.#fullChunks(chunkBytes);
     }
+  }
+
+  /** Yields copies, and then moves the remaining bytes to the front. */
+  *#fullChunks(chunkBytes: number): IterableIterator<Uint8Array> {
+    const { buffer, length } = this;
+    let at = 0;
+    for (; at + chunkBytes <= length; at += chunkBytes) {
+      yield ownCopyOf(buffer.subarray(at, at + chunkBytes));
+    }
+    buffer.copyWithin(0, at, length);
+    this.truncate(length - at);
   }
 
   *#findLeaves(search: LeafSearch): Generator<Uint8Array, readonly NodePair[]> {

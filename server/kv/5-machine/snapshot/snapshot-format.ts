@@ -118,7 +118,7 @@ const SUMMARY_VERSION = 1;
 export function encodeSummary(summary: StateSummary): Uint8Array {
   const writer = new FieldWriter(SUMMARY_BYTES);
   writeSummary(writer, summary);
-  return writer.shift(writer.length);
+  return writer.moveOut();
 }
 
 export function writeSummary(writer: FieldWriter, summary: StateSummary): void {

@@ -157,7 +157,8 @@ export class KvStateCapture implements HeldState {
     );
     // Checking the file takes a while, in which the store would keep versions that nobody reads.
     this.release();
-    while (writer.length > 0) yield writer.shift(Math.min(writer.length, CHUNK_BYTES));
+    yield* writer.chunks(CHUNK_BYTES);
+    if (writer.length > 0) yield writer.moveOut();
   }
 
   /** Writes the values or the heads of a database, and then the section with their history. */

@@ -8,7 +8,7 @@
 
 import { featuresAt } from "../../../platform/features.ts";
 import { type ByteRange, compareRanges, copyOf } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, FieldReader, readUint32 } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, FieldReader, getUint32 } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { HASH_VERSION, stateHash } from "../../1-store/hashes/state-hash.ts";
@@ -229,7 +229,7 @@ export class StateReader {
     if (this.#summary === undefined) return at + STATE_HEADER_BYTES;
     if (this.#itemsLeft === 0) return at + SECTION_HEADER_BYTES;
     if (at + ITEM_LENGTH_BYTES > buffer.length) return at + ITEM_LENGTH_BYTES;
-    return at + ITEM_LENGTH_BYTES + readUint32(buffer, at);
+    return at + ITEM_LENGTH_BYTES + getUint32(buffer, at);
   }
 
   #part(buffer: Buffer, at: number, end: number): void {
