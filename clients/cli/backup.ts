@@ -4,6 +4,7 @@
  * in the cluster.
  */
 import type { BackupTold } from "../contract/access-contract.ts";
+import { shown } from "../encoding/escapes.ts";
 import { ConnectionError, KvClientError } from "../errors.ts";
 import { onAbort } from "../transport/aborts.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
@@ -14,7 +15,6 @@ import { jsonLine } from "./format.ts";
 import { keepJournal, momentOf } from "./journal.ts";
 import { write } from "./output.ts";
 import { Progress } from "./progress.ts";
-import { shown } from "./text.ts";
 import { isStoppedWithin } from "./waiting.ts";
 
 /** How many nodes may fail during a backup. */

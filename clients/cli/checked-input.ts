@@ -6,10 +6,10 @@
 import type { FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { latin1Of } from "../encoding/bytes.ts";
 import { invalid } from "../import/record.ts";
 import { type Bytes, withBeginning } from "../import/text.ts";
 import { HEADER_BYTES, isSnapshot } from "../rdb/file.ts";
-import { textOf } from "../rdb/source.ts";
 import type { ClientIo } from "./context.ts";
 
 type Input = ClientIo["stdin"];
@@ -22,7 +22,7 @@ export async function* checkedInput(io: ClientIo, check: (input: Input) => Promi
     return yield* again;
   }
   const { start, all } = await withBeginning(io.stdin, HEADER_BYTES);
-  if (!isSnapshot(textOf(start))) return yield* all;
+  if (!isSnapshot(latin1Of(start))) return yield* all;
   // Loading this module would slow the start of every command.
   const { open, unlink } = await import("node:fs/promises");
   const path = join(io.env["TMPDIR"] || tmpdir(), `raft-kv-import-${crypto.randomUUID()}`);

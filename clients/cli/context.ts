@@ -3,7 +3,8 @@
  * `process` can be used directly.
  */
 import type { Outcome } from "../contract.ts";
-import { joined } from "../encoding/bytes.ts";
+import { asText, joined } from "../encoding/bytes.ts";
+import { shownInLines } from "../encoding/escapes.ts";
 import { AbortedError } from "../errors.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvClientOptions } from "../options.ts";
@@ -12,7 +13,6 @@ import type { BackupFiles } from "./backup-port.ts";
 import type { DiagnosisPorts } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";
 import { type OutputStream, write } from "./output.ts";
-import { asText, shownInLines } from "./text.ts";
 
 export interface Terminal {
   readonly input: NodeJS.ReadStream;

@@ -3,10 +3,10 @@
 import type { WatchEvent, WatchedChange } from "../calls/watch-message.ts";
 import type { WaitingUpgrade } from "../contract/member-contract.ts";
 import type { StatusResponse } from "../contract.ts";
+import { toBase64 } from "../encoding/bytes.ts";
+import { shown, shownJson } from "../encoding/escapes.ts";
 import type { Key } from "../encoding/key.ts";
-import { toBase64 } from "../encoding/request-json.ts";
 import type { DeletedVersion, Entry, Version } from "../entry.ts";
-import { shown, shownJson } from "./text.ts";
 
 export function entryLine(entry: Entry): string {
   return `${shown(entry.key)}\t${shownValue(entry)}`;

@@ -2,12 +2,14 @@
  * Finds the possible next words on a command line: commands, options, their values, and existing
  * keys. The shell uses it directly, and bash, zsh and fish through `raft-kv completion`.
  */
+
+import { shown } from "../encoding/escapes.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { OptionTexts } from "./commands.ts";
 import { COMMANDS, COMMON_OPTIONS, isClientCommand, namesOf, optionOf } from "./commands.ts";
 import type { Offer, OtherCommand } from "./context.ts";
 import { MEMBER_ACTIONS } from "./members.ts";
-import { shown, typedPrefix } from "./text.ts";
+import { typedPrefix } from "./text.ts";
 import { FINISH } from "./upgrade.ts";
 
 /** How to find keys, and the time limit. */

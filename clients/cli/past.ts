@@ -2,6 +2,7 @@
 import type { Transaction } from "../calls/transaction.ts";
 import type { WatchedChange } from "../calls/watch-message.ts";
 import { LIMITS } from "../contract.ts";
+import { shown } from "../encoding/escapes.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
 import { CompactedError } from "../errors.ts";
@@ -11,7 +12,7 @@ import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT } from "./context.ts";
 import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
-import { shown, typedPrefix } from "./text.ts";
+import { typedPrefix } from "./text.ts";
 
 /** The store is empty at this revision, but a read takes the number for "now". */
 const BEGINNING = 0;

@@ -3,13 +3,13 @@ import type { ListedJob } from "../calls/jobs.ts";
 import type { Queue } from "../calls/queue.ts";
 import type { ListedSchedule } from "../calls/schedules/schedule-types.ts";
 import { JOB_STATES, type JobState, type ListedGroup } from "../contract/queue-contract.ts";
-import { toBase64 } from "../encoding/request-json.ts";
+import { toBase64 } from "../encoding/bytes.ts";
+import { shownJson } from "../encoding/escapes.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, checkedJson, EXIT } from "./context.ts";
 import { storedMs } from "./durations.ts";
 import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
-import { shownJson } from "./text.ts";
 
 const OF_GROUPS = ["limits", "pause", "resume", "cancel"] as const;
 const ACTIONS = [

@@ -1,9 +1,9 @@
 /** The commands that read: get, list, watch and status. */
 import { errorBodySchema } from "../contract.ts";
-import { joined } from "../encoding/bytes.ts";
+import { asText, joined, latin1Of } from "../encoding/bytes.ts";
+import { shown, shownInLines } from "../encoding/escapes.ts";
 import { type Key, keyBytes } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
-import { inOrder } from "../import/record.ts";
 import type { ReadOptions } from "../options.ts";
 import { readOptions, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import {
@@ -30,7 +30,7 @@ import {
   versionLine,
 } from "./format.ts";
 import { write, writeLines } from "./output.ts";
-import { asText, shown, shownInLines, typedKey, typedPrefix } from "./text.ts";
+import { typedKey, typedPrefix } from "./text.ts";
 
 /** A node that takes longer counts as unreachable. */
 const STATUS_TIMEOUT_MS = 1_000;
@@ -108,7 +108,7 @@ type KeyedLines = AsyncGenerator<readonly [key: Key, line: string], void, undefi
 /** Merges two lists that are in the order of their keys. */
 async function* inKeyOrder(some: KeyedLines, others: KeyedLines, isReverse: boolean) {
   const comesFirst = (one: Key, other: Key): boolean =>
-    inOrder(keyBytes(one)) < inOrder(keyBytes(other)) !== isReverse;
+    latin1Of(keyBytes(one)) < latin1Of(keyBytes(other)) !== isReverse;
   let other = await others.next();
   for await (const [key, line] of some) {
     for (; !other.done && comesFirst(other.value[0], key); other = await others.next()) {

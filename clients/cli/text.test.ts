@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shown, typedKey, typedPrefix } from "./text.ts";
+import { shown } from "../encoding/escapes.ts";
+import { typedKey, typedPrefix } from "./text.ts";
 
 const bytesOf = (key: string | Uint8Array) => Buffer.from(key);
 

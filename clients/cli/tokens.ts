@@ -2,13 +2,13 @@
 import { readFileSync } from "node:fs";
 import { RIGHTS } from "../contract/access-contract.ts";
 import type { TokenInfo, TokenLimits, TokenRole } from "../contract.ts";
+import { shown } from "../encoding/escapes.ts";
 import { KvClientError } from "../errors.ts";
 import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { ttlMsOf } from "./durations.ts";
 import { jsonLine } from "./format.ts";
 import { write } from "./output.ts";
-import { shown } from "./text.ts";
 
 /** Returns the token for all requests; undefined for none. */
 export function tokenOf(

@@ -3,7 +3,9 @@ import { existsSync } from "node:fs";
 import { deletedBefore, UndecidedDeletionError } from "../calls/listing.ts";
 import { whereabouts } from "../calls/whereabouts.ts";
 import { durationText } from "../contract/duration.ts";
+import { shownJson } from "../encoding/escapes.ts";
 import type { Key } from "../encoding/key.ts";
+import { quoted } from "../encoding/shell-word.ts";
 import { KvClientError } from "../errors.ts";
 import type { ConditionFailed } from "../options.ts";
 import {
@@ -28,7 +30,7 @@ import { timeMs, ttlMsOf } from "./durations.ts";
 import { jsonEntry, jsonKey, jsonLine } from "./format.ts";
 import { write } from "./output.ts";
 import { absent } from "./reading.ts";
-import { quoted, shownJson, typedKey, typedPrefix, typedValue } from "./text.ts";
+import { typedKey, typedPrefix, typedValue } from "./text.ts";
 
 export async function put(
   context: Context,

@@ -1,9 +1,9 @@
 /** Converts what JSON lacks in the elements of collections: bytes, and infinite scores. */
-import { fromBase64 } from "../entry.ts";
+
 import { InvalidArgumentError } from "../errors.ts";
 import { isBytes } from "./any-value.ts";
+import { fromBase64, toBase64 } from "./bytes.ts";
 import { keyBytes } from "./key.ts";
-import { toBase64 } from "./request-json.ts";
 
 /** Escapes can make a text six times as long, so that a large one would not fit into a request. */
 const TEXT_LENGTH_MAX = 64 * 1024;

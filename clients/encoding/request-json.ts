@@ -3,6 +3,7 @@
 import { InvalidArgumentError } from "../errors.ts";
 import type { PutOptions, Range, Value } from "../options.ts";
 import { isBytes, refuseValue, requireObject } from "./any-value.ts";
+import { toBase64 } from "./bytes.ts";
 import { type Key, keyBytes, wellFormed } from "./key.ts";
 
 export function keyMember(key: Key): string {
@@ -58,13 +59,4 @@ export function jsonTextOf(value: Value, refusal = "the value is not JSON"): str
   } catch (cause) {
     throw new InvalidArgumentError(refusal, cause);
   }
-}
-
-export function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  // In pieces, because the number of arguments of a call is limited. Spreading is far slower.
-  for (let at = 0; at < bytes.length; at += 8_192) {
-    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 8_192));
-  }
-  return btoa(binary);
 }

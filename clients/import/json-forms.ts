@@ -3,7 +3,7 @@
  * which must not be stored as text.
  */
 import { wallTimeMs } from "../clock.ts";
-import { fromBase64 } from "../entry.ts";
+import { fromBase64 } from "../encoding/bytes.ts";
 import type { CollectionPiece } from "./piece.ts";
 import {
   type Fields,

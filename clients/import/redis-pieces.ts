@@ -4,9 +4,10 @@
 import type { ElementTypes, StreamParts } from "../calls/elements.ts";
 import { wallTimeMs } from "../clock.ts";
 import type { CollectionType } from "../contract.ts";
+import { bytesOf } from "../encoding/bytes.ts";
 import type { Value } from "../options.ts";
 import type { ElementPart, StreamPart } from "../rdb/part.ts";
-import { type ByteString, bytesOf } from "../rdb/source.ts";
+import type { ByteString } from "../rdb/source.ts";
 import type { CollectionPiece } from "./piece.ts";
 import { textOrBytes } from "./record.ts";
 

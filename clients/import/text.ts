@@ -1,6 +1,6 @@
 /** Decodes the text of a file in any common encoding, with any line ends. */
 import { isBytes, shown } from "../encoding/any-value.ts";
-import { joined } from "../encoding/bytes.ts";
+import { asText, joined } from "../encoding/bytes.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { badPlace, invalid, type Place, RECORD_CHARACTERS_MAX } from "./record.ts";
 
@@ -133,14 +133,10 @@ export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array[], void
   if (length > 0) yield [joined(pieces)];
 }
 
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
 export function inText(bytes: Uint8Array, place: Place): string {
-  try {
-    return strict.decode(bytes);
-  } catch {
-    throw badPlace(place, "it is not UTF-8");
-  }
+  const text = asText(bytes);
+  if (text === undefined) throw badPlace(place, "it is not UTF-8");
+  return text;
 }
 
 /** Decodes the bytes in pieces that end between characters. */

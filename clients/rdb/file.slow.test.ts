@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { latin1Of } from "../encoding/bytes.ts";
 import { fileParts } from "./file.ts";
-import { MORE, RdbError, Source, textOf } from "./source.ts";
+import { MORE, RdbError, Source } from "./source.ts";
 
 /** testing/save.sh has made these files with real servers. */
 const SERVERS = [
@@ -38,8 +39,8 @@ function decode(file: Uint8Array, database: number, chunkBytes = file.length) {
     } else if (part.part === "key") {
       lines = part.endsAtMs === undefined ? [] : [`until ${part.endsAtMs}`];
       isSorted = part.kind !== "list" && part.kind !== "stream" && part.kind !== "string";
-      if (part.database === database) keys[`${part.kind} ${textOf(part.key)}`] = lines;
-    } else if (part.part === "string") lines.push(textOf(part.value));
+      if (part.database === database) keys[`${part.kind} ${latin1Of(part.key)}`] = lines;
+    } else if (part.part === "string") lines.push(latin1Of(part.value));
     else if (part.part === "element") {
       const until = part.endsAtMs === undefined ? "" : ` until ${part.endsAtMs}`;
       lines.push(`${part.name}|${part.value}|${part.score}${until}`);

@@ -2,15 +2,10 @@
  * Decodes a snapshot of Redis or Valkey, which comes from `redis-cli --rdb FILE` or a server. Its
  * checksum comes last, so no part is certain before the end.
  */
+
+import { latin1Of } from "../encoding/bytes.ts";
 import type { Part, ValueKind } from "./part.ts";
-import {
-  type ByteString,
-  type Decoding,
-  damaged,
-  RdbError,
-  type Source,
-  textOf,
-} from "./source.ts";
+import { type ByteString, type Decoding, damaged, RdbError, type Source } from "./source.ts";
 import { templateIn } from "./templates.ts";
 import { encodingOf, passOverModule, passOverModuleFields } from "./value.ts";
 
@@ -60,7 +55,7 @@ export function isSnapshot(beginning: string): boolean {
 
 /** Yields each key, the parts of its value, and then `end`. */
 export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
-  const header = textOf(yield* source.whole(() => source.take(HEADER_BYTES)));
+  const header = latin1Of(yield* source.whole(() => source.take(HEADER_BYTES)));
   const version = Number(header.replace(/^[A-Z]+/u, ""));
   if (!(version > 0)) damaged();
   // Valkey gives the newest codes other meanings.

@@ -2,7 +2,9 @@
  * The encodings in which Redis packs small collections into one string. Integers among their items
  * are returned as their digits, which is what a client has stored.
  */
-import { type ByteString, damaged, integerIn, textOf } from "./source.ts";
+
+import { latin1Of } from "../encoding/bytes.ts";
+import { type ByteString, damaged, integerIn } from "./source.ts";
 
 export type Unpack = (packed: Uint8Array) => Generator<ByteString, void, undefined>;
 
@@ -63,11 +65,11 @@ export const inListpack: Unpack = function* (packed) {
 
 function listpackItem(first: number, cursor: Cursor): ByteString {
   if (first < 0x80) return String(first);
-  if (first < 0xc0) return textOf(cursor.take(first & 0x3f));
+  if (first < 0xc0) return latin1Of(cursor.take(first & 0x3f));
   // Thirteen bits with a sign.
   if (first < 0xe0) return String(((first << 27) | (cursor.byte() << 19)) >> 19);
-  if (first < 0xf0) return textOf(cursor.take((first & 0x0f) * 256 + cursor.byte()));
-  if (first === 0xf0) return textOf(cursor.take(cursor.size()));
+  if (first < 0xf0) return latin1Of(cursor.take((first & 0x0f) * 256 + cursor.byte()));
+  if (first === 0xf0) return latin1Of(cursor.take(cursor.size()));
   return cursor.digits(LISTPACK_INTEGERS[first - 0xf1] ?? damaged());
 }
 
@@ -93,10 +95,10 @@ export const inZiplist: Unpack = function* (packed) {
 };
 
 function ziplistItem(first: number, cursor: Cursor): ByteString {
-  if (first < 0x40) return textOf(cursor.take(first));
-  if (first < 0x80) return textOf(cursor.take((first & 0x3f) * 256 + cursor.byte()));
+  if (first < 0x40) return latin1Of(cursor.take(first));
+  if (first < 0x80) return latin1Of(cursor.take((first & 0x3f) * 256 + cursor.byte()));
   if (first < 0xc0)
-    return textOf(cursor.take(cursor.take(4).reduce((sum, byte) => sum * 256 + byte, 0)));
+    return latin1Of(cursor.take(cursor.take(4).reduce((sum, byte) => sum * 256 + byte, 0)));
   if (first > 0xf0 && first < 0xfe) return String(first - 0xf1);
   return cursor.digits(ZIPLIST_INTEGERS[first] ?? damaged());
 }

@@ -7,11 +7,10 @@
  * memory.
  */
 
-import { joined } from "../encoding/bytes.ts";
+import { type ByteString, bytesOf, joined, latin1Of } from "../encoding/bytes.ts";
 import { crc64 } from "./crc64.ts";
 
-/** One character for each byte. */
-export type ByteString = string;
+export type { ByteString };
 
 /** The bytes are not what Redis writes. */
 export class RdbError extends Error {}
@@ -30,7 +29,6 @@ const SHORT = new RdbError("the snapshot is incomplete");
 /** LZF makes this many bytes of one at most. */
 const PACKING_MAX = 88;
 const SHARED_BYTES = 8_192;
-const CHARACTERS_PER_CALL = 4_096;
 
 export class Source {
   #bytes: Uint8Array = new Uint8Array();
@@ -128,7 +126,7 @@ export class Source {
   }
 
   text(): ByteString {
-    return textOf(this.string());
+    return latin1Of(this.string());
   }
 
   /** Returns the length, if a string may have it. */
@@ -175,22 +173,6 @@ export function integerIn(littleEndian: Uint8Array): bigint {
 
 export function bigEndianIn(bytes: Uint8Array): bigint {
   return bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-}
-
-export function textOf(bytes: Uint8Array): ByteString {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += CHARACTERS_PER_CALL) {
-    const part =
-      bytes.length > CHARACTERS_PER_CALL ? bytes.subarray(at, at + CHARACTERS_PER_CALL) : bytes;
-    text += Reflect.apply(String.fromCharCode, undefined, part);
-  }
-  return text;
-}
-
-export function bytesOf(text: ByteString): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
-  return bytes;
 }
 
 /** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */

@@ -2,6 +2,8 @@
  * Decodes the values of Redis 2.6 to 8.10 and of Valkey, by the number of their type. The size of a
  * value is not written before it, so even one that cannot be stored must be read to its end.
  */
+
+import { latin1Of } from "../encoding/bytes.ts";
 import {
   packedWithEarliest,
   packedWithTimes,
@@ -11,7 +13,7 @@ import {
 } from "./expiring-fields.ts";
 import { inIntset, inListpack, inZiplist, type Unpack } from "./packed.ts";
 import type { ElementPart, Part, ValueKind } from "./part.ts";
-import { type ByteString, type Decoding, damaged, type Source, textOf } from "./source.ts";
+import { type ByteString, type Decoding, damaged, type Source } from "./source.ts";
 import { streamParts } from "./stream.ts";
 import {
   packedOfTemplate,
@@ -109,7 +111,7 @@ const scoresAsText = counted((source) => {
   const length = source.byte();
   // The three highest lengths stand for scores without digits.
   const special = [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY][length - 253];
-  return [element(name, "", special ?? scoreOf(textOf(source.take(length))))];
+  return [element(name, "", special ?? scoreOf(latin1Of(source.take(length))))];
 });
 
 const scores = counted((source) => {

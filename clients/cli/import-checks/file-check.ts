@@ -2,10 +2,11 @@
  * Finds the faults of a well-formed file that would stop an import part-way: a repeated key, data
  * that is too large for any cluster, and pieces of a collection that do not fit together.
  */
+
+import { shown } from "../../encoding/escapes.ts";
 import type { Existing, Line } from "../../import/batch.ts";
 import { badPlace, KeyExistsError, VALUE_BYTES_CEILING } from "../../import/record.ts";
 import type { Value } from "../../options.ts";
-import { shown } from "../text.ts";
 import { SeenKeys } from "./seen-keys.ts";
 import { elementBytes, valueBytes } from "./sizes.ts";
 import { StreamCheck } from "./stream-check.ts";

@@ -2,11 +2,13 @@
  * Estimates whether the new keys of an import fit into the quotas and the limit on all data. It
  * counts as docs/sizing.md does, but rounds down, so that an import that fits is not refused.
  */
+
+import { latin1Of } from "../../encoding/bytes.ts";
 import { keyBytes } from "../../encoding/key.ts";
 import { RefusedError } from "../../errors.ts";
 import type { Line } from "../../import/batch.ts";
 import { liveElements } from "../../import/piece.ts";
-import { badPlace, inOrder } from "../../import/record.ts";
+import { badPlace } from "../../import/record.ts";
 import type { KvClient } from "../../kv-client.ts";
 import type { CallOptions } from "../../options.ts";
 import { elementBytes, valueBytes } from "./sizes.ts";
@@ -37,7 +39,7 @@ export async function readRooms({ admin }: KvClient, options: CallOptions): Prom
   // A quota that evicts makes room.
   const refusing = quotas.filter(({ evict }) => evict === undefined);
   const ofQuotas = refusing.map((quota): Room => {
-    const prefix = inOrder(keyBytes(quota.prefix));
+    const prefix = latin1Of(keyBytes(quota.prefix));
     return {
       name: `the quota of ${JSON.stringify(quota.prefix)}`,
       covers: (db, order) => db === (quota.db ?? 0) && order.startsWith(prefix),

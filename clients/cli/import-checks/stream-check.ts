@@ -3,11 +3,11 @@
  * faults only when it executes the writes.
  */
 import type { Contents } from "../../calls/elements.ts";
+import { latin1Of } from "../../encoding/bytes.ts";
+import { shown } from "../../encoding/escapes.ts";
 import { keyBytes } from "../../encoding/key.ts";
-import { inOrder } from "../../import/record.ts";
 import type { Value } from "../../options.ts";
 import { STREAM_LIMITS } from "../../rdb/limits.ts";
-import { shown } from "../text.ts";
 import { valueBytes } from "./sizes.ts";
 
 type StreamPiece = Extract<Contents, { readonly type: "stream" }>;
@@ -74,5 +74,5 @@ function badId(id: string): string {
 }
 
 function nameOf(name: Value): string {
-  return inOrder(keyBytes(name));
+  return latin1Of(keyBytes(name));
 }

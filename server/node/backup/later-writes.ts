@@ -3,8 +3,10 @@
  * operator knows whether those writes include the mistake to be undone, so the restore applies
  * none of them, and is refused until `rewind` has chosen a moment.
  */
+
 import { realpath } from "node:fs/promises";
 import { basename, dirname } from "node:path";
+import { quoted } from "../../../clients/encoding/shell-word.ts";
 import { type Entry, forEachCommand } from "../../../raft/index.ts";
 import { isBackupNote } from "../../api/access/backup-notes.ts";
 import { CLOCK_OFFSET } from "../../kv/3-execution/system/system-space.ts";
@@ -42,7 +44,7 @@ export async function refuseLaterWrites(
   const problem = await problemOf(addresses, archive.index);
   if (problem === undefined) return;
   // The advice names the file, since the newest backup of its place may be another cluster's.
-  const word = PLAIN_WORD.test(file) ? file : `'${file.replaceAll("'", "'\\''")}'`;
+  const word = PLAIN_WORD.test(file) ? file : quoted(file);
   const rewind = `raft-kv rewind ${word} chosen.backup`;
   throw new Error(
     `the journal beside ${file} ${problem}. Choose a moment, and restore chosen.backup instead: ` +

@@ -126,8 +126,13 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "server/node/main.ts") return ["clients/index.ts", "clients/cli/cli.ts"];
   // Misspelled options get the same suggestions as those of the server.
   if (path === "loadtest/options.ts") return ["server/node/settings/nearest.ts"];
-  // The dashboard shows stored JSON exactly, as the command line does.
+  // The dashboard shows stored JSON and bytes exactly as the command line does.
   if (path === "ui/dashboard/api.ts") return ["clients/encoding/json-text.ts"];
+  if (path === "ui/dashboard/bytes.ts") {
+    return ["clients/encoding/bytes.ts", "clients/encoding/escapes.ts"];
+  }
+  // A node suggests commands for a shell, as the command line does.
+  if (path === "server/node/backup/later-writes.ts") return ["clients/encoding/shell-word.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
   // Programs use an embedded store through the client, and get its check of options.
