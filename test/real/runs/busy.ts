@@ -127,7 +127,7 @@ function failuresOf(name: PartName, findings: Findings): readonly string[] {
   );
 }
 
-/** In Markdown, for docs/design/testing.md. */
+/** In Markdown. */
 function tableOf(columns: ReadonlyMap<string, Findings>): string {
   const all = [...columns.values()];
   const head = ["situation", ...columns.keys()];
