@@ -3,18 +3,19 @@ import type { ClientClock } from "../clock.ts";
 import type { StreamReader } from "./http-try.ts";
 
 /** A healthy node sends more data as soon as it is requested. */
-const SILENCE_MS = 15_000;
+export const SILENCE_MS = 15_000;
 
 /** Returns undefined at the end. */
 export async function readWithin(
   reader: StreamReader,
   clock: ClientClock,
+  silenceMs = SILENCE_MS,
 ): Promise<Uint8Array | undefined | "broken"> {
-  const cancel = clock.after(SILENCE_MS, () => void reader.cancel().catch(() => undefined));
+  const cancel = clock.after(silenceMs, () => void reader.cancel().catch(() => undefined));
   const startMs = clock.now();
   try {
     const { value } = await reader.read();
-    const isSilent = value === undefined && clock.now() - startMs >= SILENCE_MS;
+    const isSilent = value === undefined && clock.now() - startMs >= silenceMs;
     return isSilent ? "broken" : value;
   } catch {
     return "broken";

@@ -5,7 +5,6 @@ import type { ClusterResponse, MemberView, Sample } from "../../clients/contract
 import { verdictOf as clusterVerdict } from "../../server/api/insight/verdict.ts";
 import { adviceOf } from "../../ui/dashboard/advice.ts";
 import { escaped, keyOf, shown, typed, unescaped } from "../../ui/dashboard/bytes.ts";
-import { messageOf } from "../../ui/dashboard/event-stream.ts";
 import { diffOf } from "../../ui/dashboard/keys/diff.ts";
 import { laidOut } from "../../ui/dashboard/keys/json-layout.ts";
 import { withLineEnds, withLineFeeds } from "../../ui/dashboard/keys/line-ends.ts";
@@ -157,12 +156,6 @@ test("Only a command in an advice is offered as a command", () => {
 test("JSON of many megabytes is not laid out", () => {
   const large = JSON.stringify(["x".repeat(12 * 1024 * 1024)]);
   assert.equal(laidOut(large, "application/json").text.length, large.length);
-});
-
-test("a message of a stream is read whatever stands around it", () => {
-  const message = messageOf('id: 8\nevent: change\ndata: {"a":"b: c"}');
-  assert.deepEqual(message, { id: "8", event: "change", data: '{"a":"b: c"}' });
-  assert.equal(messageOf(":").data, "");
 });
 
 function sample(time: number, reads: number, writeP99Ms: number): Sample {

@@ -6,10 +6,10 @@
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ChangeMessage } from "../../clients/contract.ts";
+import { EventParser, type EventText } from "../../clients/encoding/server-events.ts";
 import { call, parseExactly } from "./api.ts";
 import { type ByteString, escaped, keyOf, shown, shownText } from "./bytes.ts";
 import { after, every } from "./clock.ts";
-import { messagesOf } from "./event-stream.ts";
 import { matches, type Search, shownSearch, typedSearch } from "./keys/search.ts";
 import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
 import { keysHash, watchHash } from "./route.ts";
@@ -155,6 +155,14 @@ function countOf(entries: readonly Entry[]): number {
   return entries.filter(({ kind }) => kind === "change").length;
 }
 
+async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<EventText> {
+  const reader = body.getReader();
+  const parser = new EventParser();
+  for (let read = await reader.read(); !read.done; read = await reader.read()) {
+    yield* parser.take(read.value);
+  }
+}
+
 async function follow(
   prefix: ByteString,
   place: Place,
@@ -179,14 +187,14 @@ async function follow(
       } else if (answer.response.body !== null) {
         let hasBegun = false;
         let isCompacted = false;
-        for await (const { event, id, data } of messagesOf(answer.response.body)) {
+        for await (const { name, id, data } of eventsOf(answer.response.body)) {
           cancelHint();
-          isCompacted = event === "compacted";
+          isCompacted = name === "compacted";
           if (isCompacted) break;
           if (!hasBegun) say("Watching.");
           hasBegun = true;
           if (/^\d+$/u.test(id)) place.last = id;
-          if (event === "change") take(changesOf(parseExactly(data)));
+          if (name === "change") take(changesOf(parseExactly(data)));
         }
         if (isCompacted) skipGap();
         else say(CUT_WATCH);

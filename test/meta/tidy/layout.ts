@@ -126,11 +126,12 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "server/node/main.ts") return ["clients/index.ts", "clients/cli/cli.ts"];
   // Misspelled options get the same suggestions as those of the server.
   if (path === "loadtest/options.ts") return ["server/node/settings/nearest.ts"];
-  // The dashboard shows stored JSON and bytes exactly as the command line does.
+  // The dashboard reads and shows JSON, bytes and events exactly as the command line does.
   if (path === "ui/dashboard/api.ts") return ["clients/encoding/json-text.ts"];
   if (path === "ui/dashboard/bytes.ts") {
     return ["clients/encoding/bytes.ts", "clients/encoding/escapes.ts"];
   }
+  if (path === "ui/dashboard/watch.ts") return ["clients/encoding/server-events.ts"];
   // A node suggests commands for a shell, as the command line does.
   if (path === "server/node/backup/later-writes.ts") return ["clients/encoding/shell-word.ts"];
   // RESTORE reads the same format as an import.
