@@ -5,7 +5,7 @@
  * Values become byte strings: `%` escapes and `+` (a space, as in forms) are decoded once and never
  * interpreted as UTF-8, so that `?key=` can contain any key.
  */
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, percentDecoded } from "../../../kv/index.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 
 type Allowed = ReadonlyMap<string, "one" | "list">;
@@ -52,17 +52,7 @@ function unknownParameter(name: string, allowed: Allowed): RequestRefusal {
 }
 
 function decodeParameter(text: string): ByteString | undefined {
-  const spaced = text.includes("+") ? text.replaceAll("+", " ") : text;
-  if (!spaced.includes("%")) return spaced;
-  let isValid = true;
-  const decoded = spaced.replace(/%(..?)?/g, (_escape, digits: string | undefined) => {
-    if (digits !== undefined && /^[\da-fA-F]{2}$/.test(digits)) {
-      return String.fromCharCode(Number.parseInt(digits, 16));
-    }
-    isValid = false;
-    return "";
-  });
-  return isValid ? decoded : undefined;
+  return percentDecoded(text.includes("+") ? text.replaceAll("+", " ") : text);
 }
 
 /**

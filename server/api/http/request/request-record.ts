@@ -1,6 +1,13 @@
 /** Tells the node's activity (insight/activity.ts) of each request, when its answer begins. */
 import type { Socket } from "node:net";
-import { type ByteString, DATABASE_COUNT, type Keys, keyIn, prefixEnd } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  DATABASE_COUNT,
+  type Keys,
+  keyIn,
+  percentDecoded,
+  prefixEnd,
+} from "../../../kv/index.ts";
 import type { Activity, Client, Effect, Failure, Finished, Meter } from "../../insight/index.ts";
 import { type PathPattern, pathOf } from "../routing/path-pattern.ts";
 import type { Paths } from "../routing/paths.ts";
@@ -148,9 +155,7 @@ function keysIn(
   ];
 }
 
-/** The request may have been refused for a wrong escape, which then stays as it is. */
+/** The request may have been refused for a wrong escape. The text then stays as it was sent. */
 function decoded(text: string): ByteString {
-  return text.replace(/%([\da-f]{2})/giu, (_all, hex) =>
-    String.fromCharCode(Number.parseInt(hex, 16)),
-  );
+  return percentDecoded(text) ?? text;
 }

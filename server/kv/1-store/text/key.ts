@@ -22,7 +22,6 @@ const BAD_ESCAPE = badKey("% is followed by two hexadecimal digits");
 const NOT_ASCII = badKey("a URL is ASCII: send other bytes percent-encoded");
 
 const PERCENT = 0x25;
-const ASCII_MAX = 0x7f;
 const NOT_A_DIGIT = -1;
 
 /**
@@ -30,12 +29,32 @@ const NOT_A_DIGIT = -1;
  * must not be kept.
  */
 export function keyFromUrl(raw: string): ByteString | BadKey {
-  for (let at = 0; at < raw.length; at += 1) {
-    const code = raw.charCodeAt(at);
-    if (code === PERCENT) return checkLength(decodeEscapes(raw, at));
-    if (code > ASCII_MAX) return NOT_ASCII;
+  // For a long key, this is faster than `isAscii`.
+  if (Buffer.byteLength(raw) !== raw.length) return NOT_ASCII;
+  const key = percentDecoded(raw);
+  if (key === undefined) return BAD_ESCAPE;
+  if (key.length === 0) return EMPTY;
+  return key.length > LIMITS.keyBytesMax ? TOO_LONG : key;
+}
+
+/** Each escape is one byte, and never UTF-8. Returns undefined if an escape is invalid. */
+export function percentDecoded(text: ByteString): ByteString | undefined {
+  if (!text.includes("%")) return text;
+  const bytes = Buffer.allocUnsafe(text.length);
+  let length = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    let code = text.charCodeAt(at);
+    if (code === PERCENT) {
+      const high = hexDigit(text.charCodeAt(at + 1));
+      const low = hexDigit(text.charCodeAt(at + 2));
+      if (high === NOT_A_DIGIT || low === NOT_A_DIGIT) return undefined;
+      code = high * 16 + low;
+      at += 2;
+    }
+    bytes[length] = code;
+    length += 1;
   }
-  return checkLength(raw);
+  return bytes.toString("latin1", 0, length);
 }
 
 /** The fields of a key in a JSON object: `"key":"…"`, and `"keyEncoding":"base64"` if needed. */
@@ -93,33 +112,6 @@ function isAscii(text: string): boolean {
 
 function badKey(message: string): BadKey {
   return { kind: "bad-key", message };
-}
-
-function checkLength(key: ByteString | BadKey): ByteString | BadKey {
-  if (typeof key !== "string") return key;
-  if (key.length === 0) return EMPTY;
-  return key.length > LIMITS.keyBytesMax ? TOO_LONG : key;
-}
-
-/** `from` is the position of the first %. */
-function decodeEscapes(raw: string, from: number): ByteString | BadKey {
-  const bytes = Buffer.allocUnsafe(raw.length);
-  bytes.write(raw, 0, from, "latin1");
-  let length = from;
-  for (let at = from; at < raw.length; at += 1) {
-    let code = raw.charCodeAt(at);
-    if (code > ASCII_MAX) return NOT_ASCII;
-    if (code === PERCENT) {
-      const high = hexDigit(raw.charCodeAt(at + 1));
-      const low = hexDigit(raw.charCodeAt(at + 2));
-      if (high === NOT_A_DIGIT || low === NOT_A_DIGIT) return BAD_ESCAPE;
-      code = high * 16 + low;
-      at += 2;
-    }
-    bytes[length] = code;
-    length += 1;
-  }
-  return bytes.toString("latin1", 0, length);
 }
 
 /** Beyond the end, charCodeAt returns NaN, which is not a digit. */
