@@ -5,6 +5,7 @@
  * Text from fields is escaped, so that an entry is one line (a stack follows indented) and cannot
  * control the terminal.
  */
+import { styleText } from "node:util";
 import * as z from "zod";
 
 const lineSchema = z.looseObject({
@@ -13,39 +14,33 @@ const lineSchema = z.looseObject({
   message: z.string().default(""),
 });
 
-const RESET = "\u001b[0m";
-const DIM = "\u001b[2m";
-const BOLD = "\u001b[1m";
-const RED = "\u001b[31m";
-const GREEN = "\u001b[32m";
-const YELLOW = "\u001b[33m";
-const CYAN = "\u001b[36m";
+type Colour = Parameters<typeof styleText>[0];
 
-const LEVEL_COLOURS = new Map([
-  ["debug", DIM],
-  ["info", CYAN],
-  ["warn", YELLOW],
-  ["error", RED],
+const LEVEL_COLOURS = new Map<string, Colour>([
+  ["debug", "dim"],
+  ["info", "cyan"],
+  ["warn", "yellow"],
+  ["error", "red"],
 ]);
 
-const ROLE_COLOURS = new Map([
-  ["leader", BOLD + GREEN],
-  ["candidate", YELLOW],
-  ["pre-candidate", YELLOW],
-  ["follower", CYAN],
-  ["learner", CYAN],
+const ROLE_COLOURS = new Map<string, Colour>([
+  ["leader", ["bold", "green"]],
+  ["candidate", "yellow"],
+  ["pre-candidate", "yellow"],
+  ["follower", "cyan"],
+  ["learner", "cyan"],
 ]);
 
 /** These fields are shown in another way, or are in the supervisor's prefix. */
 const UNSHOWN = new Set(["time", "level", "message", "node", "stack"]);
 
 export function formatLogLine(json: string, hasColour: boolean): string {
-  const paint = (colour: string | undefined, text: string): string =>
-    hasColour && colour !== undefined ? colour + text + RESET : text;
+  const paint = (colour: Colour | undefined, text: string): string =>
+    hasColour && colour !== undefined ? styleText(colour, text, { validateStream: false }) : text;
   const line = lineSchema.parse(JSON.parse(json));
   const clock = line.time.slice("2000-01-01T".length, "2000-01-01T00:00:00.000".length);
   const parts = [
-    paint(DIM, clock),
+    paint("dim", clock),
     paint(LEVEL_COLOURS.get(line.level), line.level.toUpperCase().padEnd(5)),
     paint(
       line.level === "info" ? undefined : LEVEL_COLOURS.get(line.level),
@@ -55,7 +50,7 @@ export function formatLogLine(json: string, hasColour: boolean): string {
   for (const [name, value] of Object.entries(line)) {
     if (UNSHOWN.has(name)) continue;
     const text = fieldText(value);
-    parts.push(`${paint(DIM, `${printable(name)}=`)}${paint(fieldColour(name, text), text)}`);
+    parts.push(`${paint("dim", `${printable(name)}=`)}${paint(fieldColour(name, text), text)}`);
   }
   return `${parts.join(" ")}\n${stackLines(line["stack"])}`;
 }
@@ -67,10 +62,10 @@ function stackLines(stack: unknown): string {
   return lines.join("");
 }
 
-function fieldColour(name: string, text: string): string | undefined {
+function fieldColour(name: string, text: string): Colour | undefined {
   if (name === "role") return ROLE_COLOURS.get(text);
-  if (name === "term" || name === "leader") return BOLD;
-  if (name === "error") return RED;
+  if (name === "term" || name === "leader") return "bold";
+  if (name === "error") return "red";
   return undefined;
 }
 

@@ -58,7 +58,7 @@ test("the format can be forced either way", () => {
 test("colours make a leader stand out, and only where they are wanted", () => {
   const { lines, log } = recorder("text", { isTerminal: true, hasColour: true });
   log.info({ event: "leading", role: "leader" }, "role changed");
-  assert.ok(lines[0]?.includes("\u001b[1m\u001b[32mleader\u001b[0m"), lines[0]);
+  assert.ok(lines[0]?.includes("\u001b[1m\u001b[32mleader\u001b[39m\u001b[22m"), lines[0]);
 });
 
 test("keys, values and the cluster token never reach a line", () => {

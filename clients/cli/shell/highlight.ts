@@ -3,10 +3,11 @@
  * Readline writes prompt and text in one piece, and the output stream replaces this piece with a
  * coloured one. If readline wrote it in another way, it would have no colours.
  */
+import { styleText } from "node:util";
 import { COMMANDS, COMMON_OPTIONS, isClientCommand, namesOf } from "../commands.ts";
 import { type Word, wordsOf } from "./words.ts";
 
-const COLOURS = { known: "1", option: "36", wrong: "31", text: "32" } as const;
+const COLOURS = { known: "bold", option: "cyan", wrong: "red", text: "green" } as const;
 
 export function highlighted(line: string, commands: readonly string[]): string {
   let shown = "";
@@ -17,7 +18,8 @@ export function highlighted(line: string, commands: readonly string[]): string {
     const raw = line.slice(word.start, word.end);
     const colour = index === 0 ? commandColour(word, line, commands) : colourOf(word, name);
     shown += line.slice(at, word.start);
-    shown += colour === undefined ? raw : `\u001b[${COLOURS[colour]}m${raw}\u001b[0m`;
+    shown +=
+      colour === undefined ? raw : styleText(COLOURS[colour], raw, { validateStream: false });
     at = word.end;
   });
   return shown + line.slice(at);

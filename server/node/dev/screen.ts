@@ -1,8 +1,19 @@
 /** Prints the lines of all nodes, each with a coloured prefix. */
+import { styleText } from "node:util";
 import { wantsColour } from "../../platform/logger.ts";
 import { standardOutput } from "../../platform/standard-output.ts";
 
-const PREFIX_COLOURS = [36, 33, 35, 32, 34, 96, 93, 95, 92] as const;
+const PREFIX_COLOURS = [
+  "cyan",
+  "yellow",
+  "magenta",
+  "green",
+  "blue",
+  "cyanBright",
+  "yellowBright",
+  "magentaBright",
+  "greenBright",
+] as const;
 
 export interface Screen {
   readonly hasColour: boolean;
@@ -19,9 +30,9 @@ export function openScreen(
   const width = Math.max(...names.map(({ length }) => length));
   const prefixes = new Map(
     names.map((name, index) => {
-      const colour = PREFIX_COLOURS[index % PREFIX_COLOURS.length] ?? 0;
+      const colour = PREFIX_COLOURS[index % PREFIX_COLOURS.length] ?? "reset";
       const text = `${name.padEnd(width)} |`;
-      return [name, hasColour ? `\u001b[${colour}m${text}\u001b[0m` : text];
+      return [name, hasColour ? styleText(colour, text, { validateStream: false }) : text];
     }),
   );
   return {

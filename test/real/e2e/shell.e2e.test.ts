@@ -91,7 +91,7 @@ test("the shell completes keys, colours what is typed, and Ctrl-C ends what runs
     [/raft-kv> /u, "\u0004"],
   ]);
   assert.equal(code, 0);
-  assert.ok(printed.includes("\u001b[1mget\u001b[0m"), "a known command is bold");
+  assert.ok(printed.includes("\u001b[1mget\u001b[22m"), "a known command is bold");
   assert.equal(
     readFileSync(join(home, ".raft-kv-history"), "utf8"),
     "get color \nwatch --snapshot\n",
