@@ -13,6 +13,7 @@ import {
   keyToJsonFields,
   numbersToJsonFields,
   type PendingEntry,
+  shownDeadlineOf,
   textOfId,
   unpackFields,
 } from "../../../kv/index.ts";
@@ -31,9 +32,11 @@ export function jsonElement(
   const isLarge = name.length + value.length > LARGE_BYTES;
   const show: (bytes: ByteString) => JsonBytes | Unencoded = isLarge ? unencoded : jsonBytes;
   switch (kind) {
-    case "hash":
-      if (score === 0) return { name: show(name), value: show(value) };
-      return { name: show(name), value: show(value), ...jsonDeadline(score, clocks) };
+    case "hash": {
+      const deadline = shownDeadlineOf(element);
+      if (deadline === undefined) return { name: show(name), value: show(value) };
+      return { name: show(name), value: show(value), ...jsonDeadline(deadline, clocks) };
+    }
     case "list":
       return { value: show(value) };
     case "set":

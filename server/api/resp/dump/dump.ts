@@ -16,6 +16,7 @@ import {
   rangeOf,
   type Steps,
   type StreamPart,
+  shownDeadlineOf,
   streamStateAt,
   unpackFields,
 } from "../../../kv/index.ts";
@@ -129,14 +130,16 @@ class ValueWriter {
     this.#add(length(sizeOf(found)));
     for (const page of pagesIn(found)) {
       const fields = present(page);
-      for (const { score } of fields) earliest = Math.min(earliest, score || Infinity);
+      for (const field of fields) earliest = Math.min(earliest, shownDeadlineOf(field) ?? Infinity);
       yield earliest === Infinity ? this.#add(fields.map(FORMS.hash).join("")) : 0;
     }
     if (earliest === Infinity) return "hash";
     this.chunks.length = 0;
     this.#add(littleEndian(earliest + offsetMs, TIME_BYTES) + length(sizeOf(found)));
-    const timed = (field: Element): ByteString =>
-      length(field.score === 0 ? 0 : field.score - earliest + 1) + FORMS.hash(field);
+    const timed = (field: Element): ByteString => {
+      const deadline = shownDeadlineOf(field);
+      return length(deadline === undefined ? 0 : deadline - earliest + 1) + FORMS.hash(field);
+    };
     // Further pages can be taken only once.
     const again = found.rest === undefined ? found : yield* this.#all("hash");
     for (const page of pagesIn(again)) yield this.#add(present(page).map(timed).join(""));

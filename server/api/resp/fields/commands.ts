@@ -4,7 +4,9 @@ import {
   type ByteString,
   type ExpiringField,
   type FieldExpiry,
+  isFieldChanged,
   isOver,
+  shownDeadlineOf,
 } from "../../../kv/index.ts";
 import { type Action, type Elements, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Command, Commands } from "../commands/command.ts";
@@ -45,7 +47,7 @@ function expireFields(key: ByteString, expiry: FieldExpiry, { names, when }: Con
   return takeOrAdd({ kind: "expire-fields", key, expiry, when, names }, ({ items }, reply) => {
     reply.list(items.length);
     for (const item of items) {
-      reply.integer(item === undefined ? NO_FIELD : item.score === 0 ? unchanged : changed);
+      reply.integer(item === undefined ? NO_FIELD : isFieldChanged(item) ? changed : unchanged);
     }
   });
 }
@@ -77,9 +79,10 @@ function ending({ ms: unitMs, isMoment }: typeof SECONDS): Command["compile"] {
       const addedMs = isMoment ? node.clockOffset.between(clocks) : -clocks.clusterTime;
       reply.list(sizeOf(found));
       return eachItem(found, (field) => {
+        const deadline = field && shownDeadlineOf(field);
         if (field === undefined) reply.integer(NO_FIELD);
-        else if (field.score === 0) reply.integer(NO_EXPIRY);
-        else reply.integer(Math.ceil(Math.max(0, field.score + addedMs) / unitMs));
+        else if (deadline === undefined) reply.integer(NO_EXPIRY);
+        else reply.integer(Math.ceil(Math.max(0, deadline + addedMs) / unitMs));
       });
     }),
   );

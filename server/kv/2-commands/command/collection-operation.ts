@@ -13,7 +13,7 @@ export interface ElementOf<Text> {
   readonly name: Text;
   /** The value of a field, or an item of a list. */
   readonly value: Text;
-  /** The score in a sorted set. A read of a hash shows the deadline of a field here. */
+  /** The score in a sorted set. Results for fields use it, too: see results/field-result.ts. */
   readonly score: number;
 }
 
