@@ -32,6 +32,9 @@ export interface FieldDeadlines {
   readonly earliest: number;
 }
 
+/** What a revision has done to the deadlines in a hash. Keyspace events are made from it. */
+export type DeadlineChange = "fields-expired" | "deadlines-set";
+
 export interface CollectionView {
   readonly kind: CollectionKind;
   readonly length: number;
@@ -42,6 +45,8 @@ export interface CollectionView {
   readonly bytes?: number | undefined;
   /** Absent in results of commands. */
   readonly deadlines?: FieldDeadlines | undefined;
+  /** Present only in the records of changes. */
+  readonly deadlineChange?: DeadlineChange | undefined;
 }
 
 export interface KvRecord {

@@ -9,8 +9,12 @@
 
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, newRange } from "../../1-store/bytes/byte-range.ts";
-import type { CollectionKind, FieldDeadlines } from "../../1-store/records/record.ts";
-import type { RecordStore } from "../../1-store/records/record-store.ts";
+import type {
+  CollectionKind,
+  DeadlineChange,
+  FieldDeadlines,
+} from "../../1-store/records/record.ts";
+import type { RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
 import { setUint32, setUint48, uint32At, uint48At } from "../numbers/big-endian.ts";
 import type { CollectionId } from "./element-key.ts";
@@ -34,15 +38,17 @@ export interface Head {
   readonly deadlines?: FieldDeadlines | undefined;
 }
 
-/**
- * A head has no type of value, so that field of its record says what changed the head. Keyspace
- * events are made from it.
- */
+/** A head has no type of value, so that field of its record says what changed the head. */
 export const HEAD_CHANGES = {
   written: "binary",
   fieldsExpired: "text",
   deadlinesSet: "json",
 } as const;
+
+export function deadlineChangeOf({ type }: StoredRecord): DeadlineChange | undefined {
+  if (type === HEAD_CHANGES.fieldsExpired) return "fields-expired";
+  return type === HEAD_CHANGES.deadlinesSet ? "deadlines-set" : undefined;
+}
 
 /** A copy of a head that an operation changes and then saves. The collection keeps its deadline. */
 export type ChangingHead = { -readonly [Field in keyof Head]: Head[Field] } & {
