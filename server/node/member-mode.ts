@@ -107,6 +107,7 @@ export function serveMachine(
     askForRoom: (done) => void membersWithRoom(context).then(done),
     cpuMs: threadCpuMs,
     onLongWork: insight.workedLong,
+    onStepDown: insight.steppedDown,
     onDiverged: diverged,
     onCalledBack: calledBack,
   };

@@ -16,3 +16,5 @@ export const STEP_DOWNS = {
   outvoted: "this node transferred leadership because its state differs from the majority's",
   "old-cluster": "this node transferred leadership because only older members serve the cluster",
 } as const;
+
+export type StepDown = keyof typeof STEP_DOWNS;

@@ -284,7 +284,7 @@ export class Loop<Result> {
    */
   #handle(ready: Ready): void {
     const { requests } = this.#parts;
-    if (ready.softState !== undefined) logRole(this.#options.log, this.#parts, ready.softState);
+    if (ready.softState !== undefined) logRole(this.#options, this.#parts, ready.softState);
     this.#parts.chain.append(ready.entries);
     this.#send(ready.messages);
     // The followers begin first, since their way to the disk is longer than this node's.

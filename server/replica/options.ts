@@ -15,6 +15,7 @@ import type { LockCheck, Recall, Storage } from "../../storage/index.ts";
 import type { StateHash } from "../kv/index.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { ProgressListener } from "../platform/progress.ts";
+import type { StepDown } from "../platform/step-downs.ts";
 import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
@@ -255,6 +256,8 @@ export interface ReplicaOptions<Result> {
   readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */
   readonly onLongWork?: ((durationMs: number) => void) | undefined;
+  /** Called when a leadership of this node has ended. */
+  readonly onStepDown?: ((reason: StepDown) => void) | undefined;
   /** Undefined: the state may grow without limit. */
   readonly quota?: Quota | undefined;
   readonly openTransport: (

@@ -33,8 +33,6 @@ export function publicEvent(event: NodeEvent): NodeEvent {
 }
 
 export class Recorder {
-  /** How often a leadership of this node has ended, by reason. */
-  readonly stepDowns = new Map<string, number>();
   readonly #wallTimeMs: () => number;
   #events: NodeEvent[] = [];
   #lastId = 0;
@@ -46,9 +44,6 @@ export class Recorder {
 
   record(level: NodeEvent["level"], { event: code, ...all }: EventFields, message: string): void {
     const fields = Object.fromEntries(Object.entries(all).filter(([name]) => !UNKEPT.has(name)));
-    const { role, reason } = fields;
-    if (typeof role === "string" && typeof reason === "string")
-      this.stepDowns.set(reason, (this.stepDowns.get(reason) ?? 0) + 1);
     const time = this.#wallTimeMs();
     const text = `${message} ${JSON.stringify(fields)}`;
     const last = this.#events.at(-1);
