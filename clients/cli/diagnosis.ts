@@ -42,7 +42,9 @@ export async function diagnose(
 ): Promise<readonly string[]> {
   const found = await Promise.all(endpoints.map((endpoint) => ask(endpoint, ports)));
   if (found.every((each) => each.kind === "failure" && each.code === "ECONNREFUSED")) {
-    return [`no node is running there${portOf(endpoints) ?? howToStart(endpoints, ports)}`];
+    return [
+      `no node is running there${missingPortAdvice(endpoints) ?? howToStart(endpoints, ports)}`,
+    ];
   }
   const sentences = await Promise.all(
     endpoints.map((endpoint, index) => explain(endpoint, found[index], ports)),
@@ -51,7 +53,7 @@ export async function diagnose(
 }
 
 /** A name alone stands for the port of web servers, as in any URL. */
-function portOf(endpoints: readonly string[]): string | undefined {
+function missingPortAdvice(endpoints: readonly string[]): string | undefined {
   const bare = endpoints.map((each) => new URL(each)).find(({ port }) => port === "");
   if (bare === undefined) return undefined;
   const used = bare.protocol === "https:" ? 443 : 80;

@@ -32,7 +32,7 @@ export class SystemClock implements Clock {
     return { cancel: () => clearTimeout(handle) };
   }
 
-  /** The check phase follows after all readable sockets were read. */
+  /** The event loop calls `setImmediate`'s functions after it has read all readable sockets. */
   soon(run: () => void): void {
     setImmediate(run);
   }

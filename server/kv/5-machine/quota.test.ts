@@ -107,7 +107,12 @@ test("a transaction is admitted by the net growth of its larger branch", () => {
 
 test("the state is full from a refusal until there is room for that command", () => {
   const { evictor } = new KvStateMachine();
-  const machine = { stateBytes: 9_500, growthOf: () => 600, notesWork: () => false, evictor };
+  const machine = {
+    stateBytes: 9_500,
+    growthOf: () => 600,
+    mayGrowConsumerGroup: () => false,
+    evictor,
+  };
   const quota = new StateQuota(machine, 10_000);
   assert.equal(quota.isFull, false);
   assert.equal(quota.admits(new Uint8Array(600), 0), false);

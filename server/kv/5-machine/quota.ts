@@ -21,7 +21,7 @@ const OVERDRAFT_PART = 1 / 4;
 /** The same for a write into a full cache that is larger than the room beside the cache. */
 const CACHE_OVERDRAFT_PART = 1 / 8;
 
-type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "notesWork" | "evictor">;
+type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "mayGrowConsumerGroup" | "evictor">;
 
 export class StateQuota {
   readonly #machine: Limited;
@@ -71,7 +71,7 @@ export class StateQuota {
     }
     const { reclaimableBytes } = this.#machine.evictor;
     const isFarBeyond = room + reclaimableBytes < -WORK_PART_MAX * this.#bytesMax;
-    return !isFarBeyond || !this.#machine.notesWork(command);
+    return !isFarBeyond || !this.#machine.mayGrowConsumerGroup(command);
   }
 
   /** See `Quota` in server/replica/options.ts. */

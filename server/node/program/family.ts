@@ -8,7 +8,7 @@ import { SystemClock } from "../../platform/clock.ts";
 import {
   inSessions,
   listedByPs,
-  standingOf,
+  processStatOf,
   wasStartedWith,
   withDescendants,
 } from "./processes.ts";
@@ -32,9 +32,9 @@ export class Family {
   #ending: Promise<void> | undefined;
 
   constructor(program: number, setting: string) {
-    const session = standingOf(process.pid)?.session;
+    const session = processStatOf(process.pid)?.session;
     this.#sessions = session === undefined ? undefined : [session, program];
-    this.#known = new Map([[program, standingOf(program)?.startedAt ?? 0]]);
+    this.#known = new Map([[program, processStatOf(program)?.startedAt ?? 0]]);
     this.#setting = setting;
   }
 

@@ -4,7 +4,7 @@
  * Linux tells it whom to end.
  */
 import { spawn } from "node:child_process";
-import { standingOf } from "./processes.ts";
+import { processStatOf } from "./processes.ts";
 
 /** Finds the same processes as family.ts. */
 const SCRIPT = `
@@ -44,7 +44,7 @@ const NO_GUARD: Guard = { watch: () => {}, cancel: () => {} };
  * is an environment variable that only the processes of the program have.
  */
 export function startGuard(setting: string): Guard {
-  const session = standingOf(process.pid)?.session;
+  const session = processStatOf(process.pid)?.session;
   if (session === undefined) return NO_GUARD;
   // It has its own session, so it survives whatever ends this process.
   const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session)], {

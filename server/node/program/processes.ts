@@ -19,7 +19,7 @@ export interface Listed {
   readonly startedAt: number;
 }
 
-interface Standing extends Listed {
+interface ProcessStat extends Listed {
   readonly group: number;
   readonly session: number;
   /** The process group in the foreground of the terminal; -1 without one. */
@@ -27,7 +27,7 @@ interface Standing extends Listed {
 }
 
 /** Returns undefined if the process has ended, or if the system does not report it. */
-export function standingOf(pid: number): Standing | undefined {
+export function processStatOf(pid: number): ProcessStat | undefined {
   const text = textOf(`${FILES}/${pid}/stat`);
   if (text === undefined) return undefined;
   // The name may contain any character, even a parenthesis.
@@ -41,8 +41,8 @@ export function standingOf(pid: number): Standing | undefined {
 export function inSessions(sessions: readonly number[]): readonly Listed[] {
   const pids = readdirSync(FILES).map(Number);
   return pids.flatMap((pid) => {
-    const standing = Number.isNaN(pid) || pid === process.pid ? undefined : standingOf(pid);
-    return standing !== undefined && sessions.includes(standing.session) ? [standing] : [];
+    const stat = Number.isNaN(pid) || pid === process.pid ? undefined : processStatOf(pid);
+    return stat !== undefined && sessions.includes(stat.session) ? [stat] : [];
   });
 }
 

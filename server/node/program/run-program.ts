@@ -8,7 +8,7 @@ import { constants } from "node:os";
 import { isatty } from "node:tty";
 import { Family } from "./family.ts";
 import { type Guard, startGuard } from "./guard.ts";
-import { standingOf } from "./processes.ts";
+import { processStatOf } from "./processes.ts";
 
 /** The exit code of shells if the program does not exist. */
 const NOT_FOUND = 127;
@@ -93,6 +93,6 @@ async function supervise(
 
 /** Whether this process gets the input of the terminal. */
 function isOnTerminal(): boolean {
-  const standing = standingOf(process.pid);
-  return standing === undefined ? isatty(0) : standing.foreground === standing.group;
+  const stat = processStatOf(process.pid);
+  return stat === undefined ? isatty(0) : stat.foreground === stat.group;
 }

@@ -31,7 +31,7 @@ export class StartWait {
     this.#isOver = false;
   }
 
-  /** Returns false if the command must not wait. Otherwise, `again` is called once. */
+  /** Returns false if the command need not wait. Otherwise, `again` is called once. */
   holds(words: readonly ByteString[], again: () => void): boolean {
     if (this.#isOver || !this.#mustWait(isPublishing(words))) return false;
     this.#waiting.add(again);

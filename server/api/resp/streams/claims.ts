@@ -82,7 +82,7 @@ function optionsFrom(words: readonly ByteString[], wallTimeMs: number): Options 
   return options;
 }
 
-/** A time long before 1970 is further away than the log can say. */
+/** Clamps the idle time to a safe integer, since the log holds no larger one. */
 function idleFor(ms: number): number {
   return Math.min(Math.max(0, ms), Number.MAX_SAFE_INTEGER);
 }

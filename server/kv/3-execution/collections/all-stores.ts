@@ -33,8 +33,8 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
 }
 
 /**
- * Returns a number that rises and falls with the size of the old versions. A store's history also
- * counts the newest versions, so the size of the current records is subtracted.
+ * Estimates the size of the old versions in all stores. For a store that does not count them by
+ * themselves, that is the size of its history without its current records.
  */
 export function oldBytesOf({ records, collections }: KeyStores): number {
   const of = (store: RecordStore): number =>

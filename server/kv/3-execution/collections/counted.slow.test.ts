@@ -15,7 +15,7 @@ import { encodeOperation, encodeRun } from "../../2-commands/command/wide-comman
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
 import { LEVEL_9 } from "../../testing/levels.ts";
-import { LEFTOVERS, rangeBehind, rangeOfCollection } from "../formats/element-key.ts";
+import { LEFTOVERS, rangeOfCollection, rangeWithPrefix } from "../formats/element-key.ts";
 import { type Head, headIn } from "../formats/head.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { consumersOf, deliveriesFrom, rangesOfStream } from "../formats/stream-key.ts";
@@ -26,7 +26,7 @@ import { ModelledCollections } from "./testing/model.ts";
 import { drawOnStream } from "./testing/stream-draws.ts";
 
 const ALL_KEYS = { start: wholeOf(Buffer.alloc(0)), end: undefined };
-const ALL_ELEMENTS = rangeBehind(wholeOf(Buffer.of(1)));
+const ALL_ELEMENTS = rangeWithPrefix(wholeOf(Buffer.of(1)));
 
 function newMachine() {
   const opened: LoadedStore[] = [];

@@ -104,13 +104,13 @@ export function leftoverOf(beginning: ByteRange): ByteRange {
 export function rangeOfLeftover(leftover: ByteRange): KeyRange {
   const start = pooledCopyOf(leftover);
   start.bytes[start.from] = ELEMENT;
-  return rangeBehind(start);
+  return rangeWithPrefix(start);
 }
 
 /** Returns the range of all keys with this prefix. */
-export function rangeBehind(beginning: ByteRange): KeyRange {
+export function rangeWithPrefix(prefix: ByteRange): KeyRange {
   // The first byte is a small tag, so the increment never overflows.
-  return { start: beginning, end: incremented(pooledCopyOf(beginning)) };
+  return { start: prefix, end: incremented(pooledCopyOf(prefix)) };
 }
 
 function incremented(key: ByteRange): ByteRange {

@@ -39,8 +39,8 @@ import {
   keyByBytes,
   keyByName,
   keyOfWork,
-  rangeBehind,
   rangeOfCollection,
+  rangeWithPrefix,
 } from "./element-key.ts";
 import { JOB_STATES, type JobState, QUEUE_GROUP } from "./job-state.ts";
 import { idIn, LAST_ID, ZERO_ID } from "./stream-id.ts";
@@ -183,7 +183,7 @@ export function timeInKey({ bytes, to }: ByteRange): number {
 
 /** The pending entries of a group, from the id `first` on. */
 export function deliveriesFrom(id: CollectionId, group: number, first: EntryId): KeyRange {
-  const all = rangeBehind(partKey(id, group, "delivery", ""));
+  const all = rangeWithPrefix(partKey(id, group, "delivery", ""));
   return { ...all, start: deliveryKey(id, group, first) };
 }
 
@@ -194,12 +194,12 @@ export function ownedBehind(
   consumer: number,
   after: EntryId,
 ): KeyRange {
-  const all = rangeBehind(partKey(id, group, "owned", ordinal(consumer)));
+  const all = rangeWithPrefix(partKey(id, group, "owned", ordinal(consumer)));
   return { ...all, start: keyBehind(ownedKey(id, group, consumer, after)) };
 }
 
 export function consumersOf(id: CollectionId, group: number): KeyRange {
-  return rangeBehind(partKey(id, group, "consumer", ""));
+  return rangeWithPrefix(partKey(id, group, "consumer", ""));
 }
 
 const ENDING_AT = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
@@ -227,7 +227,7 @@ export function rangesOfStream(
   const groups = rangeOfCollection(id, "group");
   const ranges = [rangeOfCollection(id, "name"), groups];
   elements.scan(groups, ({ valueBytes }) => {
-    return ranges.push(rangeBehind(workOf(id, groupIn(valueBytes).number))) > 0;
+    return ranges.push(rangeWithPrefix(workOf(id, groupIn(valueBytes).number))) > 0;
   });
   return ranges;
 }

@@ -7,7 +7,7 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
 import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
-import { type CollectionId, rangeBehind } from "../formats/element-key.ts";
+import { type CollectionId, rangeWithPrefix } from "../formats/element-key.ts";
 import {
   LANE_STATES,
   type LaneRecord,
@@ -88,7 +88,7 @@ export class LaneView {
 
   /** The endings of up to `limit` keys that begin with `prefix`, from `prefix + from` on. */
   endings(part: LanePart, limit: number, prefix = "", from = ""): ByteString[] {
-    const all = rangeBehind(this.key(part, prefix));
+    const all = rangeWithPrefix(this.key(part, prefix));
     const range = from === "" ? all : { start: this.key(part, prefix + from), end: all.end };
     const found: ByteString[] = [];
     this.#stores.elements.scan(
@@ -230,7 +230,7 @@ export class LaneView {
 
   #jobs({ name }: LaneRecord, state: LaneState): KeyRange {
     const prefix = prefixOf(name) + String.fromCharCode(LANE_STATES.indexOf(state));
-    return rangeBehind(this.key("job", prefix));
+    return rangeWithPrefix(this.key("job", prefix));
   }
 
   /** See `lagOf` in job-state.ts. */

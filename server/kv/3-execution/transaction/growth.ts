@@ -54,7 +54,7 @@ function growthOfOperation(keys: CountedKeys, operation: Operation): number {
 }
 
 /** Whether a command may add consumers or pending entries to a stream. */
-export function notesWork(keys: KeyStores, command: Command): boolean {
+export function mayGrowConsumerGroup(keys: KeyStores, command: Command): boolean {
   const isWork = (operation: Operation): boolean =>
     grownBy(keys, operation).some((grown) => grown.isWork === true);
   const hasWork = ({ whenMet, otherwise }: Transaction): boolean =>

@@ -21,8 +21,8 @@ import { elementByScore, elementOf } from "../../3-execution/formats/element.ts"
 import {
   keyBehind,
   nameInKey,
-  rangeBehind,
   rangeOfCollection,
+  rangeWithPrefix,
 } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn } from "../../3-execution/formats/head.ts";
 import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
@@ -178,7 +178,7 @@ export class KeyView {
 
   /** All lanes of a queue by name, also those without settings. */
   laneSettings(key: ByteString, query: PageQuery): Paged<LaneSettings> {
-    return this.#page(rangeBehind(this.#laneKey(key, "lane")), query, (record) => {
+    return this.#page(rangeWithPrefix(this.#laneKey(key, "lane")), query, (record) => {
       const { name, limits, pausedUntil } = laneIn(textOf(endingIn(record.key)), record.valueBytes);
       return { name, limits, pausedUntil };
     });
