@@ -27,7 +27,7 @@ export interface SetFieldsOperation<Text> {
   readonly fields: readonly ExpiringField<Text>[];
 }
 
-/** The result has an item for each existing field, of which `isFieldChanged` says if `when` held. */
+/** The result has an item for each existing field. `isFieldChanged` says whether `when` held. */
 export interface ExpireFieldsOperation<Text> {
   readonly kind: "expire-fields";
   readonly key: Text;
