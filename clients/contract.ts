@@ -363,6 +363,12 @@ export const NODE_HEADER = "X-Raft-Kv-Node";
  */
 export const REVISION_HEADER = "X-Raft-Kv-Revision";
 
+/**
+ * Begins the message of the `BAD_REQUEST` for a value's operation on a collection. Released clients
+ * depend on that code, and released nodes give no other sign, so both stay.
+ */
+export const HAS_COLLECTION = "The key has a collection";
+
 /** On the answer to a write with an Idempotency-Key: how long a repetition gets the same answer. */
 export const ANSWER_KEPT_HEADER = "X-Raft-Kv-Answer-Kept-Ms";
 /** On an answer with more than 4 MiB of values: about their size, before the JSON encoding. */

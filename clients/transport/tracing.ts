@@ -27,8 +27,8 @@ export interface Traced {
   readonly name: string;
   /** Set if the request belongs to calls that are traced already. */
   readonly onTry?: OnTry | undefined;
-  /** The codes of the errors after which the call goes on, so that they are no failure. */
-  readonly handled?: ReadonlySet<string> | undefined;
+  /** Whether the call goes on after this error, so that the error is no failure. */
+  readonly isHandled?: ((error: unknown) => boolean) | undefined;
 }
 
 type Run<Result> = (onTry: OnTry | undefined) => Promise<Result>;
@@ -68,7 +68,7 @@ function isStop(error: unknown): boolean {
 
 async function publish<Result>(
   events: TracingChannel,
-  { name, handled }: Traced,
+  { name, isHandled }: Traced,
   database: number,
   run: Run<Result>,
 ): Promise<Result> {
@@ -91,7 +91,7 @@ async function publish<Result>(
     });
   } catch (error) {
     const code = error instanceof KvClientError ? error.code : "UNKNOWN";
-    if (!handled?.has(code) && !isStop(error)) {
+    if (!isHandled?.(error) && !isStop(error)) {
       trace.error = { code };
       events.error.publish(trace);
     }

@@ -80,6 +80,16 @@ test("A node without room for the answer is asked again, until the timeout", asy
   await assert.rejects(read(), { code: "OVERLOADED" });
 });
 
+test("Only the refusal for a collection makes getMany read again", async () => {
+  let requests = 0;
+  const client = new ObservedClient({}, (fetch) => (url, init) => {
+    requests += 1;
+    return fetch(`${url}?unknown`, init);
+  });
+  await assert.rejects(client.settleLoading(client.kv.getMany(["a"])), { code: "BAD_REQUEST" });
+  assert.equal(requests, 1);
+});
+
 test("The database, JSON as text and the rights of a reader apply as for get", async () => {
   const store = openKv(":memory:");
   await store.database(1).put("r/n", "106242075399214372653", { type: "json" });

@@ -3,7 +3,12 @@
  * through this file, so that an unknown outcome is never called a failure and no stack trace leaves
  * the process.
  */
-import { ERRORS, type ErrorCode, REVISION_HEADER } from "../../../../clients/contract.ts";
+import {
+  ERRORS,
+  type ErrorCode,
+  HAS_COLLECTION,
+  REVISION_HEADER,
+} from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
 import { budgetText, type Refused } from "../../../kv/index.ts";
 import type { StartDoubt } from "../../../replica/index.ts";
@@ -304,7 +309,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "no-token": ["UNAUTHENTICATED", "The token was revoked, or the cluster needs a token now."],
   "wrong-type": [
     "BAD_REQUEST",
-    "The key has a collection, such as a hash or a list, which is changed by POST /v1/collections/{key}.",
+    `${HAS_COLLECTION}, such as a hash or a list, which is changed by POST /v1/collections/{key}.`,
   ],
   "has-collection": [
     "WRONG_TYPE",
