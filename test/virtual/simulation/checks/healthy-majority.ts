@@ -3,6 +3,7 @@
  * the healthy nodes write, and their writes pause for a few election timeouts at most.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
+import { FIRST_STEP_TIMEOUTS } from "../../../../raft/patience.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, fork, pick, pickAny } from "../environment/chance.ts";
 import {
@@ -24,6 +25,11 @@ const PAUSE_MS_MAX = 8 * ELECTION_TIMEOUT_MS;
 const LATENCY_MS_MAX = 2 * PAUSE_MS_MAX;
 /** Votes may be split by chance, or a sick node may win, so each election has its own time. */
 const ELECTION_MS = ELECTION_TIMEOUT_MS_MAX;
+/**
+ * A node that falls ill as it wins looks like any other new leader, so its followers wait for it as
+ * for a busy one (raft/election-timing.ts). `PAUSE_MS_MAX` covers only one such leader.
+ */
+const SICK_LEADER_MS = FIRST_STEP_TIMEOUTS * ELECTION_TIMEOUT_MS;
 const WRITE_EVERY_MS = 200;
 const TRANSFER_MS = 200;
 /** After this time, the timeouts have forgotten earlier faults. */
@@ -112,8 +118,21 @@ class Writer {
 
   #require(since: Moment, limitMs: number, what: string, untilMs = this.#now.atMs): void {
     const tookMs = untilMs - since.atMs;
-    const isInTime = tookMs <= limitMs + ELECTION_MS * (this.#now.term - since.term);
+    const terms = this.#now.term - since.term;
+    const furtherSick = Math.max(0, this.#sickWinnersAfter(since.term) - 1);
+    const isInTime = tookMs <= limitMs + ELECTION_MS * terms + SICK_LEADER_MS * furtherSick;
     promised("not-live", isInTime, () => `${what} ${Math.round(tookMs)} ms`);
+  }
+
+  /** Each node counts once: a sick node that wins again and again must not hold up the others. */
+  #sickWinnersAfter(term: number): number {
+    const { ledger } = this.#cluster;
+    const winners = new Set<number>();
+    for (let later = this.#now.term; later > term; later -= 1) {
+      const id = ledger.leaderOf(later);
+      if (id !== undefined && !this.#nodes.some((node) => node.id === id)) winners.add(id);
+    }
+    return winners.size;
   }
 
   get #now(): Moment {
