@@ -82,6 +82,26 @@ describe("the deadline of a field over HTTP", () => {
     assert.equal(await left(), "*3\r\n:-1\r\n:-1\r\n:1\r\n");
   });
 
+  for (const kind of ["expiresAt", "ttlMs"] as const) {
+    const counts = kind === "ttlMs" ? "from its entry" : "as a date";
+    test(`counts ${counts} if a write with ${kind} is delayed`, async (t) => {
+      const { gateway } = store;
+      const { clusterTime, wallTimeMs } = gateway.clocks;
+      assert.notEqual(clusterTime, wallTimeMs);
+      const submit = gateway.submit.bind(gateway);
+      t.mock.method(gateway, "submit", (...write: Parameters<typeof submit>) => {
+        gateway.clocks.clusterTime = clusterTime + 300;
+        gateway.clocks.wallTimeMs = wallTimeMs + 300;
+        submit(...write);
+      });
+      const deadline = { expiresAt: wallTimeMs + 1_000, ttlMs: 1_000 };
+      await add("h", [{ name: "a", value: "", [kind]: deadline[kind] }]);
+      const ttlMs = kind === "ttlMs" ? 1_000 : 700;
+      const expiresAt = wallTimeMs + 300 + ttlMs;
+      assert.deepEqual(await fieldsOf("h"), [{ name: "a", value: "", ttlMs, expiresAt }]);
+    });
+  }
+
   test("is accepted if it is due, or as far away as Redis allows", async () => {
     const { redis, gateway } = store;
     await redis("HSET h due 1 far 2");

@@ -42,6 +42,7 @@ const EXAMPLES = [
   "HGET due:hash field",
   "HGET mixed due",
   "HMGET mixed live due",
+  `HMGET mixed ${"live ".repeat(16)}due`,
   "HGETALL mixed",
   "HKEYS mixed",
   "HVALS mixed",

@@ -14,6 +14,7 @@ import {
   KvStateMachine,
 } from "../../../server/kv/index.ts";
 import { assembleReplica, type ReplicaParts } from "../../../server/node/assemble-replica.ts";
+import type { StepDown } from "../../../server/platform/step-downs.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
 import type { CallRunner, Checkpointer } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
@@ -76,6 +77,8 @@ export class GuardedNode {
   readonly divergences: Divergence[] = [];
   /** The log lines about errors and changes of role. */
   readonly lines: string[] = [];
+  /** Why each leadership of this node has ended. */
+  readonly stepDowns: StepDown[] = [];
   wallClockErrorMs = 0;
   /** While this is set, the lock is in doubt, and each check waits here for its answer. */
   lockChecks: (() => void)[] | undefined;
@@ -247,6 +250,7 @@ export class GuardedNode {
         warn: () => {},
         error: (_fields, message) => this.#note(message),
       },
+      onStepDown: (reason) => this.stepDowns.push(reason),
       onCalledBack: ({ kind }) => {
         throw new Error(`nobody loses a disk here: ${kind}`);
       },

@@ -75,6 +75,7 @@ for (const [before, change, events] of [
 
 for (const [before, read, reply] of [
   [MIXED, "HGET k f", "$-1\r\n"],
+  [MIXED, `HMGET k ${"x ".repeat(16)}f`, `*17\r\n${"$-1\r\n".repeat(17)}`],
   [MIXED, "HPTTL k FIELDS 2 g f", "*2\r\n:-1\r\n:-2\r\n"],
   [MIXED, "HLEN k", ":1\r\n"],
   [MIXED, "HKEYS k", "*1\r\n$1\r\ng\r\n"],
