@@ -48,18 +48,14 @@ const PARTS = {
     "client-reference",
     "queues-reference",
     "http-reference",
-    "http-answers",
-    "collections",
-    "http-admin",
     "redis-reference",
     "cli",
     "settings",
     "engines",
-    "metrics",
     "stability",
   ],
 };
-const BACKGROUND = ["internals", "playground", "reliability", "performance"];
+const BACKGROUND = ["internals", "reliability", "performance"];
 
 // biome-ignore lint/style/noDefaultExport: this is where VitePress looks for it.
 export default withMermaid({

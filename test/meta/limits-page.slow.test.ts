@@ -89,7 +89,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "page of a list": [LIMITS.listItemsMax, LIMITS.listBytesMax],
   transaction: [LIMITS.transactionStepsMax, LIMITS.transactionBytesMax],
   "keys in a transaction's ranges, or a range delete": [LIMITS.rangeKeysMax],
-  "page or change of a collection": [LIMITS.elementsMax, LIMITS.transactionBytesMax],
+  "page or change of a Redis type": [LIMITS.elementsMax, LIMITS.transactionBytesMax],
   "call of a queue": [LIMITS.jobsMax, 1 + OTHER_QUEUES_MAX, LIMITS.claimWaitMsMax],
   "name of a group of jobs": [JOB_GROUP_BYTES_MAX],
   "concurrency and rate of a queue or a group": [JOB_LIMIT_MAX],

@@ -1,6 +1,6 @@
 /**
  * All metrics of a node, with their names, descriptions and sources. A test compares
- * docs/metrics.md with this list.
+ * docs/monitoring.md with this list.
  *
  * The number of values of a label never depends on the number of keys or clients.
  */

@@ -135,8 +135,8 @@ describe("the figures", () => {
     assert.match((await insight.metrics()) ?? "", /^raft_kv_term 9$/mu);
   });
 
-  test("are those of docs/metrics.md, in the same words", () => {
-    const text = readFileSync(new URL("../../../docs/metrics.md", import.meta.url), "utf8");
+  test("are those of docs/monitoring.md, in the same words", () => {
+    const text = readFileSync(new URL("../../../docs/monitoring.md", import.meta.url), "utf8");
     const documented = [...text.matchAll(/^\| `(\w+)` \| (\w+) \| (.*) \|$/gmu)];
     assert.deepEqual(
       documented.map(([, name, type, help]) => `${name} ${type} ${help}`),

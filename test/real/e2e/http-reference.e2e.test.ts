@@ -24,15 +24,7 @@ interface Typed {
 
 /** Returns the commands as written. A block that sets variables stays in one piece. */
 function commands(): readonly string[] {
-  const pages = [
-    "http.md",
-    "http-reference.md",
-    "http-answers.md",
-    "http-admin.md",
-    "collections.md",
-    "queues-reference.md",
-    "monitoring.md",
-  ];
+  const pages = ["http.md", "http-reference.md", "queues-reference.md", "monitoring.md"];
   const markdown = pages.map((page) => readFileSync(join(ROOT, "docs", page), "utf8")).join("");
   const blocks = Array.from(
     markdown.matchAll(/^```(?:sh|bash)\n(.*?)^```\n/gmsu),

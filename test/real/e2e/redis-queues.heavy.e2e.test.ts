@@ -48,7 +48,7 @@ test("no job is lost when nodes are killed", async (context) => {
   for (const [name, { command, skip }] of Object.entries(QUEUES)) {
     // RQ starts a process for each job, and Celery does one task at a time.
     const jobs = name === "rq" || name === "celery" ? sized(16, 40) : sized(60, 300);
-    // Celery loses the task that a worker is taking from the killed node (docs/reliability.md).
+    // Celery loses the task that a worker is taking from the killed node (docs/redis-queues.md).
     // BullMQ has its own tests with kills.
     const kills = name === "celery" || name === "bullmq" ? 0 : 2;
     await context.test(kills === 0 ? `${name}, without a kill` : name, { skip }, async () => {

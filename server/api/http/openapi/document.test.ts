@@ -44,8 +44,7 @@ describe("the API document", () => {
   });
 
   test("names no path, parameter or header that the HTTP reference leaves out", () => {
-    const http = ["http", "http-reference", "http-admin", "http-answers"];
-    const text = [...http, "collections", "queues-reference", "redis-reference"]
+    const text = ["http", "http-reference", "queues-reference", "redis-reference"]
       .map((name) => readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8"))
       .join("");
     const missing = CALLS.flatMap((call) => [
