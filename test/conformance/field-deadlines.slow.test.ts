@@ -85,7 +85,9 @@ describe("the deadline of a field over HTTP", () => {
   for (const kind of ["expiresAt", "ttlMs"] as const) {
     const counts = kind === "ttlMs" ? "from its entry" : "as a date";
     test(`counts ${counts} if a write with ${kind} is delayed`, async (t) => {
-      const { gateway } = store;
+      const { gateway, kv } = store;
+      // The delay must not strike the opening of the client's session.
+      await kv.put("first", "");
       const { clusterTime, wallTimeMs } = gateway.clocks;
       assert.notEqual(clusterTime, wallTimeMs);
       const submit = gateway.submit.bind(gateway);
