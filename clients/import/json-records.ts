@@ -10,6 +10,7 @@ import {
   type Fields,
   FORMS,
   invalid,
+  nameOfPlace,
   type Place,
   type ReadItem,
   type ReadItems,
@@ -80,7 +81,7 @@ class JsonRecords {
     const open = this.#open;
     const expected = (open?.piece ?? 0) + 1;
     if (open !== undefined && (key !== open.key || piece !== expected)) {
-      invalid(`the rest of the collection of ${open.place.name} is missing`);
+      invalid(`the rest of the collection of ${nameOfPlace(open.place)} is missing`);
     }
     if (piece !== expected)
       invalid("it continues a collection; begin at the line with its first piece");
@@ -129,7 +130,7 @@ export async function* lineItems(bytes: Bytes, from: number, chosen?: JsonForm):
     for (const line of lines) {
       number += 1;
       if (number < from) continue;
-      const place = { unit: "line", number, name: `line ${number}` } as const;
+      const place = { unit: "line", number } as const;
       const text = inText(line, place);
       yield text.trim() === "" ? records.skip(place) : records.read(place, text);
     }
@@ -169,7 +170,7 @@ export async function* arrayItems(
 }
 
 function placeOf(number: number, { line }: Element): Place {
-  return { unit: "record", number, name: `record ${number} (line ${line})` };
+  return { unit: "record", number, line };
 }
 
 function checkEnd(opening: string, rest: string, isAnswer: boolean): void {

@@ -14,7 +14,7 @@ export async function* tableItems(bytes: Bytes, header: Header, from: number): R
   const form = `CSV with key and value${without}`;
   const table = new TableReader(separation);
   const read = ({ cells, line }: Row): ReadItem => {
-    const place = { unit: "line", number: line, name: `line ${line}` } as const;
+    const place = { unit: "line", number: line } as const;
     if (cells.every((cell) => cell.trim() === "")) return { place, form, record: undefined };
     // The rest of a value that contains a separator would be lost.
     if (cells.slice(width).some((cell) => cell.trim() !== "")) {

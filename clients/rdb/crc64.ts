@@ -9,17 +9,49 @@ const REMAINDERS = Array.from({ length: 256 }, (_, byte) => {
   for (let bit = 0; bit < 8; bit += 1) rest = (rest >> 1n) ^ (rest & 1n ? POLYNOMIAL : 0n);
   return rest;
 });
-const HIGH = Int32Array.from(REMAINDERS, (rest) => Number(rest >> 32n));
-const LOW = Int32Array.from(REMAINDERS, (rest) => Number(BigInt.asUintN(32, rest)));
+
+/** Row `n` of 256 has the remainders of a byte that `n` zeros follow, for eight bytes in a step. */
+const HIGH = new Int32Array(8 * 256);
+const LOW = new Int32Array(8 * 256);
+HIGH.set(REMAINDERS.map((rest) => Number(rest >> 32n)));
+LOW.set(REMAINDERS.map((rest) => Number(BigInt.asUintN(32, rest))));
+for (let at = 256; at < LOW.length; at += 1) {
+  const high = HIGH[at - 256] ?? 0;
+  const low = LOW[at - 256] ?? 0;
+  LOW[at] = ((low >>> 8) | (high << 24)) ^ (LOW[low & 0xff] ?? 0);
+  HIGH[at] = (high >>> 8) ^ (HIGH[low & 0xff] ?? 0);
+}
 
 /** `before` is the checksum of the bytes that came before these. */
 export function crc64(bytes: Uint8Array, before = 0n): bigint {
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let high = Number(before >> 32n) | 0;
   let low = Number(BigInt.asIntN(32, before));
-  for (let at = 0; at < bytes.length; at += 1) {
+  let at = 0;
+  for (; at < bytes.length % 8; at += 1) {
     const index = (low ^ (bytes[at] ?? 0)) & 0xff;
     low = ((low >>> 8) | (high << 24)) ^ (LOW[index] ?? 0);
     high = (high >>> 8) ^ (HIGH[index] ?? 0);
   }
+  for (; at < bytes.length; at += 8) {
+    const first = low ^ words.getInt32(at, true);
+    const second = high ^ words.getInt32(at + 4, true);
+    low = remainderOf(LOW, first, 4 * 256) ^ remainderOf(LOW, second, 0);
+    high = remainderOf(HIGH, first, 4 * 256) ^ remainderOf(HIGH, second, 0);
+  }
+  return wholeOf(high, low);
+}
+
+function wholeOf(high: number, low: number): bigint {
   return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+}
+
+/** The row of the word's last byte begins at `from`. */
+function remainderOf(rows: Int32Array, word: number, from: number): number {
+  return (
+    (rows[from + 3 * 256 + (word & 0xff)] ?? 0) ^
+    (rows[from + 2 * 256 + ((word >>> 8) & 0xff)] ?? 0) ^
+    (rows[from + 256 + ((word >>> 16) & 0xff)] ?? 0) ^
+    (rows[from + (word >>> 24)] ?? 0)
+  );
 }

@@ -10,12 +10,12 @@ export const STREAM_LIMITS = { nameBytesMax: 900, groupsMax: 1_000, consumersMax
 /** Checks the parts of one value, in their order. */
 export class ValueCheck {
   readonly #valueBytesMax: number;
-  readonly #nowMs: number;
+  readonly #nowMs: () => number;
   #groups = 0;
   /** Of the current group. */
   #consumers = 0;
 
-  constructor(valueBytesMax: number, nowMs: number) {
+  constructor(valueBytesMax: number, nowMs: () => number) {
     this.#nowMs = nowMs;
     this.#valueBytesMax = valueBytesMax;
   }
@@ -29,7 +29,7 @@ export class ValueCheck {
       case "string":
         return beyond(part.value.length, this.#valueBytesMax, "a string of", "bytes");
       case "element":
-        if ((part.endsAtMs ?? 0) - this.#nowMs > FIELD_TTL_MS_MAX) {
+        if (part.endsAtMs !== undefined && part.endsAtMs - this.#nowMs() > FIELD_TTL_MS_MAX) {
           return "a hash with a field that expires in more than 4,000 years";
         }
         return this.#ofElement(part.name.length + part.value.length);

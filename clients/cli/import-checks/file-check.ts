@@ -5,7 +5,7 @@
 
 import { shown } from "../../encoding/escapes.ts";
 import type { Existing, Line } from "../../import/batch.ts";
-import { badPlace, KeyExistsError, VALUE_BYTES_CEILING } from "../../import/record.ts";
+import { badPlace, KeyExistsError, nameOfPlace, VALUE_BYTES_CEILING } from "../../import/record.ts";
 import type { Value } from "../../options.ts";
 import { SeenKeys } from "./seen-keys.ts";
 import { elementBytes, valueBytes } from "./sizes.ts";
@@ -63,7 +63,7 @@ export class FileCheck {
     const earlier = this.#keys.add(`${db} ${order}`, place.number);
     if (earlier === undefined || this.#target.existing !== "refuse") return earlier === undefined;
     throw new KeyExistsError(
-      `${place.name}: its key exists already, in ${place.unit} ${earlier}: ${shown(key)}`,
+      `${nameOfPlace(place)}: its key exists already, in ${place.unit} ${earlier}: ${shown(key)}`,
     );
   }
 }
