@@ -102,7 +102,7 @@ function runProcess({ env, words }: Typed): Promise<Printed> {
     const args = [serverScript(), ...words];
     const options = { env: { ...process.env, ...env } };
     execFile(process.execPath, args, options, (error, output, errors) => {
-      resolve([Number(error?.code ?? 0), output, errors]);
+      resolve([error === null ? 0 : Number(error.code ?? -1), output, errors]);
     });
   });
 }

@@ -22,7 +22,7 @@ function type(line: string, before = ""): Promise<Answer> {
   const command = `${before} node ${serverScript()} ${line}`;
   return new Promise((resolve) => {
     execFile("sh", ["-c", command], { timeout: PATIENCE_MS }, (error, output, complaints) => {
-      resolve({ code: Number(error?.code ?? 0), output, complaints });
+      resolve({ code: error === null ? 0 : Number(error.code ?? -1), output, complaints });
     });
   });
 }

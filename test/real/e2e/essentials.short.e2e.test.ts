@@ -51,7 +51,7 @@ function raftKv(...words: readonly string[]): Promise<readonly [code: number, ou
   const env = { ...process.env, RAFT_KV_ENDPOINTS: cluster.endpoints.join() };
   return new Promise((resolve) => {
     execFile(process.execPath, [serverScript(), ...words], { env }, (error, output) => {
-      resolve([Number(error?.code ?? 0), output]);
+      resolve([error === null ? 0 : Number(error.code ?? -1), output]);
     });
   });
 }

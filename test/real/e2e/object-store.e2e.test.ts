@@ -85,7 +85,7 @@ function type(env: NodeJS.ProcessEnv, ...words: readonly string[]): Promise<Type
       [serverScript(), ...words, "-o", "json"],
       settings,
       (error, output, complaint) => {
-        resolve({ code: error === null ? 0 : Number(error.code), output, complaint });
+        resolve({ code: error === null ? 0 : Number(error.code ?? -1), output, complaint });
       },
     );
   });
