@@ -24,8 +24,8 @@ export const LANE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/lanes/lane-view.ts",
-        find: "return record === undefined ? 0 : timeInKey(record.key) + pausedMs;",
-        replace: "return record === undefined ? 0 : Infinity;",
+        find: "this.#timeOfClaim(gate, count - concurrency) + pausedMs;",
+        replace: "Infinity;",
       },
     ],
     finders: [simulation()],

@@ -1,5 +1,8 @@
-/** The records of a queue's lanes, limits and pauses. stream-key.ts has their keys. */
-import { type ByteRange, pooledRangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+/** The records of a queue's lanes, limits and pauses. lane-key.ts has their keys. */
+import { type ByteRange, newRange, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { writeBytes } from "../../1-store/bytes/bytes.ts";
+import { latin1Of } from "../../1-store/bytes/latin1.ts";
+import { varintAt, varintEnd, writeVarint } from "../../1-store/packed/varint.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
@@ -30,29 +33,52 @@ export interface QueueRecord extends Gate {
   staleFrom: ByteString | undefined;
 }
 
+/** Where a job is in its lane's index. `time` is the stored one, and 0 for a new job. */
+export interface Place {
+  readonly state: LaneState;
+  readonly time: number;
+  readonly id: EntryId;
+}
+
+/** Lanes are served by time, and then in the order in which they got their turns. */
+export interface Turn {
+  readonly time: number;
+  readonly revision: number;
+  /** Counts the turns of one operation. */
+  readonly number: number;
+}
+
 export interface LaneRecord extends Gate {
   readonly name: ByteString;
   /** The number of records in the index. A claim whose deadline has passed is still `claimed`. */
   readonly sizes: Record<LaneState, number>;
-  /** The time and the sequence in the key of its turn; "" without one. */
-  turn: ByteString;
+  turn: Turn | undefined;
   /** The time in the key that has an empty lane examined again; 0 without one. */
   sweepAt: number;
   /** The jobs up to this id are being cancelled; "" if none are. */
   cancelledUpTo: EntryId;
   /** The position in the index before which no such job is left. */
   cancelledBefore: ByteString;
+  /** Not stored: the lane's only claim, if the current operation has made that claim. */
+  onlyClaim: Place | undefined;
 }
 
 /** More than the value of either record takes, except during a cancellation. */
 export const LANE_RECORD_BYTES = 80;
 const FOREVER = 2 ** 48;
 const ORDERED = [undefined, false, true];
+/** A record has fewer than 20 numbers, of at most eight bytes each. */
+const NUMBERS_BYTES_MAX = 20 * 8;
+const NO_VALUE = wholeOf(Buffer.alloc(0));
 
 export function queueToBytes(queue: QueueRecord): ByteRange {
   const { eachLane, indexedUpTo, staleFrom } = queue;
-  const stale = staleFrom === undefined ? number(0) : number(1) + text(staleFrom);
-  return pooledRangeOf(gate(queue) + limits(eachLane) + text(indexedUpTo) + stale);
+  const writer = new Writer(queue, indexedUpTo.length + (staleFrom?.length ?? 0));
+  writer.limits(eachLane);
+  writer.text(indexedUpTo);
+  writer.number(staleFrom === undefined ? 0 : 1);
+  if (staleFrom !== undefined) writer.text(staleFrom);
+  return writer.written;
 }
 
 /** Without a value, returns the record of a queue that has no settings. */
@@ -71,10 +97,18 @@ export function queueIn(value: ByteRange | undefined): QueueRecord {
 }
 
 export function laneToBytes(lane: LaneRecord): ByteRange {
-  let bytes = gate(lane);
-  for (const state of LANE_STATES) bytes += number(lane.sizes[state]);
-  bytes += text(lane.turn) + number(lane.sweepAt);
-  return pooledRangeOf(bytes + text(lane.cancelledUpTo) + text(lane.cancelledBefore));
+  const { sizes, turn, cancelledUpTo, cancelledBefore } = lane;
+  const writer = new Writer(lane, cancelledUpTo.length + cancelledBefore.length);
+  writer.number(sizes.claimed);
+  writer.number(sizes.delivered);
+  writer.number(sizes.retried);
+  writer.number(sizes.delayed);
+  writer.number(sizes.new);
+  writer.turn(turn);
+  writer.number(lane.sweepAt);
+  writer.text(cancelledUpTo);
+  writer.text(cancelledBefore);
+  return writer.written;
 }
 
 /** Without a value, returns the record of a lane that has neither jobs nor settings. */
@@ -93,10 +127,11 @@ export function laneIn(name: ByteString, value: ByteRange | undefined): LaneReco
       delayed: reader.number(),
       new: reader.number(),
     },
-    turn: reader.text(),
+    turn: reader.turn(),
     sweepAt: reader.number(),
     cancelledUpTo: reader.text(),
     cancelledBefore: reader.text(),
+    onlyClaim: undefined,
   };
 }
 
@@ -105,51 +140,76 @@ export function hasLimits({ concurrency, rate, ordered }: JobLimits): boolean {
 }
 
 export function areSameLimits(first: JobLimits, second: JobLimits): boolean {
-  return limits(first) === limits(second);
+  return (
+    first.concurrency === second.concurrency &&
+    first.rate?.count === second.rate?.count &&
+    first.rate?.perMs === second.rate?.perMs &&
+    first.ordered === second.ordered
+  );
 }
 
 export function jobsIn({ sizes }: LaneRecord): number {
   return sizes.claimed + sizes.delivered + sizes.retried + sizes.delayed + sizes.new;
 }
 
-function gate(of: Gate): ByteString {
-  const pause = number(Math.min(of.pausedUntil, FOREVER));
-  return limits(of.limits) + pause + number(of.firstStart) + number(of.nextStart);
-}
+/** Begins with the fields that the queue and a lane share. All numbers are varints. */
+class Writer {
+  readonly #room: ByteRange;
+  #at: number;
 
-function limits({ concurrency = 0, rate, ordered }: JobLimits): ByteString {
-  const ofRate = rate === undefined ? number(0) : number(rate.count) + number(rate.perMs);
-  return number(concurrency) + ofRate + number(ORDERED.indexOf(ordered));
-}
+  constructor({ limits, pausedUntil, firstStart, nextStart }: Gate, textBytes: number) {
+    this.#room = newRange(NUMBERS_BYTES_MAX + textBytes);
+    this.#at = this.#room.from;
+    this.limits(limits);
+    this.number(Math.min(pausedUntil, FOREVER));
+    this.number(firstStart);
+    this.number(nextStart);
+  }
 
-function text(bytes: ByteString): ByteString {
-  return number(bytes.length) + bytes;
-}
+  get written(): ByteRange {
+    return { bytes: this.#room.bytes, from: this.#room.from, to: this.#at };
+  }
 
-/** Seven bits per byte, lowest first, with the high bit set if another byte follows. */
-function number(value: number): ByteString {
-  if (value < 128) return String.fromCharCode(value);
-  return String.fromCharCode(128 + (value % 128)) + number(Math.floor(value / 128));
+  number(value: number): void {
+    this.#at = writeVarint(this.#room.bytes, this.#at, value);
+  }
+
+  text(text: ByteString): void {
+    this.number(text.length);
+    writeBytes(this.#room.bytes, text, this.#at);
+    this.#at += text.length;
+  }
+
+  limits({ concurrency = 0, rate, ordered }: JobLimits): void {
+    this.number(concurrency);
+    this.number(rate?.count ?? 0);
+    if (rate !== undefined) this.number(rate.perMs);
+    this.number(ORDERED.indexOf(ordered));
+  }
+
+  turn(turn: Turn | undefined): void {
+    this.number(turn?.number ?? 0);
+    if (turn === undefined) return;
+    this.number(turn.time);
+    this.number(turn.revision);
+  }
 }
 
 /** Reads zeros behind the end, so an absent record has no settings. */
 class Reader {
-  readonly #bytes: ByteString;
-  #at = 0;
+  readonly #value: ByteRange;
+  #at: number;
 
-  constructor(value: ByteRange | undefined) {
-    this.#bytes = value === undefined ? "" : textOf(value);
+  constructor(value = NO_VALUE) {
+    this.#value = value;
+    this.#at = value.from;
   }
 
   number(): number {
-    let value = 0;
-    for (let weight = 1; this.#at < this.#bytes.length; weight *= 128) {
-      const byte = this.#bytes.charCodeAt(this.#at);
-      this.#at += 1;
-      value += (byte % 128) * weight;
-      if (byte < 128) break;
-    }
-    return value;
+    const at = this.#at;
+    if (at >= this.#value.to) return 0;
+    this.#at = varintEnd(this.#value.bytes, at);
+    return varintAt(this.#value.bytes, at);
   }
 
   time(): number {
@@ -160,7 +220,7 @@ class Reader {
   text(): ByteString {
     const length = this.number();
     this.#at += length;
-    return this.#bytes.slice(this.#at - length, this.#at);
+    return latin1Of(this.#value.bytes, this.#at - length, this.#at);
   }
 
   limits(): JobLimits {
@@ -168,5 +228,10 @@ class Reader {
     const count = this.number();
     const rate = count === 0 ? undefined : { count, perMs: this.number() };
     return { concurrency, rate, ordered: ORDERED[this.number()] };
+  }
+
+  turn(): Turn | undefined {
+    const number = this.number();
+    return number === 0 ? undefined : { time: this.number(), revision: this.number(), number };
   }
 }

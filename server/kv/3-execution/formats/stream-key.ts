@@ -8,17 +8,7 @@
  *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
  *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
- *
- * From feature level 13 on, the group of a queue may have these, too (lane-records.ts). `lane` is a
- * name after its length.
- *
- *     4 | group 4 | 6                   the limits and the pause of the queue
- *     4 | group 4 | 7 | number 6        when a job of the queue started, while a rate applies
- *     4 | group 4 | 8 | name            a lane
- *     4 | group 4 | 9 | lane | number 6     when a job of the lane started
- *     4 | group 4 | 10 | lane | state 1 | time 6 | id 16     a job
- *     4 | group 4 | 11 | time 6 | sequence 12 | name         the turn of a lane
- *     4 | group 4 | 12 | time 6 | name  when an empty lane may be removed
+ *     4 | group 4 | 6 to 12 | …         the lanes of a queue (lane-key.ts)
  */
 
 import { LIMITS } from "../../../../clients/contract.ts";
@@ -29,10 +19,9 @@ import {
   rangeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import { writeBytes } from "../../1-store/bytes/bytes.ts";
-import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordView } from "../../1-store/records/record-store.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
-import { setUint32, setUint48 } from "../numbers/big-endian.ts";
+import { setUint32, setUint48, uint48At } from "../numbers/big-endian.ts";
 import {
   type CollectionId,
   keyBehind,
@@ -79,7 +68,7 @@ export function workOf(id: CollectionId, group: number): ByteRange {
 }
 
 /** The caller fills the `gapBytes` before the ending. */
-function partKey(
+export function partKey(
   id: CollectionId,
   group: number,
   part: Part,
@@ -91,23 +80,6 @@ function partKey(
   key.bytes[at - gapBytes - 1] = PARTS[part];
   writeBytes(key.bytes, ending, at);
   return key;
-}
-
-export function laneKey(
-  id: CollectionId,
-  group: number,
-  part: LanePart,
-  ending: ByteString,
-): ByteRange {
-  return partKey(id, group, part, ending);
-}
-
-/** A number or a time as a part of the ending of a key. */
-export function sixBytes(number: number): ByteString {
-  const high = Math.floor(atMost(number) / 2 ** 24);
-  const low = atMost(number) % 2 ** 24;
-  const bytes = [high >> 16, (high >> 8) & 255, high & 255, low >> 16, (low >> 8) & 255, low & 255];
-  return String.fromCharCode(...bytes);
 }
 
 export function queueGroupOf(
@@ -178,7 +150,7 @@ export function timedAfter(
 }
 
 export function timeInKey({ bytes, to }: ByteRange): number {
-  return bytes.readUIntBE(to - ID_BYTES - TIME_BYTES, TIME_BYTES);
+  return uint48At(bytes, to - ID_BYTES - TIME_BYTES);
 }
 
 /** The pending entries of a group, from the id `first` on. */
@@ -205,8 +177,8 @@ export function consumersOf(id: CollectionId, group: number): KeyRange {
 const ENDING_AT = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
 
 /** Returns the rest of the key of a group's record, such as the name of a consumer or a lane. */
-export function endingIn({ bytes, from, to }: ByteRange, skipped = 0): ByteRange {
-  return { bytes, from: from + ENDING_AT + skipped, to };
+export function endingIn({ bytes, from, to }: ByteRange): ByteRange {
+  return { bytes, from: from + ENDING_AT, to };
 }
 
 /** Returns the name in the key of a consumer. */

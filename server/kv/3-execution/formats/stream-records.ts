@@ -3,7 +3,7 @@
  * undecoded, so protocols read them with these functions.
  */
 
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, newRange } from "../../1-store/bytes/byte-range.ts";
 import { writeBytes } from "../../1-store/bytes/bytes.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
@@ -41,7 +41,7 @@ export interface GroupState {
   /** Half the size of the parts that vary in its consumers' records: see `variableBytesOf`. */
   readonly variableBytes: number;
   /** Only in the group of a queue, from feature level 7 on. */
-  readonly order?: TimeOrder;
+  readonly order: TimeOrder | undefined;
 }
 
 /** The index by time is built in steps, since a group may already have many pending entries. */
@@ -59,6 +59,7 @@ export const NEW_GROUP: GroupState = {
   consumers: 0,
   consumersMade: 0,
   variableBytes: 0,
+  order: undefined,
 };
 
 export interface ConsumerState {
@@ -127,53 +128,58 @@ export function streamStateAt(source: Buffer, at: number): StreamState {
   };
 }
 
-export function groupToBytes(group: GroupState): Buffer {
-  const bytes = Buffer.allocUnsafe(GROUP_BYTES);
-  const read = group.read === undefined ? UNKNOWN : atMost(group.read);
-  bytes.write(group.last, 0, "latin1");
-  let at = bytes.writeUIntBE(read, ID_BYTES, NUMBER_BYTES);
-  at = bytes.writeUIntBE(group.pending, at, NUMBER_BYTES);
-  at = bytes.writeUInt32BE(group.number, at);
-  at = bytes.writeUInt32BE(group.consumers, at);
-  at = bytes.writeUInt32BE(group.consumersMade, at);
-  bytes.writeUInt32BE(group.variableBytes, at);
-  if (group.order === undefined) return bytes;
-  const { upTo, records } = group.order;
-  return Buffer.concat([bytes, numberToBytes(records), Buffer.from(upTo, "latin1")]);
+export function groupToBytes(group: GroupState): ByteRange {
+  const { order } = group;
+  const range = newRange(GROUP_BYTES + (order === undefined ? 0 : NUMBER_BYTES + ID_BYTES));
+  const { bytes, from } = range;
+  const rest = from + ID_BYTES + 2 * NUMBER_BYTES;
+  writeBytes(bytes, group.last, from);
+  setUint48(bytes, from + ID_BYTES, group.read === undefined ? UNKNOWN : atMost(group.read));
+  setUint48(bytes, from + ID_BYTES + NUMBER_BYTES, group.pending);
+  setUint32(bytes, rest, group.number);
+  setUint32(bytes, rest + ORDINAL_BYTES, group.consumers);
+  setUint32(bytes, rest + 2 * ORDINAL_BYTES, group.consumersMade);
+  setUint32(bytes, rest + 3 * ORDINAL_BYTES, group.variableBytes);
+  if (order === undefined) return range;
+  setUint48(bytes, from + GROUP_BYTES, order.records);
+  writeBytes(bytes, order.upTo, from + GROUP_BYTES + NUMBER_BYTES);
+  return range;
 }
 
 export function groupIn({ bytes, from, to }: ByteRange): GroupState {
-  const read = bytes.readUIntBE(from + ID_BYTES, NUMBER_BYTES);
+  const read = uint48At(bytes, from + ID_BYTES);
   const rest = from + ID_BYTES + 2 * NUMBER_BYTES;
-  const group = {
+  const at = from + GROUP_BYTES;
+  return {
     last: idIn(bytes, from),
     read: read === UNKNOWN ? undefined : read,
-    pending: bytes.readUIntBE(from + ID_BYTES + NUMBER_BYTES, NUMBER_BYTES),
-    number: bytes.readUInt32BE(rest),
-    consumers: bytes.readUInt32BE(rest + ORDINAL_BYTES),
-    consumersMade: bytes.readUInt32BE(rest + 2 * ORDINAL_BYTES),
-    variableBytes: bytes.readUInt32BE(rest + 3 * ORDINAL_BYTES),
+    pending: uint48At(bytes, from + ID_BYTES + NUMBER_BYTES),
+    number: uint32At(bytes, rest),
+    consumers: uint32At(bytes, rest + ORDINAL_BYTES),
+    consumersMade: uint32At(bytes, rest + 2 * ORDINAL_BYTES),
+    variableBytes: uint32At(bytes, rest + 3 * ORDINAL_BYTES),
+    order:
+      at === to
+        ? undefined
+        : { upTo: idIn(bytes, at + NUMBER_BYTES), records: uint48At(bytes, at) },
   };
-  const at = from + GROUP_BYTES;
-  if (at === to) return group;
-  const records = bytes.readUIntBE(at, NUMBER_BYTES);
-  return { ...group, order: { upTo: idIn(bytes, at + NUMBER_BYTES), records } };
 }
 
-export function numberToBytes(number: number): Buffer {
-  const bytes = Buffer.allocUnsafe(NUMBER_BYTES);
-  bytes.writeUIntBE(number, 0, NUMBER_BYTES);
-  return bytes;
+export function numberToBytes(number: number): ByteRange {
+  const range = newRange(NUMBER_BYTES);
+  setUint48(range.bytes, range.from, number);
+  return range;
 }
 
 export function numberIn({ bytes, from }: ByteRange): number {
-  return bytes.readUIntBE(from, NUMBER_BYTES);
+  return uint48At(bytes, from);
 }
 
-export function consumerToBytes({ number, seen, active, pending }: ConsumerState): Buffer {
-  const bytes = threeNumbers(number, seen, pending);
-  if (active === seen) return bytes;
-  return Buffer.concat([bytes, numberToBytes(active === undefined ? UNKNOWN : atMost(active))]);
+export function consumerToBytes({ number, seen, active, pending }: ConsumerState): ByteRange {
+  if (active === seen) return threeNumbers(number, seen, pending);
+  const range = threeNumbers(number, seen, pending, NUMBER_BYTES);
+  setUint48(range.bytes, range.to - NUMBER_BYTES, active === undefined ? UNKNOWN : atMost(active));
+  return range;
 }
 
 /** A consumer's name is in both of its records, and its active time in one of them, or in none. */
@@ -182,35 +188,37 @@ export function variableBytesOf(name: ByteRange, { seen, active }: ConsumerState
 }
 
 export function consumerIn({ bytes, from, to }: ByteRange): ConsumerState {
-  const seen = bytes.readUIntBE(from + ORDINAL_BYTES, NUMBER_BYTES);
+  const seen = uint48At(bytes, from + ORDINAL_BYTES);
   const at = from + CONSUMER_BYTES;
-  const active = at === to ? seen : bytes.readUIntBE(at, NUMBER_BYTES);
+  const active = at === to ? seen : uint48At(bytes, at);
   return {
-    number: bytes.readUInt32BE(from),
+    number: uint32At(bytes, from),
     seen,
     active: active === UNKNOWN ? undefined : active,
-    pending: bytes.readUIntBE(from + ORDINAL_BYTES + NUMBER_BYTES, NUMBER_BYTES),
+    pending: uint48At(bytes, from + ORDINAL_BYTES + NUMBER_BYTES),
   };
 }
 
-export function deliveryToBytes({ consumer, time, count }: Delivery): Buffer {
+export function deliveryToBytes({ consumer, time, count }: Delivery): ByteRange {
   return threeNumbers(consumer, time, count);
 }
 
 export function deliveryIn({ bytes, from }: ByteRange): Delivery {
   return {
-    consumer: bytes.readUInt32BE(from),
-    time: bytes.readUIntBE(from + ORDINAL_BYTES, NUMBER_BYTES),
-    count: bytes.readUIntBE(from + ORDINAL_BYTES + NUMBER_BYTES, NUMBER_BYTES),
+    consumer: uint32At(bytes, from),
+    time: uint48At(bytes, from + ORDINAL_BYTES),
+    count: uint48At(bytes, from + ORDINAL_BYTES + NUMBER_BYTES),
   };
 }
 
-function threeNumbers(ordinal: number, first: number, second: number): Buffer {
-  const bytes = Buffer.allocUnsafe(CONSUMER_BYTES);
-  bytes.writeUInt32BE(ordinal, 0);
-  bytes.writeUIntBE(atMost(first), ORDINAL_BYTES, NUMBER_BYTES);
-  bytes.writeUIntBE(atMost(second), ORDINAL_BYTES + NUMBER_BYTES, NUMBER_BYTES);
-  return bytes;
+/** The caller fills the last `restBytes`. */
+function threeNumbers(ordinal: number, first: number, second: number, restBytes = 0): ByteRange {
+  const range = newRange(CONSUMER_BYTES + restBytes);
+  const { bytes, from } = range;
+  setUint32(bytes, from, ordinal);
+  setUint48(bytes, from + ORDINAL_BYTES, atMost(first));
+  setUint48(bytes, from + ORDINAL_BYTES + NUMBER_BYTES, atMost(second));
+  return range;
 }
 
 /** As the score of an element: the entry was deleted. */

@@ -5,24 +5,26 @@ import { recordBytes } from "../../1-store/records/version.ts";
 import { laneOf } from "../../2-commands/command/job-lane.ts";
 import type { Collections } from "../collections/collections.ts";
 import type { Head } from "../formats/head.ts";
+import { LaneKeys } from "../formats/lane-key.ts";
 import { jobsIn, LANE_RECORD_BYTES } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
-import { laneKey, queueGroupOf } from "../formats/stream-key.ts";
-import { LaneView, positionOf, TURN_BYTES } from "./lane-view.ts";
+import { queueGroupOf } from "../formats/stream-key.ts";
+import { LaneView } from "./lane-view.ts";
 
-const KEY_BYTES = lengthOf(laneKey({ revision: 0, ordinal: 0 }, 0, "lane", ""));
-const POSITION_BYTES = positionOf("new", 0, ZERO_ID).length;
-const QUEUE_BYTES = recordBytes(KEY_BYTES, LANE_RECORD_BYTES);
+const KEYS = new LaneKeys({ revision: 0, ordinal: 0 }, 0);
+/** The sizes of the records of a lane without a name. */
+const QUEUE_BYTES = recordBytes(lengthOf(KEYS.queue), LANE_RECORD_BYTES);
+const JOB_BYTES = recordBytes(lengthOf(KEYS.job("", { state: "new", time: 0, id: ZERO_ID })), 0);
+const TURN_BYTES = recordBytes(lengthOf(KEYS.turn("", { time: 0, revision: 0, number: 0 })), 0);
 
 /** The size of a job's record in the index. */
 export function indexBytes(lane: ByteString): number {
-  return recordBytes(KEY_BYTES + 1 + lane.length + POSITION_BYTES, 0);
+  return JOB_BYTES + lane.length;
 }
 
 /** At least the size of a lane's record and of its turn. */
 function laneBytes(lane: ByteString): number {
-  const keyBytes = KEY_BYTES + lane.length;
-  return recordBytes(keyBytes, LANE_RECORD_BYTES) + recordBytes(keyBytes + TURN_BYTES, 0);
+  return QUEUE_BYTES + TURN_BYTES + 2 * lane.length;
 }
 
 function viewOf(collections: Collections, head: Head | undefined): LaneView | undefined {

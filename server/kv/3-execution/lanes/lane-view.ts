@@ -2,30 +2,24 @@
  * Reads the lanes of a queue, and computes when their jobs may start (docs/design/queues.md).
  * Running jobs are the claims whose deadline has not come, so a slot cannot leak.
  */
-import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import { assert } from "../../../../raft/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
 import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
-import { type CollectionId, rangeWithPrefix } from "../formats/element-key.ts";
+import type { CollectionId } from "../formats/element-key.ts";
+import { LaneKeys, laneInKey, type Timed, turnInKey } from "../formats/lane-key.ts";
 import {
-  LANE_STATES,
   type LaneRecord,
   type LaneState,
   laneIn,
+  type Place,
   type QueueRecord,
   queueIn,
 } from "../formats/lane-records.ts";
 import { millisecondsOf } from "../formats/stream-id.ts";
-import {
-  endingIn,
-  entryInKey,
-  type LanePart,
-  laneKey,
-  sixBytes,
-  timedAfter,
-  timeInKey,
-} from "../formats/stream-key.ts";
+import { entryInKey, timedAfter, timeInKey } from "../formats/stream-key.ts";
 import { numberIn } from "../formats/stream-records.ts";
 import type { Hold } from "./lane-status.ts";
 
@@ -41,31 +35,15 @@ export interface LaneJob {
   readonly since: number;
 }
 
-/** A turn's key has the time, the revision and a number within that revision before the name. */
-export const TURN_BYTES = 18;
 const STARTED: readonly LaneState[] = ["claimed", "retried"];
 /** A job that a Redis client holds has no deadline. A claim makes it `retried` first. */
-const STARTABLE: readonly LaneState[] = ["new", "claimed", "retried", "delayed"];
-
-/** The beginning of the keys that belong to one lane. No other lane's is a prefix of it. */
-export function prefixOf(lane: ByteString): ByteString {
-  return String.fromCharCode(lane.length) + lane;
-}
-
-/** The position of a job in its lane's index. `time` is the stored one, and 0 for a new job. */
-export function positionOf(state: LaneState, time: number, id: EntryId): ByteString {
-  return String.fromCharCode(LANE_STATES.indexOf(state)) + sixBytes(time) + id;
-}
-
-export function timeIn(stamp: ByteString): number {
-  let time = 0;
-  for (let at = 0; at < 6; at += 1) time = time * 256 + stamp.charCodeAt(at);
-  return time;
-}
+const PENDING: readonly LaneState[] = [...STARTED, "delayed"];
+const STARTABLE: readonly LaneState[] = ["new", ...PENDING];
 
 export class LaneView {
   readonly queue: QueueRecord;
   readonly now: StreamTime;
+  readonly keys: LaneKeys;
   readonly #stores: LaneStores;
   readonly #id: CollectionId;
   readonly #group: number;
@@ -75,26 +53,24 @@ export class LaneView {
     this.#id = id;
     this.#group = group;
     this.now = now;
-    this.queue = queueIn(stores.elements.find(this.key("queue", ""))?.valueBytes);
-  }
-
-  key(part: LanePart, ending: ByteString): ByteRange {
-    return laneKey(this.#id, this.#group, part, ending);
+    this.keys = new LaneKeys(id, group);
+    this.queue = queueIn(stores.elements.find(this.keys.queue)?.valueBytes);
   }
 
   lane(name: ByteString): LaneRecord {
-    return laneIn(name, this.#stores.elements.find(this.key("lane", name))?.valueBytes);
+    return laneIn(name, this.#stores.elements.find(this.keys.lane(name))?.valueBytes);
   }
 
-  /** The endings of up to `limit` keys that begin with `prefix`, from `prefix + from` on. */
-  endings(part: LanePart, limit: number, prefix = "", from = ""): ByteString[] {
-    const all = rangeWithPrefix(this.key(part, prefix));
-    const range = from === "" ? all : { start: this.key(part, prefix + from), end: all.end };
-    const found: ByteString[] = [];
-    this.#stores.elements.scan(
-      range,
-      ({ key }) => found.push(textOf(endingIn(key, prefix.length))) < limit,
-    );
+  /** The names of the lanes that have a record. */
+  names(limit: number, from = ""): ByteString[] {
+    const { end } = this.keys.all("lane");
+    return this.first({ start: this.keys.lane(from), end }, limit, laneInKey);
+  }
+
+  /** Reads the first keys of a range. */
+  first<Item>(range: KeyRange, limit: number, read: (key: ByteRange) => Item): Item[] {
+    const found: Item[] = [];
+    this.#stores.elements.scan(range, ({ key }) => found.push(read(key)) < limit);
     return found;
   }
 
@@ -109,17 +85,11 @@ export class LaneView {
 
   // ---- Limits ----------------------------------------------------------------------------------
 
-  startKey({ name }: LaneRecord | QueueRecord, number: number): ByteRange {
-    return name === undefined
-      ? this.key("queueStart", sixBytes(number))
-      : this.key("start", prefixOf(name) + sixBytes(number));
-  }
-
   /** When a start leaves the window of the rate; 0 for a forgotten start, or without a rate. */
   endOfStart(gate: LaneRecord | QueueRecord, number: number): number {
     const { rate } = this.limitsOf(gate);
     if (rate === undefined || number < gate.firstStart) return 0;
-    const record = this.#stores.elements.find(this.startKey(gate, number));
+    const record = this.#stores.elements.find(this.keys.start(gate.name, number));
     return record === undefined ? 0 : numberIn(record.valueBytes) + rate.perMs;
   }
 
@@ -134,10 +104,16 @@ export class LaneView {
     const { concurrency } = this.limitsOf(gate);
     if (concurrency === undefined) return 0;
     const { elements, pausedMs } = this.#stores;
-    const claims = gate.name === undefined ? this.#running : this.#jobs(gate, "claimed");
-    const count = gate.name === undefined ? elements.count(claims) : gate.sizes.claimed;
-    const record = count < concurrency ? undefined : elements.nth(claims, count - concurrency);
-    return record === undefined ? 0 : timeInKey(record.key) + pausedMs;
+    const count = gate.name === undefined ? elements.count(this.#running) : gate.sizes.claimed;
+    return count < concurrency ? 0 : this.#timeOfClaim(gate, count - concurrency) + pausedMs;
+  }
+
+  #timeOfClaim(gate: LaneRecord | QueueRecord, place: number): number {
+    if (gate.name !== undefined && gate.onlyClaim !== undefined) return gate.onlyClaim.time;
+    const claims = gate.name === undefined ? this.#running : this.keys.jobsIn(gate.name, "claimed");
+    const record = this.#stores.elements.nth(claims, place);
+    assert(record !== undefined, "a claim that is counted has a record");
+    return timeInKey(record.key);
   }
 
   get freeSlots(): number {
@@ -173,35 +149,45 @@ export class LaneView {
     return due === Infinity ? due : Math.max(due, this.openingOf(lane));
   }
 
-  /** The first turns, whether or not they have come. */
-  turns(limit: number): readonly { readonly time: number; readonly name: ByteString }[] {
-    return this.endings("turn", limit).map((ending) => ({
-      time: timeIn(ending),
-      name: ending.slice(TURN_BYTES),
-    }));
+  /** The time of the first turn, whether or not it has come; Infinity without one. */
+  get firstTurn(): number {
+    return this.first(this.keys.all("turn"), 1, turnInKey)[0]?.time ?? Infinity;
   }
 
-  /** The first jobs of a lane that are due, in the order in which they start. */
-  dueJobs(lane: LaneRecord, limit: number): readonly LaneJob[] {
-    const jobs = this.#statesOf(lane).flatMap((state) => this.#firstJobs(lane, state, limit));
-    const due = jobs.filter(({ since }) => since <= this.now.time);
-    return due.sort((first, second) => first.since - second.since).slice(0, limit);
+  dueTurns(limit: number): readonly Timed[] {
+    const end = this.keys.turn("", { time: this.now.time + 1, revision: 0, number: 0 });
+    return this.first({ start: this.keys.all("turn").start, end }, limit, turnInKey);
+  }
+
+  /** The job of a lane that starts next, which may not be due yet. */
+  nextJob(lane: LaneRecord, states = this.#statesOf(lane)): LaneJob | undefined {
+    let next: LaneJob | undefined;
+    for (const state of states) {
+      const job = this.#firstJob(lane, state);
+      if (job !== undefined && (next === undefined || job.since < next.since)) next = job;
+    }
+    return next;
+  }
+
+  /** The next job of a lane, unless only new jobs can start. */
+  nextPending(lane: LaneRecord): LaneJob | undefined {
+    return this.nextJob(lane, this.#isBound(lane) ? STARTED : PENDING);
   }
 
   /** How many of the lane's jobs in this state are due. */
-  countDue(lane: LaneRecord, state: LaneState): number {
-    if (lane.sizes[state] === 0) return 0;
-    const after = positionOf(state, this.now.time - this.#lagOf(state) + 1, "");
-    const end = this.key("job", prefixOf(lane.name) + after);
-    return this.#stores.elements.count({ ...this.#jobs(lane, state), end });
+  countDue({ name, sizes }: LaneRecord, state: LaneState): number {
+    if (sizes[state] === 0) return 0;
+    const end = this.keys.job(name, {
+      state,
+      time: this.now.time - this.#lagOf(state) + 1,
+      id: "",
+    });
+    return this.#stores.elements.count({ ...this.keys.jobsIn(name, state), end });
   }
 
   #dueOf(lane: LaneRecord): number {
     if (lane.sizes.new > 0 && !this.#isBound(lane)) return 0;
-    let due = Infinity;
-    for (const state of this.#statesOf(lane))
-      due = Math.min(due, this.#firstJobs(lane, state, 1)[0]?.since ?? Infinity);
-    return due;
+    return this.nextJob(lane)?.since ?? Infinity;
   }
 
   /** Whether the lane is ordered, and a job that it has started still exists. */
@@ -213,24 +199,20 @@ export class LaneView {
     return this.#isBound(lane) ? STARTED : STARTABLE;
   }
 
-  #firstJobs(lane: LaneRecord, state: LaneState, limit: number): readonly LaneJob[] {
-    const jobs: LaneJob[] = [];
-    if (lane.sizes[state] === 0) return jobs;
-    const { time, wallMs } = this.now;
-    this.#stores.elements.scan(this.#jobs(lane, state), ({ key }) => {
-      const id = entryInKey(key);
-      const since =
-        state === "new"
-          ? time - Math.max(0, wallMs - millisecondsOf(id))
-          : timeInKey(key) + this.#lagOf(state);
-      return jobs.push({ id, state, since }) < limit;
-    });
-    return jobs;
+  #firstJob({ name, sizes, onlyClaim }: LaneRecord, state: LaneState): LaneJob | undefined {
+    if (sizes[state] === 0) return undefined;
+    if (state === "claimed" && onlyClaim !== undefined) return this.#jobAt(onlyClaim);
+    const read = (key: ByteRange) =>
+      this.#jobAt({ state, time: timeInKey(key), id: entryInKey(key) });
+    return this.first(this.keys.jobsIn(name, state), 1, read)[0];
   }
 
-  #jobs({ name }: LaneRecord, state: LaneState): KeyRange {
-    const prefix = prefixOf(name) + String.fromCharCode(LANE_STATES.indexOf(state));
-    return rangeWithPrefix(this.key("job", prefix));
+  #jobAt({ state, time, id }: Place): LaneJob {
+    const since =
+      state === "new"
+        ? this.now.time - Math.max(0, this.now.wallMs - millisecondsOf(id))
+        : time + this.#lagOf(state);
+    return { id, state, since };
   }
 
   /** See `lagOf` in job-state.ts. */

@@ -14,22 +14,23 @@ import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
 import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
 import { jobStateOf, POSTPONED_CONSUMER } from "../formats/job-state.ts";
+import { positionIn, sweepInKey } from "../formats/lane-key.ts";
 import {
   areSameLimits,
   hasLimits,
   jobsIn,
   type LaneRecord,
-  type LaneState,
   laneToBytes,
+  type Place,
   type QueueRecord,
   queueToBytes,
 } from "../formats/lane-records.ts";
 import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
-import { deliveryKey, entryInKey, entryKey, sixBytes } from "../formats/stream-key.ts";
-import { deliveryIn, type GroupState, numberToBytes } from "../formats/stream-records.ts";
-import { nameOfConsumer } from "../streams/open-group.ts";
+import { deliveryKey, entryInKey, entryKey } from "../formats/stream-key.ts";
+import { numberToBytes } from "../formats/stream-records.ts";
+import { nameOfConsumer, type OpenGroup } from "../streams/open-group.ts";
 import type { OpenStream } from "../streams/open-stream.ts";
-import { LaneView, positionOf, prefixOf, timeIn } from "./lane-view.ts";
+import { LaneView } from "./lane-view.ts";
 
 const NOTHING = wholeOf(Buffer.alloc(0));
 /** An engine reads a whole entry to get at its lane. */
@@ -37,10 +38,12 @@ const STEP_BYTES = 4 * 1024 * 1024;
 /** Each operation removes this many outdated records, and two for each that it may have added. */
 const SWEPT_MIN = 16;
 
+type Group = Pick<OpenGroup, "state" | "deliveryOf">;
+
 export class OpenLanes {
   readonly view: LaneView;
   readonly #stream: OpenStream;
-  readonly #group: Pick<GroupState, "last" | "number">;
+  readonly #group: Group;
   readonly #revision: number;
   /** The lanes that have been read, and those of them whose record must be written. */
   readonly #lanes = new Map<ByteString, LaneRecord>();
@@ -50,11 +53,11 @@ export class OpenLanes {
   #turns = 0;
   #sweepable = SWEPT_MIN;
 
-  constructor(stream: OpenStream, group: GroupState, revision: number, now: StreamTime) {
+  constructor(stream: OpenStream, group: Group, revision: number, now: StreamTime) {
     this.#stream = stream;
     this.#group = group;
     this.#revision = revision;
-    this.view = new LaneView(stream, stream.id, group.number, now);
+    this.view = new LaneView(stream, stream.id, group.state.number, now);
   }
 
   get isChanged(): boolean {
@@ -109,7 +112,7 @@ export class OpenLanes {
     const { queue } = this.view;
     const jobs = this.hasIndex && queue.indexedUpTo !== LAST_ID ? this.#index(limit) : 0;
     if (queue.staleFrom === undefined || jobs === limit) return jobs;
-    const names = this.view.endings("lane", limit - jobs + 1, "", queue.staleFrom);
+    const names = this.view.names(limit - jobs + 1, queue.staleFrom);
     this.changing();
     queue.staleFrom = names.length > limit - jobs ? names.pop() : undefined;
     for (const name of names) this.changing(name);
@@ -118,7 +121,7 @@ export class OpenLanes {
 
   #index(limit: number): number {
     const { elements, id } = this.#stream;
-    const { number, last } = this.#group;
+    const { number, last } = this.#group.state;
     const { queue } = this.view;
     const after = queue.indexedUpTo;
     const ids: EntryId[] = [];
@@ -142,13 +145,12 @@ export class OpenLanes {
   }
 
   /** Takes a job out of the index. Returns its lane, or undefined if the job was not there. */
-  leave(id: EntryId): LaneRecord | undefined {
-    const lane = this.laneOfJob(id);
+  leave(id: EntryId, lane = this.laneOfJob(id)): LaneRecord | undefined {
     const place = lane && this.placeOf(id);
     if (lane === undefined || place === undefined) return undefined;
-    const position = positionOf(place.state, place.time, id);
-    this.#stream.remove(this.view.key("job", prefixOf(lane.name) + position), true);
+    this.#stream.remove(this.view.keys.job(lane.name, place), true);
     lane.sizes[place.state] -= 1;
+    if (place.state === "claimed") lane.onlyClaim = undefined;
     this.#changed.add(lane);
     return lane;
   }
@@ -156,11 +158,12 @@ export class OpenLanes {
   enter(id: EntryId, lane = this.laneOfJob(id)): void {
     const place = lane && this.placeOf(id);
     if (lane === undefined || place === undefined) return;
-    const position = positionOf(place.state, place.time, id);
-    this.#stream.put(this.view.key("job", prefixOf(lane.name) + position), NOTHING);
+    const key = this.view.keys.job(lane.name, place);
+    this.#stream.put(key, NOTHING);
     lane.sizes[place.state] += 1;
-    if (id <= lane.cancelledUpTo && position < lane.cancelledBefore)
-      lane.cancelledBefore = position;
+    if (place.state === "claimed") lane.onlyClaim = lane.sizes.claimed === 1 ? place : undefined;
+    if (id <= lane.cancelledUpTo && positionIn(key) < lane.cancelledBefore)
+      lane.cancelledBefore = positionIn(key);
     this.#changed.add(lane);
   }
 
@@ -174,25 +177,29 @@ export class OpenLanes {
   }
 
   /** Returns undefined if there is no such entry, or if the index does not cover it yet. */
-  laneOfJob(id: EntryId): LaneRecord | undefined {
+  laneOfJob(id: EntryId, entry?: ByteRange): LaneRecord | undefined {
     if (id > this.view.queue.indexedUpTo) return undefined;
-    const entry = this.#stream.find(entryKey(this.#stream.id, id));
-    return entry && this.lane(laneOf(entry.valueBytes));
+    const found = entry ?? this.#stream.find(entryKey(this.#stream.id, id))?.valueBytes;
+    return found && this.lane(laneOf(found));
   }
 
   /** Returns undefined for an entry that the group has read and acknowledged. */
-  placeOf(id: EntryId): { readonly state: LaneState; readonly time: number } | undefined {
-    const stream = this.#stream;
-    const { number, last } = this.#group;
-    const record = stream.find(deliveryKey(stream.id, number, id));
-    if (record === undefined) return id > last ? { state: "new", time: 0 } : undefined;
-    const { consumer, time, count } = deliveryIn(record.valueBytes);
-    const name =
-      this.#consumers.get(consumer) ?? nameOfConsumer(stream, stream.id, number, consumer);
-    this.#consumers.set(consumer, name);
+  placeOf(id: EntryId): Place | undefined {
+    const delivery = this.#group.deliveryOf(id);
+    if (delivery === undefined)
+      return id > this.#group.state.last ? { state: "new", time: 0, id } : undefined;
+    const name = this.#nameOf(delivery.consumer);
     const state = jobStateOf(name);
-    const isRetried = state === "delayed" && (count > 0 || name === POSTPONED_CONSUMER);
-    return { state: isRetried ? "retried" : state, time };
+    const isRetried = state === "delayed" && (delivery.count > 0 || name === POSTPONED_CONSUMER);
+    return { state: isRetried ? "retried" : state, time: delivery.time, id };
+  }
+
+  #nameOf(consumer: number): ByteString {
+    const known = this.#consumers.get(consumer);
+    if (known !== undefined) return known;
+    const name = nameOfConsumer(this.#stream, this.#stream.id, this.#group.state.number, consumer);
+    this.#consumers.set(consumer, name);
+    return name;
   }
 
   // ---- Starts and turns ------------------------------------------------------------------------
@@ -201,9 +208,8 @@ export class OpenLanes {
    * Counts a claimed job towards the rates, and sends its lane to the end of the round. Returns
    * whether the queue's rate allows another start.
    */
-  noteStart(id: EntryId): boolean {
+  noteStart(lane: LaneRecord | undefined): boolean {
     const { view } = this;
-    const lane = this.laneOfJob(id);
     if (lane !== undefined) {
       this.#countStart(lane);
       this.#setTurn(lane, Infinity);
@@ -215,8 +221,8 @@ export class OpenLanes {
   #countStart(gate: LaneRecord | QueueRecord): void {
     if (this.view.limitsOf(gate).rate === undefined) return;
     this.changing(gate.name);
-    const time = wholeOf(numberToBytes(this.view.now.time));
-    this.#stream.put(this.view.startKey(gate, gate.nextStart), time);
+    const { keys, now } = this.view;
+    this.#stream.put(keys.start(gate.name, gate.nextStart), numberToBytes(now.time));
     gate.nextStart += 1;
     this.#sweepable += 2;
   }
@@ -225,8 +231,25 @@ export class OpenLanes {
   file(lane: LaneRecord): void {
     const now = this.view.now.time;
     const time = Math.max(now, this.view.startOf(lane));
-    const before = lane.turn === "" ? Infinity : Math.max(now, timeIn(lane.turn));
+    const before = Math.max(now, lane.turn?.time ?? Infinity);
     if (time !== before) this.#setTurn(lane, time);
+  }
+
+  /**
+   * Yields the first lane whose turn has come, until the caller has given that lane another turn.
+   * New turns come after those that are due, so the turns can be read in pages.
+   */
+  *dueLanes(pageSize: number): Generator<LaneRecord, undefined> {
+    for (;;) {
+      const page = this.view.dueTurns(pageSize);
+      if (page.length === 0) return;
+      for (const { name } of page) {
+        const lane = this.lane(name);
+        const { turn } = lane;
+        do yield lane;
+        while (lane.turn === turn);
+      }
+    }
   }
 
   /** Gives the lanes that this operation has changed so far their turns. */
@@ -235,13 +258,13 @@ export class OpenLanes {
   }
 
   #setTurn(lane: LaneRecord, time: number): void {
-    const { view } = this;
-    if (lane.turn !== "") this.#stream.remove(view.key("turn", lane.turn + lane.name), true);
+    const { keys } = this.view;
+    if (lane.turn !== undefined) this.#stream.remove(keys.turn(lane.name, lane.turn), true);
     this.#changed.add(lane);
     this.#turns += 1;
     lane.turn =
-      time === Infinity ? "" : sixBytes(time) + sixBytes(this.#revision) + sixBytes(this.#turns);
-    if (lane.turn !== "") this.#stream.put(view.key("turn", lane.turn + lane.name), NOTHING);
+      time === Infinity ? undefined : { time, revision: this.#revision, number: this.#turns };
+    if (lane.turn !== undefined) this.#stream.put(keys.turn(lane.name, lane.turn), NOTHING);
   }
 
   // ---- Saving ----------------------------------------------------------------------------------
@@ -249,10 +272,9 @@ export class OpenLanes {
   save(): void {
     const { view } = this;
     this.#sweepable += 2 * this.#changed.size;
-    for (const ending of this.hasIndex ? view.endings("sweep", 1) : []) {
-      if (timeIn(ending) > view.now.time) break;
-      for (const due of view.endings("sweep", this.#sweepable))
-        if (timeIn(due) <= view.now.time) this.changing(due.slice(6));
+    if (this.hasIndex) {
+      const due = { ...view.keys.all("sweep"), end: view.keys.sweep("", view.now.time + 1) };
+      for (const { name } of view.first(due, this.#sweepable, sweepInKey)) this.changing(name);
     }
     let hasLanes = false;
     for (const lane of this.#changed) hasLanes = this.#saveLane(lane) || hasLanes;
@@ -271,14 +293,13 @@ export class OpenLanes {
     this.file(lane);
     const sweepAt = isEmpty ? this.#nextSweepOf(lane) : 0;
     if (sweepAt !== lane.sweepAt) {
-      const keyAt = (time: number) => view.key("sweep", sixBytes(time) + lane.name);
-      if (lane.sweepAt > 0) this.#stream.remove(keyAt(lane.sweepAt), true);
-      if (sweepAt > 0) this.#stream.put(keyAt(sweepAt), NOTHING);
+      if (lane.sweepAt > 0) this.#stream.remove(view.keys.sweep(lane.name, lane.sweepAt), true);
+      if (sweepAt > 0) this.#stream.put(view.keys.sweep(lane.name, sweepAt), NOTHING);
       lane.sweepAt = sweepAt;
     }
     const isKept = !isEmpty || hasSettings || lane.cancelledUpTo !== "";
-    if (isKept) this.#stream.put(view.key("lane", lane.name), laneToBytes(lane));
-    else this.#stream.remove(view.key("lane", lane.name));
+    if (isKept) this.#stream.put(view.keys.lane(lane.name), laneToBytes(lane));
+    else this.#stream.remove(view.keys.lane(lane.name));
     return isKept;
   }
 
@@ -296,14 +317,14 @@ export class OpenLanes {
     const stream = this.#stream;
     const hasSettings = this.#forget(queue);
     const needsIndex = hasLanes || queue.indexedUpTo !== LAST_ID || hasLimits(queue.eachLane);
-    if (!needsIndex && view.endings("lane", 1).length === 0) {
+    if (!needsIndex && view.names(1).length === 0) {
       this.changing();
       queue.indexedUpTo = "";
       queue.staleFrom = undefined;
     }
     const isKept = hasSettings || this.hasIndex;
-    if (!isKept) stream.remove(view.key("queue", ""));
-    else if (this.#isQueueChanged) stream.put(view.key("queue", ""), queueToBytes(queue));
+    if (!isKept) stream.remove(view.keys.queue);
+    else if (this.#isQueueChanged) stream.put(view.keys.queue, queueToBytes(queue));
     if (stream.state.hasLanes !== isKept) stream.state = { ...stream.state, hasLanes: isKept };
   }
 
@@ -314,7 +335,7 @@ export class OpenLanes {
     if (gate.pausedUntil > 0 && gate.pausedUntil <= now) this.changing(gate.name).pausedUntil = 0;
     for (; gate.firstStart < gate.nextStart && this.#sweepable > 0; this.#sweepable -= 1) {
       if (view.endOfStart(gate, gate.firstStart) > now) break;
-      this.#stream.remove(view.startKey(gate, gate.firstStart), true);
+      this.#stream.remove(view.keys.start(gate.name, gate.firstStart), true);
       this.changing(gate.name).firstStart += 1;
     }
     return hasLimits(gate.limits) || gate.pausedUntil > 0 || gate.firstStart < gate.nextStart;

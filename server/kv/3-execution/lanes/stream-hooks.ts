@@ -1,9 +1,14 @@
 /** What the operations on streams may do to a queue with lanes, limits or a pause. */
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
-import type { StreamChange, StreamTime } from "../../2-commands/command/stream-operation.ts";
+import type {
+  EntryId,
+  StreamChange,
+  StreamTime,
+} from "../../2-commands/command/stream-operation.ts";
 import { QUEUE_GROUP } from "../formats/job-state.ts";
 import { queueGroupOf } from "../formats/stream-key.ts";
 import type { Executed } from "../streams/executed.ts";
+import { storedDelivery } from "../streams/open-group.ts";
 import type { OpenStream } from "../streams/open-stream.ts";
 import { OpenLanes } from "./open-lanes.ts";
 
@@ -30,8 +35,11 @@ export function bypassesLanes(change: Change): boolean {
 }
 
 export function lanesOf(stream: OpenStream, revision: number, now: StreamTime) {
-  const group = stream.state.hasLanes ? queueGroupOf(stream.elements, stream.id) : undefined;
-  return group && new OpenLanes(stream, group, revision, now);
+  const state = stream.state.hasLanes ? queueGroupOf(stream.elements, stream.id) : undefined;
+  if (state === undefined) return undefined;
+  // The operation opens the group itself, so a second OpenGroup would remember old deliveries.
+  const deliveryOf = (entry: EntryId) => storedDelivery(stream, state.number, entry);
+  return new OpenLanes(stream, { state, deliveryOf }, revision, now);
 }
 
 /** Executes a change of a consumer group, and keeps the index right. */

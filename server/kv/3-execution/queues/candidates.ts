@@ -14,8 +14,6 @@ export interface Candidate {
   readonly state?: JobState;
 }
 
-export type Upcoming = Pick<Candidate, "id"> & Partial<Pick<Candidate, "kind">>;
-
 /** Merges ordered sources. Among jobs of the same time, the earlier source comes first. */
 export function* oldestFirst(
   sources: readonly Iterator<Candidate, undefined>[],

@@ -4,9 +4,9 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { LaneChange } from "../../2-commands/command/queue-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
+import { positionIn } from "../formats/lane-key.ts";
 import { hasLimits, type LaneRecord } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
-import { prefixOf } from "../lanes/lane-view.ts";
 import type { OpenLanes } from "../lanes/open-lanes.ts";
 import type { Allowance } from "../limits/allowance.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
@@ -16,7 +16,11 @@ import type { OpenQueue } from "./open-queue.ts";
 
 type Change = LaneChange<ByteRange>;
 type Setting = Exclude<Change, { readonly does: "cancel" | "cancel-lane" | "index" }>;
-export type Take = (job: Candidate, value: ByteRange) => "next" | "enough" | "left";
+export type Take = (
+  job: Candidate,
+  value: ByteRange,
+  lane?: LaneRecord,
+) => "next" | "enough" | "left";
 
 export const SETTINGS_CHANGED: OperationResult = {
   kind: "changed",
@@ -77,13 +81,21 @@ function set(lanes: OpenLanes, change: Setting): void {
 /** Takes one step through the index of a lane that is being cancelled. Newer jobs stay. */
 function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): number {
   const lane = lanes.changing(name);
-  const found = lanes.view.endings("job", JOBS_PER_COMMAND, prefixOf(name), lane.cancelledBefore);
+  const rest = lanes.view.keys.jobsFrom(name, lane.cancelledBefore);
+  const found = lanes.view.first(rest, JOBS_PER_COMMAND, positionIn);
   const ids = found.map((position) => position.slice(-ZERO_ID.length));
   const count = ids.filter((id) => id <= lane.cancelledUpTo && queue.delete(id)).length;
   const isMore = found.length === JOBS_PER_COMMAND;
   lane.cancelledBefore = isMore ? `${found.at(-1)}\0` : "";
   if (!isMore) lane.cancelledUpTo = "";
   return count;
+}
+
+interface TurnRules {
+  readonly allowance: Allowance;
+  readonly mayMove: boolean;
+  /** The number of jobs that the claim wants. */
+  readonly limit: number;
 }
 
 /**
@@ -94,23 +106,23 @@ function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): n
 export function takeInTurns(
   queue: OpenQueue,
   lanes: OpenLanes,
-  { allowance, mayMove }: { readonly allowance: Allowance; readonly mayMove: boolean },
+  { allowance, mayMove, limit }: TurnRules,
   take: Take,
 ): boolean {
   const { view } = lanes;
   const now = view.now.time;
   const offered = new Set<string>();
   lanes.fileChanged();
+  const round = lanes.dueLanes(Math.min(limit, JOBS_PER_COMMAND));
   for (let step = 0; step < JOBS_PER_COMMAND && !allowance.isExhausted; step += 1) {
-    const [turn] = view.turns(1);
-    if (turn === undefined || turn.time > now) return false;
-    const lane = lanes.lane(turn.name);
+    const lane = round.next().value;
+    if (lane === undefined) return false;
     if (lane.cancelledUpTo !== "") {
       cancelSome(queue, lanes, lane);
       return true;
     }
-    const [job] = view.openingOf(lane) <= now ? view.dueJobs(lane, 1) : [];
-    const value = job && queue.find(job.id);
+    const job = view.openingOf(lane) <= now ? view.nextJob(lane) : undefined;
+    const value = job !== undefined && job.since <= now ? queue.find(job.id) : undefined;
     if (job !== undefined && value !== undefined) {
       const { id, since, state } = job;
       // A claim without any visibility leaves its jobs due.
@@ -122,6 +134,7 @@ export function takeInTurns(
       const outcome = take(
         { id, since, kind, state: state === "claimed" ? state : "delayed" },
         value,
+        lane,
       );
       if (outcome !== "next") return outcome === "left";
     }

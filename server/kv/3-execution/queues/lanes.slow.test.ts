@@ -295,8 +295,9 @@ test("The estimate of the next jobs follows the turns, and a large dead letter n
   queue.add("small");
   queue.add("large", 0, large);
   assert.ok(queue.view().bytesOfNext(1, 0, Infinity) < 100);
-  assert.ok(queue.view().bytesOfNext(2, 0, Infinity) > large.length);
-  assert.equal(queue.claim(2, { bytesMax: 2 * large.length }).lanes, "small,large");
+  assert.equal(queue.claim(2, { bytesMax: 200 }).lanes, "small");
+  const bytesMax = queue.view().bytesOfNext(2, 0, 200);
+  assert.equal(queue.claim(2, { bytesMax }).lanes, "large");
   queue.log.wait(1_000);
   const claim = { ...CLAIM, limit: 9, deadLetter: { to: "dead", maxDeliveries: 1 } };
   assert.equal(queue.do(claim).isMore, true);

@@ -14,7 +14,6 @@ import {
   settingsOf,
 } from "../lanes/lane-status.ts";
 import { type LaneStores, LaneView } from "../lanes/lane-view.ts";
-import type { Upcoming } from "./candidates.ts";
 import { QueueView } from "./queue-view.ts";
 
 export function viewOfQueue(stores: LaneStores, { id, stream }: Head, now: StreamTime): QueueView {
@@ -34,15 +33,16 @@ class LimitedView extends QueueView {
     return this.#lanes.queue.indexedUpTo !== "";
   }
 
-  get #firstTurn(): number {
-    return this.#lanes.turns(1)[0]?.time ?? Infinity;
+  get #nextLane(): LaneRecord | undefined {
+    const [turn] = this.#lanes.dueTurns(1);
+    return turn && this.#lanes.lane(turn.name);
   }
 
   override nextStart(idleMs: number): number {
     const lanes = this.#lanes;
     if (!this.isOrdered || !isPrepared(lanes.queue)) return lanes.now.time;
     const due = this.#hasIndex
-      ? Math.min(this.#firstTurn, this.firstIdle(idleMs))
+      ? Math.min(lanes.firstTurn, this.firstIdle(idleMs))
       : super.nextStart(idleMs);
     return due === Infinity ? due : Math.max(due, lanes.openingOf(lanes.queue));
   }
@@ -55,7 +55,7 @@ class LimitedView extends QueueView {
     const lanes = this.#lanes;
     const own = lanes.holdOf(lanes.queue);
     if (own !== undefined || !this.#hasIndex || !isPrepared(lanes.queue)) return own;
-    const until = this.#firstTurn;
+    const until = lanes.firstTurn;
     const isHeld = until > lanes.now.time && this.waiting > 0;
     return isHeld ? { reason: "lanes", until } : undefined;
   }
@@ -65,7 +65,7 @@ class LimitedView extends QueueView {
     if (this.hold !== undefined) return 0;
     const lanes = this.#lanes;
     const { queue, now } = lanes;
-    const turn = this.#hasIndex && isPrepared(queue) ? this.#firstTurn : 0;
+    const turn = this.#hasIndex && isPrepared(queue) ? lanes.firstTurn : 0;
     const claim = queue.limits.concurrency === undefined ? 0 : this.lastClaim;
     const since = Math.max(turn, claim, lanes.openingOf(queue));
     return Math.max(0, Math.min(super.readyMs, now.time - since));
@@ -81,7 +81,7 @@ class LimitedView extends QueueView {
 
   override lanes(after: ByteString | undefined, limit: number): LanePage {
     const lanes = this.#lanes;
-    const names = lanes.endings("lane", limit + 1, "", after === undefined ? "" : `${after}\0`);
+    const names = lanes.names(limit + 1, after === undefined ? "" : `${after}\0`);
     const items = names
       .slice(0, limit)
       .map((name) => lanes.lane(name))
@@ -106,20 +106,19 @@ class LimitedView extends QueueView {
     };
   }
 
-  /** Gives each lane whose turn has come an equal share, whatever its limits. */
-  protected override *upcoming(limit: number, idleMs: number): Iterable<Upcoming> {
-    if (!this.#hasIndex) return yield* super.upcoming(limit, idleMs);
-    const lanes = this.#lanes;
-    const turns = lanes.turns(limit).filter(({ time }) => time <= lanes.now.time);
-    for (const { name } of turns)
-      yield* lanes.dueJobs(lanes.lane(name), Math.ceil(limit / turns.length));
+  /** Finding all next jobs would cost half of a claim, so the first one stands for all. */
+  override bytesOfNext(limit: number, idleMs: number, bytesMax: number): number {
+    if (!this.#hasIndex) return super.bytesOfNext(limit, idleMs, bytesMax);
+    const lane = this.#nextLane;
+    const job = lane && this.#lanes.nextJob(lane);
+    const first = job === undefined ? 0 : this.bytesOf(job.id);
+    return Math.max(first, Math.min(limit * first, bytesMax));
   }
 
   override mayDie(limit: number, idleMs: number): readonly EntryId[] {
     if (!this.#hasIndex) return super.mayDie(limit, idleMs);
-    const lanes = this.#lanes;
-    // Without the wall clock, new jobs come last, so this finds the first of the others.
-    const jobs = lanes.turns(1).flatMap(({ name }) => lanes.dueJobs(lanes.lane(name), 2));
-    return jobs.filter(({ state }) => state !== "new").map(({ id }) => id);
+    const lane = this.#nextLane;
+    const job = lane && this.#lanes.nextPending(lane);
+    return job !== undefined && job.since <= this.#lanes.now.time ? [job.id] : [];
   }
 }

@@ -11,6 +11,7 @@ import {
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
 } from "../formats/job-state.ts";
+import type { LaneRecord } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { entryKey, queueGroupOf } from "../formats/stream-key.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
@@ -54,7 +55,7 @@ export class OpenQueue {
   }
 
   openLanes(): OpenLanes {
-    this.lanes ??= new OpenLanes(this.stream, this.group.state, this.#revision, this.#moment);
+    this.lanes ??= new OpenLanes(this.stream, this.group, this.#revision, this.#moment);
     return this.lanes;
   }
 
@@ -75,7 +76,7 @@ export class OpenQueue {
 
   /** Lets a job that names a lane give the queue an index. Returns whether the job did. */
   beginLanesFor(entry: ByteRange): boolean {
-    if (laneOf(entry) === "" || this.lanes?.hasIndex === true) return false;
+    if (this.lanes?.hasIndex === true || laneOf(entry) === "") return false;
     this.openLanes().beginIndex();
     // The bit `isQueue` makes the operations on streams release the jobs that they delete.
     this.group.orderByTime(1);
@@ -85,7 +86,7 @@ export class OpenQueue {
   /** Returns undefined if the stream has no ids left. */
   append(entry: ByteRange): EntryId | undefined {
     const id = this.stream.addEntry({ kind: "now" }, entry, this.#moment.wallMs);
-    if (id !== undefined) this.lanes?.enter(id);
+    if (id !== undefined) this.lanes?.enter(id, this.lanes.laneOfJob(id, entry));
     return id;
   }
 
@@ -103,10 +104,17 @@ export class OpenQueue {
   }
 
   /** Makes a job pending until `forMs` from now. An earlier receipt becomes invalid. */
-  hide(id: EntryId, state: Hidden, forMs: number, deliveries: number, receipt = 0): void {
+  hide(
+    id: EntryId,
+    state: Hidden,
+    forMs: number,
+    deliveries: number,
+    receipt = 0,
+    ofJob?: LaneRecord,
+  ): void {
     const { time } = this.#moment;
     this.#members[state] ??= this.group.member(rangeOf(CONSUMERS[state]), time);
-    const lane = this.lanes?.leave(id);
+    const lane = this.lanes?.leave(id, ofJob);
     this.group.give(id, this.#members[state], time + forMs, deliveries, receipt);
     this.lanes?.enter(id, lane);
   }
@@ -142,11 +150,11 @@ export class OpenQueue {
     this.stream.put(entryKey(this.stream.id, id), value);
   }
 
-  /** Returns false if there is no such job. */
-  delete(id: EntryId): boolean {
-    this.lanes?.leave(id);
+  /** Returns false if there is no such job. A caller that has just found the entry passes it. */
+  delete(id: EntryId, entry?: ByteRange): boolean {
+    this.lanes?.leave(id, this.lanes.laneOfJob(id, entry));
     this.group.release(id);
-    return this.stream.deleteEntry(id);
+    return this.stream.deleteEntry(id, entry !== undefined);
   }
 
   save(): void {

@@ -106,7 +106,7 @@ class QueueExecution {
       case "promote":
         return this.#promote(change);
       case "acknowledge":
-        return this.#withReceipts(change.receipts, ({ id }) => queue.delete(id));
+        return this.#withReceipts(change.receipts, ({ id }, entry) => queue.delete(id, entry));
       case "renew":
         return this.#withReceipts(
           change.receipts,
@@ -200,7 +200,9 @@ class QueueExecution {
     let roomBytes = change.bytesMax;
     const { lanes } = queue;
     let slots = Math.min(limit, lanes?.view.freeSlots ?? limit);
-    const take: Take = ({ id, kind, state }, value) => {
+    const hasDeadline = hasReceipts || keys.features.hasDeadlineInEveryClaim;
+    const receipt = hasReceipts ? revision : receiptOfVisibility(visibilityMs);
+    const take: Take = ({ id, kind, state }, value, lane) => {
       // A Redis client or an import has added this job. The next claim takes the lanes in turn.
       if (keys.features.hasLanes && queue.beginLanesFor(value)) return "left";
       const error = state === "delayed" ? undefined : CLAIM_EXPIRED;
@@ -210,11 +212,10 @@ class QueueExecution {
       const deliveries = kind === "new" ? 1 : queue.deliveriesOf(id) + 1;
       items.push({ name: id, value: textOf(value), score: deliveries });
       allowance.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
-      if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
-      else if (!keys.features.hasDeadlineInEveryClaim) queue.hide(id, "delivered", 0, deliveries);
-      else queue.hide(id, "claimed", visibilityMs, deliveries, receiptOfVisibility(visibilityMs));
+      if (hasDeadline) queue.hide(id, "claimed", visibilityMs, deliveries, receipt, lane);
+      else queue.hide(id, "delivered", 0, deliveries);
       slots -= 1;
-      const hasRate = lanes === undefined || lanes.noteStart(id);
+      const hasRate = lanes === undefined || lanes.noteStart(lane);
       return slots > 0 && hasRate ? "next" : "enough";
     };
     const isMore =
@@ -243,7 +244,7 @@ class QueueExecution {
       this.#isChanged = true;
     }
     const mayMove = change.deadLetter !== undefined;
-    return takeInTurns(queue, lanes, { allowance, mayMove }, take);
+    return takeInTurns(queue, lanes, { allowance, mayMove, limit: change.limit }, take);
   }
 
   /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
@@ -342,17 +343,15 @@ class QueueExecution {
 
   #withReceipts(
     receipts: readonly Receipt[],
-    change: (held: Receipt) => void,
+    change: (held: Receipt, entry: ByteRange) => void,
     isAllowed?: (id: EntryId) => boolean,
   ): OperationResult {
     const queue = this.#queue;
     const items = receipts.map((receipt): Element => {
       const { id, revision } = receipt;
-      const isHeld =
-        queue.group.receiptOf(id) === revision &&
-        queue.find(id) !== undefined &&
-        isAllowed?.(id) !== false;
-      if (isHeld) change(receipt);
+      const entry = queue.group.receiptOf(id) === revision ? queue.find(id) : undefined;
+      const isHeld = entry !== undefined && isAllowed?.(id) !== false;
+      if (isHeld) change(receipt, entry);
       return used(receipt, isHeld);
     });
     const count = items.filter(({ value }) => value === "held").length;

@@ -3,7 +3,13 @@
  * must be called at the end.
  */
 import { assert } from "../../../../raft/index.ts";
-import { type ByteRange, copyOf, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  copyOf,
+  lengthOf,
+  textOf,
+  wholeOf,
+} from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
@@ -23,6 +29,7 @@ import {
   workOf,
 } from "../formats/stream-key.ts";
 import {
+  atMost,
   type ConsumerState,
   consumerIn,
   consumerToBytes,
@@ -57,6 +64,9 @@ export class OpenGroup {
   readonly #stream: OpenStream;
   readonly #name: ByteRange;
   readonly #members = new Map<number, Member>();
+  /** The entry that was used last, and its delivery. Most changes ask for that several times. */
+  #entry: EntryId = "";
+  #delivery: Delivery | undefined;
 
   /** `state` is changed in place. */
   constructor(stream: OpenStream, name: ByteRange, state: GroupState) {
@@ -106,8 +116,10 @@ export class OpenGroup {
   }
 
   deliveryOf(entry: EntryId): Delivery | undefined {
-    const record = this.#stream.find(deliveryKey(this.#stream.id, this.state.number, entry));
-    return record === undefined ? undefined : deliveryIn(record.valueBytes);
+    if (entry === this.#entry) this.#stream.elements.chargeFind?.();
+    else this.#delivery = storedDelivery(this.#stream, this.state.number, entry);
+    this.#entry = entry;
+    return this.#delivery;
   }
 
   /**
@@ -143,8 +155,9 @@ export class OpenGroup {
       this.#stream.put(ownedKey(id, group, consumer, entry), NOTHING);
     }
     const stored = Math.max(0, time - lagOf(member.jobState, this.#stream.pausedMs));
-    const delivery = { consumer, time: stored, count };
-    this.#stream.put(deliveryKey(id, group, entry), wholeOf(deliveryToBytes(delivery)));
+    const delivery = { consumer, time: atMost(stored), count: atMost(count) };
+    this.#delivery = delivery;
+    this.#stream.put(deliveryKey(id, group, entry), deliveryToBytes(delivery));
     this.#putTimed(entry, delivery, receipt);
   }
 
@@ -155,6 +168,7 @@ export class OpenGroup {
     this.#removeTimed(entry, delivery);
     this.#disown(entry, delivery.consumer);
     this.#stream.remove(deliveryKey(this.#stream.id, this.state.number, entry), true);
+    this.#delivery = undefined;
     this.state.pending -= 1;
     return true;
   }
@@ -167,9 +181,9 @@ export class OpenGroup {
       this.state.variableBytes += bytes - member.countedBytes;
       member.countedBytes = bytes;
       const key = consumerKey(id, this.state.number, name);
-      this.#stream.put(key, wholeOf(consumerToBytes(state)));
+      this.#stream.put(key, consumerToBytes(state));
     }
-    this.#stream.put(groupKey(id, this.#name), wholeOf(groupToBytes(this.state)));
+    this.#stream.put(groupKey(id, this.#name), groupToBytes(this.state));
   }
 
   /** Removes the group. Later log entries remove its consumers and pending entries. */
@@ -249,7 +263,7 @@ export class OpenGroup {
 
   #putTimed(entry: EntryId, delivery: Delivery, receipt: number): void {
     if (!this.#countTimed(entry, 1)) return;
-    this.#stream.put(this.#timedKey(entry, delivery), wholeOf(numberToBytes(receipt)));
+    this.#stream.put(this.#timedKey(entry, delivery), numberToBytes(receipt));
   }
 
   #removeTimed(entry: EntryId, delivery: Delivery): void {
@@ -314,8 +328,17 @@ const DELIVERED_BYTES =
   sizeOf(ownedKey(NO_ID, 0, 0, ANY_ENTRY), 0);
 const MEMBER_BYTES =
   sizeOf(consumerKey(NO_ID, 0, NOTHING), DELIVERY_BYTES) + sizeOf(consumerNameKey(NO_ID, 0, 0), 0);
-const TIMED_BYTES = sizeOf(timedKey(NO_ID, 0, "claimed", 0, ANY_ENTRY), numberToBytes(0).length);
+const TIMED_BYTES = sizeOf(timedKey(NO_ID, 0, "claimed", 0, ANY_ENTRY), lengthOf(numberToBytes(0)));
 export const PENDING_JOB_BYTES = DELIVERED_BYTES + TIMED_BYTES;
+
+export function storedDelivery(
+  stream: OpenStream,
+  group: number,
+  entry: EntryId,
+): Delivery | undefined {
+  const record = stream.find(deliveryKey(stream.id, group, entry));
+  return record && deliveryIn(record.valueBytes);
+}
 
 /** The name of a consumer, for answers. */
 export function nameOfConsumer(

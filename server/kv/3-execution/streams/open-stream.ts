@@ -94,8 +94,8 @@ export class OpenStream {
   }
 
   /** Returns false if there is no such entry. */
-  deleteEntry(id: EntryId): boolean {
-    if (!this.remove(entryKey(this.id, id))) return false;
+  deleteEntry(id: EntryId, isThere = false): boolean {
+    if (!this.remove(entryKey(this.id, id), isThere)) return false;
     this.length -= 1;
     if (id > this.state.deleted) this.state = { ...this.state, deleted: id };
     return true;

@@ -155,7 +155,7 @@ function scanOfPending(
     const name = nameOfConsumer(elements, id, group, consumer);
     const time = stored + lagOf(jobStateOf(name), pausedMs);
     if (time > until) return undefined;
-    const text = deliveryToBytes({ consumer, time, count }).toString("latin1");
+    const text = textOf(deliveryToBytes({ consumer, time, count }));
     return { name: entry, value: text + name, score: 0 };
   };
   return { range, limit, itemOf: deliveryOf };

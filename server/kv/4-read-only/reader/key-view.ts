@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
-import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type {
   HeldView,
@@ -18,26 +18,19 @@ import { holdAll, releaseAll, type Views } from "../../3-execution/collections/a
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { elementByScore, elementOf } from "../../3-execution/formats/element.ts";
-import {
-  keyBehind,
-  nameInKey,
-  rangeOfCollection,
-  rangeWithPrefix,
-} from "../../3-execution/formats/element-key.ts";
+import { keyBehind, nameInKey, rangeOfCollection } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn } from "../../3-execution/formats/head.ts";
 import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
+import { LaneKeys, laneInKey } from "../../3-execution/formats/lane-key.ts";
 import { laneIn, queueIn } from "../../3-execution/formats/lane-records.ts";
 import { ZERO_ID } from "../../3-execution/formats/stream-id.ts";
 import {
   consumerInKey,
   consumersOf,
   deliveriesFrom,
-  endingIn,
   entryInKey,
   entryKey,
   groupKey,
-  type LanePart,
-  laneKey,
   queueGroupOf,
 } from "../../3-execution/formats/stream-key.ts";
 import {
@@ -172,21 +165,21 @@ export class KeyView {
 
   /** Undefined for a stream without lanes, limits or a pause. */
   queueSettings(key: ByteString): QueueSettings | undefined {
-    const record = this.#elements.find(this.#laneKey(key, "queue"));
+    const record = this.#elements.find(this.#laneKeys(key).queue);
     return record && settingsOf(queueIn(record.valueBytes));
   }
 
   /** All lanes of a queue by name, also those without settings. */
   laneSettings(key: ByteString, query: PageQuery): Paged<LaneSettings> {
-    return this.#page(rangeWithPrefix(this.#laneKey(key, "lane")), query, (record) => {
-      const { name, limits, pausedUntil } = laneIn(textOf(endingIn(record.key)), record.valueBytes);
+    return this.#page(this.#laneKeys(key).all("lane"), query, (record) => {
+      const { name, limits, pausedUntil } = laneIn(laneInKey(record.key), record.valueBytes);
       return { name, limits, pausedUntil };
     });
   }
 
-  #laneKey(key: ByteString, part: LanePart): ByteRange {
+  #laneKeys(key: ByteString): LaneKeys {
     const { id } = this.#head(key);
-    return laneKey(id, queueGroupOf(this.#elements, id)?.number ?? 0, part, "");
+    return new LaneKeys(id, queueGroupOf(this.#elements, id)?.number ?? 0);
   }
 
   #head(key: ByteString): Head {
