@@ -13,6 +13,9 @@ import type { Paths } from "../routing/paths.ts";
 import type { AddedRoute } from "../routing/resource.ts";
 import type { Services } from "../routing/route.ts";
 
+/** Only node:http notices that a waiting client has gone. */
+const MAY_WAIT = /[?&]wait/u;
+
 export class Accelerator {
   readonly #paths: Paths<AddedRoute>;
   readonly #services: Services;
@@ -24,6 +27,7 @@ export class Accelerator {
 
   /** Returns undefined if only the Hono application can answer. */
   routeOf(method: string, target: string): AddedRoute | undefined {
+    if (MAY_WAIT.test(target)) return undefined;
     return this.#paths
       .routesOf(target)
       .find((route) => route.method === method && route.direct !== undefined);

@@ -138,6 +138,23 @@ test("the parser of the fast path reads a request for each accelerated route", (
   }
 });
 
+for (const [query, calls] of [
+  ["limit=2", 1],
+  ["wait=1ms", 0],
+  ["limit=2&waitMs=1", 0],
+] as const) {
+  test(`the accelerator answers ${calls} of 1 claims with ?${query}`, async (t) => {
+    const answer = t.mock.method(Accelerator.prototype, "answer");
+    const fixture = await startFixture();
+    t.after(() => fixture.close());
+    const socket = await openSocket(fixture.port);
+    socket.write(`POST /v1/queues/q/claim?${query} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    assert.match(String(await once(socket, "data")), /^HTTP\/1\.1 200/u);
+    socket.destroy();
+    assert.equal(answer.mock.callCount(), calls);
+  });
+}
+
 test("a new job takes the fast path, and so does the next request of its connection", async (t) => {
   const answer = t.mock.method(Accelerator.prototype, "answer");
   const fixture = await startFixture();
