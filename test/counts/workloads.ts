@@ -85,6 +85,14 @@ const JOB: Workload = {
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   set: { ...PLAIN, round: set },
+  "set-ex": {
+    ...PLAIN,
+    round: (cluster, round) =>
+      cluster.redis(
+        each(round, (n) => ["SET", keyOf(n), VALUE, "EX", "3600"]),
+        "+OK",
+      ),
+  },
   hset: { ...PLAIN, round: setField },
   hget: {
     ...PLAIN,

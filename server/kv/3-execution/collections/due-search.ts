@@ -51,7 +51,7 @@ export interface DueFound {
 export const NOTHING_DUE: DueFound = { due: [], rest: [], examined: 0 };
 
 export function isAnyDue({ expiring, collections }: ExpiringKeys, now: number): boolean {
-  return Math.min(expiring.next ?? Infinity, collections.deadlines.next ?? Infinity) <= now;
+  return expiring.hasDue(now) || collections.deadlines.hasDue(now);
 }
 
 /** Ranges yield about `foundMax` keys at most. Named keys are not limited. */

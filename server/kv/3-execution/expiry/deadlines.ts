@@ -23,6 +23,8 @@ export interface Expiring {
 }
 
 export interface DueIndex extends Expiring {
+  /** Whether `next` has come. */
+  hasDue(now: number): boolean;
   /** Returns copies of a database's first keys that are due or have a due field, by deadline. */
   dueIn(database: number, now: number, weightMax: number): readonly ByteRange[];
 }
@@ -42,6 +44,8 @@ export class Deadlines implements EndingRecords, DueIndex {
   readonly #surplusByLease = new Map<Int64, number>();
   /** Cached. Infinity if nothing expires; undefined if it must be computed again. */
   #next: number | undefined = Number.POSITIVE_INFINITY;
+  /** No deadline is earlier. Unlike `#next`, this stays valid when the earliest one is removed. */
+  #nextMin = Number.POSITIVE_INFINITY;
 
   readonly #database: number;
   /** The indexes of the other databases, sorted by database, so all replicas use the same order. */
@@ -77,9 +81,16 @@ export class Deadlines implements EndingRecords, DueIndex {
 
   get next(): number | undefined {
     this.#next ??= Number(this.#byDeadline.first()?.number ?? Number.POSITIVE_INFINITY);
+    this.#nextMin = this.#next;
     let next = this.#next;
     for (const other of this.#others) next = Math.min(next, other.next ?? next);
     return Number.isFinite(next) ? next : undefined;
+  }
+
+  /** Each command asks. Keys that are renewed in turn would otherwise cause a search each time. */
+  hasDue(now: number): boolean {
+    if (this.#nextMin <= now) return (this.next ?? Number.POSITIVE_INFINITY) <= now;
+    return this.#others.length > 0 && this.#others.some((other) => other.hasDue(now));
   }
 
   countIn(database: number): number {
@@ -106,6 +117,7 @@ export class Deadlines implements EndingRecords, DueIndex {
     this.#counted = byDeadline;
     this.#byLease = byLease;
     this.#next = undefined;
+    this.#nextMin = 0;
     this.#countByLease.clear();
     this.#surplusByLease.clear();
     let next = byLease.first();
@@ -124,6 +136,7 @@ export class Deadlines implements EndingRecords, DueIndex {
       this.#byDeadline.add(deadline, record.key);
       if (record.expiresAt !== 0) this.#count += 1;
       if (this.#next !== undefined) this.#next = Math.min(this.#next, deadline);
+      this.#nextMin = Math.min(this.#nextMin, deadline);
     }
     if (record.lease === 0) return;
     const { key, lease } = record;
