@@ -2,7 +2,7 @@
  * Parses tables as spreadsheets save them: rows of cells, some in quotes, which may contain line
  * ends.
  */
-import { invalid } from "./record.ts";
+import { invalid, RECORD_CHARACTERS_MAX } from "./record.ts";
 
 export interface Row {
   readonly cells: readonly string[];
@@ -64,6 +64,7 @@ type Place =
 
 export class TableReader {
   readonly #separation: Separation;
+  readonly #charactersMax: number;
   #place: Place = "start";
   /** The part of the cell that earlier texts had. */
   #cell = "";
@@ -74,8 +75,9 @@ export class TableReader {
   #startLine = 1;
   #isAfterReturn = false;
 
-  constructor(separation: Separation) {
+  constructor(separation: Separation, charactersMax = RECORD_CHARACTERS_MAX) {
     this.#separation = separation;
+    this.#charactersMax = charactersMax;
   }
 
   *take(text: string): Generator<Row, void, undefined> {
@@ -90,6 +92,8 @@ export class TableReader {
       } else this.#unquoted(character);
     }
     this.#join();
+    if (this.#cell.length > this.#charactersMax)
+      invalid(`line ${this.#startLine}: a cell is longer than any value; is a quote never closed?`);
   }
 
   /** Returns the last row of a file without a final line end. */
