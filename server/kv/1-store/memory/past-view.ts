@@ -31,14 +31,14 @@ export class PastView implements RecordView {
   }
 
   count(range: KeyRange): number {
-    return this.#countByChanges(range) ?? countByScan(this, range);
+    return this.countByChanges(range) ?? countByScan(this, range);
   }
 
   /**
    * Counts the current keys, minus those created since, plus those deleted since. Returns undefined
    * if there were so many changes that scanning costs less.
    */
-  #countByChanges(range: KeyRange): number | undefined {
+  countByChanges(range: KeyRange): number | undefined {
     const seen = new Set<number>();
     let count: number | undefined = this.#keys.count(range);
     let left = CHANGES_COUNTED_MAX;

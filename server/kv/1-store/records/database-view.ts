@@ -41,6 +41,10 @@ export class DatabaseView<View extends RecordView> implements RecordView {
     return this.views[range.start.database ?? 0]?.count(namesOf(range)) ?? 0;
   }
 
+  countByChanges(range: KeyRange): number | undefined {
+    return this.views[range.start.database ?? 0]?.countByChanges?.(namesOf(range));
+  }
+
   /** Continues in later databases if the range ends in a later database. */
   scan(range: KeyRange, visit: Visit, passOver?: PassOver): void {
     const first = range.start.database ?? 0;

@@ -28,6 +28,7 @@ export class DroppedValues {
     return {
       revision: past.revision,
       count: (range) => past.count(range),
+      countByChanges: (range) => past.countByChanges?.(range),
       find: (key) => {
         const record = past.find(key);
         return record && this.#shown(record);

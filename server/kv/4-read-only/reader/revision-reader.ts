@@ -6,7 +6,12 @@ import type { PinnedReader, RevisionReader } from "./reader.ts";
 
 export function revisionReader(records: RecordStore, revision: number): RevisionReader {
   const view = records.at(revision);
-  return { revision, ...readerOf(() => view), pin: () => pinnedReader(records, revision) };
+  return {
+    revision,
+    ...readerOf(() => view),
+    countByChanges: (start, end) => view.countByChanges?.(keyRangeOf(start, end)),
+    pin: () => pinnedReader(records, revision),
+  };
 }
 
 export function pinnedReader(records: RecordStore, revision: number): PinnedReader {
