@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cell } from "../../kv/1-store/packed/cell.ts";
+import { LEVEL_12 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
@@ -106,8 +107,8 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
   assert.ok(signs >= 1_000, `${signs} signs of progress`);
 });
 
-test("BITOP counts the values that it reads", async () => {
-  const talker = Talker.withLimits({ keptBytesMax: 4 * MIB });
+test("At level 12, BITOP counts the values that it holds", async () => {
+  const talker = Talker.at(LEVEL_12, { keptBytesMax: 4 * MIB });
   await talker.command("SET", "k", "v".repeat(MIB / 32));
   const combining = (count: number): Promise<string> =>
     talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));

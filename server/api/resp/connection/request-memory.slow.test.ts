@@ -246,7 +246,7 @@ const BUSY_CLIENTS: typeof SLOW_CLIENTS = {
   },
   "a derived write in progress": (talker) => {
     talker.gateway.isHolding = true;
-    return talker.command("BITOP", "NOT", "d", "large");
+    return talker.command("BITFIELD", "large", "SET", "u8", "0", "1");
   },
   "a read in progress": async (talker) => {
     talker.connection.receive(Buffer.from(encode(["MGET", ...Array(50).fill("large")])));

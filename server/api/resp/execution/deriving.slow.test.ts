@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -42,13 +43,11 @@ test("a slow command at the leader is done if its reply says so, and only then",
 const SMALL_WRITES = [
   "SMOVE a b 1",
   "BITFIELD bits INCRBY u8 0 1",
-  "BITOP NOT to text",
   "SUNIONSTORE to a b",
   "ZINTERSTORE to 2 a a",
 ];
 
-async function withSources(): Promise<Talker> {
-  const client = new Talker();
+async function withSources(client = new Talker()): Promise<Talker> {
   await client.say("SADD a 1 2\r\nSADD b 3\r\nSET text abc\r\n");
   await client.command("SET", "large", "x".repeat(100_000));
   return client;
@@ -73,7 +72,8 @@ test("small derived writes of a pipeline share an entry, and reply as they do al
 
 test("a write with a large source does not run at the leader, however the source grew", async () => {
   for (const growth of ["PING", "RENAME large text", "BITFIELD text SET u8 800000 1"]) {
-    const client = await withSources();
+    // From level 13 on, BITOP is an operation of the log.
+    const client = await withSources(Talker.at(LEVEL_12));
     const source = growth === "PING" ? "large" : "text";
     // At the leader, each command would exceed the time of a script.
     client.gateway.workMs = 6_000;

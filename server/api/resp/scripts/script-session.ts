@@ -24,7 +24,7 @@ const NO_TRANSACTION = new TransactionState(ABSENT);
 
 export function scriptSession(
   clocks: Clocks,
-  { budget, limits }: NodeLimits,
+  { budget, limits, featureLevel }: NodeLimits & Pick<Session["node"], "featureLevel">,
   channels: PublishChannels,
   database: ChosenDatabase,
   commandLimits: CommandLimits,
@@ -43,6 +43,7 @@ export function scriptSession(
       commandLimits,
       limits,
       budget,
+      featureLevel,
       valueBytesMax: Math.min(largestValueOf(budget), budget.valueBytesMax ?? Infinity),
       clients: [],
       replicas: 0,

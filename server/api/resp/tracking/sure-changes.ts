@@ -80,6 +80,8 @@ function effectOf(operation: Operation<Bytes>, result: OperationResult): Effect 
       return "removed";
     case "record":
       return REWRITING.has(kind) && result.record !== undefined ? "stored" : "unknown";
+    case "number":
+      return kind === "combine-bits" && result.value > 0 ? "stored" : "unknown";
     case "changed":
       return result.created + result.changed > 0 && result.length > 0 ? "stored" : "unknown";
     case "elements":

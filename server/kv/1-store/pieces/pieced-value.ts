@@ -8,6 +8,7 @@ import {
   detachedTree,
   type Edit,
   editedTree,
+  partsOf,
   readTree,
   rootWithoutPieces,
   treeOf,
@@ -64,6 +65,12 @@ export function droppedValue(length: number): PiecedValue {
 
 export function rootOf(value: ByteRange | undefined): PieceNode | undefined {
   return value instanceof PiecedValue ? value.root : undefined;
+}
+
+/** Returns the bytes of any value without a copy. They are valid as long as the value. */
+export function partsOfValue(value: ByteRange): Iterable<Buffer> {
+  if (value instanceof PiecedValue) return partsOf(value.root);
+  return [value.bytes.subarray(value.from, value.to)];
 }
 
 /** A value without pieces is cut first. Missing bytes before the edit become zeros. */

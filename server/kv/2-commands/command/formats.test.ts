@@ -25,7 +25,7 @@ const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
   [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "fcecf0e063bddb00" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "d2ace53893aa3021" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ec4cf4119786f6d1" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "8f87b1447e6f367f" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -97,6 +97,12 @@ test("an expiry of scopes keeps its format of feature level 13", () => {
     command.toString("hex"),
     "040d00000000030e40040000000001086b0101006801000000010000006602010068030101006101010062",
   );
+});
+
+test("a combination of bits keeps its format of feature level 13", () => {
+  const sources = ["a", keyIn(1, "b")];
+  const command = encodeOperation({ kind: "combine-bits", key: "k", how: "xor", sources }, {});
+  assert.equal(command.toString("hex"), "040d00000000030140240001006b0202000000010061010862");
 });
 
 test("the options of a put and a comparison of numbers keep their format of level 13", () => {

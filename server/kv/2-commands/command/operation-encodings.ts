@@ -24,7 +24,7 @@ import {
 } from "./collection-codec.ts";
 import { BIGINT, KEY, LENIENT_FLAG, VALUE, WHOLE } from "./field-formats.ts";
 import { type ExpiringField, FIELD_EXPIRY } from "./field-operation.ts";
-import type { Operation, OperationOf } from "./operation.ts";
+import { BIT_COMBINATIONS, type Operation, type OperationOf } from "./operation.ts";
 import { QUEUE_CHANGE, RECEIPT } from "./queue-codec.ts";
 import { STREAM_CHANGE, STREAM_PART, STREAM_TIME } from "./stream-codec.ts";
 import {
@@ -132,5 +132,10 @@ export const ENCODINGS: { readonly [Kind in Operation["kind"]]: Encoding<Operati
     code: 35,
     level: 12,
     format: { key: KEY, expiry: FIELD_EXPIRY, when: EXPIRY_CHANGE, names: list(U32, VALUE) },
+  },
+  "combine-bits": {
+    code: 36,
+    level: 13,
+    format: { key: KEY, how: choice(...BIT_COMBINATIONS), sources: list(U32, KEY) },
   },
 };

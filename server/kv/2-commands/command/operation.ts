@@ -137,6 +137,21 @@ export interface SetBitOperation<Text> {
   readonly bit: 0 | 1;
 }
 
+/** The position of each is its code in the log. */
+export const BIT_COMBINATIONS = ["and", "or", "xor", "not"] as const;
+export type BitCombination = (typeof BIT_COMBINATIONS)[number];
+
+/**
+ * Replaces `key` with a combination of values, or deletes it if they are all empty or absent. The
+ * result is the new length. From feature level 13 on.
+ */
+export interface CombineBitsOperation<Text> {
+  readonly kind: "combine-bits";
+  readonly key: Text;
+  readonly how: BitCombination;
+  readonly sources: readonly Text[];
+}
+
 /** Changes only the expiry of a record. A ttl of 0 deletes the record. */
 export interface SetExpiryOperation<Text> {
   readonly kind: "set-expiry";
@@ -169,6 +184,7 @@ export type ValueOperation<Text> =
   | AddDecimalOperation<Text>
   | SetRangeOperation<Text>
   | SetBitOperation<Text>
+  | CombineBitsOperation<Text>
   | SetExpiryOperation<Text>
   | CopyOperation<Text>;
 

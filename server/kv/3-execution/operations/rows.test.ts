@@ -21,10 +21,12 @@ test("An operation writes exactly the keys for which it needs more than the righ
   }
 });
 
-test("An operation reads no key besides its own and those that it writes", () => {
-  // A draft executes the postponed writes of only those keys first (draft/postponed-steps.ts).
+test("An operation reads no key besides its own, its sources and those that it writes", () => {
+  // A draft knows only those keys, and executes their postponed writes first
+  // (draft/postponed-steps.ts).
   for (const operation of OPERATIONS) {
-    const known = [key, ...keysWrittenBy(operation)];
+    const sources = "sources" in operation ? operation.sources : [];
+    const known = [key, ...sources, ...keysWrittenBy(operation)];
     const others = [...keysWithRight(operation, () => true)].filter((one) => !known.includes(one));
     assert.deepEqual(others, [], operation.kind);
   }

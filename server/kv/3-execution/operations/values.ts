@@ -21,6 +21,7 @@ import {
   bytesUpTo,
   lengthAfter,
   lengthOfRecord,
+  lengthsOfSources,
   lengthWithBit,
   lengthWithRange,
   setBitRefusal,
@@ -29,7 +30,14 @@ import {
 } from "../values/value-sizes.ts";
 import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
 import { grownByPut, grownByRemoval } from "./grown.ts";
-import { type Access, copiesKey, movesKey, writesAndReadsKey, writesKey } from "./rights.ts";
+import {
+  type Access,
+  copiesKey,
+  movesKey,
+  readsKey,
+  writesAndReadsKey,
+  writesKey,
+} from "./rights.ts";
 import {
   bothKeys,
   EDITING,
@@ -239,6 +247,31 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     },
     growth: (keys, set) => [grownByPut(keys, set.key, lengthWithBit(keys.records, set))],
     execute: ({ values, revision }, operation) => values.setBit(operation, revision),
+  },
+  "combine-bits": {
+    rights: ({ key, sources }) => [
+      ...writesKey({ key }),
+      ...sources.flatMap((source) => readsKey({ key: source })),
+    ],
+    writtenKeys: ownKey,
+    named: ({ sources }) => sources.length,
+    touched: ({ key, sources }) => [key, ...sources].flatMap((each) => touchesKey({ key: each })),
+    refusal: ({ collections }, { sources }) =>
+      sources.some((source) => collections.find(source) !== undefined) ? "wrong-type" : undefined,
+    bound: unbounded,
+    // Reading large sources is long work, too.
+    createdBytes: ({ records }, operation) => lengthsOfSources(records, operation).total,
+    cost: {
+      ...NO_COST,
+      ofValues: ({ records, left }, operation) =>
+        wouldWrite(lengthsOfSources(records, operation).longest, left),
+    },
+    growth(keys, operation) {
+      const { key } = operation;
+      const { longest } = lengthsOfSources(keys.records, operation);
+      return [longest === 0 ? grownByRemoval(keys, key) : grownByPut(keys, key, longest)];
+    },
+    execute: ({ values, revision }, operation) => values.combineBits(operation, revision),
   },
 };
 

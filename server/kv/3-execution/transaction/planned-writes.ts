@@ -13,7 +13,7 @@ export function plannedWritesOf({ steps }: Block): readonly PlannedWrite[] | und
   const planned: PlannedWrite[] = [];
   for (const step of steps) {
     // A transaction, and most operations on two keys, hold one record while they look up the next.
-    if (step.kind === "transaction") return undefined;
+    if (step.kind === "transaction" || "sources" in step.operation) return undefined;
     const { operation } = step;
     if (!("key" in operation)) continue;
     const { key } = operation;

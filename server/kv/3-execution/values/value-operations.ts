@@ -18,7 +18,13 @@ import {
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import type { Edit } from "../../1-store/pieces/piece-tree.ts";
-import { editedValue, inPieces, keptValueOf, sliceOf } from "../../1-store/pieces/pieced-value.ts";
+import {
+  editedValue,
+  inPieces,
+  keptValueOf,
+  partsOfValue,
+  sliceOf,
+} from "../../1-store/pieces/pieced-value.ts";
 import { isText } from "../../1-store/pieces/utf8-transitions.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import { surplusBytesOf } from "../../1-store/records/key-length.ts";
@@ -35,6 +41,7 @@ import {
   type AddDecimalOperation,
   type AddOperation,
   type AppendOperation,
+  type CombineBitsOperation,
   type CopyOperation,
   type DeleteOperation,
   type DeleteRangeOperation,
@@ -59,11 +66,13 @@ import type { Leases } from "../limits/coordination-limits.ts";
 import type { Moment } from "../limits/moment.ts";
 import { BLANK_RECORD, keeps, keptItem, keptRecord } from "../limits/result-room.ts";
 import { addDecimals } from "../numbers/decimal.ts";
+import { combinedBits } from "./combined-bits.ts";
 import { isMet } from "./compare.ts";
 import {
   appendRefusal,
   bytesUpTo,
   type EditedStore,
+  lengthsOfSources,
   setBitRefusal,
   setRangeRefusal,
   sumOf,
@@ -284,6 +293,27 @@ export class ValueOperations {
       this.#edit(key, before, { offset: at, bytes: changed }, revision);
     }
     return { kind: "number", value };
+  }
+
+  /** The sources count like the values of an answer, which limits the work of a command. */
+  combineBits(operation: CombineBitsOperation<ByteRange>, revision: number): OperationResult {
+    const { key, how, sources } = operation;
+    const { longest, total } = lengthsOfSources(this.#records, operation);
+    if (longest > this.#left.limits.valueBytesMax || this.#isFull()) return TOO_LARGE;
+    this.#left.answerBytes -= total;
+    if (this.#left.answerBytes < 0) return TOO_LARGE;
+    this.#left.writtenBytes -= longest;
+    if (longest === 0) {
+      this.delete(
+        { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false },
+        revision,
+      );
+    } else {
+      const bytes = combinedBits(how, sources, longest, (one) => partsOfValue(this.#valueOf(one)));
+      const type = isUtf8(bytes) ? "text" : "binary";
+      this.#write({ key, value: wholeOf(bytes), type, expiry: { kind: "none" } }, revision);
+    }
+    return { kind: "number", value: longest };
   }
 
   setExpiry(operation: SetExpiryOperation<ByteRange>, revision: number): OperationResult {

@@ -6,6 +6,7 @@ import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type {
   AddOperation,
   AppendOperation,
+  CombineBitsOperation,
   SetBitOperation,
   SetRangeOperation,
 } from "../../2-commands/command/operation.ts";
@@ -73,6 +74,21 @@ export function bytesUpTo(bitOffset: number): number {
 export function lengthOfRecord(records: RecordStore, key: ByteRange): number {
   const current = records.find(key);
   return current === undefined ? 0 : lengthOf(current.valueBytes);
+}
+
+/** The longest source gives the result its length. */
+export function lengthsOfSources(
+  records: RecordStore,
+  { sources }: CombineBitsOperation<ByteRange>,
+): { readonly longest: number; readonly total: number } {
+  let longest = 0;
+  let total = 0;
+  for (const source of sources) {
+    const length = lengthOfRecord(records, source);
+    longest = Math.max(longest, length);
+    total += length;
+  }
+  return { longest, total };
 }
 
 export function lengthAfter(

@@ -54,7 +54,8 @@ export class PostponedSteps {
   executeBefore(step: Step<Bytes>): ByteString | undefined {
     const key = keyOf(step);
     if (this.#byKey.size === 0) return key;
-    if (key === undefined || step.kind !== "operation") this.executeAll();
+    if (key === undefined || step.kind !== "operation" || "sources" in step.operation)
+      this.executeAll();
     else {
       this.execute(key);
       for (const written of keysWrittenBy(step.operation)) {

@@ -9,7 +9,7 @@ import { ranksKeptBy } from "../../3-execution/collections/trimming.ts";
 import { type Head, recordsOf } from "../../3-execution/formats/head.ts";
 import type { CommandBudget } from "../../3-execution/limits/budget.ts";
 import { BYTES_PER_WORK, WORK } from "../../3-execution/limits/work.ts";
-import { lengthOfRecord } from "../../3-execution/values/value-sizes.ts";
+import { lengthOfRecord, lengthsOfSources } from "../../3-execution/values/value-sizes.ts";
 
 /** A record is found or visited, and then changed. */
 const RECORD_WORK = 1 + WORK.find + WORK.change;
@@ -21,6 +21,8 @@ const KEY_WORK = LOOK_UPS_MAX * WORK.find + 4 * WORK.change;
  * fewer such commands share an entry than a dry run does.
  */
 const SEARCH_WORK_MAX = 750;
+/** Combining so many bytes takes as long as writing one. */
+const COMBINED_PER_WRITTEN = 4;
 
 /**
  * Returns the most work of an operation that is executed next, and alone. Infinity if it needs a
@@ -40,6 +42,12 @@ function workOf(operation: Operation, { records, collections }: KeyStores): numb
       const head = collections.headOf(operation.key);
       const bytes = head?.bytes ?? lengthOfRecord(records, operation.key);
       return recordsOf(head) * RECORD_WORK + workOfBytes(bytes);
+    }
+    case "combine-bits": {
+      const { longest, total } = lengthsOfSources(records, operation);
+      const names = operation.sources.reduce((sum, source) => sum + lengthOf(source), 0);
+      const lookUps = operation.sources.length * WORK.find + workOfBytes(names);
+      return LOOK_UPS_MAX * lookUps + workOfBytes(longest + total / COMBINED_PER_WRITTEN);
     }
     case "trim": {
       const length = collections.headOf(operation.key)?.length ?? 0;

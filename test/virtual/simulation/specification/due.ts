@@ -93,6 +93,8 @@ function ofNested({ compares, whenMet, otherwise }: NestedTransaction<string>): 
 function ofOperation(operation: Operation<string>): Scopes {
   if (!("key" in operation)) return ofKeys(operation);
   const { key } = operation;
+  if ("sources" in operation)
+    return [key, ...operation.sources].flatMap((one) => ofKeys({ key: one }));
   const names = fieldsOf(operation);
   const own: DueScope<string> =
     names === "all" ? { kind: "whole", key } : { kind: "fields", key, names };

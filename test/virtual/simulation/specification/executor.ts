@@ -248,6 +248,8 @@ export class PlainExecutor {
       }
       case "set-bit":
         return this.#setBit(operation, revision, stamp);
+      case "combine-bits":
+        return this.#combineBits(operation, revision, stamp);
       case "set-expiry":
         return this.#setExpiry(operation, revision, stamp);
       case "copy":
@@ -355,6 +357,21 @@ export class PlainExecutor {
       this.#versions.put(key, content, revision);
     }
     return { kind: "number", value: Number(bits[offset % 8]) };
+  }
+
+  #combineBits(
+    { key, how, sources }: Extract<Operation<string>, { readonly kind: "combine-bits" }>,
+    revision: number,
+    stamp: Stamp,
+  ): OperationResult {
+    const value = combined(
+      how,
+      sources.map((one) => this.#versions.find(one)?.value.toString() ?? ""),
+    );
+    const content = { ...typed(value), ...ENDLESS, time: stamp.wallMs };
+    if (value !== "") this.#versions.put(key, content, revision);
+    else if (this.#versions.find(key) !== undefined) this.#versions.remove(key, revision);
+    return { kind: "number", value: value.length };
   }
 
   #setExpiry(
@@ -531,6 +548,19 @@ function resultOfGet(record: KvRecord | undefined, part: ValuePart | undefined):
 /** Only the kind of this result is compared. Redis clients judge the reply that is made of it. */
 function described(record: KvRecord | undefined): OperationResult {
   return { kind: "described", record: record && { ...record, value: "" } };
+}
+
+const ON_BYTES = {
+  and: (bytes: readonly number[]) => bytes.reduce((one, other) => one & other),
+  or: (bytes: readonly number[]) => bytes.reduce((one, other) => one | other),
+  xor: (bytes: readonly number[]) => bytes.reduce((one, other) => one ^ other),
+  not: ([byte = 0]: readonly number[]) => 255 - byte,
+} as const;
+
+function combined(how: keyof typeof ON_BYTES, values: readonly string[]): string {
+  const length = Math.max(...values.map((value) => value.length));
+  const byteAt = (at: number) => ON_BYTES[how](values.map((value) => value.charCodeAt(at) || 0));
+  return Array.from({ length }, (_, at) => String.fromCharCode(byteAt(at))).join("");
 }
 
 function typed(value: string): Pick<KvRecord, "value" | "type"> {

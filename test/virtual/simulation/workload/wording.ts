@@ -88,6 +88,8 @@ export function operationOf(operation: Operation): Operation<string> {
     case "set-expiry":
     case "describe":
       return { ...operation, key: textOf(operation.key) };
+    case "combine-bits":
+      return { ...operation, key: textOf(operation.key), sources: operation.sources.map(textOf) };
     case "add-decimal":
       return { ...operation, key: textOf(operation.key), by: textOf(operation.by) };
     case "copy":

@@ -31,6 +31,7 @@ const EXAMPLES: { readonly [Kind in Operation["kind"]]: Omit<OperationOf<Kind, s
     copy: { key, to, isReplacing: true },
     rename: { key, to, isReplacing: true },
     "set-bit": { key, offset: 0, bit: 1 },
+    "combine-bits": { key, how: "or", sources: ["a", "b", "c"] },
     elements: { ...hash, ...names },
     rank: { ...hash, name: "a", reverse: false },
     describe: { key },
