@@ -4,26 +4,31 @@
  */
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n;
 
-const REMAINDERS = Array.from({ length: 256 }, (_, byte) => {
-  let rest = BigInt(byte);
-  for (let bit = 0; bit < 8; bit += 1) rest = (rest >> 1n) ^ (rest & 1n ? POLYNOMIAL : 0n);
-  return rest;
-});
-
 /** Row `n` of 256 has the remainders of a byte that `n` zeros follow, for eight bytes in a step. */
 const HIGH = new Int32Array(8 * 256);
 const LOW = new Int32Array(8 * 256);
-HIGH.set(REMAINDERS.map((rest) => Number(rest >> 32n)));
-LOW.set(REMAINDERS.map((rest) => Number(BigInt.asUintN(32, rest))));
-for (let at = 256; at < LOW.length; at += 1) {
-  const high = HIGH[at - 256] ?? 0;
-  const low = LOW[at - 256] ?? 0;
-  LOW[at] = ((low >>> 8) | (high << 24)) ^ (LOW[low & 0xff] ?? 0);
-  HIGH[at] = (high >>> 8) ^ (HIGH[low & 0xff] ?? 0);
+let hasRows = false;
+
+/** Waits for the first checksum, since every command of the command line loads this module. */
+function fillRows(): void {
+  hasRows = true;
+  for (let byte = 0; byte < 256; byte += 1) {
+    let rest = BigInt(byte);
+    for (let bit = 0; bit < 8; bit += 1) rest = (rest >> 1n) ^ (rest & 1n ? POLYNOMIAL : 0n);
+    HIGH[byte] = Number(rest >> 32n);
+    LOW[byte] = Number(BigInt.asUintN(32, rest));
+  }
+  for (let at = 256; at < LOW.length; at += 1) {
+    const high = HIGH[at - 256] ?? 0;
+    const low = LOW[at - 256] ?? 0;
+    LOW[at] = ((low >>> 8) | (high << 24)) ^ (LOW[low & 0xff] ?? 0);
+    HIGH[at] = (high >>> 8) ^ (HIGH[low & 0xff] ?? 0);
+  }
 }
 
 /** `before` is the checksum of the bytes that came before these. */
 export function crc64(bytes: Uint8Array, before = 0n): bigint {
+  if (!hasRows) fillRows();
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let high = Number(before >> 32n) | 0;
   let low = Number(BigInt.asIntN(32, before));
