@@ -7,6 +7,7 @@ import { dial, headersOf } from "./probes.ts";
 
 /** The key that the test changes, and the channel on which it publishes. */
 export const NEWS = "news";
+const DATABASE = "database 1";
 
 interface Heard {
   text: string;
@@ -20,7 +21,7 @@ export class Lasting {
 
   constructor(at: Addresses, token: string | undefined) {
     const login = token === undefined ? "" : encode(["AUTH", token]);
-    this.#database = this.#redis("database 1", at, login + encode(["SELECT", "1"]));
+    this.#database = this.#redis(DATABASE, at, login + encode(["SELECT", "1"]));
     this.#redis("subscriber", at, login + encode(["SUBSCRIBE", NEWS]));
     this.#watchHttp(at, token);
     this.#watchEtcd(at, token);
@@ -72,12 +73,14 @@ export class Lasting {
 
   /**
    * Waits until each connection has carried `text` or is closed, and resolves with the closed ones.
-   * `announce` writes and publishes the text. It is repeated, since a watch may begin later.
+   * `announce` writes and publishes the text. It is repeated, since a watch may begin later. So is
+   * the write to database 1, which an election on a loaded machine may refuse.
    */
   async carry(text: string, announce: (text: string) => Promise<unknown>): Promise<string[]> {
-    this.#database.write(encode(["SET", NEWS, text]) + encode(["GET", NEWS]));
     for (const [name, heard] of this.#heard) {
       await eventually(`the connection "${name}" works or is closed`, async () => {
+        if (name === DATABASE)
+          this.#database.write(encode(["SET", NEWS, text]) + encode(["GET", NEWS]));
         await announce(text);
         return heard.isClosed || heard.text.includes(text);
       });
