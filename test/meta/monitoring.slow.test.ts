@@ -103,7 +103,10 @@ test("each entry of docs/troubleshooting.md has an urgency, a first command and 
 
 test("each alert and each finding is caused on real nodes by a test", () => {
   const tests = [
-    "e2e/troubles.e2e.test.ts",
+    "e2e/troubles-data.e2e.test.ts",
+    "e2e/troubles-disks.e2e.test.ts",
+    "e2e/troubles-members.e2e.test.ts",
+    "e2e/troubles-ports.e2e.test.ts",
     "e2e/lagging.e2e.test.ts",
     "e2e/memory-limit.e2e.test.ts",
     "e2e/wiped-founder.e2e.test.ts",

@@ -1,6 +1,6 @@
 /**
  * Tests a link that is cut in one direction, nodes that are far behind, and a wrong clock.
- * The doctor and the alerts must report them, as in troubles.e2e.test.ts. The first test needs
+ * The doctor and the alerts must report them, as in troubles-*.e2e.test.ts. The first test needs
  * ten thousand log entries.
  */
 import assert from "node:assert/strict";

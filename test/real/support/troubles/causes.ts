@@ -1,6 +1,7 @@
 /** Causes problems on nodes, and reads the reports about them. */
 import { execFile } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../cluster-process.ts";
@@ -114,4 +115,11 @@ export function buildWithFastClock(directory: string, factor: number): string {
     require(${JSON.stringify(serverScript())});`;
   writeFileSync(path, script);
   return path;
+}
+
+/** Returns a directory that is removed after the test. */
+export function directoryFor(context: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-troubles-"));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }

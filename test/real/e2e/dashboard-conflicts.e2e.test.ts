@@ -1,49 +1,22 @@
 /** Tests in a browser that a form writes only over what its user saw, beside a second client. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Locator, Page, Route } from "playwright-core";
+import type { Page } from "playwright-core";
 import type { KvClient } from "../../../clients/index.ts";
 import { assertAccessible, browse, skip } from "../support/browser.ts";
 import { PATIENCE_MS, until } from "../support/cluster-process.ts";
-import {
-  assertFits,
-  button,
-  hide,
-  PHONE,
-  type SharedNode,
-  withSharedNode,
-} from "../support/dashboard.ts";
+import { assertFits, button, hide, type SharedNode, withSharedNode } from "../support/dashboard.ts";
+import { precedeWrites, theirChange, valueField } from "../support/dashboard-forms.ts";
 
 let kv: KvClient;
 let open: SharedNode["open"];
 let url: string;
 
-const valueField = (page: Page) => page.getByLabel("Value", { exact: true });
-const theirChange = (page: Page) => page.getByRole("region", { name: "What they changed" });
 const setField = (key: string, name: string, value: string, ttlMs?: number) =>
   kv.changeElements(key, { type: "hash", add: [{ name, value, ttlMs }] });
 const elementsOf = async (key: string) => (await kv.elements(key))?.elements;
 const quotaOf = async (prefix: string) =>
   (await kv.admin.quotas()).find((quota) => quota.prefix === prefix);
-
-/** The node executes the next write, and the page gets no answer. */
-async function loseNextAnswer(page: Page): Promise<void> {
-  let isLost = false;
-  await page.route(/\/v1\//u, async (route) => {
-    if (isLost || route.request().method() === "GET") return route.continue();
-    isLost = true;
-    await route.fetch();
-    await route.abort();
-  });
-}
-
-/** The second client gets ahead of every write of the page. */
-async function precedeWrites(page: Page, write: () => Promise<unknown>): Promise<void> {
-  await page.route(/\/v1\//u, async (route) => {
-    if (route.request().method() !== "GET") await write();
-    await route.continue();
-  });
-}
 
 async function keepsRaisedQuota(page: Page): Promise<void> {
   await kv.admin.setQuota("c/", { keysMax: 5, evict: "allkeys" });
@@ -183,68 +156,6 @@ async function changesBusyKeys(page: Page): Promise<void> {
   await page.getByText("There is no such key.").waitFor();
 }
 
-async function repeatsOnce(page: Page): Promise<void> {
-  const waiting = async () => (await kv.queue("mails").counts()).waiting;
-  const unknown = page.getByText("It is not known whether it was written.");
-  await open(page, "queues/mails");
-  await loseNextAnswer(page);
-  await page.getByLabel("Body").fill("1");
-  await button(page, "Add job").click();
-  await unknown.waitFor();
-  // A refused repetition does not settle the first try.
-  const error = { message: "No leader.", outcome: "not_applied", retryable: true };
-  const isAdd = (route: Route): boolean => route.request().method() === "POST";
-  const refuse = (route: Route) =>
-    isAdd(route) ? route.fulfill({ status: 503, json: { error } }) : route.fallback();
-  await page.route(/\/v1\//u, refuse);
-  await button(page, "Add job").click();
-  await page.getByText("No leader. It is not known whether it was written.").waitFor();
-  await page.unroute(/\/v1\//u, refuse);
-  await button(page, "Add job").click();
-  await until({ what: "the form is empty", limitMs: PATIENCE_MS }, async () =>
-    (await page.getByLabel("Body").inputValue()) === "" ? true : undefined,
-  );
-  assert.equal(await waiting(), 1);
-  // After an answer, an equal job is another job.
-  await page.getByLabel("Body").fill("1");
-  await button(page, "Add job").click();
-  await page.locator(".jobs li").nth(1).waitFor();
-
-  await kv.changeElements("items", { type: "list", add: [{ value: "x" }, { value: "x" }] });
-  await open(page, "keys//items");
-  await loseNextAnswer(page);
-  const remove = async (): Promise<void> => {
-    await button(page, "Remove: x").first().click();
-    await button(page, "Yes, do it: x").click();
-  };
-  await remove();
-  await unknown.waitFor();
-  await remove();
-  await unknown.waitFor({ state: "detached" });
-  await page.getByText("1 element", { exact: true }).waitFor();
-  assert.equal((await elementsOf("items"))?.length, 1);
-
-  await kv.put("note", "old");
-  await open(page, "keys//note");
-  await loseNextAnswer(page);
-  await button(page, "Edit").click();
-  await valueField(page).fill("mine");
-  await button(page, /^Write if still at/u).click();
-  await unknown.waitFor();
-  await button(page, /^Write if still at/u).click();
-  await page.locator("pre.value:not(.diff)", { hasText: "mine" }).waitFor();
-}
-
-async function keepsLineEnds(page: Page): Promise<void> {
-  await kv.put("mixed", "one\r\ntwo\nthree\rfour\r\n");
-  await open(page, "keys//mixed");
-  await button(page, "Edit").click();
-  await valueField(page).fill("one\n2\nthree\nfour\n");
-  await button(page, /^Write if still at/u).click();
-  await button(page, "Download").waitFor();
-  assert.equal((await kv.get("mixed"))?.value, "one\r\n2\nthree\rfour\r\n");
-}
-
 async function deletesWhatWasSeen(page: Page): Promise<void> {
   await kv.put("doomed", "old");
   await open(page, "keys//doomed");
@@ -275,33 +186,6 @@ async function deletesWhatWasSeen(page: Page): Promise<void> {
   await theirChange(page).getByText("+ newest").waitFor();
   await button(page, /^Write mine over/u).click();
   await page.locator("pre.value:not(.diff)", { hasText: "old" }).waitFor();
-}
-
-async function keepsDrafts(page: Page): Promise<void> {
-  await kv.put("draft", "old");
-  await open(page, "keys//draft");
-  await button(page, "Edit").click();
-  await valueField(page).fill("mine");
-  await button(page, "History").click();
-  await kv.put("draft", "theirs");
-  await button(page, "Edit").click();
-  assert.equal(await valueField(page).inputValue(), "mine");
-  await open(page, "queues/drafts");
-  await page.getByLabel("Body").fill("a job");
-  await open(page, "keys//draft");
-  assert.equal(await valueField(page).inputValue(), "mine");
-  await button(page, /^Write if still at/u).click();
-  await theirChange(page).getByText("+ theirs").waitFor();
-  await assertFits(page, "edit-conflict");
-  await button(page, "Take theirs").click();
-  await open(page, "queues/drafts");
-  assert.equal(await page.getByLabel("Body").inputValue(), "a job");
-
-  const holdsBack = () =>
-    page.evaluate('!dispatchEvent(new Event("beforeunload", { cancelable: true }))');
-  assert.equal(await holdsBack(), true);
-  await page.getByLabel("Body").fill("");
-  assert.equal(await holdsBack(), false);
 }
 
 async function createsKeys(page: Page): Promise<void> {
@@ -345,49 +229,6 @@ async function sparesNextHolder(page: Page): Promise<void> {
   assert.match(await (await fetch(lock)).text(), /"ben"/u);
 }
 
-async function forgetsLostAnswers(page: Page): Promise<void> {
-  const unknown = page.getByText("It is not known whether it was written.");
-  const add = async (body: string): Promise<void> => {
-    await page.getByLabel("Body").fill(body);
-    await button(page, "Add job").click();
-  };
-  await open(page, "queues/again");
-  await loseNextAnswer(page);
-  await add("1");
-  await unknown.waitFor();
-  await page.getByLabel("Body").fill("");
-  await open(page, "locks");
-  await page.getByRole("heading", { name: "Leases and locks" }).waitFor();
-  await open(page, "queues/again");
-  await add("1");
-  await page.locator(".jobs li").nth(1).waitFor();
-
-  // Another write ends the warning, too.
-  await loseNextAnswer(page);
-  await add("2");
-  await unknown.waitFor();
-  await add("3");
-  await page.locator(".jobs li").nth(3).waitFor();
-  await add("2");
-  await page.locator(".jobs li").nth(4).waitFor();
-}
-
-async function endsNewSchedule(page: Page): Promise<void> {
-  const create = () => kv.queue("nights").schedule("sweep", 1, { next: () => null });
-  const end = async (): Promise<void> => {
-    await button(page, "End: sweep").click();
-    await button(page, "Yes, do it: sweep").click();
-    await page.getByRole("region", { name: "Schedules" }).waitFor({ state: "detached" });
-  };
-  await create();
-  await open(page, "queues/nights");
-  await loseNextAnswer(page);
-  await end();
-  await page.getByText("It is not known whether it was written.").waitFor();
-  await create();
-  await end();
-}
-
 async function keepsOpenedState(page: Page): Promise<void> {
   await kv.put("opened", "old");
   await open(page, "keys//opened");
@@ -412,17 +253,6 @@ async function keepsOpenedState(page: Page): Promise<void> {
   assert.equal(await kv.get("opened"), undefined);
 }
 
-async function sparesBinaryValue(page: Page): Promise<void> {
-  const { revision } = await kv.put("binary", new Uint8Array([0, 255]));
-  await open(page, "keys//binary");
-  await button(page, "Edit").click();
-  assert.equal(await button(page, /^Write if still at/u).isDisabled(), true);
-  await valueField(page).press("Control+Enter");
-  await valueField(page).fill("text");
-  await button(page, `Write if still at ${revision}`).click();
-  await page.locator("pre.value:not(.diff)", { hasText: "text" }).waitFor();
-}
-
 async function showsLeasedKeys(page: Page): Promise<void> {
   const lease = await kv.lease({ ttl: "1h" });
   await kv.put("leased/seen", "x", { lease });
@@ -440,88 +270,6 @@ async function showsLeasedKeys(page: Page): Promise<void> {
   await button(page, "End it with 2 keys").click();
   await button(page, `End it with its keys: ${lease.id}`).waitFor({ state: "detached" });
   assert.equal(await kv.get("leased/late"), undefined);
-}
-
-/** Lets the user type into `field` while the write of the first text is on its way. */
-async function typeOn(page: Page, field: Locator, submit: Locator): Promise<void> {
-  await field.fill("11");
-  let isFirst = true;
-  await precedeWrites(page, async () => {
-    if (isFirst) await field.fill("112");
-    isFirst = false;
-  });
-  await submit.click();
-  await page.getByText("What you have typed since is not written yet.").waitFor();
-  assert.equal(await field.inputValue(), "112");
-  await button(page, /^(?:Write if still at|Write the field|Set the quota)/u).click();
-}
-
-async function keepsLaterText(page: Page): Promise<void> {
-  await kv.put("flight", "old");
-  await open(page, "keys//flight");
-  await button(page, "Edit").click();
-  await typeOn(page, valueField(page), button(page, /^Write if still at/u));
-  await page.locator("pre.value:not(.diff)", { hasText: "112" }).waitFor();
-
-  await setField("flights", "a", "old");
-  await open(page, "keys//flights");
-  await button(page, "Edit: a").click();
-  await typeOn(page, page.getByLabel("Value of the field"), button(page, "Write the field"));
-  await page.getByRole("cell", { name: "112" }).waitFor();
-
-  await open(page, "quotas");
-  await page.getByLabel("Prefix").fill("flight/");
-  await typeOn(page, page.getByLabel("Max keys"), button(page, "Set the quota"));
-  await page.getByRole("row", { name: /^flight\/ .* 0 of 112 /u }).waitFor();
-}
-
-async function keepsLaterTextOfNewKey(page: Page): Promise<void> {
-  await open(page, "keys/");
-  await button(page, "New key").click();
-  await page.getByLabel("Key", { exact: true }).fill("fledgling");
-  await valueField(page).fill("one");
-  await precedeWrites(page, () => valueField(page).fill("one two"));
-  await button(page, "Write the new key").click();
-  await button(page, /^Write if still at/u).waitFor();
-  await page.unrouteAll();
-  assert.equal(await valueField(page).inputValue(), "one two");
-  await button(page, /^Write if still at/u).click();
-  await page.locator("pre.value:not(.diff)", { hasText: "one two" }).waitFor();
-}
-
-async function asksAboutQuotaDraft(page: Page): Promise<void> {
-  await kv.admin.setQuota("row/", { keysMax: 5 });
-  await open(page, "quotas");
-  await page.getByLabel("Prefix").fill("typed/");
-  await button(page, "Change: row/").click();
-  await button(page, "Keep my draft").waitFor();
-  await assertFits(page, "quota-draft");
-  await button(page, "Keep my draft").click();
-  assert.equal(await page.getByLabel("Prefix").inputValue(), "typed/");
-  await button(page, "Change: row/").click();
-  await button(page, "Discard my draft").click();
-  await page.getByRole("heading", { name: "Change a quota" }).waitFor();
-  assert.equal(await page.getByLabel("Prefix").inputValue(), "row/");
-}
-
-async function knowsOwnQuota(page: Page): Promise<void> {
-  const saveUnanswered = async (limit: string): Promise<void> => {
-    await button(page, "Change: own/").click();
-    await page.getByLabel("Max keys").fill(limit);
-    await loseNextAnswer(page);
-    await button(page, "Set the quota").click();
-    await page.getByText("It is not known whether it was written.").waitFor();
-    await page.getByRole("cell", { name: `0 of ${limit}`, exact: true }).waitFor();
-  };
-  await kv.admin.setQuota("own/", { keysMax: 5 });
-  await open(page, "quotas");
-  await saveUnanswered("61");
-  await button(page, "Set the quota").click();
-  await page.getByRole("heading", { name: "Set a quota" }).waitFor();
-  await saveUnanswered("71");
-  await page.getByLabel("Max keys").fill("81");
-  await button(page, "Set the quota").click();
-  await page.getByText("perhaps by your own write").waitFor();
 }
 
 async function showsChangedExpiry(page: Page): Promise<void> {
@@ -542,26 +290,6 @@ async function showsChangedExpiry(page: Page): Promise<void> {
   await lease.revoke();
 }
 
-async function fitsButtonsOnPhone(page: Page): Promise<void> {
-  const body = JSON.stringify({ owner: "a-worker-with-a-long-name", ttl: "1h" });
-  await fetch(`${url}/v1/locks/wide`, { method: "POST", body });
-  await open(page, "locks");
-  await button(page, "Take it away: wide").waitFor();
-  await assertFits(page, "locks");
-  await page.setViewportSize(PHONE);
-  const box = await button(page, "Take it away: wide").boundingBox();
-  assert.ok(box !== null && box.x + box.width <= PHONE.width);
-  await assertAccessible(page);
-}
-
-async function countsOneChange(page: Page): Promise<void> {
-  await open(page, "watch/single");
-  await page.getByText(/^Watching/u).waitFor();
-  await button(page, "Pause").click();
-  await kv.put("single", "x");
-  await page.getByText("1 change has come since.").waitFor();
-}
-
 describe("a form of the dashboard", { skip }, () => {
   withSharedNode((node) => {
     ({ kv, open } = node);
@@ -574,24 +302,11 @@ describe("a form of the dashboard", { skip }, () => {
   test("removes no element that has changed unseen", () => browse(removesWhatWasSeen));
   test("asks nothing about changes of other fields", () => browse(ignoresOtherFields));
   test("can change a key that never rests", () => browse(changesBusyKeys));
-  test("writes once if an answer is lost and the user repeats", () => browse(repeatsOnce));
-  test("keeps the ends of all lines", () => browse(keepsLineEnds));
   test("shows a new value before a deletion, an expiry or a restore", () =>
     browse(deletesWhatWasSeen));
-  test("keeps a draft, with the revision at which the draft began", () => browse(keepsDrafts));
   test("creates a key with an expiry, and names a hash in the way", () => browse(createsKeys));
   test("takes no lock from the next holder", () => browse(sparesNextHolder));
-  test("adds an equal job once the warning of a lost answer is gone", () =>
-    browse(forgetsLostAnswers));
-  test("ends a schedule that came back after a lost answer", () => browse(endsNewSchedule));
   test("keeps the state at which the editor opened", () => browse(keepsOpenedState));
-  test("replaces a binary value only with a text or a file", () => browse(sparesBinaryValue));
   test("shows the keys of a lease, and asks again about a new one", () => browse(showsLeasedKeys));
-  test("keeps what is typed while a write is on its way", () => browse(keepsLaterText));
-  test("keeps what is typed while a key is created", () => browse(keepsLaterTextOfNewKey));
-  test("asks before another quota replaces a draft", () => browse(asksAboutQuotaDraft));
-  test("blames nobody for its own write of a quota", () => browse(knowsOwnQuota));
   test("shows a conflict in the expiry or the lease alone", () => browse(showsChangedExpiry));
-  test("has the buttons of a table in sight on a phone", () => browse(fitsButtonsOnPhone));
-  test("counts one change in the singular", () => browse(countsOneChange));
 });
