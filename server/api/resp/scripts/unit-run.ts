@@ -132,13 +132,15 @@ export class UnitRun {
     const reply = this.#dispatcher.carryOut(words, options);
     // The messages of all scripts that run together wait for one entry.
     if (outbox.bytes > before) draft.meter.spendBytes(outbox.bytes - before);
-    const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
     const isLarge =
       draft.hasSeenTooMuch ||
       outbox.bytes + this.#dispatcher.writtenBytes > this.#parts.limits.scriptKeptBytesMax;
     // Reading the clock costs as much as such a command. Lua checks the time of many of them.
     const isLate = !this.#dispatcher.wasInstant && limit.isOver;
-    const excess = isMuch ? TOO_MUCH : isLarge ? TOO_LARGE : isLate ? TOO_LONG : undefined;
+    // The error of a command that was half done names the limit, such as a quota.
+    const ofCommand = this.#dispatcher.isHalfDone ? errorIn(reply) : undefined;
+    const ofUnit = isLarge ? TOO_LARGE : isLate ? TOO_LONG : undefined;
+    const excess = draft.isFull ? TOO_MUCH : (ofCommand ?? ofUnit);
     if (excess !== undefined) {
       this.excess = `-${excess}\r\n`;
       interpreter.end(excess);
@@ -199,6 +201,10 @@ export class UnitRun {
     }
     return reply.take();
   }
+}
+
+function errorIn(reply: ByteString): ByteString {
+  return reply.startsWith("-") ? reply.slice(1, -"\r\n".length) : TOO_MUCH;
 }
 
 function timeReply(us: number): ByteString {
