@@ -97,6 +97,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "wait for a lock": [LIMITS.lockWaitMsMax],
   "reads waiting for a future minRevision": [UNWRITTEN_MAX],
   "results remembered for a retry": [ANSWER_BYTES_MAX],
+  "responses remembered for a session": [SESSION_LIMITS.ownAnswersMax, SESSION_LIMITS.answersMax],
   read: [REPLY_BYTES_MAX, RESP_LIMITS.heldMsMax],
   script: [LONG_TIME.mostMs, WALL_MS_MAX],
   "redis.log": [LOG_LINES_MAX],
@@ -107,6 +108,8 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   request: [ETCD_LIMITS.requestBytesMax, HEADER_LIST_BYTES_MAX],
   "operations of a transaction": [ETCD_LIMITS.operationsMax, ETCD_LIMITS.nestedOperationsMax],
   "keys that a transaction's ranges cover": [ETCD_LIMITS.ownKeysReadMax, ETCD_LIMITS.keysPassedMax],
+  "open calls per connection": [ETCD_LIMITS.callsMax],
+  "time in which a client reads nothing": [ETCD_LIMITS.silenceMsMax],
   "watches per stream": [ETCD_LIMITS.watchesMax],
   "contenders for a lock or election": [CONTENDERS_MAX.limit],
 };

@@ -29,6 +29,10 @@ export const ETCD_LIMITS = {
   keysPassedMax: 200_000,
   /** The number of watches on one stream. */
   watchesMax: 10_000,
+  /** The open calls of a connection. Further calls wait in the client. */
+  callsMax: 4_096,
+  /** A client must begin to speak, and to read, within this time. */
+  silenceMsMax: 60_000,
   /** The size of the records in one answer. */
   answerBytesMax: ANSWER_BYTES_MAX,
   /** The size of everything that waits on one connection, in both directions. */

@@ -2,6 +2,7 @@
 import { RequestHead } from "../call.ts";
 import { Http2Connection, type Port } from "../http2/connection.ts";
 import type { Input, Receiver, Stream } from "../http2/stream.ts";
+import { ETCD_LIMITS } from "../limits.ts";
 import { JsonRequest, type RestParts } from "../rest/json-request.ts";
 import { answerOnStream } from "../rest/transports.ts";
 import { GrpcRequest } from "./grpc-request.ts";
@@ -11,9 +12,6 @@ export interface GrpcConnectionParts extends Omit<RestParts, "released"> {
   /** The memory of the connection's buffers or open streams has grown, or shrunk. */
   readonly held?: ((bytes: number, what: "buffers" | "streams") => void) | undefined;
 }
-
-/** Further calls wait in the client. */
-const CALLS_MAX = 4_096;
 
 export class GrpcConnection {
   readonly #connection: Http2Connection;
@@ -25,7 +23,7 @@ export class GrpcConnection {
       port,
       held,
       clock: parts.clock,
-      streamsMax: CALLS_MAX,
+      streamsMax: ETCD_LIMITS.callsMax,
       receive: () => new Request(shared),
     });
   }
