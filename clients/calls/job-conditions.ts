@@ -1,7 +1,8 @@
 /**
  * Decides what a failed condition means for a job whose handler has named no `else()`.
  *
- * Invariant: the job is skipped only if `ifAbsent`, `ifExists` or their equivalent fails.
+ * Invariant: the job is skipped only if `ifAbsent` or `ifExists` fails. Equality with the revision
+ * 0 is no such condition, since a handler passes 0 for a key that it has read as absent.
  */
 import { transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
@@ -21,10 +22,9 @@ const SUBJECT_CHARACTERS_MAX = 200;
 type Send = (json: string) => Promise<unknown>;
 
 function kindOf({ json, isOfItem }: JobCondition): Kind {
-  const { target, op, value } = JSON.parse(json);
+  const { target } = JSON.parse(json);
   if (target === "value") return "value";
-  if (isOfItem || target === "changed") return "stale";
-  return target === "exists" || (op === "=" && value === 0) ? "skips" : "stale";
+  return target === "exists" && !isOfItem ? "skips" : "stale";
 }
 
 export function skipsJob(condition: JobCondition): boolean {

@@ -98,8 +98,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "clients/calls/job-conditions.ts",
-        find: '(op === "=" && value === 0)',
-        replace: 'op === "="',
+        find: 'target === "exists" && !isOfItem',
+        replace: 'target !== "changed" && !isOfItem',
       },
     ],
     finders: [testFile("test/conformance/lost-jobs.slow.test.ts")],
