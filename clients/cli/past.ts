@@ -9,7 +9,7 @@ import { CompactedError } from "../errors.ts";
 import type { Condition } from "../options.ts";
 import { wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, tellOfCollections } from "./collections.ts";
-import { type Context, complain, EXIT } from "./context.ts";
+import { type Context, complain, EXIT, say } from "./context.ts";
 import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
 import { typedPrefix } from "./text.ts";
@@ -133,7 +133,7 @@ async function revert(
   revision: number,
   changes: readonly WatchedChange[],
 ): Promise<number> {
-  const { client, io, isJson, signal } = context;
+  const { client, signal } = context;
   const explain = (error: unknown): never => explainLoss(error, revision);
   const keys = changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
   const refuse = async (message: string) => {
@@ -146,7 +146,11 @@ async function revert(
       `revision ${revision} evicted its keys, and evictions cannot be undone; nothing changed`,
     );
   }
-  const batches = await batchesBefore(context, keys, revision).catch(explain);
+  const all = await recordsBefore(context, keys, revision).catch(explain);
+  const restorable = all.filter((before) => !hasExpired(before));
+  if (restorable.length === 0)
+    return await refuse(`the values before revision ${revision} have expired; nothing changed`);
+  const batches = batchesOf(restorable);
   for (const { key, entry } of revision - 1 === BEGINNING ? [] : batches.flat()) {
     const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
     if (entry === undefined && (await client.admin.countCollections(before)) > 0) {
@@ -169,16 +173,30 @@ async function revert(
   for (const batch of batches) {
     const restored = await restore(context, batch, revision);
     if (restored === undefined) {
-      const most = `; ${done} of ${keys.length} keys are as before`;
+      const most = `; ${done} of ${restorable.length} keys are as before`;
       return await refuse(`${WRITTEN_SINCE}${done === 0 ? "" : most}`);
     }
     done += batch.length;
     written = restored;
   }
-  const summary = { keys: keys.map(jsonKey), revision: written };
-  const text = `${keys.map(shown).join("\n")}\nas before, revision ${written}`;
-  await write(io.stdout, `${isJson ? jsonLine(summary) : text}\n`);
+  await tellOfUndone(context, all, written);
   return EXIT.ok;
+}
+
+async function tellOfUndone({ io, isJson }: Context, all: readonly Before[], revision: number) {
+  const keys = all.filter((before) => !hasExpired(before)).map(({ key }) => key);
+  const text = `${keys.map(shown).join("\n")}\nas before, revision ${revision}`;
+  const expired = all.filter(hasExpired).map(({ key }) => key);
+  const left = expired.length > 0 ? expired.map(jsonKey) : undefined;
+  const json = jsonLine({ keys: keys.map(jsonKey), revision, expired: left });
+  await write(io.stdout, `${isJson ? json : text}\n`);
+  for (const key of isJson ? [] : expired)
+    await say(io, `left as it is, because its earlier value has expired: ${shown(key)}`);
+}
+
+/** What has expired stays gone, and must not keep the other keys of its revision from returning. */
+function hasExpired({ entry }: Before): boolean {
+  return entry?.ttlMs === 0;
 }
 
 const WRITTEN_SINCE = "keys of that revision were written again since; nothing changed";
@@ -243,11 +261,11 @@ async function restoreLarge(
   return answer.ok ? answer.revision : undefined;
 }
 
-async function batchesBefore(
+async function recordsBefore(
   { client, signal }: Context,
   keys: readonly Key[],
   revision: number,
-): Promise<readonly (readonly Before[])[]> {
+): Promise<readonly Before[]> {
   const options = { revision: revision - 1, signal };
   const read = (key: Key) =>
     options.revision === BEGINNING ? undefined : client.get(key, options);
@@ -256,6 +274,10 @@ async function batchesBefore(
     const some = keys.slice(at, at + READS_AT_ONCE);
     all.push(...(await Promise.all(some.map(async (key) => ({ key, entry: await read(key) })))));
   }
+  return all;
+}
+
+function batchesOf(all: readonly Before[]): readonly (readonly Before[])[] {
   const batches: Before[][] = [];
   let bytes = 0;
   for (const before of all) {

@@ -60,11 +60,15 @@ export async function get(context: Context, [typed = ""]: readonly string[], val
 
 async function history(context: Context, key: Key, options: ReadOptions) {
   const { client, io, isJson } = context;
-  const { versions } = await client.history(key, options);
-  const lines = versions.map((version) => (isJson ? jsonVersion(version) : versionLine(version)));
-  if (lines.length === 0) return await withoutValue(key, context, options.revision);
-  await write(io.stdout, `${lines.join("\n")}\n`);
-  return EXIT.ok;
+  let page = await client.history(key, options);
+  if (page.versions.length === 0) return await withoutValue(key, context, options.revision);
+  for (;;) {
+    const lines = page.versions.map((one) => `${isJson ? jsonVersion(one) : versionLine(one)}\n`);
+    await write(io.stdout, lines.join(""));
+    const last = page.versions.at(-1);
+    if (!page.hasMore || last === undefined) return EXIT.ok;
+    page = await client.history(key, { ...options, revision: last.revision - 1 });
+  }
 }
 
 export async function list(context: Context, [typed = ""]: readonly string[], values: Values) {
