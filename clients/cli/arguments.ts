@@ -25,8 +25,23 @@ export function parse(name: CommandName, args: string[]) {
   const own = args.slice(0, args.indexOf("--") >>> 0);
   const short = own.find(isLongBehindOneDash);
   if (short !== undefined) throw noOption(name, short);
+  const parsed = parseWords(name, args, own);
+  const single = parsed.tokens.flatMap((token) =>
+    token.kind === "option" && token.value !== undefined && isSingle(token.name) ? token.name : [],
+  );
+  const repeated = single.find((option, at) => single.indexOf(option) < at);
+  if (repeated !== undefined) throw new UsageError(`--${repeated} is given twice`);
+  return parsed;
+}
+
+/** The parser keeps only the last value. A common option may thus override that of an alias. */
+function isSingle(option: keyof typeof OPTIONS): boolean {
+  return !("multiple" in OPTIONS[option] || option in COMMON_OPTIONS);
+}
+
+function parseWords(name: CommandName, args: string[], own: readonly string[]) {
   try {
-    return parseArgs({ args, options: OPTIONS, allowPositionals: true });
+    return parseArgs({ args, options: OPTIONS, allowPositionals: true, tokens: true });
   } catch (error) {
     const unknown = own.find(isUnknown);
     if (unknown !== undefined) throw noOption(name, unknown);

@@ -65,7 +65,7 @@ function checkOptions(argument: string | undefined, values: Values): void {
   if (values.promote && values.id === undefined) throw new UsageError("--promote needs --id");
   if (values.cancel && (values.id === undefined) === (values.group === undefined))
     throw new UsageError("--cancel needs either --id or --group; --empty deletes all jobs");
-  if (values.empty && values["dead-letter"] !== undefined)
+  if ((values.empty || values.cancel) && values["dead-letter"] !== undefined)
     throw new UsageError("to delete dead letters, give their queue as KEY, without --dead-letter");
 }
 

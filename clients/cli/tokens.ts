@@ -34,12 +34,23 @@ function checkToken(origin: string, token: string | undefined): string | undefin
   throw new UsageError(`${origin} is not a valid token; if it is a file, save it as UTF-8`);
 }
 
+const OF_GRANTS = ["allow", "role", "backup", "admin", "ttl"] as const;
+const OF_LIMITS = ["max-requests", "max-bytes", "max-watches", "off"] as const;
+/** The options that an action cannot use. Permissions and expiry are fixed at the creation. */
+const UNUSED = new Map<string, readonly (keyof Values)[]>([
+  ["list", [...OF_GRANTS, ...OF_LIMITS]],
+  ["limit", OF_GRANTS],
+  ["revoke", [...OF_GRANTS, ...OF_LIMITS]],
+]);
+
 export function token(
   context: Context,
   [action = "", subject, ...rest]: readonly string[],
   values: Values,
 ): Promise<number> {
   if (rest.length > 0) throw new UsageError("too many arguments");
+  const unused = UNUSED.get(action)?.find((option) => values[option] !== undefined);
+  if (unused !== undefined) throw new UsageError(`token ${action} has no option --${unused}`);
   if (action === "list" && subject === undefined) return list(context);
   if (subject !== undefined) {
     if (action === "create") return create(context, subject, values);

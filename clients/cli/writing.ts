@@ -71,6 +71,8 @@ export async function del(context: Context, [typed]: readonly string[], values: 
     if (typed === "") {
       throw new UsageError("an empty prefix would delete all keys; if you mean that: del --all");
     }
+    if (Object.keys(conditionOf(values)).length > 0)
+      throw new UsageError("a condition applies to one key, and not to --prefix or --all");
     return await delRange(context, typed, values);
   }
   if (collectionsOf(values) !== undefined) {

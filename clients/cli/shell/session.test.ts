@@ -81,6 +81,8 @@ test("a wrong line of a transaction is refused, and nothing is sent", async () =
     "list",
     "get a b",
     "put a {x",
+    "put a 1\nelse\nif b exists\nput a 2",
+    "put a 1\ncommit --db 1",
     "commit",
   ]) {
     const { run, cluster } = commandLine();
@@ -106,4 +108,20 @@ test("help says by example what can be typed, and all about one command", async 
   assert.match(general, /^ {2}put color blue +write a value$/mu);
   assert.match((await run("shell", "help put"))[1], /^Usage: raft-kv put KEY VALUE/u);
   assert.match((await run("shell", "begin\nhelp"))[1], /if KEY = VALUE/u);
+});
+
+test("a transaction takes no options at its beginning", async () => {
+  const { run, cluster } = commandLine();
+  assert.equal((await run("shell", "begin --db 1\ndel a\ncommit\n"))[0], EXIT.usage);
+  assert.deepEqual(cluster.seen, []);
+});
+
+test("a pipe that ends within a transaction fails, since its writes were not made", async () => {
+  for (const lines of ["begin\nput a 1\n", "begin\nput a 1\nexit\n"]) {
+    const { run, cluster } = commandLine();
+    const [code, , complaints] = await run("shell", lines);
+    assert.equal(code, EXIT.usage);
+    assert.match(complaints, /commit/u);
+    assert.deepEqual(cluster.seen, []);
+  }
 });

@@ -82,6 +82,8 @@ export class ShellSession {
       await write(io.stdout, this.isInTransaction ? transactionHelp() : shellHelp());
       return EXIT.ok;
     }
+    if ((name === "begin" || name === "commit") && words.length > 1)
+      throw new UsageError(`${name} takes no arguments; for options, use txn JSON`);
     if (this.#transaction !== undefined) {
       return await this.#continue(this.#transaction, words, io, signal);
     }

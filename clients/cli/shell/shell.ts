@@ -4,6 +4,7 @@
  * shell.
  */
 import { createInterface, type Interface } from "node:readline";
+import { UsageError } from "../arguments.ts";
 import { type Context, EXIT, type Terminal } from "../context.ts";
 import { offersFor } from "../offers.ts";
 import { write } from "../output.ts";
@@ -33,8 +34,11 @@ async function readLines(
   let code: number = EXIT.ok;
   for await (const line of linesOf(input)) {
     code = await session.run(line);
-    if (session.isOver || code > EXIT.absent) break;
+    if (code > EXIT.absent) return code;
+    if (session.isOver) break;
   }
+  if (session.isInTransaction)
+    throw new UsageError("the input has ended before `commit`, so the transaction was not sent");
   return code;
 }
 

@@ -37,6 +37,8 @@ export class TypedTransaction {
       this.#branch = this.#else;
       return;
     }
+    if (name === "if" && this.#branch === this.#else)
+      throw new UsageError('a transaction has no "else if"; give all conditions before else');
     if (key === "") throw new UsageError(`${name}: which key?`);
     const subject = jsonKey(typedKey(key));
     if (name === "if") this.#compare.push(conditionJson(subject, rest));
