@@ -10,7 +10,7 @@ import {
   storedLimitsSchema,
 } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
-import { shown } from "../encoding/any-value.ts";
+import { requireObject } from "../encoding/any-value.ts";
 import * as Rule from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import type { QueryParameters } from "../encoding/key.ts";
@@ -70,10 +70,8 @@ export async function setLimits(
   await queue.caller.write({ name, method: "PUT", path, body, headers }, options);
 }
 
-/** Anything without fields, such as a promise, would remove all limits. */
 function definedLimits<Limits extends object>(what: string, limits: Limits): Limits {
-  if (Object.prototype.toString.call(limits) !== "[object Object]")
-    throw new InvalidArgumentError(`${what} must be a plain object, not ${shown(limits)}`);
+  requireObject(what, limits);
   requireDefined(limits, Object.keys(limits));
   return limits;
 }

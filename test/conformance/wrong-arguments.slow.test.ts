@@ -226,3 +226,51 @@ test("A schema succeeds with any issues that are falsy", async () => {
     assert.equal((await items.get("k"))?.value, String(issues));
   }
 });
+
+test("A date, a promise and the like are no options, and no range of all keys", async () => {
+  const kv = openKv(":memory:");
+  const queue = kv.queue("q");
+  await kv.put("k", "old");
+  await kv.queue("q:dead").add(1);
+  const { signal } = new AbortController();
+  const promise = Promise.resolve("users/");
+  for (const value of [new Date(), promise, new Set(["1-0"]), new Map(), [], /k/u, signal]) {
+    const given = untyped(value);
+    const calls: readonly (() => unknown)[] = [
+      () => kv.put("k", "new", given),
+      () => kv.putJson("k", "new", given),
+      () => kv.updateJson("j", () => 1, given),
+      () => kv.delete("k", given),
+      () => kv.txn().put("k", "new", given),
+      () => kv.collection("c").put("k", 1, given),
+      () => kv.list(given),
+      () => kv.count(given),
+      () => kv.count(given, {}),
+      () => kv.count("k", given),
+      () => kv.entries(given).next(),
+      () => kv.watch(given, { snapshot: true }).next(),
+      () => queue.add(1, given),
+      () => queue.pause(given),
+      () => queue.redrive(given),
+    ];
+    for (const call of calls)
+      await assert.rejects(async () => call(), INVALID, `${call} with ${inspect(value)}`);
+  }
+  assert.equal((await kv.get("k"))?.value, "old");
+  assert.deepEqual(await queue.counts(), {
+    waiting: 0,
+    delayed: 0,
+    claimed: 0,
+    dead: 1,
+    oldestMs: 0,
+  });
+});
+
+test("A condition after else() is refused, since it would decide about the first branch", () => {
+  const otherwise = () => openKv(":memory:").txn().ifExists("a").put("b", "1").else();
+  const refusal = { ...INVALID, message: /before else\(\)/u };
+  assert.throws(() => otherwise().ifAbsent("c"), refusal);
+  assert.throws(() => otherwise().if("c", "value", "=", "1"), refusal);
+  assert.throws(() => otherwise().ifItem(ITEMS, "c", undefined), refusal);
+  assert.throws(() => otherwise().ifUnchanged(RANGE, 1), refusal);
+});
