@@ -26,29 +26,40 @@ function fillRows(): void {
   }
 }
 
+/** V8 would optimize one long loop before it has seen the end, and undo that after each chunk. */
+const SLICE_BYTES = 512;
+
+interface Halves {
+  high: number;
+  low: number;
+}
+
 /** `before` is the checksum of the bytes that came before these. */
 export function crc64(bytes: Uint8Array, before = 0n): bigint {
   if (!hasRows) fillRows();
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let high = Number(before >> 32n) | 0;
-  let low = Number(BigInt.asIntN(32, before));
+  const sum = { high: Number(before >> 32n) | 0, low: Number(BigInt.asIntN(32, before)) };
   let at = 0;
   for (; at < bytes.length % 8; at += 1) {
-    const index = (low ^ (bytes[at] ?? 0)) & 0xff;
-    low = ((low >>> 8) | (high << 24)) ^ (LOW[index] ?? 0);
-    high = (high >>> 8) ^ (HIGH[index] ?? 0);
+    const index = (sum.low ^ (bytes[at] ?? 0)) & 0xff;
+    sum.low = ((sum.low >>> 8) | (sum.high << 24)) ^ (LOW[index] ?? 0);
+    sum.high = (sum.high >>> 8) ^ (HIGH[index] ?? 0);
   }
-  for (; at < bytes.length; at += 8) {
+  for (; at < bytes.length; at += SLICE_BYTES)
+    addWords(sum, words, at, Math.min(at + SLICE_BYTES, bytes.length));
+  return (BigInt(sum.high >>> 0) << 32n) | BigInt(sum.low >>> 0);
+}
+
+function addWords(sum: Halves, words: DataView, from: number, to: number): void {
+  let { high, low } = sum;
+  for (let at = from; at < to; at += 8) {
     const first = low ^ words.getInt32(at, true);
     const second = high ^ words.getInt32(at + 4, true);
     low = remainderOf(LOW, first, 4 * 256) ^ remainderOf(LOW, second, 0);
     high = remainderOf(HIGH, first, 4 * 256) ^ remainderOf(HIGH, second, 0);
   }
-  return wholeOf(high, low);
-}
-
-function wholeOf(high: number, low: number): bigint {
-  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+  sum.high = high;
+  sum.low = low;
 }
 
 /** The row of the word's last byte begins at `from`. */

@@ -2,7 +2,7 @@
  * Remembers the keys of a file, to find those that are repeated. A `Map` holds at most 16 million
  * keys and would exhaust the heap, so this hash table keeps 96 bits of a digest for each key.
  */
-import { hash } from "node:crypto";
+import { randomInt } from "node:crypto";
 
 /** A slot has three words of the digest, then the key's place, which is 0 in a free slot. */
 const SLOT_WORDS = 4;
@@ -12,12 +12,22 @@ const LOAD_MAX = 0.75;
 export class SeenKeys {
   #slots = new Int32Array(1024 * SLOT_WORDS);
   #count = 0;
+  /** Whoever has named the keys cannot foresee the digests, and so cannot make two of them equal. */
+  readonly #seeds = Int32Array.from({ length: PLACE }, () => randomInt(2 ** 32));
 
   /** Returns the earlier place of the key, if it has one. Places are numbered from 1. */
   add(key: string, place: number): number | undefined {
-    // A buffer for each key would cost several times as much as this string.
-    const digest = hash("sha256", key, "binary");
-    const earlier = this.#put(wordAt(digest, 0), wordAt(digest, 4), wordAt(digest, 8), place);
+    // A call of node:crypto for each key would take a tenth of the import's time.
+    let first = this.#seeds[0] ?? 0;
+    let second = this.#seeds[1] ?? 0;
+    let third = this.#seeds[2] ?? 0;
+    for (let at = 0; at < key.length; at += 1) {
+      const code = key.charCodeAt(at);
+      first = mixed(first ^ code);
+      second = mixed(second ^ code);
+      third = mixed(third ^ code);
+    }
+    const earlier = this.#put(first, second, third, place);
     if (earlier !== 0) return earlier;
     this.#count += 1;
     if (this.#count * SLOT_WORDS > LOAD_MAX * this.#slots.length) this.#grow();
@@ -53,8 +63,9 @@ export class SeenKeys {
   }
 }
 
-function wordAt(bytes: string, at: number): number {
-  let word = 0;
-  for (let next = at; next < at + 4; next += 1) word = (word << 8) | bytes.charCodeAt(next);
-  return word;
+/** MurmurHash3's finalizer: each bit of the word changes about half the bits of the result. */
+function mixed(word: number): number {
+  const once = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
+  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35);
+  return twice ^ (twice >>> 16);
 }
