@@ -138,29 +138,35 @@ test("two of five are fenced, whether or not they made the same mistake", () => 
   }
 });
 
-test("an outvoted leader hands over to no follower that is outvoted, too", () => {
-  // The successor depends on the order of the members, so each follower has its turn.
-  for (const place of [0, 1, 2, 3]) {
-    const cluster = new GuardedCluster(7, 5);
-    const { leader, followers, network } = cluster;
-    const follower = followers[place] ?? assert.fail();
-    leader.corruptState();
-    follower.corruptState();
-    // The leader hears the wrong hash before the majority's, and the follower hears no verdict.
-    network.conduct = (sent) => {
-      if (sent.kind === "state-verdict") return { isLost: true, delayMs: 0 };
-      if (sent.kind !== "state-report" || sent.from === follower.id) return undefined;
-      return { isLost: false, delayMs: 50 };
-    };
-    cluster.write(1);
-    const from = cluster.lines.length;
-    cluster.until("the leader is fenced", () => leader.divergences.length === 1);
-    const campaigns = cluster.lines.slice(from).filter((line) => /starting an election/.test(line));
-    const candidates = campaigns.map((line) => Number.parseInt(line, 10));
-    assert.equal(candidates.length, 1, cluster.lines.join("\n"));
-    assert.notEqual(candidates[0], follower.id);
-  }
-});
+for (const [arrival, delayMs] of [
+  ["before", 0],
+  ["after", 2_000],
+] as const) {
+  test(`an outvoted leader hands over to no follower whose wrong hash arrives ${arrival} the majority's`, () => {
+    // The successor depends on the order of the members, so each follower has its turn.
+    for (const place of [0, 1, 2, 3]) {
+      const cluster = new GuardedCluster(7, 5);
+      const { leader, followers, network } = cluster;
+      const follower = followers[place] ?? assert.fail();
+      leader.corruptState();
+      follower.corruptState();
+      // A verdict would fence the follower before it can campaign.
+      network.conduct = (sent) => {
+        if (sent.kind === "state-verdict") return { isLost: true, delayMs: 0 };
+        if (sent.kind !== "state-report") return undefined;
+        return { isLost: false, delayMs: sent.from === follower.id ? delayMs : 50 };
+      };
+      cluster.write(1);
+      const from = cluster.lines.length;
+      cluster.until("the leader is fenced", () => leader.divergences.length === 1);
+      const lines = cluster.lines.slice(from);
+      const campaigns = lines.filter((line) => /starting an election/.test(line));
+      const candidates = campaigns.map((line) => Number.parseInt(line, 10));
+      assert.equal(candidates.length, 1, cluster.lines.join("\n"));
+      assert.notEqual(candidates[0], follower.id);
+    }
+  });
+}
 
 test("under load hashes are compared at the same indexes, however entries are batched", () => {
   const cluster = new GuardedCluster(9);

@@ -72,6 +72,12 @@ export class HashComparison {
     return { kind: "disputed", reports: [...reports].map(([id, value]) => ({ id, value })) };
   }
 
+  /** The members that have reported this hash. */
+  membersWith(index: LogIndex, value: string): readonly NodeId[] {
+    const reports = this.#reports.get(index) ?? [];
+    return [...reports].filter(([, other]) => other === value).map(([id]) => id);
+  }
+
   /** The newest judgement that is not open, which describes the current situation. */
   newest(voters: readonly NodeId[]): { readonly index: LogIndex; readonly judgement: Judgement } {
     for (const index of [...this.#reports.keys()].sort((a, b) => b - a)) {

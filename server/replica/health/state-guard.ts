@@ -279,16 +279,14 @@ export class StateGuard {
   }
 
   #leave(leaving: Leaving, nowMs: MonotonicMs): void {
-    const { node, self, handOver } = this.#deps;
+    const { node, handOver } = this.#deps;
     if (node.role !== "leader" || nowMs >= leaving.untilMs) {
       this.#fence(leaving.divergence);
       return;
     }
-    const { index } = leaving.divergence;
-    const voters = this.#voters();
-    const judgement = this.#comparison?.judge(index, voters);
-    const minority = judgement?.kind === "settled" ? judgement.minority : [self];
-    handOver(nowMs, new Set(voters.filter((id) => !minority.includes(id))));
+    // A member whose hash has not arrived may have a wrong state, too.
+    const { index, majority } = leaving.divergence;
+    handOver(nowMs, new Set(this.#comparison?.membersWith(index, majority)));
   }
 
   #fence(divergence: Divergence): void {
