@@ -40,6 +40,17 @@ test("a lease has the id that its client chose, and takes its keys along", async
   });
 });
 
+test("a lease that the log has not ended is alive, since an outage gives its time back", async () => {
+  await withPort(async ({ client, gateway }) => {
+    await client.call("Lease/LeaseGrant", GRANT, { ID: 7, TTL: 60 });
+    await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "a", lease: 7 });
+    gateway.clocks = { ...gateway.clocks, clusterTime: gateway.clocks.clusterTime + 90_000 };
+    const late = await client.call("Lease/LeaseTimeToLive", TIME_TO_LIVE, { ID: 7, keys: true });
+    assert.ok("keys" in late);
+    assert.deepEqual([late.TTL, late.grantedTTL, late.keys], [0, 60, ["a"]]);
+  });
+});
+
 test("only a call that asks for the keys of a lease lists them", async (t) => {
   const listings = t.mock.method(RecordExecutor.prototype, "leasedKeys").mock;
   await withPort(async ({ client }) => {

@@ -104,8 +104,9 @@ function timeToLive(
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));
     const header = identity.header();
     const lease = gateway.reader.lease(ID);
-    const leftMs = (lease?.expiresAt ?? 0) - gateway.clocks.clusterTime;
-    if (lease === undefined || leftMs <= 0) return answer({ header, ID, TTL: -1 });
+    if (lease === undefined) return answer({ header, ID, TTL: -1 });
+    // Only the log ends a lease. While nothing commits, the lease may still get its time back.
+    const leftMs = Math.max(0, lease.expiresAt - gateway.clocks.clusterTime);
     const isMissing = (key: string): boolean =>
       gateway.guard?.missing({ right: "read", key }) !== undefined;
     const all = wantsKeys ? gateway.reader.leasedKeys(ID) : [];
