@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
-import { rangeOf, textOf } from "../bytes/byte-range.ts";
+import { rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
 import { BtreeEngine } from "../engines/testing/btree.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
+import type { KeyRange, Visit } from "../records/record-store.ts";
 import { EngineStore } from "./engine-store.ts";
+import { KeyRanks } from "./key-ranks.ts";
 import { readNumbers, readRanks, writeNumbers, writeRanks } from "./store-numbers.ts";
 
 const NOBODY_TOLD = { add: () => {}, remove: () => {} };
@@ -97,6 +99,11 @@ class Values {
     this.store = new EngineStore(this.engine, new HashSum(), NOBODY_TOLD);
   }
 
+  savedParts(): number {
+    this.store.noteNumbers();
+    return readRanks(this.engine).length;
+  }
+
   /** Returns the number of visited entries. */
   checkCount(view: Pick<EngineStore, "count"> = this.store, keys = this.keys): number {
     this.engine.visited = 0;
@@ -159,4 +166,62 @@ test("the ranks of the longest keys are saved in values that an engine takes", (
   };
   writeRanks(values.engine, ranks);
   assert.deepEqual(readRanks(values.engine), ranks);
+});
+
+test("the start of a part keeps no other bytes in memory, however the part began", () => {
+  const keys = Array.from({ length: 2_000 }, (_, at) => String(10_000 + at));
+  for (const way of ["ascending", "descending", "in slices"]) {
+    const values = new Values();
+    const starts = new Set<Buffer>();
+    const scan = (range: KeyRange, visit: Visit): void => {
+      starts.add(range.start.bytes);
+      values.store.scan(range, visit);
+    };
+    const ranks = new KeyRanks({ scan }, way === "in slices" ? undefined : []);
+    for (const key of way === "descending" ? keys.toReversed() : keys) {
+      values.change(key, false);
+      ranks.note(rangeOf(key), 1);
+    }
+    while (!ranks.isComplete) ranks.countSome();
+    starts.clear();
+    // Such a count scans from the start of the key's part.
+    for (const key of keys.slice(300)) ranks.count({ start: rangeOf(key), end: undefined });
+    assert.ok(starts.size > 5, way);
+    for (const start of starts) assert.equal(start.buffer.byteLength, start.length, way);
+  }
+});
+
+test("the ranks of many values grow far slower than their number, since each checkpoint saves all", () => {
+  const keyCount = 4_000_000;
+  const bytes = Buffer.alloc(4);
+  const ranks = new KeyRanks({ scan: () => {} }, [], "growing");
+  for (let number = 0; number < keyCount; number += 1) {
+    bytes.writeUInt32BE(number);
+    ranks.note(wholeOf(bytes), 1);
+  }
+  assert.ok(ranks.saved.length < 8_000, `${ranks.saved.length} parts`);
+});
+
+test("counts and ranks are right while the parts grow and shrink, and after a restart", () => {
+  const random = new SeededRandom(3);
+  const values = new Values();
+  const keyOf = (number: number): string => String(200_000 + number);
+  for (let number = 0; number < 150_000; number += 1) values.change(keyOf(4 * number), false);
+  const ascending = values.savedParts();
+  assert.ok(ascending < 150_000 / 128 - 50, `${ascending} parts`);
+  values.restart("this release");
+  // The parts still take more than 256 keys.
+  for (let number = 1; number < 40_000; number += 2) values.change(keyOf(number), false);
+  assert.equal(values.savedParts(), ascending);
+  for (const isRemoving of [false, true]) {
+    for (let left = 60_000; left > 0; left -= 1) {
+      values.change(keyOf(isRemoving ? 4 * left : random.below(40_000)), isRemoving);
+    }
+    assert.ok(values.checkCount() < 1_000);
+    const sorted = [...values.keys].sort(inOrder);
+    for (let place = 0; place < sorted.length; place += 997) {
+      const record = values.store.nth({ start: NOTHING, end: undefined }, place);
+      assert.equal(record && textOf(record.key), sorted[place]);
+    }
+  }
 });
