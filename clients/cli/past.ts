@@ -141,7 +141,10 @@ async function revert(
     return EXIT.absent;
   };
   if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
-  if (changes.some((change) => change.type === "delete" && change.cause === "evicted")) {
+  const causes = new Set(changes.map((change) => change.type === "delete" && change.cause));
+  if (causes.has("lease"))
+    return await refuse(`revision ${revision} ended a lease, whose keys stay gone`);
+  if (causes.has("evicted")) {
     return await refuse(
       `revision ${revision} evicted its keys, and evictions cannot be undone; nothing changed`,
     );

@@ -53,6 +53,15 @@ test("undo changes nothing if all earlier values have expired", async () => {
   assert.deepEqual([code, (await kv.get("a"))?.value], [1, "new"]);
 });
 
+test("undo does not bring back the keys of a lease that has ended", async () => {
+  const lease = await kv.lease();
+  const { revision } = Object(await kv.put("service", "up", { lease }));
+  await lease.revoke();
+  const [code, , complaint] = await run(`undo ${revision + 1}`);
+  assert.match(complaint, /ended a lease/u);
+  assert.deepEqual([code, await kv.get("service")], [1, undefined]);
+});
+
 test("get --history prints all versions that are kept", async () => {
   for (let version = 1; version <= 200; version += 1) await kv.put("a", String(version));
   const [code, output] = await run("get a --history -o json");
