@@ -1,4 +1,5 @@
 /** Short functions to create the messages that tests pass to a node, and to read its output. */
+import { encodeCommands, withPause } from "../command-list.ts";
 import type { AppendEntries, Envelope, Message } from "../message.ts";
 import type { Entry, LogIndex, SnapshotMetadata, Term } from "../types.ts";
 import { formatEnvelope } from "./format.ts";
@@ -57,4 +58,9 @@ export function newestRound(envelopes: readonly Envelope[]): number {
     if (message.kind === "heartbeat") newest = Math.max(newest, message.readRound);
   }
   return newest;
+}
+
+/** Returns the payload of the entry that a leader proposes after a pause. */
+export function listAfterPause(command: Uint8Array, wallMs: number, pauseMs: number): Uint8Array {
+  return withPause(encodeCommands([command], wallMs), pauseMs);
 }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { QuotaLimits } from "../../../clients/contract.ts";
 import { encodeCommands } from "../../../raft/index.ts";
+import { listAfterPause } from "../../../raft/testing/messages.ts";
 import { EngineStore } from "../1-store/engine-store/engine-store.ts";
 import { ShortKeyEngine } from "../1-store/engines/testing/btree.ts";
 import { openMemoryStore } from "../1-store/memory/memory-store.ts";
@@ -59,7 +60,17 @@ export class RecordedLog extends LogWriter {
   }
 
   override apply(command: Uint8Array): KvResult {
-    const result = super.apply(encodeCommands([command], this.wallMs));
+    return this.#record(encodeCommands([command], this.wallMs));
+  }
+
+  /** Lets an outage pass, which the entry of the command names as its pause. */
+  applyAfterPause(ms: number, command: Uint8Array): KvResult {
+    this.wait(ms);
+    return this.#record(listAfterPause(command, this.wallMs, ms));
+  }
+
+  #record(list: Uint8Array): KvResult {
+    const result = super.apply(list);
     const { hash, revision, recordBytes } = this.machine;
     this.#results.push(outcomeOf(() => result));
     this.#states.push(`${hash.value} ${revision} ${recordBytes};`);

@@ -1,4 +1,7 @@
-/** Draws operations on one queue with lanes, limits and pauses, for lane-judge.ts. */
+/**
+ * Draws operations on one queue with lanes, limits and pauses, for lane-judge.ts. The digests of
+ * level 13 depend on them.
+ */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { withLane } from "../../../2-commands/command/job-lane.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";
