@@ -24,7 +24,7 @@ interface More {
 export interface Kind {
   readonly since: number;
   write(writer: Writer, at: string): Promise<void>;
-  /** The Redis commands that read its collections, each after the number of its database. */
+  /** The reads of its collections, in the forms that `repliesTo` takes. */
   reads?(at: string): readonly string[];
 }
 
@@ -191,6 +191,68 @@ async function expiringFields(writer: Writer, at: string): Promise<void> {
   await writer.http(`POST /v1/jobs/${queue}/release?receipt=${receipt}&delay=24h&uncounted`, "");
 }
 
+async function groupedJobs(writer: Writer, at: string): Promise<void> {
+  const { http } = writer;
+  const queue = `${at}-pages`;
+  const limits = { concurrency: 5, rate: 20, per: "1h", eachGroup: { concurrency: 2 } };
+  await http(`PUT /v1/jobs/${queue}/limits`, JSON.stringify(limits));
+  await http(`PUT /v1/jobs/${queue}/limits?group=bank`, '{"ordered":true}');
+  for (const group of ["bank", "bank", "paused", "cancelled"]) {
+    await http(`POST /v1/queues/${queue}?group=${group}`, `for ${group}`);
+  }
+  await http(`POST /v1/queues/${queue}?group=later&at=2099-01-31T09:00:00Z`, "dated");
+  const { id } = await http(`POST /v1/queues/${queue}`, "cancelled");
+  await http(`POST /v1/jobs/${queue}/cancel?id=${id}`, "");
+  await http(`POST /v1/jobs/${queue}/cancel?group=cancelled`, "");
+  await http(`POST /v1/jobs/${queue}/pause?group=paused`, "");
+  await http(`POST /v1/jobs/${queue}/pause?for=1h`, "");
+  await http(`POST /v1/jobs/${queue}/resume`, "");
+  await claim(writer, queue);
+  await http(`POST /v1/queues/${at}-paused`, "held back");
+  await http(`POST /v1/jobs/${at}-paused/pause`, "");
+  await http(`POST /v1/queues/${at}-plain`, "claimed without a receipt");
+  await http(`POST /v1/queues/${at}-plain/claim?visibility=1h`, "");
+}
+
+/** The key of an element has only the start of such a name. */
+const LONG_NAME = "n".repeat(1_000);
+
+async function exactWrites({ http, redis }: Writer, at: string): Promise<void> {
+  await redis(`SET ${at}/left abc`, `SET ${at}/right 9`, `RPUSH ${at}/replaced a`);
+  await redis(
+    `BITOP XOR ${at}/draft ${at}/left ${at}/right`,
+    `RENAME ${at}/draft ${at}/combined`,
+    `ZADD ${at}/long ${numbered(5, (number) => `0 ${LONG_NAME}${number}`)}`,
+    `ZPOPMIN ${at}/long`,
+  );
+  await http(`PUT /v1/kv/${at}/long`, "refused", { status: 409 });
+  const transaction = {
+    compare: [{ key: `${at}/right`, target: "value", op: "<", value: 10 }],
+    then: [
+      { op: "put", key: `${at}/replaced`, value: "a value", collections: true },
+      { op: "put", key: `${at}/left`, value: "lasting", ttl: `${SECONDS}s`, keepExpiry: true },
+      { op: "put", key: `${at}/window`, value: "new", ttl: `${SECONDS}s`, keepExpiry: true },
+    ],
+  };
+  await http("POST /v1/txn", JSON.stringify(transaction));
+}
+
+/** Two tokens use the same Idempotency-Key. */
+async function ownedKeys({ http }: Writer, at: string): Promise<void> {
+  const bearers: Record<string, string>[] = [];
+  for (const name of [`${at}-shop`, `${at}-bank`]) {
+    const { token } = await http("POST /v1/tokens", JSON.stringify({ name, admin: true }));
+    bearers.push({ Authorization: `Bearer ${token}` });
+  }
+  await http("PATCH /v1/cluster/settings", '{"tokensRequired":true}');
+  for (const [number, bearer] of bearers.entries()) {
+    const headers = { ...bearer, "Idempotency-Key": `${at}-owned` };
+    await http(`PUT /v1/kv/${at}/owned/${number}`, "once", { headers });
+  }
+  const headers = { ...bearers[0] };
+  await http("PATCH /v1/cluster/settings", '{"tokensRequired":false}', { headers });
+}
+
 const readsOfQueue = (queue: string): readonly string[] => [
   `0 XRANGE ${queue} - +`,
   `0 XPENDING ${queue} workers`,
@@ -244,4 +306,18 @@ export const KINDS: readonly Kind[] = [
       ...readsOfQueue(`${at}-postponed`),
     ],
   },
+  {
+    since: 13,
+    write: groupedJobs,
+    reads: (at) => [
+      ...readsOfQueue(`${at}-pages`),
+      ...readsOfQueue(`${at}-plain`),
+      `/v1/jobs/${at}-pages/limits concurrency rate perMs eachGroup`,
+      `/v1/jobs/${at}-pages/limits?group=bank ordered`,
+      `/v1/queues/${at}-pages waiting delayed claimed limitedBy`,
+      `/v1/queues/${at}-paused waiting paused limitedBy`,
+    ],
+  },
+  { since: 13, write: exactWrites, reads: (at) => [`0 ZRANGE ${at}/long 0 -1`] },
+  { since: 13, write: ownedKeys },
 ];

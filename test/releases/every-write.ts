@@ -188,6 +188,7 @@ export const WRITES_OF_LEVEL_12: readonly Write[] = [
   transaction('{"then":[{"op":"add","key":"<at>t/count","by":1}]}', "?showTtl"),
 ];
 
+/** The writes of release 2.0.0. */
 export const WRITES_OF_LEVEL_13: readonly Write[] = [
   { line: "POST /v1/queues/<at>pages?group=a", body: "a" },
   transaction('{"then":[{"op":"enqueue","key":"<at>pages","value":"b","group":"b"}]}'),
@@ -199,4 +200,27 @@ export const WRITES_OF_LEVEL_13: readonly Write[] = [
   { line: "POST /v1/jobs/<at>pages/cancel?group=a&db=0" },
   { line: "POST /v1/jobs/<at>pages/cancel?group=a&continue" },
   { line: "POST /v1/jobs/<at>pages/cancel?id=1-1" },
+  change(
+    "imported",
+    '{"type":"stream","add":[{"id":"1-0","fields":[["job:group","a"],["value","a"]]}]}',
+  ),
+  change(
+    "imported",
+    `{"type":"stream","limits":[{"concurrency":2,"paused":true},
+    {"group":"a","ordered":true,"paused":true,"resumesInMs":3600000}]}`,
+  ),
+  change("imported", '{"type":"stream","grouped":true}'),
+  transaction(`{"compare":[{"key":"<at>t/count","target":"value","op":"<","value":10.5}],"then":[
+    {"op":"put","key":"<at>t/leased","value":"b","keepExpiry":true},
+    {"op":"put","key":"<at>t/window","value":"1","ttl":"1h","keepExpiry":true}]}`),
+  {
+    ...transaction(`{"compare":[{"key":"<at>t/log","target":"value","op":">=","value":0}],
+    "then":[{"op":"delete","key":"<at>t/log"}]}`),
+    status: 409,
+  },
+  { line: "PUT /v1/kv/<at>pages", body: "over a queue", status: 409 },
+  { ...transaction('{"then":[{"op":"put","key":"<at>pages","value":"a"}]}'), status: 409 },
+  transaction(`{"then":[
+    {"op":"put","key":"<at>list","value":"a","collections":true},
+    {"op":"delete","prefix":"<at>sorted","collections":true}]}`),
 ];

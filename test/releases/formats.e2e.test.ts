@@ -44,7 +44,11 @@ function databasesIn({ values }: Contents): readonly number[] {
 async function contentsOf(cluster: Cluster, like: Contents): Promise<Contents> {
   await everybodyReady(cluster);
   const plain = await plainContents(cluster.urlOf(1), databasesIn(like));
-  const collections = await repliesTo(cluster.node(1).redis, Object.keys(like.collections));
+  const collections = await repliesTo(
+    cluster.urlOf(1),
+    cluster.node(1).redis,
+    Object.keys(like.collections),
+  );
   return { ...plain, collections };
 }
 

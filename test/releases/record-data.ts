@@ -204,7 +204,7 @@ for (const build of builds) {
 
 const databases = reads.some((read) => !read.startsWith("0 ")) ? [0, 3] : [0];
 const plain = await plainContents(`http://${client}`, databases);
-const collections = reads.length === 0 ? {} : await repliesTo(redis, reads);
+const collections = reads.length === 0 ? {} : await repliesTo(`http://${client}`, redis, reads);
 const reported: Reported = { moments, contents: { ...plain, collections } };
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, "reported.json"), `${JSON.stringify(reported, undefined, 2)}\n`);

@@ -44,7 +44,7 @@ const contentsSchema = z.object({
   values: z.record(z.string(), z.string()),
   /** The revision, first revision and version of each plain key. */
   versions: z.record(z.string(), z.string()),
-  /** The replies to Redis commands that read the collections. */
+  /** The replies to the reads of the collections. */
   collections: z.record(z.string(), z.string()),
 });
 export type Contents = z.output<typeof contentsSchema>;
@@ -118,16 +118,28 @@ export async function plainContents(
   return { values, versions };
 }
 
-/** Returns the replies to these commands. A command begins with the number of its database. */
+/**
+ * Returns the replies to these reads. A read is a Redis command after the number of its database,
+ * or a path with the fields of its response that count.
+ */
 export function repliesTo(
-  address: string,
-  commands: readonly string[],
+  url: string,
+  redis: string,
+  reads: readonly string[],
 ): Promise<Contents["collections"]> {
-  return withRedis(address, async (ask) => {
+  return withRedis(redis, async (ask) => {
     const replies: Record<string, string> = {};
-    for (const command of commands) replies[command] = await replyTo(ask, command);
+    for (const read of reads) {
+      replies[read] = await (read.startsWith("/") ? fieldsAt(url, read) : replyTo(ask, read));
+    }
     return replies;
   });
+}
+
+async function fieldsAt(url: string, read: string): Promise<string> {
+  const [path, ...names] = read.split(" ");
+  const fields = Object(await (await fetch(`${url}${path}`)).json());
+  return JSON.stringify(names.map((name) => fields[name]));
 }
 
 async function replyTo(ask: AskRedis, command: string): Promise<string> {
