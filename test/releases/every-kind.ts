@@ -314,7 +314,7 @@ export const KINDS: readonly Kind[] = [
       ...readsOfQueue(`${at}-plain`),
       `/v1/jobs/${at}-pages/limits concurrency rate perMs eachGroup`,
       `/v1/jobs/${at}-pages/limits?group=bank ordered`,
-      `/v1/queues/${at}-pages waiting delayed claimed limitedBy`,
+      `/v1/queues/${at}-pages waiting delayed claimed`,
       `/v1/queues/${at}-paused waiting paused limitedBy`,
     ],
   },
