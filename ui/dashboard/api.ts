@@ -68,15 +68,18 @@ export async function call(path: string, options: CallOptions = {}): Promise<Ans
 }
 
 export interface Looked extends Answered {
-  /** True without a leader: then this is the node's own data, which may be old. */
+  /** True if the cluster cannot answer: then this is the node's own data, which may be old. */
   readonly isStale: boolean;
 }
 
-/** Reads from the cluster, or from this node if there is no leader. */
+/** While the cluster takes no writes, a read that meets an expired key fails with one of these. */
+const UNREMOVED: readonly string[] = ["READ_TIMEOUT", "DISK_FULL"];
+
+/** Reads from the cluster, or from this node if the cluster cannot answer. */
 export async function look(path: string, options: CallOptions = {}): Promise<Looked | Refused> {
   const answer = await call(path, options);
   if (answer.kind === "answered") return { ...answer, isStale: false };
-  if (answer.status !== 503) return answer;
+  if (answer.status !== 503 && !UNREMOVED.includes(answer.code)) return answer;
   const own = await call(`${path}&consistency=stale`, options);
   return own.kind === "answered" ? { ...own, isStale: true } : answer;
 }

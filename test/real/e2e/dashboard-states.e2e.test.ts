@@ -146,6 +146,30 @@ test("while nobody leads keys are read as the node has them, and a write says it
   });
 });
 
+test("An expired key that the cluster cannot remove hides no other key and no queue", {
+  skip,
+}, async () => {
+  await withPage({ nodes: 1 }, async (page, cluster) => {
+    const kv = clientOf(cluster);
+    await kv.put("color", "blue");
+    await kv.queue("mails").add("to ann");
+    await kv.close();
+    for (const code of ["READ_TIMEOUT", "DISK_FULL"] as const) {
+      const error = { code, message: "Expired.", outcome: "not_applied", retryable: true };
+      const refusal = { status: code === "DISK_FULL" ? 507 : 504, json: { error } };
+      await page.route(/\/v1\/(?:keys|queues)(?!.*consistency=stale)/u, (route) =>
+        route.fulfill(refusal),
+      );
+      await page.goto("about:blank");
+      await page.goto(`http://${cluster.node(1).client}/#/keys/`);
+      await page.getByRole("option", { name: "color" }).waitFor();
+      await page.getByText("as this node has them").waitFor();
+      await page.getByRole("link", { name: "Queues" }).click();
+      await page.getByRole("link", { name: "mails" }).waitFor();
+    }
+  });
+});
+
 test("a key of 16 KiB leaves room for its value and its elements", { skip }, async () => {
   await withPage({ nodes: 1 }, async (page, cluster) => {
     const redis = new Redis(`redis://${cluster.node(1).redis}`);

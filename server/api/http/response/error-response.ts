@@ -110,6 +110,9 @@ function overloadMessage(cause: Overload): string {
   return `Too many requests are waiting: ${OVERLOAD_ADVICE[cause]}.`;
 }
 
+const EXPIRING =
+  "This read includes expired keys that are not removed yet: they are many, or the cluster takes " +
+  "no writes. Try again, or read with ?consistency=stale.";
 const UNREMOVED =
   "This read includes an expired key, which cannot be removed until the disk has room again. " +
   "Other keys can be read.";
@@ -172,7 +175,7 @@ function explain(reason: ReadRefusal): readonly [ErrorCode, string] {
     case "timeout":
       return ["READ_TIMEOUT", "No majority confirmed the read in time, or this node lags."];
     case "expiring":
-      return ["READ_TIMEOUT", "Many expired keys of this read are still being removed. Try again."];
+      return ["READ_TIMEOUT", EXPIRING];
     case "unremoved":
       return ["DISK_FULL", UNREMOVED];
     case "beyond":

@@ -36,7 +36,7 @@ const REFUSALS: Readonly<Record<Exclude<ReadRefusal, Overload>, string>> = {
   timeout: DOWN,
   beyond: DOWN,
   behind: DOWN,
-  expiring: "TRYAGAIN many expired keys of this command are still being removed; nothing was done",
+  expiring: "TRYAGAIN expired keys of this command are not removed yet; nothing was done",
   unremoved:
     "MISCONF the disk has no room to remove an expired key of this command; nothing was done",
 };
