@@ -133,3 +133,54 @@ describe("at its time limit", () => {
     assert.equal((await queue.counts()).dead, 1);
   });
 });
+
+describe("after a stall that outlasts the claim", () => {
+  async function stalledWorker() {
+    const stalling = kv.another();
+    await kv.queue("q").add(1);
+    const signals: AbortSignal[] = [];
+    let finish = (): void => {};
+    const worker = await stalling.queue("q").work(
+      (_job, signal) =>
+        new Promise<void>((resolve) => {
+          signals.push(signal);
+          finish = resolve;
+        }),
+      { onError: () => {} },
+    );
+    const end = async (): Promise<readonly boolean[]> => {
+      finish();
+      await worker.stop();
+      return signals.map(({ aborted }) => aborted);
+    };
+    return { stalling, end };
+  }
+
+  test("a handler goes on, and finishes its job, if nobody has taken that", async () => {
+    const { stalling, end } = await stalledWorker();
+    for (const _ of [1, 2]) await stalling.stall(60_000);
+    await kv.advance(60_000);
+    assert.deepEqual(await end(), [false]);
+    assert.equal((await kv.elements("q"))?.length, 0);
+  });
+
+  test("a handler gets its signal without any wait, if another worker has its job", async () => {
+    const { stalling, end } = await stalledWorker();
+    const taken = kv.queue("q").receive({ wait: "1m" });
+    await kv.queue("q").counts();
+    await stalling.stall(31_000);
+    assert.deepEqual(await end(), [true]);
+    assert.equal((await taken).length, 1);
+  });
+
+  test("a handler gets its signal within a second, if the claim cannot be renewed", async () => {
+    const { stalling, end } = await stalledWorker();
+    const admin = await kv.admin.createToken({ name: "admin", admin: true });
+    await kv.admin.changeSettings({ tokensRequired: true });
+    await stalling.stall(60_000);
+    await kv.advance(1_000);
+    token = admin.token;
+    assert.deepEqual(await end(), [true]);
+    assert.equal((await kv.queue("q").counts()).waiting, 1);
+  });
+});

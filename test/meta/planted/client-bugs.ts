@@ -121,8 +121,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     title: "a worker renews its claim only once",
     edits: [
       {
-        file: "clients/calls/queue-worker.ts",
-        find: "if (!isOver) cancelRenewal = later();",
+        file: "clients/calls/claim-renewals.ts",
+        find: "if (!this.#isOver) this.#renewLater();",
         replace: "",
       },
     ],
