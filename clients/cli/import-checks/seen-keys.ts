@@ -12,7 +12,7 @@ const LOAD_MAX = 0.75;
 export class SeenKeys {
   #slots = new Int32Array(1024 * SLOT_WORDS);
   #count = 0;
-  /** Whoever has named the keys cannot foresee the digests, and so cannot make two of them equal. */
+  /** Whoever names the keys cannot foresee their digests, and so cannot make two equal. */
   readonly #seeds = Int32Array.from({ length: PLACE }, () => randomInt(2 ** 32));
 
   /** Returns the earlier place of the key, if it has one. Places are numbered from 1. */
