@@ -36,8 +36,11 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   readonly featureLevel: number;
   /** `pauseMs`: a pause that is not applied yet, and will move the deadlines of leases. */
   nextDeadline(pauseMs?: number): ClusterTime | undefined;
-  /** Returns the commands that the state machine needs at this time. Called on a leader. */
-  wanted?(now: ClusterTime): readonly Uint8Array[];
+  /**
+   * Returns the commands that the state machine needs at this time, which is by default that of the
+   * last applied entry. Called on a leader.
+   */
+  wanted?(now?: ClusterTime): readonly Uint8Array[];
   /** `roomBytes`: how much of the result of a long entry is needed on this node. */
   apply(entries: readonly Entry[], answer: OnResult<Result>, roomBytes?: number): void;
   /**
