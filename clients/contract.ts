@@ -25,7 +25,7 @@ export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
 export type * from "./contract/findings.ts";
-export * from "./contract/insight-contract.ts";
+export type * from "./contract/insight-contract.ts";
 export * from "./contract/member-contract.ts";
 export type * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";

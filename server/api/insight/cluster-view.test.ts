@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterResponseSchema, type Report } from "../../../clients/contract.ts";
+import { clusterResponseSchema } from "../../../clients/contract/insight-contract.ts";
+import type { Report } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import { type Report, reportSchema } from "../../../clients/contract.ts";
+import { reportSchema } from "../../../clients/contract/insight-contract.ts";
+import type { Report } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../../platform/logger.ts";

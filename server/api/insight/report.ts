@@ -1,6 +1,7 @@
 /** Encodes what a member tells of itself, and checks it, since it comes from another process. */
 import { nodeActivitySchema } from "../../../clients/contract/client-contract.ts";
-import { type NodeClients, type Report, reportSchema } from "../../../clients/contract.ts";
+import { reportSchema } from "../../../clients/contract/insight-contract.ts";
+import type { NodeClients, Report } from "../../../clients/contract.ts";
 import { parseJson } from "../../platform/json.ts";
 import type { Reported } from "../../replica/peer/index.ts";
 

@@ -61,6 +61,7 @@ function serverRules(): readonly (readonly [string, FolderRule])[] {
     "clients/contract/client-contract.ts",
     "clients/contract/element-deadline.ts",
     "clients/contract/findings.ts",
+    "clients/contract/insight-contract.ts",
     "clients/contract/queue-contract.ts",
   ];
   return ROOMS.map(([name, packages]) => [name, { doors, packages, node: "all" }]);

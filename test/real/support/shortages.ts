@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { clusterResponseSchema } from "../../../clients/contract.ts";
+import { clusterResponseSchema } from "../../../clients/contract/insight-contract.ts";
 import { MIB } from "../../../server/platform/limits.ts";
 import { ask, PATIENCE_MS, startCluster, until } from "./cluster-process.ts";
 

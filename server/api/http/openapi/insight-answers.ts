@@ -13,8 +13,8 @@ import {
   memberViewSchema,
   nodeEventSchema,
   sampleSchema,
-  waitingUpgradeSchema,
-} from "../../../../clients/contract.ts";
+} from "../../../../clients/contract/insight-contract.ts";
+import { waitingUpgradeSchema } from "../../../../clients/contract.ts";
 import { described } from "./described.ts";
 
 const event = described(nodeEventSchema, undefined, {
