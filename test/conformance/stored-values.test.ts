@@ -62,6 +62,20 @@ test("A value that keeps its data but loses the class that its schema needs is r
   await assert.rejects(buffers.put("a", Buffer.alloc(1)), refusal(/keeps this type/u));
 });
 
+test("A transform beside a Date is told to store the input", async () => {
+  const began = z.coerce.date();
+  for (const [schema, value] of [
+    [z.object({ began, n: z.string().transform((n) => n.split(",")) }), { began: 0, n: "a,b" }],
+    [z.object({ began, n: z.number().transform((n) => n * 100) }), { began: 0, n: 1 }],
+  ] as const) {
+    const items = (storeParsed: boolean) =>
+      kv.collection<unknown>("rides", schema, { storeParsed });
+    await assert.rejects(items(true).put("a", value), refusal(/use storeParsed: false$/u));
+    await items(false).put("a", value);
+    assert.deepEqual((await items(false).get("a"))?.value, schema.parse(value));
+  }
+});
+
 test("A Set as the whole value is refused by put and update", async () => {
   const sets = kv.collection("sets");
   await assert.rejects(sets.put("a", new Set([1])), refusal(/option serializer/u));
