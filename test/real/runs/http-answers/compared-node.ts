@@ -14,8 +14,6 @@ const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
 const OWN_VERSION = /^raft-kv \S+,/u;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
 const ONLY_FIELDS = /^GET \/(?:v1\/(?:status|cluster|clients|events|leases|watch)|openapi\.json)$/u;
-/** The fields of such answers that the last release lacks. A release may add fields. */
-const NEW_FIELDS: readonly string[] = [];
 const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.(?:js|css))$/u;
 
 export function byAdmin(method: string, path: string, body = ""): Generated {
@@ -90,10 +88,7 @@ function headerLines({ rawHeaders }: IncomingMessage, method: string): string {
 
 function comparable(call: string, body: string): string {
   if (ONLY_HEAD.test(call)) return "";
-  if (ONLY_FIELDS.test(call)) {
-    const fields = Object.keys(JSON.parse(body));
-    return fields.filter((field) => !NEW_FIELDS.includes(`${call} ${field}`)).join();
-  }
+  if (ONLY_FIELDS.test(call)) return Object.keys(JSON.parse(body)).join();
   if (call === "GET /") return body.replace(OWN_VERSION, "raft-kv,");
   if (OWN_MESSAGE.test(body)) return body.replace(OWN_MESSAGE, "$1");
   const masked = body.replace(OWN_NUMBERS, "$1").replace(OWN_TEXTS, "$1").replace(OWN_IDS, "id");
