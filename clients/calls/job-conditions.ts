@@ -7,7 +7,7 @@
 import { transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { RefusedError, UnrecoverableError } from "../errors.ts";
-import type { JobCondition } from "./transaction.ts";
+import type { JobCondition, JobFailure } from "./transaction.ts";
 
 /**
  * - `skips`: the handler has said that the job is done if the condition fails.
@@ -36,11 +36,25 @@ function subjectOf({ json }: JobCondition): string {
   return String(key ?? prefix ?? start ?? "a range");
 }
 
+/**
+ * An absence or a version recurs when others delete the key and create it again, so a handler may
+ * have read it twice. Returns conditions that hold only if that has not happened since `revision`.
+ */
+function noRecurrence({ json }: JobCondition, revision: number): readonly string[] {
+  const { key, keyEncoding, target, op = "=", value } = JSON.parse(json);
+  const isAbsence = target !== "changed" && op === "=" && !value;
+  if (!isAbsence && target !== "version") return [];
+  const on = (rest: object) => JSON.stringify({ key, keyEncoding, ...rest });
+  const isOld = on({ target: "createRevision", op: "<=", value: revision });
+  return isAbsence ? [isOld, on({ target: "exists", value: true })] : [isOld];
+}
+
 /** The failed conditions of the runs of one delivery. */
 export class FailedConditions {
   readonly #send: Send;
   /** The JSON of the conditions that have failed in the previous run. */
   #previous: ReadonlySet<string> = new Set();
+  #previousRevision = 0;
   /** What the latest failed conditions concern. */
   subject = "";
 
@@ -48,20 +62,22 @@ export class FailedConditions {
     this.#send = send;
   }
 
-  /** Takes all conditions of a transaction that has failed. Rejects if the job is a dead letter. */
-  async judge(conditions: readonly JobCondition[]): Promise<"skip" | "run again"> {
+  /** Rejects if the job is a dead letter. */
+  async judge({ conditions, revision }: JobFailure): Promise<"skip" | "run again"> {
     const ofKind = (kind: Kind) => conditions.filter((one) => kindOf(one) === kind);
     const values = ofKind("value");
     const stale = ofKind("stale");
     // An answer does not say which condition has failed, so each is tried again without operations.
     // The job's transaction could as well have been committed at that moment.
     const fails = async (some: readonly JobCondition[]): Promise<boolean> =>
-      some.length > 0 && (some.length === conditions.length || !(await this.#hold(some)));
+      some.length > 0 &&
+      (some.length === conditions.length || !(await this.#hold(some.map(({ json }) => json))));
     const [isSkipped, hasWrongValue, ...hasChanged] = await Promise.all(
       [ofKind("skips"), values, ...stale.map((one) => [one])].map(fails),
     );
     const changed = stale.filter((_, at) => hasChanged[at]);
-    const repeated = changed.filter(({ json }) => this.#previous.has(json));
+    const repeated = await this.#repeatedOf(changed);
+    this.#previousRevision = revision;
     this.#previous = new Set(changed.map(({ json }) => json));
     this.subject = subjectsOf(changed.length > 0 ? changed : conditions);
     const isStuck = hasWrongValue === true || repeated.length > 0;
@@ -80,9 +96,18 @@ export class FailedConditions {
     return new RefusedError("CONDITION_FAILED", message, { outcome: "not_applied" });
   }
 
-  async #hold(conditions: readonly JobCondition[]): Promise<boolean> {
-    const compare = conditions.map(({ json }) => json).join();
-    const answer = await this.#send(`{"compare":[${compare}],"then":[],"else":[]}`);
+  /** Returns the conditions that have failed before, and that cannot come from a fresh read. */
+  async #repeatedOf(changed: readonly JobCondition[]): Promise<readonly JobCondition[]> {
+    const again = changed.filter(({ json }) => this.#previous.has(json));
+    const isStuck = await Promise.all(
+      again.map((one) => this.#hold(noRecurrence(one, this.#previousRevision))),
+    );
+    return again.filter((_, at) => isStuck[at]);
+  }
+
+  async #hold(conditions: readonly string[]): Promise<boolean> {
+    if (conditions.length === 0) return true;
+    const answer = await this.#send(`{"compare":[${conditions}],"then":[],"else":[]}`);
     return decode(transactionResponseSchema, answer).succeeded;
   }
 }
