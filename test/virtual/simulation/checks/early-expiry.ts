@@ -5,12 +5,13 @@
  * which leases run, and for which only the beginning of each outage counts.
  */
 import type { Entry } from "../../../../raft/index.ts";
-import { PRECISION_MS } from "../../../../server/replica/wall-clock/outage-count.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 import { require } from "./violation.ts";
 
 /** Stamps are rounded, and a step reads its clock before virtual time has caught up with it. */
 const SLACK_MS = 25;
+/** How far a jump of the time may overshoot. An import would rise with the server's constant. */
+const PRECISION_MS = 50;
 /**
  * The manual's "about a second". An outage is noticed within two election timeouts. A pause of the
  * leader before that time, and another one at its end, may each count as long.
