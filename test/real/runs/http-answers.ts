@@ -82,7 +82,9 @@ export const RUN = program({
       console.log(`other: ${shortened(expected)}\nthis:  ${shortened(actual)}`);
     }
     console.log(`${leftOut} requests were left out for announced changes`);
-    console.log(`${differences} of ${requests - leftOut} answers differ; ${JSON.stringify(statuses)}`);
+    console.log(
+      `${differences} of ${requests - leftOut} answers differ; ${JSON.stringify(statuses)}`,
+    );
     return differences === 0 ? 0 : 1;
   },
 });

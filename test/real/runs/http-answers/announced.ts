@@ -43,7 +43,8 @@ export const ANNOUNCED: readonly Announced[] = [
       const put = putOf(sent);
       if (put === undefined) return false;
       // The route for Redis types takes the key only in its path, where a plus is no space.
-      const param = partsOf(put, "key")[0]?.slice("key=".length).replaceAll("+", "%20") ?? put.param;
+      const param =
+        partsOf(put, "key")[0]?.slice("key=".length).replaceAll("+", "%20") ?? put.param;
       const path = `/v1/collections/:key${/:key(\/.*)/u.exec(put.path)?.[1] ?? ""}`;
       const read = { ...byAdmin("GET", path), param, query: partsOf(put, "db") };
       return (await other.ask(read)).startsWith("200");
