@@ -20,13 +20,14 @@ import {
 
 // A page would load the values of these parts at once, so only their types are exported here.
 export type * from "./contract/access-contract.ts";
+export type * from "./contract/change-contract.ts";
 export type * from "./contract/client-contract.ts";
 export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
 export type * from "./contract/findings.ts";
 export type * from "./contract/insight-contract.ts";
-export * from "./contract/member-contract.ts";
+export type * from "./contract/member-contract.ts";
 export type * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";
 export type { Schema } from "./contract/schema.ts";

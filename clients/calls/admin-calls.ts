@@ -1,4 +1,4 @@
-/** The requests behind the methods of `kv.admin`, and backups. Loaded on demand. */
+/** The requests behind `kv.admin`, `kv.members` and backups. Loaded on demand. */
 
 import {
   type BackupInfo,
@@ -21,6 +21,12 @@ import {
 } from "../contract/access-contract.ts";
 import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
 import { checkupSchema, type Finding } from "../contract/findings.ts";
+import {
+  type MembersChangedResponse,
+  type MembersResponse,
+  membersChangedSchema,
+  membersResponseSchema,
+} from "../contract/member-contract.ts";
 import { API_PREFIX } from "../contract.ts";
 import { integerOf, nameOf, requireObject } from "../encoding/any-value.ts";
 import { STATUS, TOKEN_TTL, UNGUARDED } from "../encoding/arguments.ts";
@@ -29,8 +35,9 @@ import { toJson } from "../encoding/json-value.ts";
 import { withQuery } from "../encoding/key.ts";
 import { inMs } from "../encoding/request-options.ts";
 import type { CallOptions, StatusOptions } from "../options.ts";
-import type { ClusterCaller } from "../transport/caller.ts";
+import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import type { TokenWanted } from "./admin.ts";
+import type { MemberOptions } from "./members.ts";
 import { type CollectionCountOptions, countCollections as countInRange } from "./strings-only.ts";
 
 export { downloadBackup, downloadJournal } from "./backup.ts";
@@ -220,4 +227,30 @@ export async function changeSettings(
     options,
   );
   return decode(clusterSettingsSchema, answer, "unknown");
+}
+
+export async function members(
+  caller: ClusterCaller,
+  options: CallOptions,
+): Promise<MembersResponse> {
+  UNGUARDED.check(options, "members.list");
+  const answer = await caller.read(
+    { name: "members.list", path: `${API_PREFIX}/members` },
+    options,
+  );
+  return decode(membersResponseSchema, answer?.body);
+}
+
+/** The path of `change` is relative to the API's prefix. */
+export async function changeMembers(
+  caller: ClusterCaller,
+  change: Pick<ApiCall, "method" | "path" | "body">,
+  given: MemberOptions,
+): Promise<MembersChangedResponse> {
+  requireObject("options", given);
+  const { dryRun, ...options } = given;
+  UNGUARDED.check(options, "a change of members");
+  const path = `${API_PREFIX}/${change.path}${dryRun ? "?dryRun=true" : ""}`;
+  const call = { ...change, name: "members.change", path };
+  return decode(membersChangedSchema, await caller.call(call, options), "unknown");
 }

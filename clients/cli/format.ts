@@ -1,7 +1,7 @@
 /** Formats records and status for the command line. */
 
 import type { WatchEvent, WatchedChange } from "../calls/watch-message.ts";
-import type { WaitingUpgrade } from "../contract/member-contract.ts";
+import type { WaitingUpgrade } from "../contract/status-contract.ts";
 import type { StatusResponse } from "../contract.ts";
 import { toBase64 } from "../encoding/bytes.ts";
 import { shown, shownJson } from "../encoding/escapes.ts";

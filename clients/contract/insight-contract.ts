@@ -3,7 +3,7 @@
  * contract (contract.ts). The dashboard shows both.
  */
 import { findingSchema } from "./findings.ts";
-import { lackSchema, obstacleSchema, waitingUpgradeSchema } from "./member-contract.ts";
+import { lackSchema, obstacleSchema } from "./member-contract.ts";
 import {
   amount,
   flag,
@@ -19,6 +19,7 @@ import {
   whole,
   wordLike,
 } from "./schema.ts";
+import { waitingUpgradeSchema } from "./status-contract.ts";
 
 export type Protocol = "http" | "redis" | "etcd";
 

@@ -1,5 +1,5 @@
 /** The contract of queues, for the parts of the client that are loaded on demand. */
-import { jobFailureSchema } from "./collection-contract.ts";
+import { valueTypeSchema } from "./collection-contract.ts";
 import {
   anything,
   flag,
@@ -16,6 +16,38 @@ import {
 
 /** A worker times its renewals by the server's default. */
 export const VISIBILITY_MS_DEFAULT = 30_000;
+
+const failureFields = {
+  /** The id that the job got when it was added. Each move to another queue gives it a new id. */
+  firstId: text,
+  /** How often the job had been delivered when it failed. */
+  deliveries: whole,
+  /** In milliseconds since 1970. */
+  time: whole,
+  /** Empty if no worker named an error. */
+  error: text,
+  /** The queue that last made the job a dead letter. */
+  queue: optional(text),
+} as const;
+/** The last failure of a job. */
+export interface JobFailure extends Infer<typeof failureFields> {}
+const jobFailureSchema = object(failureFields);
+
+export const jobsSchema = object({
+  jobs: listOf(
+    object({
+      id: text,
+      value: anything,
+      type: valueTypeSchema,
+      deliveries: whole,
+      group: optional(text),
+      receipt: optional(text),
+      /** Only if the claim names several queues. */
+      queue: optional(text),
+      failure: optional(jobFailureSchema),
+    }),
+  ),
+});
 
 /** `lost` has the receipts that are no longer valid, and is absent for a call with ids. */
 export const receiptsUsedSchema = object({ count: whole, lost: optional(listOf(text)) });

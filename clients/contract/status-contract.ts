@@ -2,7 +2,6 @@
  * The state of a node, a part of the public contract (contract.ts). The fields are not readonly,
  * because programs sort the lists.
  */
-import { waitingUpgradeSchema } from "./member-contract.ts";
 import {
   flag,
   type Infer,
@@ -17,6 +16,18 @@ import {
   wordLike,
   writable,
 } from "./schema.ts";
+
+const waitingUpgradeFields = {
+  /** The feature level of the cluster. */
+  level: whole,
+  /** The highest level that all members could support. */
+  next: whole,
+  /** Members that are down or run an older version. If there are none: `raft-kv upgrade finish`. */
+  waitsFor: listOf(whole),
+} as const;
+/** An unfinished upgrade, which can still be undone. */
+export interface WaitingUpgrade extends Infer<typeof waitingUpgradeFields> {}
+export const waitingUpgradeSchema: Schema<WaitingUpgrade> = object(waitingUpgradeFields);
 
 const damageFields = { file: text, offset: whole } as const;
 interface Damage extends Writable<Infer<typeof damageFields>> {}

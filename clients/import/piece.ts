@@ -1,8 +1,8 @@
 /** A key with a collection, as the readers of all formats give it to the import. */
 import type { Contents } from "../calls/elements.ts";
 import { wallTimeMs } from "../clock.ts";
+import { ELEMENT_FIELDS, pieceSchema } from "../contract/change-contract.ts";
 import { DEADLINE_FIELDS, faultOfDeadline, timeLeftOf } from "../contract/element-deadline.ts";
-import { ELEMENT_FIELDS, pieceSchema } from "../contract.ts";
 import { fromJsonBytes } from "../encoding/json-bytes.ts";
 import type { Key } from "../encoding/key.ts";
 import { InvalidArgumentError } from "../errors.ts";

@@ -12,7 +12,7 @@ import { ROOT } from "./planted/source-tree.ts";
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const PAGE = read("docs/client-reference.md").replaceAll(/^```.*?^```/gmsu, "");
 const CODE = PAGE.match(/`[^`]+`/gu)?.join("") ?? "";
-const OF_QUEUES = /^(?:QUEUE|ENQUEUE|DUE|SCHEDULE|ADD|RELEASE|CLAIM|RECEIVE|RENEW|WORK)/u;
+const OF_QUEUES = /^(?:QUEUE|ENQUEUE|ADD|RENEW)/u;
 
 test("The page names each method, and none that does not exist", () => {
   const methods = methodsOf(new client.KvClient({ endpoints: "127.0.0.1:8001" }));

@@ -1,7 +1,8 @@
 /** Sends every kind of write (every-write.ts), and checks that each retry gets the first answer. */
 import assert from "node:assert/strict";
 import * as z from "zod";
-import { jobsSchema, sessionResponseSchema } from "../../clients/contract.ts";
+import { jobsSchema } from "../../clients/contract/queue-contract.ts";
+import { sessionResponseSchema } from "../../clients/contract.ts";
 import { PATIENCE_MS, until } from "../real/support/cluster-process.ts";
 import {
   WRITES_AFTER_0_5_0,

@@ -58,10 +58,12 @@ function serverRules(): readonly (readonly [string, FolderRule])[] {
     "storage/index.ts",
     "clients/contract.ts",
     "clients/contract/access-contract.ts",
+    "clients/contract/change-contract.ts",
     "clients/contract/client-contract.ts",
     "clients/contract/element-deadline.ts",
     "clients/contract/findings.ts",
     "clients/contract/insight-contract.ts",
+    "clients/contract/member-contract.ts",
     "clients/contract/queue-contract.ts",
   ];
   return ROOMS.map(([name, packages]) => [name, { doors, packages, node: "all" }]);

@@ -1,8 +1,9 @@
 /** The schemas of collections and queues for the API document; see answers.ts. */
+
+import { collectionChangeSchema } from "../../../../clients/contract/change-contract.ts";
 import { receiptsUsedSchema } from "../../../../clients/contract/queue-contract.ts";
 import {
   collectionChangedSchema,
-  collectionChangeSchema,
   collectionPageSchema,
   consumerSchema,
   descriptionPageSchema,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import { jobsSchema } from "../../../../clients/contract/queue-contract.ts";
 import {
   conditionFailedBodySchema,
-  jobsSchema,
   LIMITS,
   listKeysResponseSchema,
   listResponseSchema,
