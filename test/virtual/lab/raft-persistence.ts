@@ -124,6 +124,8 @@ async function unreliableAgree(lab: Lab): Promise<void> {
  * Clients submit commands to all leaders while servers crash, restart and lose their connections.
  */
 async function churn(lab: Lab): Promise<void> {
+  // A new cluster waits for all its founders, so an early crash would keep it from ever beginning.
+  await lab.agree("first", 1);
   let isOver = false;
   const clients = range(3).map((name) => churnClient(lab, name, () => isOver));
   for (const _ of range(20)) {
