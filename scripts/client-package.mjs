@@ -36,6 +36,8 @@ await build({
   outdir: join(home, "dist"),
   bundle: true,
   splitting: true,
+  // Names and lines stay, so that stack traces remain readable.
+  minifySyntax: true,
   format: "esm",
   platform: "neutral",
   external: ["node:*"],
