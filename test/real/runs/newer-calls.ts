@@ -20,9 +20,6 @@ export async function tryNewerCalls(cluster: Cluster, name: string): Promise<rea
       delayed: (await queue.list("delayed")).map(({ deliveries }) => deliveries),
       dead: (await queue.list("dead")).map(({ failure }) => failure?.error.split(",")[0]),
     };
-    // The run compares the nodes' records, and each node would show another remaining time for the
-    // two keys of the window.
-    await kv.deleteRange(`${name}/rate`);
     const expected = {
       allowed: [true, false],
       values: ["1", undefined],

@@ -150,7 +150,7 @@ export async function readOwnRecord(
 
 export interface OwnState {
   readonly revision: number;
-  /** The items of all pages exactly as the node sent them. */
+  /** The items of all pages as the node sent them. Of an expiry, only its presence remains. */
   readonly text: string;
   readonly records: ReadonlyMap<string, OwnRecord>;
 }
@@ -158,6 +158,11 @@ export interface OwnState {
 export interface OwnRecord {
   readonly value: unknown;
   readonly version: number;
+}
+
+/** A node computes these two fields from its clocks, at the time of each answer. */
+function withoutTimeLeft(name: string, value: unknown): unknown {
+  return name === "ttlMs" || name === "expiresAt" ? true : value;
 }
 
 /** Returns all data in a node's own state, once that has reached `minRevision`. */
@@ -173,7 +178,7 @@ export async function readAll(
     const body = await readOwnState(cluster, id, `/v1/kv?${query}`, minRevision);
     const { items, revision, cursor } = listResponseSchema.parse(JSON.parse(body));
     for (const { key, value, version } of items) records.set(key, { value, version });
-    pages.push(JSON.stringify(items));
+    pages.push(JSON.stringify(items, withoutTimeLeft));
     if (cursor === undefined) return { revision, text: pages.join("\n"), records };
     query = `limit=10000&cursor=${encodeURIComponent(cursor)}`;
   }
