@@ -14,15 +14,12 @@ import {
   ROOT,
   startCluster,
 } from "../real/support/cluster-process.ts";
-import { LIBRARIES, skipWithout } from "../real/support/redis/libraries.ts";
 import { snippetsOf, withoutTypes } from "../real/support/snippets.ts";
 import { GIVEN_TYPES, GIVEN_VALUES, RUNS } from "./interface/manual-runs.ts";
 import { Values } from "./pattern.ts";
 import { compilerErrors, homeOfPrograms, MANUAL } from "./programs.ts";
 import { withRedis } from "./protocols.ts";
 
-const TRACING = "@opentelemetry";
-const withoutTracing = skipWithout(`${TRACING}/api`);
 const programs = snippetsOf(MANUAL);
 
 const cluster = await startCluster({ nodes: 1 });
@@ -34,11 +31,8 @@ after(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-for (const name of ["@types", "croner", "hono", "superjson", "zod"]) {
+for (const name of ["@opentelemetry", "@types", "croner", "hono", "superjson", "zod"]) {
   symlinkSync(join(ROOT, "node_modules", name), join(home, "node_modules", name));
-}
-if (withoutTracing === false) {
-  symlinkSync(join(LIBRARIES, "node_modules", TRACING), join(home, "node_modules", TRACING));
 }
 
 const moved = (text: string): string =>
@@ -48,7 +42,7 @@ writeFileSync(join(home, "given.mjs"), moved(GIVEN_VALUES));
 test("The TypeScript programs of the manual compile with --strict", async () => {
   writeFileSync(join(home, "given.d.ts"), GIVEN_TYPES);
   for (const [at, { language, text }] of programs.entries()) {
-    if (language !== "ts" || (text.includes(TRACING) && withoutTracing !== false)) continue;
+    if (language !== "ts") continue;
     writeFileSync(join(home, `program-${at + 1}.mts`), text);
   }
   const compilerOptions = { strict: true, module: "nodenext", target: "es2022", types: ["node"] };
@@ -67,8 +61,7 @@ test("Each run belongs to exactly one program of the manual", () => {
 
 for (const [at, { text, answer }] of programs.entries()) {
   const [, run = {}] = Object.entries(RUNS).find(([words]) => text.includes(words)) ?? [];
-  const skip = text.includes(TRACING) && withoutTracing;
-  test(`Program ${at + 1} of the manual runs, and ends`, { skip }, async () => {
+  test(`Program ${at + 1} of the manual runs, and ends`, async () => {
     assert.equal(await withRedis(cluster.node(1).redis, (ask) => ask("FLUSHALL")), "+OK");
     const whole = [run.before ?? "", moved(text), run.after ?? "", "await kv.close();"];
     writeFileSync(join(home, "program.mjs"), withoutTypes(whole.join("\n")));

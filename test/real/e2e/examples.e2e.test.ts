@@ -71,21 +71,22 @@ test("The types of raft-kv/node resolve in a project without Hono", () => {
 // The libraries have Hono 5, and this checkout has Hono 4.
 const skip = skipWithout("hono");
 
-test("Every TypeScript example of the manual compiles with --strict", (t) => {
+test("Every TypeScript example of the manual compiles with --strict", () => {
   const withHono = skip === false ? LIBRARIES : ROOT;
   symlinkSync(join(withHono, "node_modules/hono"), join(home, "node_modules/hono"));
-  const folder = folderWith("manual", { croner: ROOT, superjson: ROOT, zod: ROOT });
+  const folder = folderWith("manual", {
+    "@opentelemetry": ROOT,
+    croner: ROOT,
+    superjson: ROOT,
+    zod: ROOT,
+  });
   writeFileSync(join(folder, "given.d.ts"), GIVEN);
-  const tracing = "node_modules/@opentelemetry";
-  const canTrace = skipWithout("@opentelemetry/api") === false;
-  if (canTrace) symlinkSync(join(LIBRARIES, tracing), join(folder, tracing));
-  else t.diagnostic("the example for OpenTelemetry is left out, since its library is missing");
   const pages = readdirSync(join(ROOT, "docs")).filter((name) => name.endsWith(".md"));
   let count = 0;
   for (const page of ["README.md", ...pages.map((name) => `docs/${name}`)]) {
-    const examples = snippetsOf(page)
-      .filter(({ language }) => /^(?:ts|typescript)$/u.test(language))
-      .filter(({ text }) => canTrace || !text.includes("@opentelemetry/"));
+    const examples = snippetsOf(page).filter(({ language }) =>
+      /^(?:ts|typescript)$/u.test(language),
+    );
     for (const [at, { text }] of examples.entries()) {
       writeFileSync(join(folder, `${page.replace("/", "-")}-${at + 1}.ts`), `${text}export {};\n`);
     }
