@@ -214,4 +214,11 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["drop", "frozen-clock", "counted-outages"],
     durationMs: 8_000,
   },
+  {
+    found:
+      "the simulated operator left a moved member at its old address, since it was to be removed",
+    seed: 807_640_205,
+    faults: ["drift", "resize", "moved-member", "interrupted-work"],
+    durationMs: 8_000,
+  },
 ];

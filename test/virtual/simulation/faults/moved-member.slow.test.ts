@@ -6,8 +6,11 @@ import { Scene } from "../scene.ts";
 import { writeSteadily } from "../workload/steady-writer.ts";
 import { movedMember } from "./moved-member.ts";
 
-for (const seed of [1, 2, 3]) {
-  test(`a member gets to its new address, although the leader ended meanwhile (seed ${seed})`, () => {
+const CASES = [1, 2, 3].flatMap((seed) => [false, true].map((isToGo) => ({ seed, isToGo })));
+
+for (const { seed, isToGo } of CASES) {
+  const member = isToGo ? "a member that waits for its removal" : "a member";
+  test(`${member} gets to its new address, although the leader ended meanwhile (seed ${seed})`, () => {
     const scene = new Scene(seed);
     const { cluster, leader } = scene;
     const [follower, absent] = cluster.nodes.filter((node) => node !== leader);
@@ -17,6 +20,7 @@ for (const seed of [1, 2, 3]) {
     const known = () => follower.process?.replica.members.find(({ id }) => id === leader.id);
     const before = leader.peerAddress;
     scene.until("the follower has the change", () => known()?.peerAddress !== before);
+    if (isToGo) cluster.condemned.add(leader.id);
     leader.crash("everything");
     leader.start();
     scene.until("it is at its new address", () => leader.peerAddress === known()?.peerAddress);

@@ -34,7 +34,7 @@ type Place = Pick<SimulatedNode, "id" | "peerAddress">;
 function move(cluster: Cluster, random: SeededRandom, place: Place, done: () => void): void {
   const { scheduler, membership, condemned } = cluster;
   const { id } = place;
-  if (!membership.isMember(id) || condemned.has(id)) {
+  if (!membership.isMember(id)) {
     done();
     return;
   }
@@ -48,6 +48,12 @@ function move(cluster: Cluster, random: SeededRandom, place: Place, done: () => 
       done();
       return;
     }
+  }
+  // The operator asks for no move of a member that is to be removed. An earlier request may still
+  // take effect, and the removal may need that member's vote.
+  if (condemned.has(id)) {
+    scheduler.after(ASK_MS_MAX, () => move(cluster, random, place, done));
+    return;
   }
   let isOver = false;
   const settle = (outcome: MembershipOutcome["kind"]): void => {
