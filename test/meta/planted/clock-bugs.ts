@@ -23,7 +23,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/wall-clock/outage-count.ts",
-        find: " && highestMs - storedMs <= PRECISION_MS",
+        find: " && highestMs - storedMs <= NOISE_MS",
         replace: "",
       },
     ],

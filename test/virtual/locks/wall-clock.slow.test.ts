@@ -27,6 +27,8 @@ const HOUR_MS = 3_600_000;
 const SLACK_MS = 1_500;
 /** An idle leader ticks a few times within this. */
 const TICKS_MS = 200;
+/** The 50 ms of the design, and the rounding of two times. */
+const EARLY_MS_MAX = 52;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 function counting(nodes = 3): Holders {
@@ -420,3 +422,30 @@ test("An outage counts for access tokens only once a disk has room", () => {
   firstSeen(holders);
   assert.ok(replica.clusterTime > deadline);
 });
+
+for (const skewMs of [20, 35, 45]) {
+  test(`A jump makes up little of what a leader has lost in small steps, with a skew of ${skewMs} ms`, () => {
+    const holders = new Holders(1, 3);
+    const { cluster } = holders;
+    const leader = nextLeader(cluster);
+    const [behind, wrong] = cluster.nodes.filter((node) => node !== leader);
+    assert.ok(behind !== undefined && wrong !== undefined);
+    const timeOf = () => leader.process?.replica.clusterTime ?? assert.fail();
+    const lagMs = () => cluster.scheduler.nowMs - timeOf();
+    for (let steps = 1; steps <= 24; steps += 1) {
+      behind.wallClockErrorMs = -skewMs;
+      wrong.wallClockErrorMs = HOUR_MS;
+      for (let step = 0; step < steps; step += 1) {
+        leader.setClockRate(1e-9);
+        cluster.scheduler.runFor(5);
+        leader.setClockRate(1);
+        write(cluster, put("free 1"));
+      }
+      const lagAtWriteMs = lagMs();
+      setErrors(holders);
+      cluster.scheduler.runFor(2_000);
+      const madeUpMs = lagAtWriteMs - lagMs();
+      assert.ok(madeUpMs <= EARLY_MS_MAX, `${madeUpMs} ms after ${steps} steps`);
+    }
+  });
+}

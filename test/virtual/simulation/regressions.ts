@@ -221,4 +221,10 @@ export const REGRESSIONS: readonly Regression[] = [
     faults: ["drift", "resize", "moved-member", "interrupted-work"],
     durationMs: 8_000,
   },
+  {
+    found: "a low offset and an unnoticed loss of time added up, and a jump shortened a key",
+    seed: 807_640_258,
+    faults: ["frozen-clock", "counted-outages"],
+    durationMs: 4_000,
+  },
 ];
