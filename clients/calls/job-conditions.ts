@@ -7,7 +7,7 @@
 import { transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { RefusedError, UnrecoverableError } from "../errors.ts";
-import type { JobCondition, JobFailure } from "./transaction.ts";
+import type { FailedCommit, JobCondition } from "./transaction.ts";
 
 /**
  * - `skips`: the handler has said that the job is done if the condition fails.
@@ -63,7 +63,7 @@ export class FailedConditions {
   }
 
   /** Rejects if the job is a dead letter. */
-  async judge({ conditions, revision }: JobFailure): Promise<"skip" | "run again"> {
+  async judge({ conditions, revision }: FailedCommit): Promise<"skip" | "run again"> {
     const ofKind = (kind: Kind) => conditions.filter((one) => kindOf(one) === kind);
     const values = ofKind("value");
     const stale = ofKind("stale");
