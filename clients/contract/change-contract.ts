@@ -5,6 +5,7 @@ import {
   elementSchema,
   streamFields,
 } from "./collection-contract.ts";
+import { limitFields } from "./queue-contract.ts";
 import {
   flag,
   type Infer,
@@ -26,17 +27,9 @@ export const ELEMENT_FIELDS = {
   stream: ["id", "fields"],
 } as const;
 
-const jobLimitFields = {
-  concurrency: optional(whole),
-  rate: optional(whole),
-  perMs: optional(whole),
-  ordered: optional(flag),
-} as const;
-
 const queueSettingFields = {
   group: optional(text),
-  ...jobLimitFields,
-  eachGroup: optional(object(jobLimitFields)),
+  ...limitFields,
   paused: optional(yes),
   resumesInMs: optional(whole),
 } as const;

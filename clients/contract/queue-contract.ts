@@ -80,7 +80,10 @@ const groupLimitFields = {
   perMs: optional(whole),
   ordered: optional(flag),
 } as const;
-const limitFields = { ...groupLimitFields, eachGroup: optional(object(groupLimitFields)) } as const;
+export const limitFields = {
+  ...groupLimitFields,
+  eachGroup: optional(object(groupLimitFields)),
+} as const;
 /** The limits of a queue or a group, in a form that `setLimits` takes. */
 export interface StoredLimits extends Infer<typeof limitFields> {}
 export const storedLimitsSchema = object(limitFields);
