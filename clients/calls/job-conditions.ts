@@ -21,8 +21,7 @@ const SUBJECT_CHARACTERS_MAX = 200;
 
 type Send = (json: string) => Promise<unknown>;
 
-function kindOf({ json, isOfItem }: JobCondition): Kind {
-  const { target } = JSON.parse(json);
+function kindOf({ target, isOfItem }: JobCondition): Kind {
   if (target === "value") return "value";
   return target === "exists" && !isOfItem ? "skips" : "stale";
 }
@@ -31,17 +30,16 @@ export function skipsJob(condition: JobCondition): boolean {
   return kindOf(condition) === "skips";
 }
 
-function subjectOf({ json }: JobCondition): string {
-  const { key, prefix, start } = JSON.parse(json);
-  return String(key ?? prefix ?? start ?? "a range");
+function subjectOf({ key, prefix, start }: JobCondition): string {
+  return key ?? prefix ?? start ?? "a range";
 }
 
 /**
  * An absence or a version recurs when others delete the key and create it again, so a handler may
  * have read it twice. Returns conditions that hold only if that has not happened since `revision`.
  */
-function noRecurrence({ json }: JobCondition, revision: number): readonly string[] {
-  const { key, keyEncoding, target, op = "=", value } = JSON.parse(json);
+function noRecurrence(condition: JobCondition, revision: number): readonly string[] {
+  const { key, keyEncoding, target, op = "=", value } = condition;
   const isAbsence = target !== "changed" && op === "=" && !value;
   if (!isAbsence && target !== "version") return [];
   const on = (rest: object) => JSON.stringify({ key, keyEncoding, ...rest });
