@@ -37,7 +37,6 @@ import { inMs } from "../encoding/request-options.ts";
 import type { CallOptions, StatusOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import type { TokenWanted } from "./admin.ts";
-import type { MemberOptions } from "./members.ts";
 import { type CollectionCountOptions, countCollections as countInRange } from "./strings-only.ts";
 
 export { downloadBackup, downloadJournal } from "./backup.ts";
@@ -233,7 +232,6 @@ export async function members(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<MembersResponse> {
-  UNGUARDED.check(options, "members.list");
   const answer = await caller.read(
     { name: "members.list", path: `${API_PREFIX}/members` },
     options,
@@ -245,12 +243,8 @@ export async function members(
 export async function changeMembers(
   caller: ClusterCaller,
   change: Pick<ApiCall, "method" | "path" | "body">,
-  given: MemberOptions,
+  options: CallOptions,
 ): Promise<MembersChangedResponse> {
-  requireObject("options", given);
-  const { dryRun, ...options } = given;
-  UNGUARDED.check(options, "a change of members");
-  const path = `${API_PREFIX}/${change.path}${dryRun ? "?dryRun=true" : ""}`;
-  const call = { ...change, name: "members.change", path };
+  const call = { ...change, name: "members.change", path: `${API_PREFIX}/${change.path}` };
   return decode(membersChangedSchema, await caller.call(call, options), "unknown");
 }
