@@ -2,21 +2,16 @@
 
 import {
   type BackupInfo,
-  type BackupTold,
   backupListSchema,
   type ClusterSettings,
   clusterSettingsSchema,
   type NewToken,
   newTokenSchema,
   type QuotaInfo,
-  type QuotaLimits,
   quotaListSchema,
   type RoleInfo,
   roleListSchema,
-  type SettingsChange,
   type TokenInfo,
-  type TokenLimits,
-  type TokenRole,
   tokenListSchema,
 } from "../contract/access-contract.ts";
 import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
@@ -28,16 +23,11 @@ import {
   membersResponseSchema,
 } from "../contract/member-contract.ts";
 import { API_PREFIX } from "../contract.ts";
-import { integerOf, nameOf, requireObject } from "../encoding/any-value.ts";
-import { STATUS, TOKEN_TTL, UNGUARDED } from "../encoding/arguments.ts";
+import { integerOf, nameOf } from "../encoding/any-value.ts";
 import { decode } from "../encoding/decode.ts";
-import { toJson } from "../encoding/json-value.ts";
 import { withQuery } from "../encoding/key.ts";
-import { inMs } from "../encoding/request-options.ts";
 import type { CallOptions, StatusOptions } from "../options.ts";
 import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
-import type { TokenWanted } from "./admin.ts";
-import { type CollectionCountOptions, countCollections as countInRange } from "./strings-only.ts";
 
 export { downloadBackup, downloadJournal } from "./backup.ts";
 
@@ -53,14 +43,9 @@ function tokenPath(id: number): string {
 
 export async function createToken(
   caller: ClusterCaller,
-  wanted: TokenWanted,
+  body: string,
   options: CallOptions,
 ): Promise<NewToken> {
-  requireObject("the grant of a token", wanted);
-  const { ttlMs, ttl, ...grant } = wanted;
-  UNGUARDED.check(options, "admin.createToken");
-  TOKEN_TTL.check({ ttlMs, ttl }, "admin.createToken");
-  const body = toJson({ ...grant, ttlMs: inMs(ttlMs, ttl) });
   const call = {
     name: "admin.createToken",
     method: "POST",
@@ -76,7 +61,6 @@ export async function tokens(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<readonly TokenInfo[]> {
-  UNGUARDED.check(options, "admin.tokens");
   const answer = await caller.read({ name: "admin.tokens", path: TOKENS }, options);
   return decode(tokenListSchema, answer?.body).tokens;
 }
@@ -84,11 +68,9 @@ export async function tokens(
 export async function limitToken(
   caller: ClusterCaller,
   id: number,
-  limits: TokenLimits,
+  body: string,
   options: CallOptions,
 ): Promise<void> {
-  UNGUARDED.check(options, "admin.limitToken");
-  const body = toJson({ limits });
   await caller.call(
     { name: "admin.limitToken", method: "PATCH", path: tokenPath(id), body },
     options,
@@ -100,7 +82,6 @@ export async function revokeToken(
   id: number,
   options: CallOptions,
 ): Promise<void> {
-  UNGUARDED.check(options, "admin.revokeToken");
   await caller.call({ name: "admin.revokeToken", method: "DELETE", path: tokenPath(id) }, options);
 }
 
@@ -108,7 +89,6 @@ export async function roles(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<readonly RoleInfo[]> {
-  UNGUARDED.check(options, "admin.roles");
   const answer = await caller.read({ name: "admin.roles", path: ROLES }, options);
   return decode(roleListSchema, answer?.body).roles;
 }
@@ -116,54 +96,40 @@ export async function roles(
 export async function setRole(
   caller: ClusterCaller,
   name: string,
-  roles: readonly TokenRole[] | undefined,
+  body: string | undefined,
   options: CallOptions,
 ): Promise<void> {
-  UNGUARDED.check(options, "admin.setRole");
   const path = withQuery(ROLES, [["name", name]]);
-  const method = roles === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.setRole", method, path, body: toJson({ roles }) }, options);
+  const method = body === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.setRole", method, path, body: body ?? "{}" }, options);
 }
 
 export async function quotas(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<readonly QuotaInfo[]> {
-  UNGUARDED.check(options, "admin.quotas");
   const answer = await caller.read({ name: "admin.quotas", path: QUOTAS }, options);
   return decode(quotaListSchema, answer?.body).quotas;
 }
 
 export async function setQuota(
   caller: ClusterCaller,
-  prefix: string,
-  limits: QuotaLimits | undefined,
-  given: CallOptions & { readonly db?: number | undefined },
+  { prefix, db }: { readonly prefix: string; readonly db: number | undefined },
+  body: string | undefined,
+  options: CallOptions,
 ): Promise<void> {
-  requireObject("options", given);
-  const { db, ...options } = given;
-  UNGUARDED.check(options, "admin.setQuota");
   const path = withQuery(QUOTAS, [
     ["db", db?.toString()],
     ["prefix", nameOf("the prefix of a quota", prefix)],
   ]);
-  const method = limits === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.setQuota", method, path, body: toJson(limits ?? {}) }, options);
-}
-
-export async function countCollections(
-  caller: ClusterCaller,
-  range: CollectionCountOptions,
-): Promise<number> {
-  requireObject("a range", range);
-  return countInRange(caller, range);
+  const method = body === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.setQuota", method, path, body: body ?? "{}" }, options);
 }
 
 export async function backups(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<readonly BackupInfo[]> {
-  UNGUARDED.check(options, "admin.backups");
   const answer = await caller.read({ name: "admin.backups", path: BACKUPS }, options);
   return decode(backupListSchema, answer?.body).backups;
 }
@@ -171,20 +137,18 @@ export async function backups(
 export async function noteBackup(
   caller: ClusterCaller,
   place: string,
-  told: BackupTold | undefined,
+  body: string | undefined,
   options: CallOptions,
 ): Promise<void> {
-  UNGUARDED.check(options, "admin.noteBackup");
   const path = withQuery(BACKUPS, [["place", place]]);
-  const method = told === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.noteBackup", method, path, body: toJson(told ?? {}) }, options);
+  const method = body === undefined ? "DELETE" : "PUT";
+  await caller.call({ name: "admin.noteBackup", method, path, body: body ?? "{}" }, options);
 }
 
 export async function clients(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<readonly NodeClients[]> {
-  UNGUARDED.check(options, "admin.clients");
   const answer = await caller.readNode(
     { name: "admin.clients", path: `${API_PREFIX}/clients` },
     options,
@@ -197,10 +161,7 @@ export async function checkup(
   options: StatusOptions,
 ): Promise<{ readonly findings: readonly Finding[]; readonly advice: readonly Finding[] }> {
   const path = `${API_PREFIX}/cluster`;
-  const answer = await caller.readNode(
-    { name: "admin.checkup", path },
-    STATUS.check(options, "admin.checkup"),
-  );
+  const answer = await caller.readNode({ name: "admin.checkup", path }, options);
   const { findings, advice = [] } = decode(checkupSchema, answer?.body);
   return { findings, advice };
 }
@@ -209,18 +170,15 @@ export async function settings(
   caller: ClusterCaller,
   options: CallOptions,
 ): Promise<ClusterSettings> {
-  UNGUARDED.check(options, "admin.settings");
   const answer = await caller.read({ name: "admin.settings", path: SETTINGS }, options);
   return decode(clusterSettingsSchema, answer?.body);
 }
 
 export async function changeSettings(
   caller: ClusterCaller,
-  changes: SettingsChange,
+  body: string,
   options: CallOptions,
 ): Promise<ClusterSettings> {
-  UNGUARDED.check(options, "admin.changeSettings");
-  const body = toJson(changes);
   const answer = await caller.call(
     { name: "admin.changeSettings", method: "PATCH", path: SETTINGS, body },
     options,
