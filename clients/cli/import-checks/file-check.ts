@@ -60,7 +60,7 @@ export class FileCheck {
   }
 
   #isNewKey({ key, order, place, db = this.#target.db }: Line): boolean {
-    const earlier = this.#keys.add(`${db} ${order}`, place.number);
+    const earlier = this.#keys.add(db, order, place.number);
     if (earlier === undefined || this.#target.existing !== "refuse") return earlier === undefined;
     throw new KeyExistsError(
       `${nameOfPlace(place)}: its key exists already, in ${place.unit} ${earlier}: ${shown(key)}`,

@@ -3,11 +3,14 @@
  * keys and would exhaust the heap, so this hash table keeps 96 bits of a digest for each key.
  */
 import { randomInt } from "node:crypto";
+import { LIMITS } from "../../contract.ts";
+import type { ByteString } from "../../encoding/bytes.ts";
 
 /** A slot has three words of the digest, then the key's place, which is 0 in a free slot. */
 const SLOT_WORDS = 4;
 const PLACE = 3;
 const LOAD_MAX = 0.75;
+const WORD_BYTES = 4;
 
 export class SeenKeys {
   #slots = new Int32Array(1024 * SLOT_WORDS);
@@ -16,16 +19,17 @@ export class SeenKeys {
   readonly #seeds = Int32Array.from({ length: PLACE }, () => randomInt(2 ** 32));
 
   /** Returns the earlier place of the key, if it has one. Places are numbered from 1. */
-  add(key: string, place: number): number | undefined {
+  add(database: number, key: ByteString, place: number): number | undefined {
     // A call of node:crypto for each key would take a tenth of the import's time.
-    let first = this.#seeds[0] ?? 0;
-    let second = this.#seeds[1] ?? 0;
-    let third = this.#seeds[2] ?? 0;
-    for (let at = 0; at < key.length; at += 1) {
-      const code = key.charCodeAt(at);
-      first = mixed(first ^ code);
-      second = mixed(second ^ code);
-      third = mixed(third ^ code);
+    const head = key.length * LIMITS.databases + database;
+    let first = mixed((this.#seeds[0] ?? 0) ^ head);
+    let second = mixed((this.#seeds[1] ?? 0) ^ head);
+    let third = mixed((this.#seeds[2] ?? 0) ^ head);
+    for (let at = 0; at < key.length; at += WORD_BYTES) {
+      const word = wordAt(key, at);
+      first = mixed(first ^ word);
+      second = mixed(second ^ word);
+      third = mixed(third ^ word);
     }
     const earlier = this.#put(first, second, third, place);
     if (earlier !== 0) return earlier;
@@ -61,6 +65,14 @@ export class SeenKeys {
       if (place !== 0) this.#put(old[at] ?? 0, old[at + 1] ?? 0, old[at + 2] ?? 0, place);
     }
   }
+}
+
+/** The last word of a key may have fewer bytes. */
+function wordAt(key: ByteString, from: number): number {
+  const to = Math.min(from + WORD_BYTES, key.length);
+  let word = 0;
+  for (let at = from; at < to; at += 1) word = (word << 8) | key.charCodeAt(at);
+  return word;
 }
 
 /** MurmurHash3's finalizer: each bit of the word changes about half the bits of the result. */
