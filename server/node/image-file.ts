@@ -62,7 +62,8 @@ export function identifyBuild(): string | undefined {
 function digestOf(url: URL): string {
   const file = openSync(url, "r");
   try {
-    const hash = createHash("sha256");
+    // An image has numbers in the byte order of its processor.
+    const hash = createHash("sha256").update(process.arch);
     const piece = Buffer.allocUnsafeSlow(64 * 1024);
     for (let count = readSync(file, piece); count > 0; count = readSync(file, piece)) {
       hash.update(piece.subarray(0, count));

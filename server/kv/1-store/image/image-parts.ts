@@ -48,6 +48,12 @@ export class ImageReader {
     return part;
   }
 
+  /** For the bytes of an `Int32Array`. */
+  words(): Int32Array {
+    const { buffer, byteOffset, length } = this.bytes();
+    return new Int32Array(buffer, byteOffset, length / Int32Array.BYTES_PER_ELEMENT);
+  }
+
   numbers(): number[] {
     const bytes = this.bytes();
     const numbers: number[] = [];

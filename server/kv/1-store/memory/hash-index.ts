@@ -8,7 +8,6 @@
 
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, isEqual } from "../bytes/byte-range.ts";
-import { viewOf } from "../bytes/bytes.ts";
 import { adoptHashSecret, type HashSecret, hashSecret, keyedHash } from "../hashes/keyed-hash.ts";
 import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 import type { KeyOfSlot } from "./slots.ts";
@@ -16,7 +15,6 @@ import type { KeyOfSlot } from "./slots.ts";
 const TABLE_BITS = 6;
 
 const PLACES_MIN = 16;
-const PAIR_BYTES = 8;
 /** A table is doubled if more than three quarters of its places would be used. */
 const TAKEN_QUARTERS_MAX = 3;
 /**
@@ -175,8 +173,8 @@ export class SlotTable {
     const [taken = 0] = image.numbers();
     if (taken === 0) return;
     this.#taken = taken;
-    this.#pairs = viewOf(image.bytes());
-    this.#mask = this.#pairs.byteLength / PAIR_BYTES - 1;
+    this.#pairs = image.words();
+    this.#mask = this.#pairs.length / 2 - 1;
   }
 
   #freePlace(hash: number): number {
@@ -188,26 +186,25 @@ export class SlotTable {
 
   #resize(places: number): void {
     const old = this.#pairs;
-    const oldBytes = old.byteLength;
     this.#pairs = pairsOf(places);
     this.#mask = places - 1;
-    for (let at = 0; at < oldBytes; at += PAIR_BYTES) {
-      const hash = old.getInt32(at, true);
-      if (hash !== 0) this.#put(this.#freePlace(hash), hash, old.getInt32(at + 4, true));
+    for (let at = 0; at < old.length; at += 2) {
+      const hash = old[at] ?? 0;
+      if (hash !== 0) this.#put(this.#freePlace(hash), hash, old[at + 1] ?? 0);
     }
   }
 
   #hashAt(place: number): number {
-    return this.#pairs.getInt32(place * PAIR_BYTES, true);
+    return this.#pairs[2 * place] ?? 0;
   }
 
   #slotAt(place: number): number {
-    return this.#pairs.getInt32(place * PAIR_BYTES + 4, true);
+    return this.#pairs[2 * place + 1] ?? 0;
   }
 
   #put(place: number, hash: number, slot: number): void {
-    this.#pairs.setInt32(place * PAIR_BYTES, hash, true);
-    this.#pairs.setInt32(place * PAIR_BYTES + 4, slot, true);
+    this.#pairs[2 * place] = hash;
+    this.#pairs[2 * place + 1] = slot;
   }
 
   /** Returns the distance from the ideal place of this hash to `at`. */
@@ -216,8 +213,8 @@ export class SlotTable {
   }
 }
 
-function pairsOf(places: number): DataView {
-  return new DataView(new ArrayBuffer(places * PAIR_BYTES));
+function pairsOf(places: number): Int32Array {
+  return new Int32Array(2 * places);
 }
 
 /** Shared by all tables without keys, because a store has hundreds of them. */

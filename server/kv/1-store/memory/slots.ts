@@ -9,13 +9,11 @@
 
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
-import { viewOf } from "../bytes/bytes.ts";
 import { type ImageParts, type ImageReader, numbersPart } from "../image/image-parts.ts";
 
 const PAGE_BITS = 12;
 const PAGE_SLOTS = 2 ** PAGE_BITS;
 const PAGE_MASK = PAGE_SLOTS - 1;
-const SLOT_BYTES = 4;
 
 /** Gives the hash index and the tree access to the keys in the items. */
 export interface KeyOfSlot {
@@ -24,7 +22,7 @@ export interface KeyOfSlot {
 
 export class Slots {
   /** In pages, because doubling one array of a million numbers would block the loop. */
-  readonly #pages: DataView[] = [];
+  readonly #pages: Int32Array[] = [];
   #count = 1;
   #firstFree = 0;
 
@@ -37,7 +35,7 @@ export class Slots {
     const slot = this.#firstFree === 0 ? this.#count : this.#firstFree;
     if (this.#firstFree === 0) {
       if (slot >>> PAGE_BITS === this.#pages.length) {
-        this.#pages.push(new DataView(new ArrayBuffer(PAGE_SLOTS * SLOT_BYTES)));
+        this.#pages.push(new Int32Array(PAGE_SLOTS));
       }
       this.#count += 1;
     } else {
@@ -60,7 +58,7 @@ export class Slots {
   }
 
   move(slot: number, position: number): void {
-    this.#page(slot).setInt32((slot & PAGE_MASK) * SLOT_BYTES, position, true);
+    this.#page(slot)[slot & PAGE_MASK] = position;
   }
 
   *image(): ImageParts {
@@ -72,14 +70,14 @@ export class Slots {
     const [count = 1, firstFree = 0, pageCount = 0] = image.numbers();
     this.#count = count;
     this.#firstFree = firstFree;
-    while (this.#pages.length < pageCount) this.#pages.push(viewOf(image.bytes()));
+    while (this.#pages.length < pageCount) this.#pages.push(image.words());
   }
 
   #get(slot: number): number {
-    return this.#page(slot).getInt32((slot & PAGE_MASK) * SLOT_BYTES, true);
+    return this.#page(slot)[slot & PAGE_MASK] ?? 0;
   }
 
-  #page(slot: number): DataView {
+  #page(slot: number): Int32Array {
     const page = this.#pages[slot >>> PAGE_BITS];
     assert(page !== undefined, "a slot was taken before it is used");
     return page;

@@ -17,6 +17,8 @@ import type { KeyOfSlot } from "./slots.ts";
 export const ENTRIES_MAX = 64;
 /** A prefix as a double, then a slot. */
 const ENTRY_BYTES = 12;
+/** Node.js 24 stops optimizing a line that has used the last number of a `DataView`. */
+const SPARE_BYTES = 4;
 const PREFIX_BYTES = 6;
 const TWO_24 = 2 ** 24;
 /** The number of additional shared bytes that justifies reading all keys of a node once. */
@@ -24,7 +26,7 @@ const SHARED_BYTES_WORTH = 3;
 
 export class TreeNode {
   readonly #keys: KeyOfSlot;
-  readonly #bytes = Buffer.allocUnsafeSlow(ENTRIES_MAX * ENTRY_BYTES);
+  readonly #bytes = Buffer.allocUnsafeSlow(ENTRIES_MAX * ENTRY_BYTES + SPARE_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
   /** Undefined in a leaf. */
   readonly children: TreeNode[] | undefined;
