@@ -18,7 +18,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [11, 1102],
   // Final: release 1.1.0.
   [12, 1201],
-  [13, 1304],
+  [13, 1305],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

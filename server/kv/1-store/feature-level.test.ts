@@ -61,7 +61,7 @@ for (const [level, own] of [
   [LEVEL_10, 1001],
   [LEVEL_11, 1102],
   [LEVEL_12, 1201],
-  [LEVEL_13, 1304],
+  [LEVEL_13, 1305],
 ] as const) {
   test(`level ${level} is refused with any other meaning than ${own}`, () => {
     assert.equal(swapProvisional(level), own);

@@ -152,6 +152,8 @@ function scanOfPending(
       number === undefined ? valueBytes : elements.find(deliveryKey(id, group, entry))?.valueBytes;
     if (value === undefined) return undefined;
     const { consumer, time: stored, count } = deliveryIn(value);
+    // A pause only makes the time later. The meter would count the look-up of the name.
+    if (stored > until) return undefined;
     const name = nameOfConsumer(elements, id, group, consumer);
     const time = stored + lagOf(jobStateOf(name), pausedMs);
     if (time > until) return undefined;

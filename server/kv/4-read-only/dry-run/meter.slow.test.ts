@@ -27,7 +27,7 @@ import { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { emptyRecords } from "../../3-execution/transaction/record-state.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
 import { DueRemovals } from "../../5-machine/due-removals.ts";
-import { LEVEL_6, LEVEL_8 } from "../../testing/levels.ts";
+import { LEVEL_6, LEVEL_8, LEVEL_12 } from "../../testing/levels.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { boundOf, namedIn } from "./bounds.ts";
 import { Meter, shortWorkOf } from "./meter.ts";
@@ -149,6 +149,30 @@ for (const [store, open] of Object.entries(STORES)) {
     for (const [kind] of released) assert.ok(kind in digests, kind);
   });
 }
+
+const STREAM_STEPS = 10_000;
+/** Release 1.1.0 computed these. */
+const DIGESTS_OF_STREAMS = {
+  "change-stream": "ece5f14b44a427b8",
+  delete: "918fa7a5f6097c31",
+  copy: "4c058df9f3c3d1b5",
+  "read-stream": "aa7d451a9fc54cfa",
+  elements: "87dda350eb7da68b",
+};
+
+test("searches that pass over young pending entries keep their work at level 12 (seed 2)", (t) => {
+  const recorder = new Recorder(t, openMemoryStore, LEVEL_12);
+  const samples = new Samples(2);
+  for (let step = 0; step < STREAM_STEPS; step += 1) {
+    let operation = drawOnStream(samples);
+    if (operation.kind === "read-stream" && operation.part.part === "pending") {
+      const until = Math.max(0, step - samples.below(200));
+      operation = { ...operation, part: { ...operation.part, until } };
+    }
+    recorder.execute(operation.kind, encodeRun([{ kind: "operation", operation }], {}), true);
+  }
+  assert.deepEqual(recorder.digests(), DIGESTS_OF_STREAMS);
+});
 
 /** Executes the operation in an ordinary entry and in a long one. Returns the kinds of results. */
 function inBothEntries(recorder: Recorder, name: string, operation: Operation<string>): string {
