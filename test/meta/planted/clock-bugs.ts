@@ -89,4 +89,16 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     ],
     finders: [simulation("lost-majority")],
   },
+  {
+    number: 249,
+    title: "the look-up for a pause makes an old entry count more work than its release did",
+    edits: [
+      {
+        file: "server/kv/3-execution/streams/stream-reads.ts",
+        find: "if (stored > until) return undefined;",
+        replace: "",
+      },
+    ],
+    finders: [testFile("server/kv/4-read-only/dry-run/meter.slow.test.ts")],
+  },
 ];
