@@ -17,12 +17,14 @@ import type { Operation } from "../../2-commands/command/operation.ts";
 import { ENCODINGS } from "../../2-commands/command/operation-encodings.ts";
 import { SAMPLE_COMMANDS, sampleWith } from "../../2-commands/command/testing/sample-commands.ts";
 import { sampleOperation } from "../../2-commands/command/testing/sample-operations.ts";
-import { encodeRun } from "../../2-commands/command/wide-command.ts";
+import { encodeOperation, encodeRun } from "../../2-commands/command/wide-command.ts";
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { drawOnList } from "../../3-execution/collections/testing/list-draws.ts";
 import { ModelledCollections } from "../../3-execution/collections/testing/model.ts";
 import { drawOnStream } from "../../3-execution/collections/testing/stream-draws.ts";
 import { budgetAt, DEFAULT_BUDGET } from "../../3-execution/limits/budget.ts";
+import { limitsOf } from "../../3-execution/limits/limits.ts";
+import { QueueDraws } from "../../3-execution/queues/testing/queue-draws.ts";
 import { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { emptyRecords } from "../../3-execution/transaction/record-state.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
@@ -79,6 +81,18 @@ class Recorder {
     const texts = this.#texts.get(name) ?? [];
     texts.push(outcomeOf(() => [this.#calls.splice(0), commands.work, bounds, result]));
     this.#texts.set(name, texts);
+    return result;
+  }
+
+  /** No run has an operation on a queue, so the meter sees only what the operation leaves. */
+  executeUnmetered(bytes: Buffer): KvResult {
+    const command = decodeCommand(bytes);
+    assert(command.kind === "operation");
+    const index = ++this.#index;
+    this.#executor.begin({ time: index, wallMs: index, index, author: 0 });
+    const result = this.#executor.executeAlone(command, 0, limitsOf(DEFAULT_BUDGET, true));
+    this.#executor.end(false);
+    assert(result.kind !== "block");
     return result;
   }
 
@@ -172,6 +186,32 @@ test("searches that pass over young pending entries keep their work at level 12 
     recorder.execute(operation.kind, encodeRun([{ kind: "operation", operation }], {}), true);
   }
   assert.deepEqual(recorder.digests(), DIGESTS_OF_STREAMS);
+});
+
+const QUEUE_STEPS = 6_000;
+/** Release 1.1.0 computed these. */
+const DIGESTS_OF_QUEUES = {
+  "change-stream": "7d18b0e4c187a455",
+  "read-stream": "a56e4eb373a0b477",
+  delete: "ad8e8c0c9bcdc9b6",
+  jobs: "f7fc0f7d98454abb",
+};
+
+test("stream commands on a queue with workers keep their work at level 12 (seed 3)", (t) => {
+  const recorder = new Recorder(t, openMemoryStore, LEVEL_12);
+  const draws = new QueueDraws(new Samples(3));
+  for (let step = 0; step < QUEUE_STEPS; step += 1) {
+    const operation = draws.draw(LEVEL_12);
+    if (operation.kind === "change-queue") {
+      draws.learn(operation, recorder.executeUnmetered(encodeOperation(operation, {})));
+    } else {
+      recorder.execute(operation.kind, encodeRun([{ kind: "operation", operation }], {}), true);
+    }
+    if (step % 10 > 0) continue;
+    const transaction = draws.drawTransaction();
+    recorder.execute("jobs", encodeRun([{ kind: "transaction", transaction }], {}), true);
+  }
+  assert.deepEqual(recorder.digests(), DIGESTS_OF_QUEUES);
 });
 
 /** Executes the operation in an ordinary entry and in a long one. Returns the kinds of results. */
