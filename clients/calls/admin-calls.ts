@@ -41,6 +41,11 @@ function tokenPath(id: number): string {
   return `${TOKENS}/${integerOf("the id of a token", id)}`;
 }
 
+/** Without a body, the call removes what `path` names. */
+function putOrDelete(name: string, path: string, body: string | undefined): ApiCall {
+  return { name, method: body === undefined ? "DELETE" : "PUT", path, body: body ?? "{}" };
+}
+
 export async function createToken(
   caller: ClusterCaller,
   body: string,
@@ -100,8 +105,7 @@ export async function setRole(
   options: CallOptions,
 ): Promise<void> {
   const path = withQuery(ROLES, [["name", name]]);
-  const method = body === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.setRole", method, path, body: body ?? "{}" }, options);
+  await caller.call(putOrDelete("admin.setRole", path, body), options);
 }
 
 export async function quotas(
@@ -122,8 +126,7 @@ export async function setQuota(
     ["db", db?.toString()],
     ["prefix", nameOf("the prefix of a quota", prefix)],
   ]);
-  const method = body === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.setQuota", method, path, body: body ?? "{}" }, options);
+  await caller.call(putOrDelete("admin.setQuota", path, body), options);
 }
 
 export async function backups(
@@ -141,8 +144,7 @@ export async function noteBackup(
   options: CallOptions,
 ): Promise<void> {
   const path = withQuery(BACKUPS, [["place", place]]);
-  const method = body === undefined ? "DELETE" : "PUT";
-  await caller.call({ name: "admin.noteBackup", method, path, body: body ?? "{}" }, options);
+  await caller.call(putOrDelete("admin.noteBackup", path, body), options);
 }
 
 export async function clients(
