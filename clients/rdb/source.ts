@@ -30,24 +30,6 @@ const SHORT = new RdbError("the snapshot is incomplete");
 const PACKING_MAX = 88;
 const SHARED_BYTES = 8_192;
 
-/** Gives `yield*` its value at once. A generator for each read would cost more than the read. */
-class Done<Result> implements IterableIterator<never, Result>, IteratorReturnResult<Result> {
-  readonly done = true;
-  readonly value: Result;
-
-  constructor(value: Result) {
-    this.value = value;
-  }
-
-  [Symbol.iterator](): this {
-    return this;
-  }
-
-  next(): this {
-    return this;
-  }
-}
-
 export class Source {
   #bytes: Uint8Array = new Uint8Array();
   /** `#bytes` is all of this buffer. */
@@ -89,28 +71,17 @@ export class Source {
   }
 
   /** `read` must have no effect but on this source, since it may be repeated. */
-  whole<Result>(read: () => Result): Iterable<typeof MORE, Result, undefined> {
-    return this.#attempt(read) ?? this.#repeat(read);
-  }
-
-  /** Returns undefined if bytes are missing. */
-  #attempt<Result>(read: () => Result): Done<Result> | undefined {
-    const start = this.#at;
-    try {
-      return new Done(read());
-    } catch (error) {
-      if (error !== SHORT) throw error;
-      this.#at = start;
-      return undefined;
-    }
-  }
-
-  *#repeat<Result>(read: () => Result): Decoding<never, Result> {
+  *whole<Result>(read: () => Result): Decoding<never, Result> {
     for (;;) {
+      const start = this.#at;
+      try {
+        return read();
+      } catch (error) {
+        if (error !== SHORT) throw error;
+      }
+      this.#at = start;
       do yield MORE;
       while (this.#missing > 0);
-      const done = this.#attempt(read);
-      if (done !== undefined) return done.value;
     }
   }
 
