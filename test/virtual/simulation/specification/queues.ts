@@ -58,7 +58,8 @@ export class PlainQueue {
 
   do(change: PlainChange, revision: number): Done {
     const done = this.#execute(change, revision);
-    if (this.#isChanged) this.#changed().isQueue = true;
+    // A move by id needs no index by time, and leaves building one to a later call.
+    if (this.#isChanged && change.does !== "move-jobs") this.#changed().isQueue = true;
     this.#stream.releaseDeleted();
     return { ...done, isChanged: this.#isChanged };
   }

@@ -45,7 +45,7 @@ interface Pending {
 }
 
 export interface Group {
-  /** Set by the first operation on the queue (queues.ts). */
+  /** Set by the first operation on the queue that needs an index by time (queues.ts). */
   isQueue?: true;
   /** The last entry that was delivered as a new one. */
   last: Id;
