@@ -18,6 +18,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [11, 1102],
   // Final: release 1.1.0.
   [12, 1201],
+  // Final: release 2.0.0.
   [13, 1305],
 ]);
 

@@ -16,42 +16,7 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * The intended changes since the last release, as the test prints them. CHANGELOG.md has the step
  * for each one that can break a program. A new release empties the list.
  */
-const ACCEPTED: readonly string[] = [
-  // There are no editions. "2027b" stays accepted, and does nothing.
-  "raft-kv Edition: the type is no longer exported",
-  "raft-kv/client Edition: the type is no longer exported",
-  'raft-kv AnyEdition: union became "2027b"',
-  'raft-kv/client AnyEdition: union became "2027b"',
-  "raft-kv KvClientSettings.edition: lost member 2027",
-  "raft-kv KvClientOptions.edition: lost member 2027",
-  // Each type of options has taken in its twin.
-  'raft-kv KvClientOptions.edition: new member "2027b"',
-  "raft-kv CollectionOptions.serializer: new member false",
-  // A trace names its database.
-  "raft-kv CallTrace: new required field database",
-  // A schedule's function may return the SKIP of either package.
-  "raft-kv Queue.schedule(job)(): lost member unique symbol",
-  "raft-kv Queue.schedule(job)(): new member symbol",
-  // The types list all values that a node sends.
-  'raft-kv ClusterMember.lacks: new member "flushes"',
-  'raft-kv MembersResponse.obstacle: new member "no-commit"',
-  'raft-kv TokenRole.may: new member "add"',
-  "raft-kv Admin.createToken().roles.may: object became ReadonlyArray",
-  // A condition takes numbers, and the array of a range has `more`.
-  "raft-kv Transaction.if(operand): new member number",
-  "raft-kv Transaction.if(operand): new member bigint",
-  "raft-kv Transaction.range(): ReadonlyArray became intersection",
-  // A computed delay needs no text.
-  "raft-kv DelayedError(delay): new member { delayMs }",
-  // These fields are always there.
-  "raft-kv ImportProgress.unit: unit became required",
-  "raft-kv ImportProgress.form: form became required",
-  // The setting `legacy-errors` is gone, and no node serves below feature level 12.
-  "raft-kv Admin.changeSettings(changes): lost field legacyErrors",
-  "raft-kv ClusterSettings: lost field legacyErrors",
-  'raft-kv Finding.adviceKind: new member "old-cluster"',
-  "raft-kv/raft RaftNode: lost field limitTime",
-];
+const ACCEPTED: readonly string[] = [];
 
 test("The published declarations have not changed since the last release", () => {
   const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");

@@ -12,6 +12,7 @@ export const GIVEN_TYPES = `
   declare const cert: string, key: string, ca: string;
   declare const id: number, cents: number, address: string, token: string, user: string;
   declare function render(page: number, signal: AbortSignal): Promise<string>;
+  declare function makeDump(signal: AbortSignal): Promise<void>;
   declare function sleep(ms: number): Promise<void>;
   declare function scheduleOnce(term: { signal: AbortSignal }): Promise<void>;`;
 
@@ -21,7 +22,7 @@ export const GIVEN_VALUES = `
   import { ClientClosedError, KvClient } from "raft-kv/client";
   import { z } from "zod";
   const endpoints = ["127.0.0.1:8001"];
-  const [kv, other] = [1, 2].map(() => new KvClient({ edition: "2027b", endpoints }));
+  const [kv, other] = [1, 2].map(() => new KvClient({ endpoints }));
   Object.assign(globalThis, {
     KvClient, ClientClosedError, kv, z, endpoints, sleep, other,
     id: 17, cents: 25, address: "mail.example", token: "t", user: "ann",
@@ -67,8 +68,8 @@ export const RUNS: Readonly<Record<string, Run>> = {
   },
   '"hello", { ttl': { prints: "hello\n" },
   updateJson: {
-    after: 'console.log(cart, (await kv.get("cart/ann")).ttlMs > 0);',
-    prints: "[ 'lamp', 'desk' ] true\n",
+    after: 'console.log(cart, items.length, (await kv.get("cart/ann")).ttlMs > 0);',
+    prints: "[ 'lamp', 'desk' ] 2 true\n",
   },
   getMany: {
     before: 'await kv.put("prices/desk", "90");',
@@ -97,13 +98,19 @@ export const RUNS: Readonly<Record<string, Run>> = {
       await worker.stop();`,
   },
   "mails.addMany(": { after: counts("mails"), prints: "2 1\n" },
-  DelayedError: {
+  UnrecoverableError: {
     before: `const fetch = async (status) => new Response(null, { status });
       await kv.queue("hooks").addMany([{ url: 429 }, { url: 410 }]);
       console.warn = console.error = () => {};`,
     after: `await until(async () => (await kv.queue("hooks").counts()).dead === 1);
       await relay.stop();${counts("hooks")}`,
     prints: "0 1\n",
+  },
+  "pages.setLimits(": {
+    before: "const fetch = async () => new Response();",
+    after: `await crawler.stop();
+      console.log((await pages.limits()).rate, (await pages.counts()).waiting);`,
+    prints: "20 0\n",
   },
   addOnce: { after: "console.log(added);", prints: "true\n" },
   '.enqueue("billing"': { after: counts("billing"), prints: "1 0\n" },
@@ -142,7 +149,7 @@ export const RUNS: Readonly<Record<string, Run>> = {
     prints: '"page 2"\n',
   },
   'kv.lock("backup"': {
-    before: "const fetch = async () => {};",
+    before: "const makeDump = async () => {};",
     after: 'await show("backup/last");',
     prints: '"<any>Z"\n',
   },
