@@ -5,9 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeCommands } from "../../../raft/index.ts";
-import { SESSION_LIMITS } from "../../../server/kv/3-execution/sessions/sessions.ts";
-import { type KvResult, KvStateMachine, type Operation } from "../../../server/kv/index.ts";
+import type { KvResult, Operation } from "../../../server/kv/index.ts";
 import {
   COLLECTIONS_LEVEL,
   LEVEL_7,
@@ -17,13 +15,11 @@ import {
 } from "../../../server/kv/testing/levels.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";
+import { CheckedMachine, START_MS } from "./checks/checked-machine.ts";
 import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
 import { chance, fork, pickAny } from "./environment/chance.ts";
-import { isSameResult } from "./specification/same.ts";
-import { Specification } from "./specification/specification.ts";
 import { CollectionWishes } from "./workload/collection-wishes.ts";
-import { type Intent, jsonOf } from "./workload/operation.ts";
-import { encode } from "./workload/translation.ts";
+import type { Intent } from "./workload/operation.ts";
 
 const SEEDS = 5;
 const REQUESTS = 1_500;
@@ -79,19 +75,9 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
   const clients = CLIENTS.map(
     (id) => new CollectionWishes(id, fork(seed, `client ${id}`), histories),
   );
-  const machine = new KvStateMachine({ sessionLimits: SESSION_LIMITS });
-  const specification = new Specification(SESSION_LIMITS);
-  let time = 1_000;
+  const checked = new CheckedMachine(`seed ${seed}`, level, random);
+  let time = START_MS;
   let wallMs = 1_700_000_000_000;
-  const place = { group: 0, term: 1 };
-  const raise = {
-    ...place,
-    type: "feature-level",
-    index: 1,
-    time,
-    level,
-  } as const;
-  machine.apply([raise], () => {});
   let promotion: Operation<string> | undefined;
   for (let index = 2; index <= REQUESTS; index += 1) {
     // Several entries have the same time, and another leader's clock may be behind.
@@ -107,25 +93,14 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     const intent: Intent = operation
       ? { kind: "operation", operation, stamp: undefined }
       : { kind: "transaction", transaction: client.drawJobTransaction(), stamp: undefined };
-    const data = encodeCommands([encode(intent, index, random)], wallMs);
-    const answers: KvResult[] = [];
-    const entry = { ...place, type: "command", index, time, data } as const;
-    machine.apply([entry], (_entry, _ordinal, result) => answers.push(result));
-    const [answer] = answers;
-    assert.ok(answer);
-    const moment = { time, wallMs, level };
-    specification.begin(moment);
-    const expected = specification.execute(intent, moment, answer);
-    const said = `seed ${seed}, ${index}: ${jsonOf(intent)} is answered ${jsonOf(answer)}`;
-    assert.ok(isSameResult(expected, answer), `${said}, right is ${jsonOf(expected)}`);
-    assert.equal(machine.revision, specification.revision, said);
+    const answer = checked.apply(intent, time, wallMs);
     if (operation?.kind === "change-queue" && answer.kind === "elements" && answer.count > 0)
       kinds.add(`${operation.change.does} done`);
     promotion = promotionAfter(operation, answer) ?? promotion;
     if (wish) wish.finish(answer);
     else for (const outcome of outcomesOf(answer)) kinds.add(outcome);
   }
-  requireWholeQueues(histories, machine.reader);
-  requireWholeGroups(histories, machine.reader);
+  requireWholeQueues(histories, checked.machine.reader);
+  requireWholeGroups(histories, checked.machine.reader);
   assert.ok(histories.groups.delivered > REQUESTS / 20, `${histories.groups.delivered}`);
 }

@@ -3,27 +3,17 @@
  * seldom reach that moment, so this test tries every short sequence of calls.
  */
 
-import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeCommands } from "../../../raft/index.ts";
 import type { QueueChange } from "../../../server/kv/2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../../server/kv/2-commands/command/stream-operation.ts";
 import { QUEUE_GROUP } from "../../../server/kv/3-execution/formats/job-state.ts";
 import { ZERO_ID } from "../../../server/kv/3-execution/formats/stream-id.ts";
-import { SESSION_LIMITS } from "../../../server/kv/3-execution/sessions/sessions.ts";
-import {
-  type KvResult,
-  KvStateMachine,
-  type Operation,
-  packFields,
-} from "../../../server/kv/index.ts";
+import { type Operation, packFields } from "../../../server/kv/index.ts";
 import { LEVEL_12, LEVEL_13 } from "../../../server/kv/testing/levels.ts";
+import { CheckedMachine, START_MS } from "./checks/checked-machine.ts";
 import { fork } from "./environment/chance.ts";
-import { isSameResult } from "./specification/same.ts";
-import { Specification } from "./specification/specification.ts";
 import { textOfId } from "./specification/streams.ts";
-import { type Intent, jsonOf } from "./workload/operation.ts";
-import { encode } from "./workload/translation.ts";
+import type { Intent } from "./workload/operation.ts";
 
 const WALL_MS = 1_700_000_000_000;
 const FIRST_ID = textOfId(BigInt(WALL_MS) << 64n);
@@ -84,26 +74,8 @@ const CALLS: Readonly<Record<string, Intent>> = {
 };
 
 function compare(level: number, intents: readonly Intent[], name: string): void {
-  const machine = new KvStateMachine({ sessionLimits: SESSION_LIMITS });
-  const specification = new Specification(SESSION_LIMITS);
-  const random = fork(1, "encodings");
-  const place = { group: 0, term: 1, time: 1_000 };
-  const moment = { time: place.time, wallMs: WALL_MS, level };
-  machine.apply([{ ...place, type: "feature-level", index: 1, level }], () => {});
-  for (const [at, intent] of intents.entries()) {
-    const index = at + 2;
-    const data = encodeCommands([encode(intent, index, random)], WALL_MS);
-    const answers: KvResult[] = [];
-    machine.apply([{ ...place, type: "command", index, data }], (_entry, _ordinal, result) => {
-      answers.push(result);
-    });
-    const answer = answers[0] ?? assert.fail("a command has an answer");
-    specification.begin(moment);
-    const expected = specification.execute(intent, moment, answer);
-    const said = `${name}: ${jsonOf(intent)} is answered ${jsonOf(answer)}`;
-    assert.ok(isSameResult(expected, answer), `${said}, right is ${jsonOf(expected)}`);
-    assert.equal(machine.revision, specification.revision, said);
-  }
+  const checked = new CheckedMachine(name, level, fork(1, "encodings"));
+  for (const intent of intents) checked.apply(intent, START_MS, WALL_MS);
 }
 
 for (const level of [LEVEL_12, LEVEL_13]) {
