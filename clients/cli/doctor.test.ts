@@ -52,9 +52,10 @@ test("The doctor advises no rolling upgrade that would be final", async () => {
   for (const [version, findings, isRolling] of [
     ["1.0.0", [versions], false],
     ["0.9.0", [versions], false],
-    ["2.0.0", [versions, mistake], false],
-    ["1.1.0", [versions], true],
+    ["1.1.0", [versions], false],
+    ["3.0.0", [versions, mistake], false],
     ["2.0.0", [versions], true],
+    ["10.0.0", [versions], true],
   ] as const) {
     cluster.fault = () => said(1, findings, version);
     const [, output] = await run("doctor");

@@ -231,7 +231,7 @@ export class Loop<Result> {
     this.#isTurning = true;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
     longWork.startTurn();
-    this.#parts.wallTime?.startTurn(this.#ticker.isResting);
+    this.#parts.wallTime?.advance();
     requests.startTurn(this.transport);
     this.#workUntil(untilMs);
     longWork.endTurn();

@@ -1,7 +1,7 @@
 /** A transaction compares numbers as numbers, loses no part of a range, and keeps expiries. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_12, LEVEL_13 } from "../../server/kv/testing/levels.ts";
+import { LEVEL_13 } from "../../server/kv/testing/levels.ts";
 import { SERVED_LEVELS, storeAt } from "./served-level.ts";
 
 /** In ascending order. The spellings in one row are equal, and the first one is JSON. */
@@ -74,15 +74,6 @@ test("What has no order as a number refuses the transaction", async (context) =>
   assert.equal(await kv.get("written"), undefined);
 });
 
-test("At level 12 a write that depends on the order of numbers is refused", async (context) => {
-  const { kv, txn } = await storeAt(context, LEVEL_12);
-  await kv.put("n", "5");
-  const take = '{"op":"add","key":"n","by":-10}';
-  assert.equal((await txn(comparing("n", ">=", "10", take))).error?.code, "UPGRADING");
-  assert.equal((await txn(comparing("n", ">=", "10"))).succeeded, false);
-  assert.equal((await txn(comparing("n", "=", "5", take))).succeeded, true);
-});
-
 test("A whole number may have a decimal point or an exponent", async (context) => {
   const { kv, txn } = await storeAt(context, LEVEL_13);
   for (const number of ["9000.0", "9e3", "9.000E+3", "90000e-1"]) {
@@ -131,12 +122,10 @@ test("A transaction that writes is refused exactly if a range would be cut", asy
 });
 
 test("The client hides no cut of a range that the node has allowed", async (context) => {
-  const { kv } = await storeAt(context, LEVEL_12);
+  const { kv } = await storeAt(context, LEVEL_13);
   for (const at of [1, 2, 3, 4, 5]) await kv.put(`in/${at}`, LARGE);
-  for (const txn of [kv.txn().range(INBOX), kv.txn().range(INBOX).put("other", "v")]) {
-    const done = await txn.commit();
-    assert.throws(() => done.results, /results are missing/u);
-  }
+  const done = await kv.txn().range(INBOX).commit();
+  assert.throws(() => done.results, /results are missing/u);
 });
 
 for (const level of SERVED_LEVELS) {

@@ -6,9 +6,10 @@ import { Collected } from "../../clients/testing/command-line.ts";
 import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
 import { startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { LEVEL_12, LEVEL_13 } from "../../server/kv/testing/levels.ts";
+import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
+import { LOWEST_SERVED_LEVEL } from "../../server/platform/features.ts";
 
-export const SERVED_LEVELS = [LEVEL_12, LEVEL_13] as const;
+export const SERVED_LEVELS: ReadonlySet<number> = new Set([LOWEST_SERVED_LEVEL, FEATURE_LEVEL_MAX]);
 
 export async function storeAt(context: TestContext, level: number) {
   const gateway = new FakeGateway(undefined, undefined, level);

@@ -63,7 +63,7 @@ test("No put of etcd replaces a collection, and its DeleteRange skips them", asy
   assert.equal(await collections(), KEYS.length);
 });
 
-test("At level 12 a put still replaces a collection, as in release 1.1.0", async (context) => {
+test("A put in an entry of level 12 still replaces a collection", async (context) => {
   const { kv, collections } = await filled(context, LEVEL_12);
   await kv.put("c/hash", "v");
   await kv.batch([["c/list", "v"]]);
@@ -135,10 +135,7 @@ for (const level of SERVED_LEVELS) {
 }
 
 test("A transaction deletes all collections of a range, or nothing", async (context) => {
-  const { kv, redis, txn, gateway, collections } = await filled(context, LEVEL_12);
-  const early = await txn('{"then":[{"op":"delete","prefix":"c/","collections":true}]}');
-  assert.equal(early.error.code, "UPGRADING");
-  gateway.raiseLevel(LEVEL_13);
+  const { kv, redis, collections } = await filled(context, LEVEL_13);
   await redis.command("EVAL", "for i = 1, 1995 do redis.call('SADD', 'c/' .. i, 'a') end", "0");
   const remove = () => kv.txn().deleteRange({ prefix: "c/", collections: true }).commit();
   await assert.rejects(remove, { code: "TOO_MANY_KEYS" });

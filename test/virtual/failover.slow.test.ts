@@ -1,44 +1,29 @@
 /** Tests a cluster that loses one leader after another, without other faults. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
-import { LEVEL_12 } from "../../server/kv/testing/levels.ts";
 import { calmCluster, cutOffLeader, loseLeader, nextLeader } from "./failover/calm-cluster.ts";
 
 const HEARTBEAT_MS = 50;
 
-for (const [how, level, isCounted] of [
-  ["also while nobody leads", FEATURE_LEVEL_MAX, true],
-  ["but at level 12 not while nobody leads", LEVEL_12, false],
-] as const) {
-  test(`cluster time goes on over leaders that come and go, ${how}`, () => {
-    const cluster = calmCluster(1);
-    for (const node of cluster.nodes) node.featureLevelMax = level;
-    const first = nextLeader(cluster);
-    const startMs = cluster.scheduler.nowMs;
-    const startTime = first.process?.replica.clusterTime ?? 0;
-    let leaderlessMs = 0;
-    for (let lost = 0; lost < 20; lost += 1) {
-      cluster.scheduler.runFor(5_000);
-      const lostMs = cluster.scheduler.nowMs;
-      loseLeader(cluster, () => {
-        leaderlessMs += cluster.scheduler.nowMs - lostMs;
-      });
-    }
-    const passedMs = cluster.scheduler.nowMs - startMs;
-    const times = cluster.nodes.map(({ process }) => process?.replica.clusterTime ?? 0);
-    for (const time of times) {
-      const behindMs = passedMs - (time - startTime) - (isCounted ? 0 : leaderlessMs);
-      // Each loss adds an error of up to one heartbeat interval, because the last heartbeat may
-      // have been that long ago.
-      assert.ok(
-        Math.abs(behindMs) < 20 * HEARTBEAT_MS,
-        `${behindMs} of ${passedMs} ms are missing`,
-      );
-    }
-    cluster.ledger.checkClusterTime(cluster.scheduler.nowMs, 1);
-  });
-}
+test("cluster time goes on over leaders that come and go, also while nobody leads", () => {
+  const cluster = calmCluster(1);
+  const first = nextLeader(cluster);
+  const startMs = cluster.scheduler.nowMs;
+  const startTime = first.process?.replica.clusterTime ?? 0;
+  for (let lost = 0; lost < 20; lost += 1) {
+    cluster.scheduler.runFor(5_000);
+    loseLeader(cluster);
+  }
+  const passedMs = cluster.scheduler.nowMs - startMs;
+  const times = cluster.nodes.map(({ process }) => process?.replica.clusterTime ?? 0);
+  for (const time of times) {
+    const behindMs = passedMs - (time - startTime);
+    // Each loss adds an error of up to one heartbeat interval, because the last heartbeat may
+    // have been that long ago.
+    assert.ok(Math.abs(behindMs) < 20 * HEARTBEAT_MS, `${behindMs} of ${passedMs} ms are missing`);
+  }
+  cluster.ledger.checkClusterTime(cluster.scheduler.nowMs, 1);
+});
 
 test("a node that was not scheduled for a while costs nobody the leadership", () => {
   const cluster = calmCluster(1);

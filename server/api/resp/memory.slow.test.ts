@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cell } from "../../kv/1-store/packed/cell.ts";
-import { LEVEL_12 } from "../../kv/testing/levels.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
@@ -105,15 +104,6 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
     "REPLACE",
   );
   assert.ok(signs >= 1_000, `${signs} signs of progress`);
-});
-
-test("At level 12, BITOP counts the values that it holds", async () => {
-  const talker = Talker.at(LEVEL_12, { keptBytesMax: 4 * MIB });
-  await talker.command("SET", "k", "v".repeat(MIB / 32));
-  const combining = (count: number): Promise<string> =>
-    talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));
-  assert.equal(await combining(100), `:${MIB / 32}\r\n`);
-  assert.match(await combining(600), /^-ERR the command needs more than 4 MiB of memory/u);
 });
 
 test("A small node refuses a large command or transaction, and names its memory", async () => {

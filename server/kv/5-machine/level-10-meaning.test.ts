@@ -10,6 +10,7 @@ import { LEGACY_XINFO, REDIS_OUTAGES, WALL_OFFSET } from "../3-execution/system/
 import { encodeSystemWrite } from "../index.ts";
 import { LEVEL_9, LEVEL_10 } from "../testing/levels.ts";
 import { RecordedLog, STORES } from "../testing/recorded-log.ts";
+import { encodeWallOffset } from "../testing/wall-offset.ts";
 
 for (const [store, openStore] of Object.entries(STORES)) {
   test(`An upgrade to level 10 adds nothing to the state (${store})`, () => {
@@ -23,13 +24,13 @@ for (const [store, openStore] of Object.entries(STORES)) {
 
   test(`The settings of level 10 keep their records (${store})`, () => {
     const log = new RecordedLog(openStore, LEVEL_10);
-    const { wallClock } = log.machine;
+    const { system } = log.machine.reader;
     const records = { [LEGACY_XINFO]: "1", [REDIS_OUTAGES]: "1", [WALL_OFFSET]: "Infinity" };
     const changes = Object.entries(records).map(([name, value]) => ({ name, value, ttlMs: 0 }));
     log.apply(encodeSystemWrite({ compares: [], changes }));
-    assert.equal(wallClock.offsetMs, Number.POSITIVE_INFINITY);
-    log.apply(wallClock.commandToStore(1_800_000_000_000));
-    assert.equal(wallClock.offsetMs, 1_800_000_000_000);
+    assert.equal(system.clockOffsetMs, Number.POSITIVE_INFINITY);
+    log.apply(encodeWallOffset(system, 1_800_000_000_000));
+    assert.equal(system.clockOffsetMs, 1_800_000_000_000);
     assert.deepEqual(log.digests(), { results: "1099a9af0a046232", states: "69c2ac5855441363" });
   });
 }

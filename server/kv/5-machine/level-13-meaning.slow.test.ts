@@ -28,6 +28,7 @@ import { drawOnFields, FIELD_NAMES, HASH_KEYS } from "../testing/field-draws.ts"
 import { LEVEL_12, LEVEL_13 } from "../testing/levels.ts";
 import { CLAIM, type Digests, PUT, RecordedLog, STORES } from "../testing/recorded-log.ts";
 import { Samples } from "../testing/samples.ts";
+import { encodeWallOffset } from "../testing/wall-offset.ts";
 
 const MIB = 1024 * 1024;
 const NEVER = { kind: "none" } as const;
@@ -372,7 +373,7 @@ for (const [store, openStore] of Object.entries(STORES)) {
     const found = [undefined, 1_800_000_000_000].map((offsetMs) => {
       const log = new RecordedLog(openStore, LEVEL_12);
       const { machine } = log;
-      if (offsetMs !== undefined) log.apply(machine.wallClock.commandToStore(offsetMs));
+      if (offsetMs !== undefined) log.apply(encodeWallOffset(machine.reader.system, offsetMs));
       log.raiseLevel(LEVEL_13);
       return `${machine.wallClock.offsetMs}: ${machine.hash.value} at ${machine.revision}`;
     });

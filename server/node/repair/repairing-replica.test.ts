@@ -103,7 +103,7 @@ test("a node that was removed is told so by the others, and does not repair fore
     const { events, removed } = open(survey);
     events.refusedBy(2, "UNKNOWN_MEMBER");
     assert.deepEqual(removed, [], "one may be wrong");
-    events.peerUp({ id: 2, incarnation: 72, fresh: false, featureLevel: 3 });
+    events.peerUp({ id: 2, incarnation: 72, fresh: false, featureLevel: 3, lowestLevel: 3 });
     events.refusedBy(3, "UNKNOWN_MEMBER");
     assert.deepEqual(removed, []);
     events.refusedBy(2, "UNKNOWN_MEMBER");

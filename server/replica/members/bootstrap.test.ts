@@ -102,8 +102,8 @@ function votes(node: RaftNode): boolean {
     );
 }
 
-const NEW = { incarnation: 72, fresh: true, featureLevel: 2 };
-const OLD = { incarnation: 73, fresh: false, featureLevel: 2 };
+const NEW = { incarnation: 72, fresh: true, featureLevel: 2, lowestLevel: 1 };
+const OLD = { incarnation: 73, fresh: false, featureLevel: 2, lowestLevel: 1 };
 
 test("a disk that was sent the first snapshot does not vote as the founder that it names", () => {
   const initialConfiguration = membersWith(SELF.incarnation + 1);
@@ -295,7 +295,7 @@ for (const [who, asked, before, after] of [
 ] as const) {
   test(`${who} asks the operator to act only while it has no leader`, () => {
     const { node, bootstrap, lines, makeDurable } = setUp(asked);
-    bootstrap.peerUp({ id: 2, incarnation: 72, fresh: false, featureLevel: 1 });
+    bootstrap.peerUp({ id: 2, incarnation: 72, fresh: false, featureLevel: 1, lowestLevel: 1 });
     let nowMs = 0;
     const adviceAfter = (ms: number): string => {
       for (const untilMs = nowMs + ms; nowMs < untilMs; nowMs += 10) {

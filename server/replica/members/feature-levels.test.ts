@@ -76,9 +76,9 @@ class Bench {
     this.tick();
   }
 
-  /** Connects members with the previous release, which serves every level. */
+  /** Connects members with the previous release, which also serves the level before `LOWEST`. */
   meetPrevious(...ids: readonly number[]): void {
-    const info = { incarnation: 1, fresh: false, featureLevel: LOWEST };
+    const info = { incarnation: 1, fresh: false, featureLevel: LOWEST, lowestLevel: OLD };
     for (const id of ids) this.levels.peerUp({ id, ...info });
     this.tick();
   }

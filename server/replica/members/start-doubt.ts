@@ -83,9 +83,9 @@ const WORDS = {
   /** The cluster is below the lowest served level (feature-levels.ts). */
   older: {
     event: "old-cluster",
-    text: "a rolling upgrade needs a finished upgrade to 1.1.0, and these members run an older release or have not finished that upgrade",
+    text: "a rolling upgrade needs a finished upgrade to 2.0.0, and these members run an older release or have not finished that upgrade",
     advice:
-      "Nothing is lost. Start this node with its previous version again, upgrade all nodes to 1.1.0, and run raft-kv upgrade finish. Or take a backup, stop all nodes, and start this version on each.",
+      "Nothing is lost. Start this node with its previous version again, upgrade all nodes to 2.0.0, and run raft-kv upgrade finish. Or take a backup, stop all nodes, and start this version on each.",
   },
 } as const;
 

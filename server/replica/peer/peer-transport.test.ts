@@ -525,23 +525,6 @@ test(
   },
 );
 
-test("a node of 0.1.0 is recognised as too old", TIMEOUT, async () => {
-  const old = createHttpServer((_request, response) => {
-    response.writeHead(404, { "x-raft-version": "1", "x-raft-refusal": "NOT_FOUND" }).end();
-  });
-  await new Promise<void>((resolve) => {
-    old.listen(0, "127.0.0.1", resolve);
-  });
-  open.push({ close: () => new Promise((resolve) => void old.close(() => resolve())) });
-  const address = old.address();
-  const port = typeof address === "object" && address !== null ? address.port : 0;
-  const first = await single(1);
-  first.transport.setMembers([first.member, memberAt(2, port)]);
-  await first.until((event) => event.kind === "notice");
-  assert.match(reasons(first)[0] ?? "", /^it runs a release before 1\.1\.0$/);
-  await first.close();
-});
-
 test("closing leaves nothing open", TIMEOUT, async () => {
   const nodes = await connectedNodes(3);
   for (const node of nodes) node.transport.send([envelope(node.id, 1, { kind: "timeout-now" })]);

@@ -16,8 +16,8 @@ export interface PeerInfo {
   readonly fresh: boolean;
   /** The highest feature level of the log that its version supports. */
   readonly featureLevel: number;
-  /** The lowest level at which its version serves. Release 1.1.0 serves all, and does not say. */
-  readonly lowestLevel?: number | undefined;
+  /** The lowest level at which its version serves. */
+  readonly lowestLevel: number;
   /** The largest result that its memory allows. */
   readonly resultBytesMax?: number | undefined;
   /** Its engine does not pack the elements of collections. */

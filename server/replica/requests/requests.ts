@@ -10,7 +10,6 @@ import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
-import type { OutageHold } from "../wall-clock/wall-time.ts";
 import type { CallRunner } from "./calls.ts";
 import type { Dates } from "./dates.ts";
 import type { DryRunner } from "./dry-runs.ts";
@@ -51,7 +50,7 @@ interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly isLinked: (id: number) => boolean;
   /** Whether this leader holds requests after an outage (../wall-clock/). */
   readonly isHolding: () => boolean;
-  readonly outageHold: () => OutageHold | undefined;
+  readonly holdsWrites: () => boolean;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }

@@ -67,7 +67,6 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   transferLeadership: other("hands over"),
   stopTime: other("stops the time"),
   namePauses: other("names its pauses"),
-  keepTimeRunning: other("keeps the time running"),
   jumpTime: other("lets the time jump"),
   worked: other("has worked"),
   excuse: other("excuses a busy member"),

@@ -43,7 +43,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 216,
-    title: "followers read while the leader removes expired keys",
+    title: "followers read before the leader has counted an outage",
     edits: [
       {
         file: "server/replica/wall-clock/wall-time.ts",
@@ -55,12 +55,12 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 217,
-    title: "a new leader serves before it knows the setting",
+    title: "a new leader serves before it has applied the feature level",
     edits: [
       {
-        file: "server/replica/wall-clock/outage-count.ts",
-        find: " || mayTurnOn(deps, appliedIndex)",
-        replace: "",
+        file: "server/replica/wall-clock/wall-time.ts",
+        find: "?.isHolding ?? this.#mayCountSoon",
+        replace: "?.isHolding === true",
       },
     ],
     finders: [TESTS],

@@ -24,8 +24,8 @@ export class BusyCluster extends GuardedCluster {
   #sent = 0;
   #answered = 0;
 
-  constructor(nodes = 3, featureLevel?: number) {
-    super(1, nodes, featureLevel, { history: HISTORY });
+  constructor(nodes = 3) {
+    super(1, nodes, undefined, { history: HISTORY });
     for (const { drive } of this.nodes) drive.isAmple = true;
     this.until("all nodes are ready", () => this.nodes.every(({ replica }) => replica.isReady));
   }

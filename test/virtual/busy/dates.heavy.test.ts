@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRun } from "../../../server/kv/index.ts";
-import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { MIB } from "../../../server/platform/limits.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { MANY, pushOf, resultOf, submit } from "../limits/long-work.ts";
@@ -63,16 +62,6 @@ for (const role of ["leader", "follower"] as const) {
     assert.equal(lateMs, 0);
   });
 
-  test(`A deadline from an old reading at the ${role} shortens no life, also after a wait`, () => {
-    // From level 13 on, a deadline follows from the stored offset, and from no reading.
-    const cluster = new BusyCluster(3, LEVEL_12);
-    const node = cluster[role];
-    fillThrottle(cluster, node);
-    const deadline = deadlineAt(node) - 3_000;
-    const { lateMs } = write(cluster, node, { deadline, values: ORDINARY });
-    assert.ok(lateMs >= 3_000 && lateMs < 3_300, `${lateMs} ms after the deadline`);
-  });
-
   for (const [kind, values] of [
     ["long", Array<string>(MANY).fill("x")],
     ["large", ["v".repeat(MIB), "v".repeat(MIB)]],
@@ -106,19 +95,8 @@ test("Only the node that has computed a deadline trusts it", () => {
   cluster.until("the offset is known", () => Number.isFinite(follower.machine.wallClock.offsetMs));
   const lateMsOf = (deadline: number): number => write(cluster, follower, { deadline }).lateMs;
   assert.equal(lateMsOf(deadlineAt(follower) - 1_500), 0);
-  // The leader cannot tell this wait from the old reading of an earlier release.
+  // The leader cannot tell this wait from an old reading of the cluster time.
   cluster.network.lag(follower.id, leader.id, () => 1_500);
   const lateMs = lateMsOf(deadlineAt(follower));
   assert.ok(lateMs >= 1_500 && lateMs < 1_800, `${lateMs} ms after the deadline`);
-});
-
-test("At level 12 without clock=wall, an outage delays a date", () => {
-  const cluster = new BusyCluster(3, LEVEL_12);
-  const { leader } = cluster;
-  const deadline = deadlineAt(leader);
-  write(cluster, leader, { deadline });
-  for (const { clock } of cluster.nodes) clock.stall(cluster.scheduler.nowMs + 10_000);
-  cluster.run(12_000);
-  const leftMs = deadline - cluster.leader.replica.clusterTime;
-  assert.ok(leftMs > TTL_MS - 4_000, `${leftMs} ms are left`);
 });

@@ -51,7 +51,7 @@ return replies`;
 const TABLE = new CommandTable(() => FEATURE_LEVEL_MAX);
 const SESSION = scriptSession(
   { clusterTime: 0, wallTimeMs: 0 },
-  { budget: DEFAULT_BUDGET, limits: RESP_LIMITS, featureLevel: FEATURE_LEVEL_MAX },
+  { budget: DEFAULT_BUDGET, limits: RESP_LIMITS },
   new Outbox(new Channels(new ManualClock())),
   new ChosenDatabase({}, () => true),
   FIXED_LIMITS,

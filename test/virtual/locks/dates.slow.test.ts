@@ -1,24 +1,26 @@
 /** Tests that keys, tokens and delays end at their dates, whatever happens to the cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL_MAX, packFields, type QueueChange } from "../../../server/kv/index.ts";
-import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
+import { packFields, type QueueChange } from "../../../server/kv/index.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { handOver } from "../simulation/faults/sickness.ts";
-import { Holders, LEASES, OUTAGE_MS, OUTAGES, put, send, TTL_MS, write } from "./holders.ts";
+import {
+  ALL,
+  HOUR_MS,
+  Holders,
+  LEASES,
+  OUTAGE_MS,
+  OUTAGES,
+  put,
+  restart,
+  send,
+  setErrors,
+  TTL_MS,
+  write,
+} from "./holders.ts";
 
-const HOUR_MS = 3_600_000;
-const ALL = [...LEASES, "key"];
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
-
-function setErrors({ cluster }: Holders, ...errorsMs: readonly number[]): void {
-  for (const [at, node] of cluster.nodes.entries()) node.wallClockErrorMs = errorsMs[at] ?? 0;
-}
-
-function restart(holders: Holders, durationMs = OUTAGE_MS): void {
-  holders.kill(holders.cluster.nodes, durationMs);
-}
 
 function aliveAfterWrite(holders: Holders): readonly string[] {
   write(holders.cluster, put("free 2"));
@@ -193,20 +195,3 @@ test("An outage counts while the disk is full, and ends no lease once there is r
   runUntil(cluster, () => replica.isReady);
   assert.deepEqual(aliveAfterWrite(holders), LEASES);
 });
-
-for (const clock of [undefined, "wall"] as const) {
-  test(`Finishing the upgrade expires nothing, with the setting clock=${clock ?? "off"}`, () => {
-    const holders = new Holders(1, 3, LEVEL_12, clock);
-    const { cluster } = holders;
-    for (const node of cluster.nodes) node.featureLevelMax = FEATURE_LEVEL_MAX;
-    restart(holders, clock === undefined ? OUTAGE_MS : 1_000);
-    assert.deepEqual(aliveAfterWrite(holders), ALL);
-    holders.run(1_000);
-    const question = { wish: { kind: "finish-upgrade" }, isDryRun: false } as const;
-    processOf(cluster).replica.askMembers(question, () => {});
-    runUntil(cluster, () => processOf(cluster).machine.featureLevel === FEATURE_LEVEL_MAX);
-    assert.deepEqual(aliveAfterWrite(holders), ALL);
-    restart(holders);
-    assert.deepEqual(aliveAfterWrite(holders), LEASES);
-  });
-}

@@ -1,20 +1,21 @@
 /** A cluster in virtual time with things that expire, and the outages that can strike it. */
 
 import assert from "node:assert/strict";
-import { FEATURE_LEVEL_MAX, type KvReader, type KvResult } from "../../../server/kv/index.ts";
+import type { KvReader, KvResult } from "../../../server/kv/index.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { fork } from "../simulation/environment/chance.ts";
-import { setClock } from "../simulation/faults/counted-outages.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
 import type { StoreWish } from "../simulation/workload/store-wishes.ts";
 import { encode } from "../simulation/workload/translation.ts";
 
 export const TTL_MS = 20_000;
 export const OUTAGE_MS = 30_000;
+export const HOUR_MS = 3_600_000;
 export const ETCD_LEASE = 77;
 /** What `alive` names while only the key has ended. */
 export const LEASES: readonly string[] = ["lease", "etcdLease", "lock", "waiter"];
+export const ALL: readonly string[] = [...LEASES, "key"];
 
 export function send(cluster: Cluster, wish: StoreWish, done: (result?: KvResult) => void): void {
   const intent = { ...wish, stamp: undefined };
@@ -47,12 +48,10 @@ export class Holders {
   readonly cluster: Cluster;
   readonly #lease: number | bigint;
 
-  constructor(seed: number, nodes = 3, level = FEATURE_LEVEL_MAX, clock?: "wall") {
+  constructor(seed: number, nodes = 3) {
     const cluster = calmCluster(seed, nodes);
-    for (const node of cluster.nodes) node.featureLevelMax = level;
     this.cluster = cluster;
     runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) > 0);
-    if (clock !== undefined) this.setClock(clock);
     const request = { kind: "lease-grant", ttlMs: TTL_MS } as const;
     const granted = write(cluster, { kind: "coordination", request });
     assert.ok(granted.kind === "lease");
@@ -68,13 +67,6 @@ export class Holders {
   get followers(): readonly SimulatedNode[] {
     const leader = nextLeader(this.cluster);
     return this.cluster.nodes.filter((node) => node !== leader);
-  }
-
-  setClock(mode: "wall" | "off"): void {
-    const outcomes: string[] = [];
-    setClock(this.cluster, nextLeader(this.cluster), mode, ({ kind }) => outcomes.push(kind));
-    runUntil(this.cluster, () => outcomes.length > 0);
-    assert.deepEqual(outcomes, ["applied"]);
   }
 
   run(durationMs: number): void {
@@ -100,11 +92,7 @@ export class Holders {
   }
 
   /** Asserts that these are alive, and end between these times from now. */
-  assertEnds(
-    earliestMs: number,
-    latestMs: number,
-    all: readonly string[] = [...LEASES, "key"],
-  ): void {
+  assertEnds(earliestMs: number, latestMs: number, all = ALL): void {
     nextLeader(this.cluster);
     this.run(earliestMs);
     // A write ends whatever is due.
@@ -126,6 +114,15 @@ export class Holders {
     };
     return Object.entries(isAlive).flatMap(([name, is]) => (is ? [name] : []));
   }
+}
+
+/** Gives the wall clocks of the first nodes these errors, and corrects the other clocks. */
+export function setErrors({ cluster }: Holders, ...errorsMs: readonly number[]): void {
+  for (const [at, node] of cluster.nodes.entries()) node.wallClockErrorMs = errorsMs[at] ?? 0;
+}
+
+export function restart(holders: Holders, durationMs = OUTAGE_MS): void {
+  holders.kill(holders.cluster.nodes, durationMs);
 }
 
 export function suspend(holders: Holders): void {

@@ -9,7 +9,6 @@ import {
   packFields,
   type QueueChange,
 } from "../../../server/kv/index.ts";
-import { LEVEL_12 } from "../../../server/kv/testing/levels.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import { type Slowness, slowDown } from "../simulation/faults/slowness.ts";
 import {
@@ -46,15 +45,6 @@ for (const [name, outage] of Object.entries(OUTAGES)) {
         TTL_MS / 2 + UNLOGGED_LEASE_MS + NOTICE_MS,
         LEASES,
       );
-    }
-  });
-
-  test(`until the upgrade is finished, keys also keep their time when ${name}`, () => {
-    for (const seed of SEEDS) {
-      const holders = new Holders(seed, 3, LEVEL_12);
-      holders.run(TTL_MS / 2);
-      outage(holders);
-      holders.assertEnds(TTL_MS / 2 - NOTICE_MS, TTL_MS / 2 + UNLOGGED_LEASE_MS + NOTICE_MS);
     }
   });
 }

@@ -2,15 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeSystemWrite, QUOTAS, quotaToValue, WALL_OFFSET } from "../../../kv/index.ts";
-import { LEVEL_12 } from "../../../kv/testing/levels.ts";
+import { encodeSystemWrite, QUOTAS, quotaToValue } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 
-function clients(count: number, level?: number): readonly Talker[] {
-  const gateway = new FakeGateway(undefined, undefined, level);
+function clients(count: number): readonly Talker[] {
+  const gateway = new FakeGateway();
   const first = new Talker(gateway);
   const others = Array.from({ length: count - 1 }, () => new Talker(gateway, first.accounts));
   return [first, ...others];
@@ -218,12 +217,8 @@ test("all waiters of silent nodes are skipped at once", async () => {
 });
 
 /** Returns a client that is about to get an item, with a gateway that holds back its command. */
-function almostServed(...command: readonly string[]) {
-  return almostServedAt(undefined, command);
-}
-
-async function almostServedAt(level: number | undefined, command: readonly string[]) {
-  const [waiting, pushing] = clients(2, level);
+async function almostServed(...command: readonly string[]) {
+  const [waiting, pushing] = clients(2);
   assert(waiting && pushing);
   const { gateway } = waiting;
   await waiting.command(...command);
@@ -325,8 +320,8 @@ test("a client gets its element although the leader dies with the pop", async ()
 });
 
 /** Returns a client whose pop was done by a leader that died, and whose node finds no other. */
-async function leftInDoubt(level?: number) {
-  const [taking, other] = clients(2, level);
+async function leftInDoubt() {
+  const [taking, other] = clients(2);
   assert(taking && other);
   const { gateway } = taking;
   await other.command("RPUSH", "jobs", "1", "2");
@@ -369,37 +364,6 @@ test("a pop stays unknown if no leader comes while the log remembers it", async 
   const { taking, pass } = await leftInDoubt();
   await pass(13_000);
   assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
-});
-
-/** With `clock=wall` at level 12, the log forgets all names at once, before any timer fires. */
-async function jumpAnHour({ gateway }: Talker): Promise<void> {
-  gateway.clocks.clusterTime += 3_600_000;
-  const changes = [{ name: WALL_OFFSET, value: "0", ttlMs: 0 }];
-  const command = encodeSystemWrite({ compares: [], changes });
-  await new Promise((resolve) => gateway.submit({ command, forward: true }, resolve));
-}
-
-test("a pop in doubt stays unknown after a jump of the time, and is not done twice", async () => {
-  const { taking, gateway, pass } = await leftInDoubt(LEVEL_12);
-  gateway.writeOutcome = undefined;
-  await jumpAnHour(taking);
-  await pass(500);
-  assert.match(taking.sent, /^-UNCERTAIN outcome unknown/u);
-});
-
-test("an element is not given back twice after a jump of the time", async () => {
-  const { waiting, pushing, gateway } = await almostServedAt(LEVEL_12, ["BLPOP", "jobs", "0"]);
-  gateway.release();
-  await waiting.say("");
-  waiting.connection.closed();
-  loseLeader(waiting, "after");
-  gateway.isHolding = false;
-  gateway.release();
-  await pushing.say("");
-  await jumpAnHour(waiting);
-  waiting.clock.advance(200);
-  await pushing.say("");
-  assert.equal(await pushing.command("LLEN", "jobs"), ":3\r\n");
 });
 
 test("a pop that is too large to be remembered is unknown, and is not done twice", async () => {

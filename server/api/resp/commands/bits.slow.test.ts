@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { KvStateMachine } from "../../../kv/index.ts";
 import { COUNTED_STORES } from "../../../kv/testing/counted-stores.ts";
-import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -81,7 +80,6 @@ const TALKERS = {
     const openStore = COUNTED_STORES.engine({ records: 0 });
     return new Talker(new FakeGateway(new KvStateMachine({ openStore })));
   },
-  "at level 12": () => Talker.at(LEVEL_12),
 };
 
 for (const [where, open] of Object.entries(TALKERS)) {

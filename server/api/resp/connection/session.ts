@@ -65,7 +65,6 @@ export interface NodeView extends NodeLimits {
   readonly commandLimits: CommandLimits;
   /** The limit for a value that a client sends. */
   readonly valueBytesMax: number;
-  readonly featureLevel: number;
   readonly hasLeader: boolean;
   /** See `Outage`. */
   readonly isStuck?: () => boolean;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_12 } from "../../../kv/testing/levels.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -47,7 +46,8 @@ const SMALL_WRITES = [
   "ZINTERSTORE to 2 a a",
 ];
 
-async function withSources(client = new Talker()): Promise<Talker> {
+async function withSources(): Promise<Talker> {
+  const client = new Talker();
   await client.say("SADD a 1 2\r\nSADD b 3\r\nSET text abc\r\n");
   await client.command("SET", "large", "x".repeat(100_000));
   return client;
@@ -72,13 +72,12 @@ test("small derived writes of a pipeline share an entry, and reply as they do al
 
 test("a write with a large source does not run at the leader, however the source grew", async () => {
   for (const growth of ["PING", "RENAME large text", "BITFIELD text SET u8 800000 1"]) {
-    // From level 13 on, BITOP is an operation of the log.
-    const client = await withSources(Talker.at(LEVEL_12));
+    const client = await withSources();
     const source = growth === "PING" ? "large" : "text";
-    // At the leader, each command would exceed the time of a script.
+    // At the leader, each command would get the error of a script that runs too long.
     client.gateway.workMs = 6_000;
-    const replies = await client.say(`${growth}\r\n${`BITOP NOT to ${source}\r\n`.repeat(2)}`);
-    assert.match(replies, /^[^-]*(?::10000[01]\r\n){2}$/u, growth);
+    const replies = await client.say(`${growth}\r\n${`SUNIONSTORE to ${source}\r\n`.repeat(2)}`);
+    assert.match(replies, /^[^-]*(?:-WRONGTYPE [^\r]*\r\n){2}$/u, growth);
   }
 });
 

@@ -1,18 +1,15 @@
 /** How connections notice that a field expires. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
 
 let client: Talker;
 let other: Talker;
 
-beforeEach(() => connectAt(FEATURE_LEVEL_MAX));
-
-function connectAt(level: number): void {
-  client = Talker.at(level);
+beforeEach(() => {
+  client = new Talker();
   other = client.beside();
-}
+});
 
 function send(lines: string, talker = client): Promise<string> {
   return talker.say(`${lines.replaceAll(";", "\r\n")}\r\n`);
@@ -81,14 +78,10 @@ for (const [before, read, reply] of [
   [MIXED, "HKEYS k", "*1\r\n$1\r\ng\r\n"],
   [TIMED, "EXISTS k", ":0\r\n"],
 ] as const) {
-  test(`${read} waits at level 12 until a due field is removed`, async () => {
-    connectAt(12);
+  test(`${read} shows no due field`, async () => {
     await send(before);
     wait(10);
-    assert.equal(await send(read), "");
-    await expireAfter(0);
-    client.clock.advance(10);
-    assert.equal(await client.say(""), reply);
+    assert.equal(await send(read), reply);
   });
 }
 
@@ -96,17 +89,6 @@ test("A read that would not show the due field does not wait", async () => {
   await send(MIXED);
   wait(10);
   assert.equal(await send("HGET k g;HSTRLEN k absent;EXISTS k"), "$1\r\n2\r\n:0\r\n:1\r\n");
-});
-
-test("A read at level 12 does not wait for a field that was due only after its arrival", async () => {
-  connectAt(12);
-  await send(`${MIXED};HSETEX k PX 11 FIELDS 1 later 1`);
-  wait(10);
-  assert.equal(await send("HLEN k"), "");
-  await expireAfter(0);
-  wait(1);
-  client.clock.advance(10);
-  assert.equal(await client.say(""), ":2\r\n");
 });
 
 test("A script does not see a field that was due when the script arrived", async () => {

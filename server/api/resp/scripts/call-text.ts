@@ -32,7 +32,7 @@ export interface CallText {
   readonly wantsKeys: boolean;
   /** For NOLOOP: each answer begins with the keys that it changed. */
   readonly wantsChanges?: boolean;
-  /** The node sends the messages. A leader of release 1.1.0 ignores this, and sends them itself. */
+  /** The node sends the messages. */
   readonly wantsMessages?: boolean;
   /** The scripts may have hung a leader, so their time is short. */
   readonly isSuspect?: boolean;

@@ -24,7 +24,7 @@ const NO_TRANSACTION = new TransactionState(ABSENT);
 
 export function scriptSession(
   clocks: Clocks,
-  { budget, limits, featureLevel }: NodeLimits & Pick<Session["node"], "featureLevel">,
+  { budget, limits }: NodeLimits,
   channels: PublishChannels,
   database: ChosenDatabase,
   commandLimits: CommandLimits,
@@ -43,7 +43,6 @@ export function scriptSession(
       commandLimits,
       limits,
       budget,
-      featureLevel,
       valueBytesMax: Math.min(largestValueOf(budget), budget.valueBytesMax ?? Infinity),
       clients: [],
       replicas: 0,

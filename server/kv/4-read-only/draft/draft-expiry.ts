@@ -1,5 +1,5 @@
 /**
- * Keeps due fields, and the due keys of ranges, from a draft, from feature level 13 on. The stores
+ * Keeps due fields, and the due keys of ranges, from a draft. The stores
  * of a draft hide single due keys by themselves (draft-store.ts).
  *
  * The log executes the effects later, when more may be due. So the effects name what was due here:
@@ -45,7 +45,7 @@ export class DraftExpiry {
     this.#draft = draft;
     this.#meter = meter;
     this.#now = now;
-    this.isNeeded = base.features.hasRemovalOnUse && isAnyDue(base, now);
+    this.isNeeded = isAnyDue(base, now);
     this.mayMeetFields = this.isNeeded && (base.collections.deadlines.next ?? Infinity) <= now;
   }
 

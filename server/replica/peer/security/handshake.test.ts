@@ -24,7 +24,7 @@ const CALL: Handshake = {
   nonce: "0123456789abcdef",
 };
 const ANSWER = {
-  info: { id: 2, incarnation: 202, fresh: false, featureLevel: 2 },
+  info: { id: 2, incarnation: 202, fresh: false, featureLevel: 2, lowestLevel: 1 },
   refusal: undefined,
 } as const;
 
@@ -70,7 +70,8 @@ test("an answer is proven for the call it answers, and is no proof of a call", (
   assert.equal(call.isAnswerProven(answer), true);
   assert.equal(other.isAnswerProven(answer), false);
   assert.equal(call.isProven(answer), false);
-  for (const name of Object.keys(answer)) {
+  // The lowest level is outside the proof, for the reason in handshake.ts.
+  for (const name of Object.keys(answer).filter((each) => each !== "x-raft-lowest-level")) {
     assert.equal(call.isAnswerProven({ ...answer, [name]: "9" }), false, name);
   }
 });

@@ -126,7 +126,7 @@ export const VERSIONS_HEADER = "x-raft-versions";
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
 const NOTE_HEADER = "x-raft-note";
-/** Outside the proof, which release 1.1.0 computes without them. They only restrict. */
+/** Outside the proof, which release 2.0.0 computes without them. They only restrict. */
 const LOWEST_LEVEL_HEADER = "x-raft-lowest-level";
 const RESULT_BYTES_HEADER = "x-raft-result-bytes";
 const UNPACKED_HEADER = "x-raft-unpacked";
@@ -185,7 +185,8 @@ const answerSchema = z.object({
   [ANSWER_HEADER.fresh]: flag,
   [ANSWER_HEADER.featureLevel]: unsigned,
   [ANSWER_HEADER.verdict]: z.enum(VERDICTS),
-  [LOWEST_LEVEL_HEADER]: unsigned.optional(),
+  // A release that lacks the header is too old, which its operator must be told.
+  [LOWEST_LEVEL_HEADER]: unsigned.default(0),
   [RESULT_BYTES_HEADER]: unsigned.optional(),
   [UNPACKED_HEADER]: flag.optional(),
   [TOKENS_HEADER]: flag.optional(),
@@ -331,7 +332,7 @@ export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
     [ANSWER_HEADER.fresh]: String(info.fresh),
     [ANSWER_HEADER.featureLevel]: String(swapProvisional(info.featureLevel)),
     [ANSWER_HEADER.verdict]: refusal ?? ACCEPTED,
-    ...(info.lowestLevel !== undefined && { [LOWEST_LEVEL_HEADER]: String(info.lowestLevel) }),
+    [LOWEST_LEVEL_HEADER]: String(info.lowestLevel),
     ...(info.resultBytesMax !== undefined && {
       [RESULT_BYTES_HEADER]: String(info.resultBytesMax),
     }),
@@ -345,7 +346,6 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
   const parsed = answerSchema.safeParse(headers);
   if (!parsed.success) return undefined;
   const verdict = parsed.data[ANSWER_HEADER.verdict];
-  const lowestLevel = parsed.data[LOWEST_LEVEL_HEADER];
   const resultBytesMax = parsed.data[RESULT_BYTES_HEADER];
   const revokedTokens = parsed.data[REVOKED_HEADER]?.split(",");
   return {
@@ -354,7 +354,7 @@ export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefine
       incarnation: parsed.data[ANSWER_HEADER.fromIncarnation],
       fresh: parsed.data[ANSWER_HEADER.fresh],
       featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
-      ...(lowestLevel !== undefined && { lowestLevel }),
+      lowestLevel: parsed.data[LOWEST_LEVEL_HEADER],
       ...(resultBytesMax !== undefined && { resultBytesMax }),
       ...(parsed.data[UNPACKED_HEADER] === true && { isUnpacked: true }),
       ...(parsed.data[TOKENS_HEADER] === true && { needsTokens: true }),

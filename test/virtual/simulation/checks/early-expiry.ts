@@ -21,8 +21,6 @@ const OUTAGE_MS_MAX = 1_600;
 export class EarlyExpiry {
   /** The highest rate that any clock has had. */
   rateMax = 1;
-  /** Whether outages count for leases, too, as with `clock=wall` at level 12. */
-  countsForLeases = false;
   /** Whether a majority of the wall clocks may be wrong. */
   areClocksWrong = false;
   /** Whether the disks let nothing commit. Only the check that causes such an outage can know. */
@@ -67,8 +65,7 @@ export class EarlyExpiry {
     const check = (what: string, stamps: Stamps, earlyMs: number): void =>
       require(earlyMs <= SLACK_MS, () =>
         `a ${what} of ${stamps.index} can end ${earlyMs} ms early, at ${index}`);
-    const jumpMs = this.countsForLeases ? PRECISION_MS : 0;
-    const leasesMs = this.#leases.latestAt(nowMs - this.#uncountedMs, this.rateMax) + jumpMs;
+    const leasesMs = this.#leases.latestAt(nowMs - this.#uncountedMs, this.rateMax);
     check("lease", this.#leases, uptime - leasesMs);
     if (this.areClocksWrong) return;
     check("key", this.#keys, time - this.#keys.latestAt(nowMs, this.rateMax) - PRECISION_MS);

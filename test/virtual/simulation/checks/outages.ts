@@ -11,7 +11,7 @@ export function isUncountedOutage(cluster: Cluster): boolean {
   const { nodes, network, longSteps, earlyExpiry } = cluster;
   // Late messages and copies make a leader hear members that are gone.
   const hasLateMessages = network.faults.delay > 0 || network.faults.duplicate > 0;
-  if (earlyExpiry.countsForLeases || hasLateMessages || longSteps.workMs > 0) return false;
+  if (hasLateMessages || longSteps.workMs > 0) return false;
   if (earlyExpiry.isDiskOutage) return true;
   const running = nodes.filter(({ process }) => (process?.clock.stallMs ?? Infinity) < SLOW_MS_MAX);
   const hearsMajority = ({ id, process }: SimulatedNode): boolean => {

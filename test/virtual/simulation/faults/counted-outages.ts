@@ -1,12 +1,5 @@
 /** Lets the wall clocks of a minority jump around, which must end no key early. */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import {
-  encodeSystemWrite,
-  NODE_AUTHOR,
-  WALL_OFFSET,
-  withAuthor,
-} from "../../../../server/kv/index.ts";
-import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import type { Cluster } from "../cluster.ts";
 import { between, pick } from "../environment/chance.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -29,19 +22,4 @@ export function countedOutages(
     const offsetMs = node.process?.machine.watched.wallClock.offsetMs;
     if (Number.isFinite(offsetMs)) cluster.tally.count("counted-outages");
   };
-}
-
-/** The setting matters only at level 12. */
-export function setClock(
-  cluster: Cluster,
-  node: SimulatedNode,
-  mode: "wall" | "off",
-  done: (outcome: WriteOutcome) => void,
-): void {
-  cluster.earlyExpiry.countsForLeases = true;
-  const changes = [
-    { name: WALL_OFFSET, value: mode === "wall" ? "Infinity" : undefined, ttlMs: 0 },
-  ];
-  const command = withAuthor(encodeSystemWrite({ compares: [], changes }), NODE_AUTHOR);
-  cluster.submit(node, command, true, done);
 }
