@@ -1,8 +1,10 @@
 # This build beside earlier releases.
 
-# The commits of the releases 1.1.0 and 1.0.0.
-LAST_RELEASE=4961ed8b
-OLDER_RELEASE=ae8efa20
+# The commit and the feature level of the last release, and the commit of the newest one with a lower
+# level. A release that is being made has no commit yet.
+read -r LAST_RELEASE LAST_LEVEL OLDER_RELEASE < <(node -p '
+  const made = require("./test/releases/releases.json").filter(({ commit }) => commit);
+  [made[0].commit, made[0].level, made.find(({ level }) => level < made[0].level).commit].join(" ")')
 
 # upgrade_from COMMIT [options]
 upgrade_from() {
@@ -10,8 +12,14 @@ upgrade_from() {
   long upgrade --seed 1 --from "$(script_of "$1")" "${@:2}"
 }
 
-# Needs --same-level while this build has the feature level of the last release.
-stage_upgrade() { upgrade_from $LAST_RELEASE; }
+stage_upgrade() {
+  local level options=()
+  level=$(node --import tsx --input-type=module --eval '
+    import { FEATURE_LEVEL_MAX } from "./server/kv/index.ts";
+    console.log(String(FEATURE_LEVEL_MAX));')
+  [ "$level" -ne "$LAST_LEVEL" ] || options=(--same-level)
+  upgrade_from $LAST_RELEASE "${options[@]}"
+}
 
 stage_roll_back() { upgrade_from $LAST_RELEASE --roll-back; }
 

@@ -3,13 +3,13 @@
  * a prerelease. test/meta/declarations/compare.ts says what counts as a change.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { changesBetween } from "../meta/declarations/compare.ts";
 import { readPackage } from "../meta/declarations/read-package.ts";
 import { DECLARATIONS_FILE, loadDeclarations } from "../meta/declarations/shapes.ts";
 import { ROOT, serverScript } from "../real/support/cluster-process.ts";
+import { RELEASE_LIST } from "./release-list.ts";
 import { RELEASES_FOLDER } from "./stored-node.ts";
 
 /**
@@ -19,12 +19,10 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
 const ACCEPTED: readonly string[] = [];
 
 test("The published declarations have not changed since the last release", () => {
-  const changelog = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8");
-  const [release] =
-    /(?<=^## )\d+\.\d+\.\d+(?:-.+)?$/mu.exec(changelog) ?? assert.fail("no release is named");
+  const [{ version }] = RELEASE_LIST;
   // This builds the package if it is older than the sources.
   serverScript();
-  const released = loadDeclarations(join(RELEASES_FOLDER, release, DECLARATIONS_FILE));
+  const released = loadDeclarations(join(RELEASES_FOLDER, version, DECLARATIONS_FILE));
   const changes = changesBetween(released, readPackage(ROOT));
   const unlisted = changes.filter((change) => !ACCEPTED.includes(change));
   const outdated = ACCEPTED.filter((change) => !changes.includes(change));

@@ -6,13 +6,18 @@ import { basename, dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { createCluster } from "../../loadtest/processes/cluster.ts";
 import { type Cluster, ROOT, serverScript } from "../real/support/cluster-process.ts";
+import { RELEASE_LIST } from "./release-list.ts";
 
 export const RELEASES_FOLDER = join(ROOT, "test", "releases");
 /** The folder with the programs, commands and requests of the last release. */
 export const INTERFACE = "interface";
-export const RELEASES = readdirSync(RELEASES_FOLDER, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory() && entry.name !== INTERFACE)
-  .map(({ name }) => name);
+/**
+ * The folders of the listed releases, named by a version or a commit. That of a coming release is
+ * not among them, since it has its `write.sh` before it has data.
+ */
+export const RELEASES = readdirSync(RELEASES_FOLDER).filter((name) => {
+  return RELEASE_LIST.some(({ version, commit }) => name === version || name === commit);
+});
 
 /** The token and the peer address name a stored cluster. Its node listens at free ports. */
 export const STORED = { token: "stored", peerAddress: "127.0.0.1:11711" } as const;

@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { one, oneOf, path, program } from "../../../loadtest/options.ts";
 import { findProgram } from "../../../loadtest/processes/program.ts";
+import { LAST_COMMIT } from "../../releases/release-list.ts";
 import { ROOT, serverScript } from "../support/cluster-process.ts";
 import { PROGRAMS } from "../support/kubernetes/control-plane.ts";
 import { imageOf } from "./helm/container.ts";
@@ -18,7 +19,6 @@ import { withChart, withManifest } from "./helm/stories.ts";
 import { startWorld } from "./helm/world.ts";
 import { machineLine } from "./this-machine.ts";
 
-const RELEASE = "4961ed8b";
 const NEEDED = [
   ...PROGRAMS,
   "kube-scheduler",
@@ -42,7 +42,7 @@ export const RUN = program({
     `Needs root, and in the PATH ${NEEDED.join(", ")}. conda-forge has the first six in ` +
     "kubernetes-server, kubernetes-client, kubernetes-helm and minio-server.",
   options: {
-    release: path("DIR", `a built checkout of ${RELEASE}; without it, one is built`),
+    release: path("DIR", `a built checkout of ${LAST_COMMIT}; without it, one is built`),
     definitions: path("DIR", "the real CRDs of the Prometheus Operator and cert-manager"),
     only: one("WHICH", "only the cluster of the chart, or of the manifest", oneOf(CLUSTERS)),
   },
@@ -63,8 +63,8 @@ export const RUN = program({
 });
 
 function buildRelease(directory: string): string {
-  const home = join(directory, RELEASE);
-  const unpack = `mkdir "$0" && git archive ${RELEASE} | tar -x -C "$0"`;
+  const home = join(directory, LAST_COMMIT);
+  const unpack = `mkdir "$0" && git archive ${LAST_COMMIT} | tar -x -C "$0"`;
   execFileSync("sh", ["-c", `${unpack} && cd "$0" && npm ci --silent`, home], { cwd: ROOT });
   return home;
 }
