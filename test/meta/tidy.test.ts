@@ -75,7 +75,7 @@ describe("this project", () => {
     assertNone(unusedExports(sources));
   });
 
-  test("files, functions and lines keep their bounds and contain nothing banned", () => {
+  test("lines and the functions of tests keep their bounds, and contain nothing banned", () => {
     assertNone(styleViolations(sources));
   });
 
@@ -130,7 +130,6 @@ describe("the layout rule", () => {
     ["loadtest/a.ts", "../server/config.ts", "loadtest/ may not reach into server/config.ts"],
     ["raft/a.ts", "./testing/b.ts", "production code loads the test support raft/testing/b.ts"],
     ["raft/a.ts", "./b.test.ts", "production code loads the test support raft/b.test.ts"],
-    ["raft/a.ts", "./b", "./b lacks its extension"],
     ["raft/testing/a.ts", "../../storage/index.ts", "raft/ may not reach into storage/index.ts"],
     ["clients/index.ts", "node:util", "clients/ may not import node:util"],
     ["misc/a.ts", "node:fs", "misc/ is not in the table of folders"],
@@ -391,38 +390,21 @@ function style(path: string, ...lines: readonly string[]): string {
 }
 
 describe("the rules of style", () => {
-  test("raft/ may not touch the world", () => {
-    for (const code of [
-      "const now = Date.now();",
-      "setTimeout(run, 1);",
-      "const dice = Math.random();",
-      "console.log(1);",
-      "const env = process.env;",
-      "const bytes = Buffer.alloc(1);",
-      "async function f() {}",
-      "const p: Promise<void> = q;",
-    ]) {
+  test("raft/ is synchronous", () => {
+    for (const code of ["async function f() {}", "const a = await b;"]) {
       assert.match(style("raft/a.ts", code), /^raft\/a\.ts:2: /u, code);
+      assert.equal(style("raft/a.test.ts", code), "", code);
     }
-    assert.equal(style("raft/a.ts", "const time = entry.process; // Date, await"), "");
-    assert.equal(style("raft/a.test.ts", "const bytes = Buffer.alloc(1);"), "");
+    assert.equal(style("raft/a.ts", "const a = entry.async; // await"), "");
   });
 
-  test("time is told in a few places only", () => {
-    const code = "const at = performance.now();";
-    assert.match(style("server/replica.ts", code), /time comes from the Clock port/u);
-    assert.match(style("storage/log/wal.ts", "const at = new Date();"), /Clock port/u);
+  test("a date may format a time, but tells the time in a few places only", () => {
+    const code = "const at = new Date();";
+    assert.match(style("storage/log/wal.ts", code), /Clock port/u);
     assert.equal(style("clients/a.ts", "const text = new Date(time).toISOString();"), "");
-    assert.match(style("server/a.ts", "import { setTimeout as s } from x;"), /Clock port/u);
-    for (const path of [
-      "server/platform/clock.ts",
-      "server/node/dev/a.ts",
-      "loadtest/a.ts",
-      "test/a.ts",
-    ]) {
+    for (const path of ["server/node/dev/a.ts", "loadtest/a.ts", "test/a.ts"]) {
       assert.equal(style(path, code), "");
     }
-    assert.equal(style("server/a.ts", "socket.setTimeout(0);"), "");
   });
 
   test("a Redis command declares no generator within a function", () => {
@@ -432,31 +414,17 @@ describe("the rules of style", () => {
     assert.equal(style(path, "export function* answer() {}", "  *method() {}"), "");
   });
 
-  test("sloppy things are named: any, a sort without an order, unfinished work", () => {
+  test("sloppy things are named: a sort without an order, unfinished work", () => {
     const mark = ["TO", "DO"].join("");
-    assert.match(style("server/a.ts", "const a: any = 1;"), /`any`/u);
-    assert.match(style("server/a.ts", "const a = b as any;"), /`any`/u);
-    assert.match(style("server/a.ts", "f<any>();"), /`any`/u);
     assert.match(style("server/a.ts", "quorum.sort();"), /10 before 9/u);
     assert.match(style("server/a.ts", `// ${mark}: later`), /finish it/u);
-    assert.match(style("server/a.ts", "console.log(1);"), /only the logger/u);
-    assert.equal(style("server/a.ts", 'const any = "any"; // any', "f(any);"), "");
   });
 
-  test("lines and files have a bound, a larger one in tests", () => {
+  test("lines have a bound", () => {
     assert.match(style("server/a.ts", `const ${"a".repeat(100)} = 1;`), /:2: wider than 100/u);
     assert.match(style("server/a.ts", `// ${"a".repeat(98)}`), /:2: wider than 100/u);
     assert.match(style("server/a.ts", `/** "${"a".repeat(98)}" */`), /:2: wider than 100/u);
     assert.equal(style("server/a.ts", `const sentence = "${"a b ".repeat(30)}";`), "");
-    const lines = (count: number) => Array.from({ length: count }, () => "a();");
-    assert.match(style("server/a.ts", ...lines(501)), /501 lines of code, more than 500/u);
-    assert.equal(style("server/a.test.ts", ...lines(501)), "");
-    assert.match(style("server/a.test.ts", ...lines(801)), /801 lines of code, more than 800/u);
-  });
-
-  test("comments and blank lines do not count towards the length of a file", () => {
-    const explained = ["/**", " * Why.", " */", "// Why.", "a(); // Why.", ""].join("\n");
-    assert.equal(style("server/a.ts", ...Array.from({ length: 500 }, () => explained)), "");
   });
 
   test("a file opens by saying what it owns", () => {
@@ -472,7 +440,7 @@ describe("the rules of style", () => {
   });
 });
 
-describe("the measure of functions", () => {
+describe("the measure of functions in tests", () => {
   const body = (count: number) => Array.from({ length: count }, () => "    a();");
   const forms: readonly (readonly [string, string])[] = [
     ["  function f(): void {", "  }"],
@@ -489,10 +457,10 @@ describe("the measure of functions", () => {
 
   test("every form of a function is measured, signature and closing line included", () => {
     for (const [open, close] of forms) {
-      const fits = style("server/a.ts", "class A {", open, ...body(66), close, "}");
+      const fits = style("test/a.ts", "class A {", open, ...body(66), close, "}");
       assert.equal(fits, "", open);
-      const long = style("server/a.ts", "class A {", open, ...body(70), close, "}");
-      assert.match(long, /^server\/a\.ts:3: a function of 7\d lines, more than 70$/u, open);
+      const long = style("test/a.ts", "class A {", open, ...body(70), close, "}");
+      assert.match(long, /^test\/a\.ts:3: a function of 7\d lines, more than 70$/u, open);
     }
   });
 
@@ -508,7 +476,7 @@ describe("the measure of functions", () => {
       "  if (\n    a &&\n    b\n  ) {",
       "  while (next()) {",
     ]) {
-      assert.equal(style("server/a.ts", open, ...body(90), "  }", "}"), "", open);
+      assert.equal(style("test/a.ts", open, ...body(90), "  }", "}"), "", open);
     }
   });
 
@@ -516,7 +484,6 @@ describe("the measure of functions", () => {
     const inner = ['  test("a", () => {', ...body(60), "  });"];
     const suite = ['describe("all", () => {', ...inner, ...inner, ...inner, "});"];
     assert.equal(style("server/a.test.ts", ...suite), "");
-    assert.match(style("server/a.ts", ...suite), /a function of 188 lines/u);
     const [outer] = functionsOf(suite.join("\n"));
     assert.deepEqual(outer, { firstLine: 1, lastLine: 188, ownLines: 2 });
   });

@@ -232,9 +232,8 @@ function isPlayed(path: string, target: string): boolean {
 function relativeProblem(path: string, specifier: string, rule: FolderRule): string | undefined {
   const target = resolve(path, specifier);
   if (isPlayed(path, target)) return undefined;
-  if (!isTestSupport(path)) {
-    if (isTestSupport(target)) return `production code loads the test support ${target}`;
-    if (!/\.(?:ts|html|js)$/u.test(target)) return `${specifier} lacks its extension`;
+  if (!isTestSupport(path) && isTestSupport(target)) {
+    return `production code loads the test support ${target}`;
   }
   if (topFolder(target) === topFolder(path)) return roomProblem(path, target);
   const doors = [...rule.doors, ...extraFor(path).doors];

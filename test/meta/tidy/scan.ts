@@ -1,7 +1,7 @@
 /**
  * Parses TypeScript just enough to check its layout: it distinguishes code from text, and finds
- * imports and the lengths of functions. The compiler of this project has no JavaScript API for
- * that. The parser can be small because one tool formats all files.
+ * imports and the lengths of functions. The rules search the remaining code with patterns, so they
+ * need no syntax tree. The parser can be small because one tool formats all files.
  */
 
 /** The results by text, because each rule asks for the same files. */

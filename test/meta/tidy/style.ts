@@ -1,12 +1,9 @@
-/** Rules for the contents of files, and for the lengths of lines, functions and files. */
+/** Those rules for the contents of files that Biome lacks. The others are in biome.json. */
 import { isTestSupport, type SourceFile, topFolder, type Violation } from "./layout.ts";
 import { codeOf, functionsOf, lineAt } from "./scan.ts";
 
 const COLUMNS_MAX = 100;
-const FUNCTION_LINES_MAX = 70;
-/** Only lines with code count, so that the limit never costs a comment. */
-const FILE_LINES_MAX = 500;
-const TEST_FILE_LINES_MAX = 800;
+const TEST_FUNCTION_LINES_MAX = 70;
 
 /** A word that is not allowed in the code of some files. */
 interface Ban {
@@ -15,42 +12,24 @@ interface Ban {
   readonly appliesTo: (path: string) => boolean;
 }
 
-/** Matches names that are used as values, but not properties, keys or parts of longer words. */
-function name(names: string): RegExp {
-  return new RegExp(`(?<![.\\w$#])(?:${names})(?![\\w$]|\\??:)`, "gu");
-}
-
 const isProduction = (path: string): boolean => !isTestSupport(path);
 
-const mayTellTime = (path: string): boolean =>
-  path === "server/platform/clock.ts" ||
-  path === "clients/clock.ts" ||
+const mayTellDate = (path: string): boolean =>
   path === "ui/dashboard/clock.ts" ||
-  // Half of each of these two files runs in another thread, which gets it as text.
-  path === "server/replica/peer/vouching/vouch-thread.ts" ||
-  path === "server/node/embed/block-watch.ts" ||
   path.startsWith("server/node/dev/") ||
   path.startsWith("loadtest/");
 
 const BANS: readonly Ban[] = [
   {
-    pattern: name(
-      "Date|setTimeout|setInterval|setImmediate|queueMicrotask|performance|console|process|Buffer|" +
-        "fetch|crypto|globalThis|require|async|await|Promise",
-    ),
-    message: "raft/ is pure: no clock, no I/O, no ambient names, nothing asynchronous",
+    pattern: /(?<![.\w$#])(?:async|await)(?![\w$]|\??:)/gu,
+    message: "raft/ is synchronous",
     appliesTo: (path) => topFolder(path) === "raft" && isProduction(path),
   },
   {
-    pattern: /(?<![.\w])Math\s*\.\s*random/gu,
-    message: "randomness is handed in, so that a run can be repeated",
-    appliesTo: (path) => topFolder(path) === "raft" || isTestSupport(path),
-  },
-  {
-    pattern:
-      /(?<![.\w$#])(?:(?:setTimeout|setInterval|setImmediate)(?![\w$])|(?:Date\s*\.\s*now|performance\s*\.\s*now|process\s*\.\s*hrtime)\b|new\s+Date\b(?!\(\w))/gu,
+    // Biome could only refuse every `Date`, also one that formats a given time.
+    pattern: /\bnew\s+Date\b(?!\(\w)/gu,
     message: "time comes from the Clock port",
-    appliesTo: (path) => isProduction(path) && !mayTellTime(path),
+    appliesTo: (path) => isProduction(path) && !mayTellDate(path),
   },
   {
     pattern: /instanceof Error &&[^;]*?\.code\b/gu,
@@ -63,19 +42,7 @@ const BANS: readonly Ban[] = [
     appliesTo: (path) => isProduction(path) && path.startsWith("server/api/resp/"),
   },
   {
-    pattern: /(?<![.\w$#])console\s*\./gu,
-    message: "only the logger and the command lines speak",
-    appliesTo: (path) =>
-      isProduction(path) &&
-      topFolder(path) !== "loadtest" &&
-      path !== "clients/encoding/warnings.ts",
-  },
-  {
-    pattern: /(?:[:<|&]|\bas|=>)\s*any\b|,\s*any\s*>/gu,
-    message: "`any` switches the checks off",
-    appliesTo: () => true,
-  },
-  {
+    // Biome's useArraySortCompare misses readonly arrays, and spreads such as `[...set]`.
     pattern: /\.(?:sort|toSorted)\(\s*\)/gu,
     message: "the default order compares texts: 10 before 9",
     // This file sorts only typed arrays, whose default order is numeric and much faster.
@@ -88,7 +55,8 @@ export function styleViolations(files: readonly SourceFile[]): readonly Violatio
     const code = codeOf(file.text);
     return [
       ...bannedNames(file.path, code),
-      ...lengths(file, code),
+      ...wideLines(file, code),
+      ...longTestFunctions(file.path, code),
       ...unfinished(file),
       ...missingHeader(file),
     ];
@@ -105,27 +73,25 @@ function bannedNames(path: string, code: string): readonly Violation[] {
   );
 }
 
-function lengths({ path, text }: SourceFile, code: string): readonly Violation[] {
-  const lines = text.split("\n");
-  const linesMax = isTestSupport(path) ? TEST_FILE_LINES_MAX : FILE_LINES_MAX;
-  const found: Violation[] = [];
+/** The formatter leaves comments and long names as they are. */
+function wideLines({ path, text }: SourceFile, code: string): readonly Violation[] {
   const codeLines = code.split("\n");
-  const count = codeLines.filter((line) => line.trim() !== "").length;
-  if (count > linesMax) {
-    found.push({ path, line: 0, message: `${count} lines of code, more than ${linesMax}` });
-  }
-  lines.forEach((line, index) => {
-    if ([...line].length <= COLUMNS_MAX || isOneText(line, codeLines[index] ?? "")) return;
-    found.push({ path, line: index + 1, message: `wider than ${COLUMNS_MAX} columns` });
+  return text.split("\n").flatMap((line, index) => {
+    if ([...line].length <= COLUMNS_MAX || isOneText(line, codeLines[index] ?? "")) return [];
+    return [{ path, line: index + 1, message: `wider than ${COLUMNS_MAX} columns` }];
   });
-  for (const { firstLine, lastLine, ownLines } of functionsOf(code)) {
-    // A test suite is a function with many tests, so each of its tests is measured separately.
-    const length = isTestSupport(path) ? ownLines : lastLine - firstLine + 1;
-    if (length <= FUNCTION_LINES_MAX) continue;
-    const message = `a function of ${length} lines, more than ${FUNCTION_LINES_MAX}`;
-    found.push({ path, line: firstLine, message });
-  }
-  return found;
+}
+
+/** Measures each test of a suite separately. Biome would count them all as lines of the suite. */
+function longTestFunctions(path: string, code: string): readonly Violation[] {
+  if (isProduction(path)) return [];
+  return functionsOf(code)
+    .filter(({ ownLines }) => ownLines > TEST_FUNCTION_LINES_MAX)
+    .map(({ firstLine, ownLines }) => ({
+      path,
+      line: firstLine,
+      message: `a function of ${ownLines} lines, more than ${TEST_FUNCTION_LINES_MAX}`,
+    }));
 }
 
 /** A quoted sentence may exceed the limit, but the rest of the line must fit. */
