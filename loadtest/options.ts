@@ -7,7 +7,7 @@ import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { nearest } from "../server/node/settings/nearest.ts";
+import { nearest } from "../clients/encoding/nearest.ts";
 
 /** The error for invalid arguments. The program exits with code 2. */
 export class UsageError extends Error {

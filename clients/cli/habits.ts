@@ -3,6 +3,7 @@
  * messages suggest them; they are never executed.
  */
 
+import { nearest } from "../encoding/nearest.ts";
 import {
   COMMANDS,
   COMMON_OPTIONS,
@@ -10,7 +11,6 @@ import {
   isClientCommand,
   namesOf,
 } from "./commands.ts";
-import { isMisspelled } from "./misspelling.ts";
 
 const ADD = `txn '{"then":[{"op":"add","key":"KEY","by":1}]}'`;
 
@@ -197,7 +197,7 @@ export function commandMeant(
   const name = (words[0] ?? "").toLowerCase();
   if (isClientCommand(name) || others.includes(name)) return name;
   if (Object.hasOwn(COMMAND_HABITS, name)) return COMMAND_HABITS[name];
-  return [...Object.keys(COMMANDS), ...others].find((each) => isMisspelled(name, each));
+  return nearest(name, [...Object.keys(COMMANDS), ...others]);
 }
 
 /** The same if there are more arguments than `max`. */
@@ -226,8 +226,7 @@ export function optionMeant(command: CommandName, typed: string): string | undef
   const lower = name.toLowerCase();
   if (Object.hasOwn(OPTION_HABITS, lower)) return OPTION_HABITS[lower];
   const known = namesOf({ ...COMMON_OPTIONS, ...COMMANDS[command].options });
-  const near =
-    known.find((each) => each === lower) ?? known.find((each) => isMisspelled(lower, each));
+  const near = nearest(lower, known);
   if (near !== undefined) return `--${near}`;
   // It is one of the program's.
   return command === "lock" ? "lock NAME -- PROGRAM" : undefined;

@@ -11,7 +11,7 @@
  * It knows two options by name: `config`, the file to read, and the variable of `token`.
  */
 import * as z from "zod";
-import { nearest } from "./nearest.ts";
+import { nearest } from "../../../clients/encoding/nearest.ts";
 
 export type OptionSchema = z.ZodObject<Readonly<Record<string, z.ZodType>>>;
 

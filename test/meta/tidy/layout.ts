@@ -127,8 +127,10 @@ function extraFor(path: string): Extra {
 function doorsBesides(path: string): readonly string[] {
   // The server's command line starts the client's commands.
   if (path === "server/node/main.ts") return ["clients/index.ts", "clients/cli/cli.ts"];
-  // Misspelled options get the same suggestions as those of the server.
-  if (path === "loadtest/options.ts") return ["server/node/settings/nearest.ts"];
+  // Misspelled options get the same suggestions as those of the command line.
+  if (path === "loadtest/options.ts" || path === "server/node/settings/options.ts") {
+    return ["clients/encoding/nearest.ts"];
+  }
   // The dashboard reads and shows JSON, bytes and events exactly as the command line does.
   if (path === "ui/dashboard/api.ts") return ["clients/encoding/json-text.ts"];
   if (path === "ui/dashboard/bytes.ts") {

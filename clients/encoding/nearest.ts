@@ -2,15 +2,18 @@
 
 /** Spelling mistakes that still point to one name: about one in three letters. */
 const DISTANCE_PER_LETTER_MAX = 1 / 3;
+/** Fewer letters, apart from the dashes of a flag, are the beginning of too many names. */
+const PART_LETTERS_MIN = 3;
 
 /** The known name closest to what was typed; undefined when none is close. */
 export function nearest(typed: string, known: readonly string[]): string | undefined {
   let best: string | undefined;
-  let bestDistance = Math.max(2, Math.floor(typed.length * DISTANCE_PER_LETTER_MAX)) + 1;
+  let bestDistance = Math.max(1, Math.floor(typed.length * DISTANCE_PER_LETTER_MAX)) + 1;
+  const mayBePart = typed.replace(/^-+/u, "").length >= PART_LETTERS_MIN;
   for (const name of known) {
     // A name that was cut short or carried on is close, however many letters are missing.
-    const isPart = typed.length > 4 && (name.startsWith(typed) || typed.startsWith(name));
-    const distance = isPart ? 1 : editDistance(typed, name);
+    const isPart = mayBePart && (name.startsWith(typed) || typed.startsWith(name));
+    const distance = Math.min(editDistance(typed, name), isPart ? 1 : Infinity);
     if (distance >= bestDistance) continue;
     best = name;
     bestDistance = distance;
@@ -18,8 +21,9 @@ export function nearest(typed: string, known: readonly string[]): string | undef
   return best;
 }
 
-/** Levenshtein: how many letters to insert, remove or replace. */
+/** Damerau-Levenshtein: how many letters to insert, remove, replace, or swap with the next one. */
 function editDistance(from: string, to: string): number {
+  let beforePrevious: readonly number[] = [];
   let previous = Array.from({ length: to.length + 1 }, (_, column) => column);
   for (let row = 1; row <= from.length; row += 1) {
     const current = [row];
@@ -28,8 +32,11 @@ function editDistance(from: string, to: string): number {
       const replaced = (previous[column - 1] ?? 0) + (isSame ? 0 : 1);
       const removed = (previous[column] ?? 0) + 1;
       const inserted = (current[column - 1] ?? 0) + 1;
-      current.push(Math.min(replaced, removed, inserted));
+      const isSwap = from[row - 1] === to[column - 2] && from[row - 2] === to[column - 1];
+      const swapped = isSwap ? (beforePrevious[column - 2] ?? 0) + 1 : Infinity;
+      current.push(Math.min(replaced, removed, inserted, swapped));
     }
+    beforePrevious = previous;
     previous = current;
   }
   return previous[to.length] ?? 0;
