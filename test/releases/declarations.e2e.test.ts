@@ -16,7 +16,22 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * The intended changes since the last release, as the test prints them. CHANGELOG.md has the step
  * for each one that can break a program. A new release empties the list.
  */
-const ACCEPTED: readonly string[] = [];
+const ACCEPTED: readonly string[] = [
+  "raft-kv KvClientSettings: the type is no longer exported",
+  "raft-kv CollectionSettings: the type is no longer exported",
+  "raft-kv AnyEdition: the type is no longer exported",
+  "raft-kv GrantedRole: the type is no longer exported",
+  "raft-kv/client KvClientSettings: the type is no longer exported",
+  "raft-kv/client CollectionSettings: the type is no longer exported",
+  "raft-kv/client AnyEdition: the type is no longer exported",
+  "raft-kv/client GrantedRole: the type is no longer exported",
+  "raft-kv/node NodeSettings: the type is no longer exported",
+  "raft-kv/memory MemorySettings: the type is no longer exported",
+  "raft-kv KvClientOptions: lost field edition",
+  "raft-kv/memory MemoryOptions: lost field edition",
+  "raft-kv/node NodeOptions.client: lost field edition",
+  "raft-kv/memory MemoryOptions.client: lost field edition",
+];
 
 test("The published declarations have not changed since the last release", () => {
   const [{ version }] = RELEASE_LIST;

@@ -1,7 +1,6 @@
 // The status, tokens, roles, quotas and imports.
 import {
   type EvictionPolicy,
-  type GrantedRole,
   type ImportProgress,
   KvClient,
   type StatusResponse,
@@ -10,7 +9,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 // The members in order: the list is sorted where it is.
 const status: StatusResponse = await kv.status();
@@ -42,7 +41,7 @@ console.log(created.roles?.[0]?.may.includes("compact"), info.roles?.[0]?.may[0]
 const evict: EvictionPolicy = "volatile";
 await kv.admin.setQuota("limited/cache/", { keysMax: 100, evict });
 console.log((await kv.admin.quotas()).find(({ prefix }) => prefix === "limited/cache/")?.evict);
-const producer: GrantedRole = { prefix: "limited/", may: ["add"] };
+const producer: TokenRole = { prefix: "limited/", may: ["add"] };
 await kv.admin.setRole("producers", [producer]);
 console.log((await kv.admin.roles()).find(({ name }) => name === "producers")?.roles);
 console.log((await kv.admin.tokens()).some(({ name }) => name === "apiserver"));

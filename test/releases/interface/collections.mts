@@ -2,7 +2,7 @@
 import { type ElementChange, KvClient } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 const change: ElementChange<"sorted-set"> = {
   type: "sorted-set",
@@ -43,7 +43,7 @@ const serializer = {
   stringify: (value: unknown) => `v1:${JSON.stringify(value)}`,
   parse: (text: string) => JSON.parse(text.slice("v1:".length)),
 };
-const serializing = new KvClient({ endpoints, edition: "2027b", serializer });
+const serializing = new KvClient({ endpoints, serializer });
 await serializing.collection("items/text").put("a", [1]);
 await serializing.collection("items/json", undefined, { serializer: false }).put("a", [1]);
 console.log((await kv.get("items/text/a"))?.value, (await kv.get("items/json/a"))?.value);

@@ -2,7 +2,7 @@
 import { KvClient } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 await kv.put("timed/key", "a", { ttl: "1h" });
 await kv.put("timed/key", "b", { keepExpiry: true });

@@ -2,7 +2,7 @@
 import { CompactedError, type ErrorCode, KvClient, type Version } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 await kv.put("past/a", "1");
 await kv.delete("past/a");

@@ -10,7 +10,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 type Bill = { cents: number };
 const bills = kv.queue<Bill>("ordered/bills", { visibility: "1h", maxDeliveries: 1 });

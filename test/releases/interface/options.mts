@@ -1,15 +1,9 @@
 // Options in typed variables, and what they give: kept expiries, own connections and a clean end.
-import {
-  type AnyEdition,
-  type CollectionSettings,
-  KvClient,
-  type KvClientSettings,
-} from "raft-kv/client";
-import { type MemorySettings, openKv } from "raft-kv/memory";
-import type { createNode, NodeOptions, NodeSettings } from "raft-kv/node";
+import { type CollectionOptions, KvClient, type KvClientOptions } from "raft-kv/client";
+import { type MemoryOptions, openKv } from "raft-kv/memory";
+import type { createNode, NodeOptions } from "raft-kv/node";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const edition: AnyEdition = "2027b";
 
 let fetches = 0;
 globalThis.fetch = new Proxy(fetch, {
@@ -19,10 +13,10 @@ globalThis.fetch = new Proxy(fetch, {
   },
 });
 
-const client: KvClientSettings = { endpoints, edition };
-const memory: MemorySettings = { edition };
-const nested: MemorySettings = { client: { edition } };
-const collection: CollectionSettings = { serializer: false, storeParsed: false };
+const client: KvClientOptions = { endpoints };
+const memory: MemoryOptions = { valueBytesMax: 1024 };
+const nested: MemoryOptions = { client: { timeout: "20s" } };
+const collection: CollectionOptions = { serializer: false, storeParsed: false };
 for (const kv of [new KvClient(client), openKv(":memory:", memory), openKv(":memory:", nested)]) {
   const items = kv.collection<number>("options", undefined, collection);
   await items.put("a", 1, { ttl: "1h" });
@@ -32,9 +26,9 @@ for (const kv of [new KvClient(client), openKv(":memory:", memory), openKv(":mem
 }
 console.log("calls of the global fetch:", fetches);
 
-export function withEdition(options: NodeOptions): Parameters<typeof createNode>[0] {
-  const settings: NodeSettings = { ...options, client: { edition: "2027b" } };
-  return settings;
+export function withTimeout(options: NodeOptions): Parameters<typeof createNode>[0] {
+  const changed: NodeOptions = { ...options, client: { timeout: "20s" } };
+  return changed;
 }
 
 // `close` releases the lock.

@@ -8,7 +8,7 @@ import {
   type Key,
   KvClient,
   KvClientError,
-  type KvClientSettings,
+  type KvClientOptions,
   type Outcome,
   type ReadOptions,
   RefusedError,
@@ -17,7 +17,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 // Errors by their code.
 function isLate(error: unknown): boolean {
@@ -57,8 +57,7 @@ const canned: Fetch = async (_url, { method }) => ({
   arrayBuffer: async () => new ArrayBuffer(0),
 });
 const retry: Partial<RetryPolicy> = { delayMsMax: 100 };
-const options: KvClientSettings = {
-  edition: "2027b",
+const options: KvClientOptions = {
   endpoints: "n1:8001",
   fetch: canned,
   clock: systemClock,

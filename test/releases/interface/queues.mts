@@ -9,7 +9,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 const letters: Queue<{ to: string }> = kv.queue("claimed/letters", { visibility: "1m" });
 await letters.add({ to: "ann" });

@@ -2,7 +2,7 @@
 import { KvClient, SKIP } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 const reports = kv.queue<string>("recurring/reports");
 const schedule = await reports.schedule("sales", (date) => (date.getDay() === 0 ? SKIP : "sales"), {

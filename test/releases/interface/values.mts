@@ -9,7 +9,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 // Compare and swap, until nobody was faster.
 async function add(key: Key, by: number): Promise<number> {
@@ -44,7 +44,7 @@ function current(refused: ConditionFailed): Entry | undefined {
 const refused = await kv.put("typed/users/1", "x", { ifAbsent: true });
 if (!refused.ok) console.log(current(refused)?.key, current({ ok: false, omitted: "current" }));
 
-const exact = new KvClient({ edition: "2027b", endpoints, json: "text", timeout: "20s" });
+const exact = new KvClient({ endpoints, json: "text", timeout: "20s" });
 await exact.put("exact/id", '{"id":9007199254740993}', { type: "json", ttl: "5m" });
 console.log((await exact.get<string>("exact/id"))?.value);
 for await (const key of exact.keys("exact/", { reverse: true })) console.log(key);

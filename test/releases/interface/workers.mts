@@ -12,7 +12,7 @@ import {
 } from "raft-kv/client";
 
 const endpoints = process.env["RAFT_KV_ENDPOINTS"] ?? "";
-const kv = new KvClient({ edition: "2027b", endpoints });
+const kv = new KvClient({ endpoints });
 
 const traced = new Set<CallTrace["operation"]>();
 subscribe("tracing:raft-kv:call:start", (call) => traced.add((call as CallTrace).operation));
