@@ -43,7 +43,7 @@ export const TUNNEL_PATH = "/v1/tunnel";
 /** Limits that every node enforces. Only the limit of a value can be configured. */
 export const LIMITS = {
   keyBytesMax: 16 * 1024,
-  /** The longest start of a page that the cursor of a list of all types may name. */
+  /** The longest name of an element in the cursor of a collection's page. */
   shortKeyBytesMax: 1024,
   /** The longest name of a lock, its owner or a channel, and the longest prefix of a role. */
   nameBytesMax: 1024,
