@@ -1,4 +1,4 @@
-/** Downloads the bytes of a backup, without interpreting them. Loaded on demand. */
+/** Downloads the bytes of a backup, without interpreting them. */
 
 import { API_PREFIX } from "../contract.ts";
 import { integerOf } from "../encoding/any-value.ts";

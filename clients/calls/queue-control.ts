@@ -1,6 +1,6 @@
 /**
- * The calls that limit, pause and cancel jobs. Loaded on demand. The writes belong to the session,
- * so that a late copy of a request cannot undo a later call.
+ * The calls that limit, pause and cancel jobs. The writes belong to the session, so that a late
+ * copy of a request cannot undo a later call.
  */
 import {
   groupListSchema,
@@ -11,7 +11,15 @@ import {
 } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { requireObject } from "../encoding/any-value.ts";
-import * as Rule from "../encoding/arguments.ts";
+import {
+  CANCEL,
+  GROUP_CHANGE,
+  GROUP_LIMITS,
+  GROUP_LIST,
+  GROUP_READ,
+  PAUSE,
+  QUEUE_LIMITS,
+} from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import type { QueryParameters } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
@@ -29,26 +37,6 @@ import type { QueueTarget } from "./jobs.ts";
 import { type Steps, sumOf } from "./queue-admin.ts";
 import { jobsPath } from "./queue-paths.ts";
 
-const { call, duration, exact, group, guarded, milliseconds, whole } = Rule;
-const positive = {
-  what: "a whole number from 1",
-  accepts: (value: unknown) => whole.accepts(value) && value !== 0,
-};
-const OF_GROUP = {
-  concurrency: positive,
-  rate: positive,
-  perMs: milliseconds,
-  per: duration,
-  ordered: Rule.flag,
-};
-const GROUP_LIMITS = exact<GroupLimits>(OF_GROUP);
-const QUEUE_LIMITS = exact<QueueLimits>({ ...OF_GROUP, eachGroup: Rule.object });
-const CHANGE = exact<GroupOptions>({ ...guarded, group });
-const READ = exact<LimitsOptions>({ ...call, group });
-const PAUSE = exact<PauseOptions>({ ...guarded, group, forMs: milliseconds, for: duration });
-const CANCEL = exact<CancelOptions>({ ...guarded, group, ids: Rule.names });
-const LIST = exact<ListGroupsOptions>({ ...call, after: Rule.text, limit: whole });
-
 const GROUPS_PER_PAGE = 1_000;
 
 export async function setLimits(
@@ -58,7 +46,7 @@ export async function setLimits(
 ): Promise<void> {
   const name = "queue.setLimits";
   const { eachGroup } = QUEUE_LIMITS.check(definedLimits("limits", limits), name);
-  requireDefined(CHANGE.check(options, name), ["group"]);
+  requireDefined(GROUP_CHANGE.check(options, name), ["group"]);
   const body = JSON.stringify({
     ...inMilliseconds(limits),
     eachGroup:
@@ -90,7 +78,7 @@ function inMilliseconds({ concurrency, rate, perMs, per, ordered }: GroupLimits)
 
 export async function limits(queue: QueueTarget, options: LimitsOptions): Promise<StoredLimits> {
   const name = "queue.limits";
-  READ.check(options, name);
+  GROUP_READ.check(options, name);
   const path = jobsPath(queue, "limits", [["group", options.group]]);
   return decode(storedLimitsSchema, (await queue.caller.read({ name, path }, options))?.body);
 }
@@ -101,7 +89,7 @@ export async function pause(queue: QueueTarget, options: PauseOptions): Promise<
 }
 
 export async function resume(queue: QueueTarget, options: GroupOptions): Promise<void> {
-  requireDefined(CHANGE.check(options, "queue.resume"), ["group"]);
+  requireDefined(GROUP_CHANGE.check(options, "queue.resume"), ["group"]);
   await change(queue, "resume", [], options);
 }
 
@@ -150,7 +138,7 @@ export async function groups(
   options: ListGroupsOptions,
 ): Promise<readonly ListedGroup[]> {
   const name = "queue.groups";
-  const { after, limit = Number.POSITIVE_INFINITY } = LIST.check(options, name);
+  const { after, limit = Number.POSITIVE_INFINITY } = GROUP_LIST.check(options, name);
   const listed: ListedGroup[] = [];
   for (let from: QueryParameters = [["after", after]]; ; ) {
     const path = jobsPath(queue, "groups", [

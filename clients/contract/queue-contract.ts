@@ -1,4 +1,4 @@
-/** The contract of queues, for the parts of the client that are loaded on demand. */
+/** The contract of queues. */
 import { valueTypeSchema } from "./collection-contract.ts";
 import {
   anything,

@@ -2,11 +2,7 @@
  * Virtual time. It does not advance while anything can continue without it, and then jumps to the
  * next timer.
  */
-import { adminCalls } from "../calls/admin-loader.ts";
 import type { ClientClock } from "../clock.ts";
-
-// `settle` would not wait for a module to load.
-await adminCalls();
 
 interface Timer {
   readonly at: number;

@@ -1,6 +1,6 @@
 /**
  * Waits for many queues and locks in few requests. Such a request changes nothing, and is answered
- * for as long as something can be had, so it may be replaced at any moment. Loaded on demand.
+ * for as long as something can be had, so it may be replaced at any moment.
  *
  * Invariant: whatever a call waits for is in a request, or a timer will send it.
  */

@@ -8,21 +8,20 @@ import type { Wanted } from "../contract/queue-contract.ts";
 import { RefusedError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
 import type { Heartbeats } from "./heartbeats.ts";
-import type { JoinedWaits, WaitParts } from "./joined-waits.ts";
+import { JoinedWaits, type WaitParts } from "./joined-waits.ts";
 
 /** With these, and all other calls, a client stays below a node's connections per address. */
 export const WAITS_MAX = 10_000;
 export const OWN_REQUESTS_MAX = 16;
 
 export class Waits {
-  readonly #parts: WaitParts;
+  readonly #joined: JoinedWaits;
   readonly #heartbeats: Heartbeats;
   #count = 0;
   #ownRequests = 0;
-  #joined: Promise<JoinedWaits> | undefined;
 
   constructor(parts: WaitParts) {
-    this.#parts = parts;
+    this.#joined = new JoinedWaits(parts);
     this.#heartbeats = parts.heartbeats;
   }
 
@@ -48,10 +47,7 @@ export class Waits {
   }
 
   /** Resolves with true as soon as one of the wanted may be had, or with false after `waitMs`. */
-  async joined(wanted: readonly Wanted[], waitMs: number, options: CallOptions): Promise<boolean> {
-    this.#joined ??= import("./joined-waits.ts").then(
-      ({ JoinedWaits }) => new JoinedWaits(this.#parts),
-    );
-    return (await this.#joined).wait(wanted, waitMs, options.signal);
+  joined(wanted: readonly Wanted[], waitMs: number, options: CallOptions): Promise<boolean> {
+    return this.#joined.wait(wanted, waitMs, options.signal);
   }
 }

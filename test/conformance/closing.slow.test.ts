@@ -387,3 +387,22 @@ test("An update whose function never settles does not block the key's later upda
   assert.equal((await store.get("k"))?.value, "mine");
   assert.equal(clock.timerCount, 0);
 });
+
+test("A call that nobody has awaited is sent, although the close follows at once", async () => {
+  const calls: readonly ((kv: KvClient) => Promise<unknown>)[] = [
+    (kv) => kv.admin.setRole("reader", [{ prefix: "a/", may: ["read"] }]),
+    (kv) => kv.admin.tokens(),
+    (kv) => kv.members.list(),
+    (kv) => kv.getMany(["a"]),
+    (kv) => kv.queue("q").pause(),
+    (kv) => kv.queue("q").unschedule("hourly"),
+  ];
+  const store = openKv(":memory:");
+  await store.queue("q").add(1);
+  for (const call of calls) {
+    const kv = store.another();
+    await Promise.all([call(kv), kv.close()]);
+  }
+  assert.equal((await store.admin.roles())[0]?.name, "reader");
+  assert.equal((await store.queue("q").counts()).paused, true);
+});

@@ -73,7 +73,7 @@ test("A node without room for the answer is asked again, until the timeout", asy
       return { status: 200, headers: answer.headers, text, arrayBuffer: () => assert.fail() };
     };
   const client = new ObservedClient({}, busy);
-  const read = () => client.settleLoading(client.kv.getMany(["a"]));
+  const read = () => client.clock.settle(client.kv.getMany(["a"]));
   await client.store.put("a", "1");
   assert.equal((await read())[0]?.value, "1");
   refusals = Infinity;
@@ -86,7 +86,7 @@ test("Only the refusal for a collection makes getMany read again", async () => {
     requests += 1;
     return fetch(`${url}?unknown`, init);
   });
-  await assert.rejects(client.settleLoading(client.kv.getMany(["a"])), { code: "BAD_REQUEST" });
+  await assert.rejects(client.clock.settle(client.kv.getMany(["a"])), { code: "BAD_REQUEST" });
   assert.equal(requests, 1);
 });
 

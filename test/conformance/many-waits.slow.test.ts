@@ -15,10 +15,9 @@ function times<Item>(count: number, make: (at: number) => Item): Item[] {
   return Array.from({ length: count }, (_, at) => make(at));
 }
 
-/** Resolves when all further waits of the client are joined, and the module for that is loaded. */
+/** Resolves when all further waits of the client are joined. */
 async function useOwnRequests({ kv, clock, open }: ObservedClient): Promise<void> {
   await Promise.all(times(OWN_REQUESTS_MAX + 1, (at) => kv.queue(`idle/${at}`).work(() => {})));
-  await import("../../clients/transport/joined-waits.ts");
   while (![...open].some(({ url }) => url.includes("/v1/waits")))
     await clock.settle(new Promise<void>((resolve) => clock.after(1, resolve)));
 }
@@ -71,7 +70,6 @@ test("Joined waits get a lock in the order of their calls, also after minutes", 
   const first = await kv.another().elect("l");
   const order: number[] = [];
   const waits = times(60, (at) => kv.lock("l", () => order.push(at)));
-  await import("../../clients/transport/joined-waits.ts");
   await kv.advance(120_000);
   await first.release();
   await Promise.all(waits);
@@ -108,7 +106,6 @@ test("A joined wait sees a job of any of its queues, in its own database", async
   const kv: KvClient = store.database(3);
   await Promise.all(times(OWN_REQUESTS_MAX, (at) => kv.queue(`idle/${at}`).work(() => {})));
   const received = kv.queue("high").receive({ or: ["lów"], wait: "1m" });
-  await import("../../clients/transport/joined-waits.ts");
   await store.advance(100);
   await kv.queue("lów").add("later", { delay: "1s" });
   await store.advance(1_250);

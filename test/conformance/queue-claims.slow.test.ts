@@ -15,7 +15,6 @@ function connect(context: TestContext, options: Partial<KvClientOptions> = {}) {
     delayMs: (_path: string, _way: "request" | "answer", _host: string): number => 0,
     paths: [] as string[],
   };
-  let onRequest = (): void => {};
   const fetch: Fetch = async (url, { method, headers, body, signal }) => {
     const { host, pathname, search } = new URL(url);
     const travel = (way: "request" | "answer"): Promise<void> =>
@@ -25,7 +24,6 @@ function connect(context: TestContext, options: Partial<KvClientOptions> = {}) {
         clock.after(link.delayMs(pathname, way, host), resolve);
       });
     link.paths.push(pathname);
-    onRequest();
     await travel("request");
     const answer = await kv.fetch(`http://localhost${pathname}${search}`, {
       method,
@@ -48,13 +46,7 @@ function connect(context: TestContext, options: Partial<KvClientOptions> = {}) {
   const errors: unknown[] = [];
   const pass = (durationMs: number): Promise<void> =>
     clock.settle(new Promise((resolve) => clock.after(durationMs, resolve)));
-  /** The virtual time must stand still while the client loads the code of a call. */
-  const settle = async <Result>(call: Promise<Result>): Promise<Result> => {
-    await new Promise<void>((resolve) => {
-      onRequest = resolve;
-    });
-    return clock.settle(call);
-  };
+  const settle = <Result>(call: Promise<Result>): Promise<Result> => clock.settle(call);
   const work = async () => {
     const worker = await settle(
       queue.work(({ value }) => ran.push(value), { onError: (error) => errors.push(error) }),

@@ -280,7 +280,6 @@ const WAITERS: Readonly<Record<string, (onJob: () => void) => unknown>> = {
   worker: (onJob) => queue.work(onJob),
   "worker among many": async (onJob) => {
     for (let at = 0; at <= OWN_REQUESTS_MAX; at += 1) await kv.queue(`idle/${at}`).work(() => {});
-    await import("../../clients/transport/joined-waits.ts");
     for (const _ of [1, 2, 3]) await queue.work(onJob);
   },
   "waiting claim": (onJob) => void ask("POST queues/q/claim?receipts&wait=1m").then(onJob),
@@ -336,7 +335,6 @@ test("many workers use all slots and no more, and hold no job that they do not r
   await Promise.all(
     Array.from({ length: 200 }, (_, at) => queue.add(at, { group: `g${at % 10}` })),
   );
-  await import("../../clients/transport/joined-waits.ts");
   const running: (() => void)[] = [];
   const handler = () => new Promise<void>((resolve) => running.push(resolve));
   for (let at = 0; at < 40; at += 1) await queue.work(handler);

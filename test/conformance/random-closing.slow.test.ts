@@ -11,8 +11,6 @@ import { ObservedClient } from "./observed-client.ts";
 // Loading a module on demand takes real time, which a seed would not repeat.
 before(async () => {
   const { kv } = new ObservedClient();
-  await kv.queue("q").work(() => {});
-  await kv.queue("q").receive();
   await kv.queue("q").schedule("s", 1, { every: "1h" });
   await kv.close();
 });

@@ -12,7 +12,8 @@ import { ROOT } from "./planted/source-tree.ts";
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const PAGE = read("docs/client-reference.md").replaceAll(/^```.*?^```/gmsu, "");
 const CODE = PAGE.match(/`[^`]+`/gu)?.join("") ?? "";
-const OF_QUEUES = /^(?:QUEUE|ENQUEUE|ADD|RENEW)/u;
+const OF_QUEUES =
+  /^(?:QUEUE|ENQUEUE|ADD|RENEW|SCHEDULE|RELEASE|CLAIM|RECEIVE|WORK|STOP|GROUP|PAUSE|CANCEL)/u;
 
 test("The page names each method, and none that does not exist", () => {
   const methods = methodsOf(new client.KvClient({ endpoints: "127.0.0.1:8001" }));

@@ -1,4 +1,4 @@
-/** Converts the options of a schedule to the function that gives its dates. Loaded on demand. */
+/** Converts the options of a schedule to the function that gives its dates. */
 import { inMs } from "../../encoding/request-options.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import type { ScheduleOptions } from "../../options.ts";
