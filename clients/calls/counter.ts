@@ -2,7 +2,7 @@
  * A number that many clients can increase at once. No addition is lost, and none is applied twice.
  */
 
-import type { Key } from "../encoding/key.ts";
+import { copyOfKey, type Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
 import type { Transaction } from "./transaction.ts";
@@ -18,7 +18,7 @@ export class Counter {
 
   constructor(kv: Client, key: Key) {
     this.#kv = kv;
-    this.#key = key;
+    this.#key = copyOfKey(key);
   }
 
   /** Adds to the counter and returns the new value. An absent counter is 0. */

@@ -93,8 +93,9 @@ export async function resume(queue: QueueTarget, options: GroupOptions): Promise
   await change(queue, "resume", [], options);
 }
 
-export async function cancel(queue: QueueTarget, options: CancelOptions): Promise<number> {
-  const { ids, group } = CANCEL.check(options, "queue.cancel");
+export async function cancel(queue: QueueTarget, given: CancelOptions): Promise<number> {
+  const options = CANCEL.check(given, "queue.cancel");
+  const { ids, group } = options;
   if ((ids === undefined) === (group === undefined))
     throw new InvalidArgumentError("cancel needs either ids or a group; empty() deletes all jobs");
   return sumOf(ids === undefined ? cancelGroup(queue, options) : cancelIds(queue, ids, options));
@@ -135,10 +136,10 @@ async function change(
 
 export async function groups(
   queue: QueueTarget,
-  options: ListGroupsOptions,
+  given: ListGroupsOptions,
 ): Promise<readonly ListedGroup[]> {
   const name = "queue.groups";
-  const { after, limit = Number.POSITIVE_INFINITY } = GROUP_LIST.check(options, name);
+  const { after, limit = Number.POSITIVE_INFINITY, ...options } = GROUP_LIST.check(given, name);
   const listed: ListedGroup[] = [];
   for (let from: QueryParameters = [["after", after]]; ; ) {
     const path = jobsPath(queue, "groups", [

@@ -66,6 +66,11 @@ export function keyBytes(key: Key): Uint8Array {
   throw new InvalidArgumentError(`a key must be a string or a Uint8Array, not ${shown(key)}`);
 }
 
+/** For a key that is used after its call has returned. The `slice` of a Buffer would not copy. */
+export function copyOfKey(key: Key): Key {
+  return isBytes(key) ? new Uint8Array(key) : key;
+}
+
 /** Returns the first possible key after this one. */
 export function afterKey(key: Key): Uint8Array {
   const bytes = keyBytes(key);

@@ -34,7 +34,12 @@ export class ObservedClient {
     const { clock } = this;
     const seeded = new SeededRandom(1);
     const random = () => seeded.next();
-    this.kv = new KvClient({ endpoints, clock, fetch: wrap(this.#fetch), random, ...options });
+    const wrapped = wrap(this.#fetch);
+    const fetch: Fetch = (url, init) => {
+      this.#onRequest();
+      return wrapped(url, init);
+    };
+    this.kv = new KvClient({ endpoints, clock, fetch, random, ...options });
   }
 
   sleep(delayMs: number): Promise<void> {
@@ -61,7 +66,6 @@ export class ObservedClient {
   readonly #fetch: Fetch = async (url, init) => {
     const socket = { url };
     this.open.add(socket);
-    this.#onRequest();
     let response: Response | undefined;
     const answer = async (): Promise<Response> => {
       response = await this.store.fetch(url, init);
