@@ -5,7 +5,8 @@
  *   npm run test:all                  everything
  *   node test/run.mjs server/replica  all tests whose path has this in it; several parts may be given
  *   node test/run.mjs --slow          all that `npm test` leaves out
- *   node test/run.mjs --gate          those slow tests that the gate runs; --extended: the others
+ *   node test/run.mjs --gate          those slow tests that the gate runs
+ *   node test/run.mjs --extended      those that a release adds; --nightly: the rest
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
  *   node test/run.mjs --shard=2/4     the second of four equally long parts of the chosen tests
  *   node test/run.mjs --record        also stores how long each file took (runner/durations.mjs)

@@ -52,11 +52,17 @@ stage_queues() {
   long one-attempt --faults 4 --seed 1
 }
 
-stage_busy() {
+# under_load ROWS
+under_load() {
   # A node with less memory keeps less history, so its backups are in danger with less data.
-  long busy --parts main --rows restart,replace,backup,overload --mib 100 --seconds 4 \
+  long busy --parts main --rows "$1" --mib 100 --seconds 4 \
     --flags=--memory-bytes=1GiB --minutes 5 --any-speed
 }
+
+stage_busy() { under_load restart,replace,backup,overload; }
+
+# No test takes a backup of that much data under load, so a release keeps this row.
+stage_busy_backup() { under_load backup; }
 
 stage_steady() {
   local options=(--minutes 0.2 --faults 2 --seed 1 --any-speed)

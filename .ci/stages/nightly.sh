@@ -8,7 +8,7 @@ stage_new_simulator() { long soak --duration 8000 --from "$(new_seed)" --seeds 5
 
 stage_new_lab() { long lab --from "$(new_seed)" --seeds 8; }
 
-stage_new_redis() { compare_with_redis "$(new_seed)" 20; }
+stage_new_redis() { compare_with_redis "$(new_seed)" 20 100; }
 
 stage_new_etcd() {
   need_etcd

@@ -1,8 +1,10 @@
 # Comparisons with Redis and etcd, and programs that were written for them.
 
-stage_redis() { compare_with_redis 101 3; }
+stage_redis() { compare_with_redis 101 1 20; }
 
-# compare_with_redis FROM SEEDS: every kind of comparison with these seeds, and more for fields.
+stage_more_redis() { compare_with_redis 102 2 100; }
+
+# compare_with_redis FROM SEEDS SEEDS_FOR_FIELDS: every kind of comparison.
 compare_with_redis() {
   local seeds=(--from "$1" --seeds "$2") type
   need_redis
@@ -13,7 +15,7 @@ compare_with_redis() {
     long redis "${seeds[@]}" --type "$type"
   done
   need_redis_8
-  long redis --fields --from "$1" --seeds 100
+  long redis --fields --from "$1" --seeds "$3"
 }
 
 # The tests have the first five seeds.

@@ -32,7 +32,7 @@ stage_tests() {
   run_tests npm test -- --gate
 }
 
-# All tests that the stages terminal and tests leave out, or one shard of them.
+# All tests that the stages terminal, tests and nightly_tests leave out, or one shard of them.
 stage_extended_tests() {
   need_libraries &
   local libraries=$!
@@ -45,6 +45,9 @@ stage_extended_tests() {
   wait "$libraries"
   run_tests npm test -- --extended ${SHARD:+"--shard=$SHARD"}
 }
+
+# The slow tests that repeat other checks (test/runner/gate.mjs).
+stage_nightly_tests() { run_tests npm test -- --nightly; }
 
 # The tests of which the gate runs fewer seeds or rounds.
 stage_full_size() {

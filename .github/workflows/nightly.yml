@@ -13,7 +13,7 @@ jobs:
     with:
       command: nightly
 
-  # The gate leaves these tests out on the oldest supported version of Node.js, too.
+  # The gate leaves the extended tests out on the oldest supported version of Node.js, too.
   oldest:
     uses: ./.github/workflows/parts.yml
     with:

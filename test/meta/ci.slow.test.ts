@@ -40,6 +40,16 @@ function run(args: readonly string[], bodies: Readonly<Record<string, string>> =
   return { code: ended.status, output, stages: found(output, /^== (\w+)$/gmu) };
 }
 
+const stagesByCommand = new Map<string, readonly string[]>();
+
+function commandsWith(stage: string): readonly string[] {
+  return ["gate", "extended", "release", "nightly", "all"].filter((command) => {
+    const stages = stagesByCommand.get(command) ?? run([command]).stages;
+    stagesByCommand.set(command, stages);
+    return stages.includes(stage);
+  });
+}
+
 const OPTIONS = { skip: process.platform === "linux" ? false : ".ci/run needs Linux" };
 
 test("Each stage belongs to all or to nightly, and all begins with the gate", OPTIONS, () => {
@@ -56,19 +66,31 @@ test("A release passes the gate first, tries no new seeds, and skips nothing", O
   const { code, stages } = run(["release"], { image: "skip 'no root'" });
   assert.equal(code, 1);
   assert.deepEqual(stages.slice(0, gate.length), gate);
-  for (const name of ["stopped_upgrade", "redis", "etcd", "repair", "node26", "image"]) {
+  for (const name of [
+    "roll_back",
+    "stopped_upgrade",
+    "redis",
+    "repair",
+    "drills",
+    "busy_backup",
+    "node20",
+    "node22",
+    "node26",
+    "image",
+  ]) {
     assert.ok(stages.includes(name), name);
   }
   assert.doesNotMatch(stages.join(), /new_|memory|planted/u);
 });
 
 test("A release and the night run the extended tests, and the gate does not", OPTIONS, () => {
-  const extended = ["tests_node24", "extended_tests"];
-  const amongStagesOf = (command: string): readonly string[] =>
-    run([command]).stages.filter((name) => extended.includes(name));
-  assert.deepEqual(amongStagesOf("gate"), []);
-  for (const command of ["extended", "release", "nightly"]) {
-    assert.deepEqual(amongStagesOf(command), extended, command);
+  assert.deepEqual(commandsWith("extended_tests"), ["extended", "release", "nightly", "all"]);
+  assert.deepEqual(commandsWith("tests_node24"), ["extended", "nightly", "all"]);
+});
+
+test("What only repeats the checks of a release runs every night instead", OPTIONS, () => {
+  for (const name of ["nightly_tests", "node24", "more_redis", "etcd", "busy", "bystanders"]) {
+    assert.deepEqual(commandsWith(name), ["nightly", "all"], name);
   }
 });
 

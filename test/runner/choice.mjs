@@ -16,7 +16,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IN_GATE } from "./gate.mjs";
+import { IN_GATE, ONLY_AT_NIGHT } from "./gate.mjs";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const SKIPPED = new Set(["node_modules", "dist", "data", "coverage"]);
@@ -47,8 +47,9 @@ const OTHER_AREAS = "other folders";
 /** Each of these flags keeps only some of the files. */
 const FILTERS = {
   "--slow": isSlow,
-  "--gate": (path) => isSlow(path) && !isExtended(path),
-  "--extended": isExtended,
+  "--gate": (path) => isSlow(path) && !isBeyondGate(path),
+  "--extended": (path) => isBeyondGate(path) && !ONLY_AT_NIGHT.includes(path),
+  "--nightly": (path) => ONLY_AT_NIGHT.includes(path),
 };
 const FLAGS = ["--all", ...Object.keys(FILTERS), "--unit", "--e2e", "--record"];
 
@@ -64,7 +65,7 @@ function isSlow(path) {
   return isEndToEnd(path) ? !path.includes(".short.") : isHeavy(path) || path.includes(".slow.");
 }
 
-function isExtended(path) {
+function isBeyondGate(path) {
   return isSlow(path) && (isEndToEnd(path) || isHeavy(path)) && !IN_GATE.includes(path);
 }
 

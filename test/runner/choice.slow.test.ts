@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IN_GATE } from "./gate.mjs";
+import { IN_GATE, ONLY_AT_NIGHT } from "./gate.mjs";
 import { chosenShard } from "./shards.mjs";
 
 function filesOf(...args: readonly string[]): readonly string[] {
@@ -10,9 +10,10 @@ function filesOf(...args: readonly string[]): readonly string[] {
 
 const GATE = filesOf("--gate");
 const EXTENDED = filesOf("--extended");
+const NIGHTLY = filesOf("--nightly");
 
-test("Each test file is run by exactly one of npm test, --gate and --extended", () => {
-  const run = [...filesOf(), ...GATE, ...EXTENDED];
+test("Each test file is run by exactly one of npm test, --gate, --extended and --nightly", () => {
+  const run = [...filesOf(), ...GATE, ...EXTENDED, ...NIGHTLY];
   const all = filesOf("--all");
   assert.deepEqual(new Set(run), new Set(all));
   assert.equal(run.length, all.length);
@@ -25,9 +26,14 @@ test("Each file that the gate lists exists, so that a renamed test does not leav
   );
 });
 
+test("Each file that is left to the night exists, and none checks an earlier release", () => {
+  assert.deepEqual(new Set(NIGHTLY), new Set(ONLY_AT_NIGHT));
+  assert.doesNotMatch(NIGHTLY.join(), /test\/releases\/|upgrade/u);
+});
+
 test("The gate runs all tests of raft/ and storage/", () => {
   assert.deepEqual(
-    EXTENDED.filter((file) => /^(?:raft|storage)\//u.test(file)),
+    [...EXTENDED, ...NIGHTLY].filter((file) => /^(?:raft|storage)\//u.test(file)),
     [],
   );
 });

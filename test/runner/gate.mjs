@@ -1,7 +1,8 @@
 /**
- * The end-to-end and heavy tests that the gate runs. All others of these two kinds are the extended
- * tests, which run for each pull request, before a release and every night. The gate takes about 17
- * minutes on two slow cores, so look at durations.json before you add a file.
+ * The end-to-end and heavy tests that the gate runs. All others of these two kinds, except
+ * for `ONLY_AT_NIGHT`, are the extended tests, which run for each pull request, before a release
+ * and every night. The gate takes about 17 minutes on two slow cores, so look at durations.json
+ * before you add a file.
  */
 export const IN_GATE = [
   // The core and the simulator.
@@ -50,4 +51,28 @@ export const IN_GATE = [
   // An effect of each option and each setting on real nodes.
   "test/real/options/options.e2e.test.ts",
   "test/real/options/wiring/process.e2e.test.ts",
+];
+
+/**
+ * The slow tests that no pull request or release waits for. Run one by hand if you change its area.
+ * The only check of data safety or compatibility never belongs here.
+ */
+export const ONLY_AT_NIGHT = [
+  // More runs in virtual time, beside the gate's simulator.
+  "test/virtual/lab/lab.heavy.test.ts",
+  "test/virtual/simulation/regressions.heavy.test.ts",
+
+  // Shorter forms of the gate's stages `chaos` and `kill`.
+  "test/real/e2e/chaos.heavy.e2e.test.ts",
+  "test/real/e2e/kill.e2e.test.ts",
+
+  // Each protocol in each stage of a node's life, and the number of function calls.
+  "test/real/e2e/stages.e2e.test.ts",
+  "test/counts/counts.heavy.test.ts",
+
+  // Tests of the checkers, which the gate uses: each must find what is planted for it.
+  "test/judges/linearizability/random-history.heavy.test.ts",
+  "test/meta/planted/planted.heavy.test.ts",
+  "test/virtual/simulation/checks/growth.heavy.test.ts",
+  "test/virtual/simulation/workload/clientele.heavy.test.ts",
 ];
