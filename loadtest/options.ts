@@ -15,6 +15,25 @@ export class UsageError extends Error {
   readonly code = "usage";
 }
 
+/** The error for what the machine lacks. The program prints one line, and exits with code 2. */
+export class MissingError extends Error {
+  override readonly name = "MissingError";
+  readonly code = "missing";
+
+  constructor(reason: string) {
+    super(`cannot measure this: ${reason}`);
+  }
+}
+
+/**
+ * Throws one MissingError for all reasons. Each says what to install or pass, and undefined stands
+ * for something that is there, or not needed.
+ */
+export function refuseIfMissing(reasons: readonly (string | undefined)[]): void {
+  const missing = new Set(reasons.flatMap((reason) => reason ?? []));
+  if (missing.size > 0) throw new MissingError([...missing].join("; "));
+}
+
 export interface Option<Value> {
   /** The name of the value in `--help`; undefined for a switch, which has no value. */
   readonly placeholder: string | undefined;
@@ -173,8 +192,10 @@ export function program<const Given extends Options>(own: Program<Given>): Start
         const { values, words } = readArguments(own, args);
         return await own.run(values, words);
       } catch (error) {
-        if (!(error instanceof UsageError)) throw error;
-        console.error(`${error.message}\n${title.command} --help lists the options`);
+        if (error instanceof MissingError) console.error(error.message);
+        else if (error instanceof UsageError) {
+          console.error(`${error.message}\n${title.command} --help lists the options`);
+        } else throw error;
         return 2;
       }
     },

@@ -10,16 +10,25 @@ import {
   onOff,
   path,
   program,
+  refuseIfMissing,
   type Startable,
   text,
   UsageError,
   unknown,
 } from "../options.ts";
 import { machineLine } from "../processes/machine.ts";
+import type { Places } from "../systems/systems.ts";
 import { cpuLinesOf, regressionsOf } from "./regressions.ts";
 import { tableText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
-import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
+import {
+  type Effort,
+  type How,
+  type MeasuredTable,
+  measureTable,
+  RunningSystems,
+  whyNotMeasured,
+} from "./run.ts";
 import { ownTable, SCENARIO_OPTIONS } from "./scenarios.ts";
 import { BUILDS, COMPARED, OVER_GRPC, type Table, THREADS } from "./tables.ts";
 
@@ -50,7 +59,8 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       'thread of the leader and of the busiest follower, or "-" after an election. ' +
       "The last column says how many times as many requests the first row takes, with the least " +
       "and the most of all rounds. Ends with code 1 when a request failed. With --check, " +
-      "also when this build is a quarter slower than the other one in every round.\n\n" +
+      "also when this build is a quarter slower than the other one in every round. Ends with " +
+      "code 2 when this machine can measure no row of a named table.\n\n" +
       `tables: ${idsOf(ALL)}\ngroups: ${GROUPS.join(", ")}\nwithout a name: ${idsOf(usual)}\n\n${more}`,
     words: "[TABLE ...]",
     options: {
@@ -73,6 +83,8 @@ export function comparison(usual: readonly Table[], more: string): Startable {
     ) => {
       const wrong = ids.find((id) => !NAMES.includes(id));
       if (wrong !== undefined) throw new UsageError(unknown("table", wrong, NAMES));
+      const places = { etcd, store, build: beside };
+      refuseIfMissing(ids.map((id) => whyNothingOf(id, places)));
       const file = resolve(json ?? join(ROOT, "loadtest", "results", "bench.json"));
       const effort = quick ? QUICK : FULL;
       const composed = ownTable(own);
@@ -82,7 +94,7 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       const measured = await measureAll(tables, file, {
         effort: { ...effort, rounds: rounds ?? effort.rounds, seconds: seconds ?? effort.seconds },
         seed,
-        places: { etcd, store, build: beside },
+        places,
       });
       console.log(`\nfigures in ${file}`);
       const failed = failuresOf(measured);
@@ -91,6 +103,15 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       return failed.length > 0 || (check && slower.length > 0) ? 1 : 0;
     },
   });
+}
+
+/** A table leaves out the rows that cannot run. Returns the reason if that is all of them. */
+function whyNothingOf(name: string, places: Places): string | undefined {
+  const rows = ALL.filter(({ id, group }) => name === id || name === group).flatMap(
+    ({ rows }) => rows,
+  );
+  const reasons = rows.map((row) => whyNotMeasured(row, places));
+  return reasons.includes(undefined) ? undefined : reasons[0];
 }
 
 async function measureAll(tables: readonly Table[], file: string, how: Omit<How, "say">) {

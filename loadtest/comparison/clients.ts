@@ -9,6 +9,7 @@
 import { tmpdir } from "node:os";
 import { keyName } from "../loads/key-space.ts";
 import { type Load, type Outcome, outcomeSchema, type Shot } from "../loads/load.ts";
+import { whyNoProgram } from "../processes/needs.ts";
 import { findProgram, outputOf } from "../processes/program.ts";
 import { startHelper } from "../systems/helpers.ts";
 
@@ -35,8 +36,7 @@ export class Clients {
 
   /** Returns why this machine cannot generate a load, or undefined if it can. */
   whyMissing({ via }: Pick<Load, "via">): string | undefined {
-    const isHere = isOfDriver(via) || this.#programFor(via) !== undefined;
-    return isHere ? undefined : `there is no client for ${via}`;
+    return isOfDriver(via) ? undefined : whyNoProgram(...this.#programFor(via));
   }
 
   async fire(shot: Shot): Promise<Outcome> {
@@ -45,7 +45,7 @@ export class Clients {
       this.#driver ??= new Driver();
       return await this.#driver.fire(shot);
     }
-    const file = this.#programFor(via);
+    const file = findProgram(...this.#programFor(via));
     if (file === undefined) throw new Error(`there is no client for ${via}`);
     const limit = shot.seconds * PATIENCE + PATIENCE_SECONDS;
     const command = { file, args: argumentsFor(shot), directory: tmpdir() };
@@ -56,9 +56,8 @@ export class Clients {
     this.#driver?.end();
   }
 
-  #programFor(via: "redis" | "grpc"): string | undefined {
-    if (via === "redis") return findProgram("redis-benchmark");
-    return findProgram("benchmark", this.#places.etcd);
+  #programFor(via: "redis" | "grpc"): Parameters<typeof whyNoProgram> {
+    return via === "redis" ? ["redis-benchmark"] : ["benchmark", this.#places.etcd];
   }
 }
 

@@ -84,6 +84,11 @@ export class RunningSystems {
   }
 }
 
+/** Returns why this machine cannot measure a row, or undefined if it can. */
+export function whyNotMeasured({ system, load }: Row, places: Places): string | undefined {
+  return whyMissing(system, places) ?? new Clients(places).whyMissing(load);
+}
+
 export async function measureTable(
   { id, title, rows, runsOtherCode = false }: Table,
   { effort, places, seed, say }: How,
@@ -94,7 +99,7 @@ export async function measureTable(
   try {
     const contenders: Contender[] = [];
     for (const row of rows) {
-      const missing = whyMissing(row.system, places) ?? clients.whyMissing(row.load);
+      const missing = whyNotMeasured(row, places);
       if (missing !== undefined) {
         say(`NOT MEASURED: ${row.name}: ${missing}`);
         continue;

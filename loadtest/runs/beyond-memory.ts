@@ -8,7 +8,7 @@ import { Clients } from "../comparison/clients.ts";
 import { httpRate } from "../comparison/run.ts";
 import { keyName } from "../loads/key-space.ts";
 import { writeByRedis } from "../loads/redis-writes.ts";
-import { count, onOff, program } from "../options.ts";
+import { count, MissingError, onOff, program } from "../options.ts";
 import { loopSightOf, PROBE } from "../probes/loop-sight.ts";
 import { type Cluster, createCluster } from "../processes/cluster.ts";
 import { limitMemory } from "../processes/control-group.ts";
@@ -30,7 +30,7 @@ const SHARE_MIN = 0.5;
 const RESTART_MS_MAX = 2_000;
 
 export const RUN = program({
-  details: "Makes a control group, as root, and does nothing where it may not.",
+  details: "Makes a control group, as root, and ends with code 2 where it may not.",
   options: {
     limit: count("MiB of memory", 512),
     rounds: count("rounds by turns", 3),
@@ -41,8 +41,7 @@ export const RUN = program({
     const limitBytes = limit * MIB;
     const group = limitMemory("raft-kv", limitBytes);
     if (group === undefined) {
-      console.log("SKIPPED: only root can make a control group, and not in every container");
-      return 0;
+      throw new MissingError("no control group can be made (run it as root, outside a container)");
     }
     console.log(machineLine());
     const keyCount = Math.ceil((TIMES_THE_MEMORY * limitBytes) / VALUE_BYTES);

@@ -6,10 +6,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { medianOf } from "../comparison/figures.ts";
-import { count, path, program } from "../options.ts";
+import { count, path, program, refuseIfMissing } from "../options.ts";
 import { type Cluster, createCluster } from "../processes/cluster.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import { machineLine } from "../processes/machine.ts";
+import { whyNoProgram } from "../processes/needs.ts";
 import { outputOf } from "../processes/program.ts";
 import { SERVER } from "../systems/systems.ts";
 
@@ -26,6 +27,7 @@ export const RUN = program({
     beside: path("FILE", "the raft-kv.cjs of another build"),
   },
   run: async ({ keyCount, rounds, beside }) => {
+    refuseIfMissing([whyNoProgram("bash")]);
     console.log(machineLine());
     const directory = mkdtempSync(join(tmpdir(), "raft-kv-commands-"));
     const snapshot = join(directory, "dump.rdb");

@@ -9,7 +9,7 @@ import { PLACE_OPTIONS } from "../comparison/bench.ts";
 import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 import { keyChooser, keyName, seededRandom } from "../loads/key-space.ts";
 import { valuesOf } from "../loads/values.ts";
-import { amount, count, list, oneOf, program } from "../options.ts";
+import { amount, count, list, oneOf, program, refuseIfMissing } from "../options.ts";
 import { createCluster } from "../processes/cluster.ts";
 import { residentBytesOf } from "../processes/cpu-time.ts";
 import { diskCounters } from "../processes/disk-counters.ts";
@@ -72,6 +72,8 @@ export const RUN = program({
   },
   run: async (given) => {
     const places = { etcd: given.etcd, build: given.beside, store: undefined };
+    const isOnlyEtcd = given.stores?.every((store) => store === "etcd") ?? false;
+    if (isOnlyEtcd) refuseIfMissing([whyMissing({ kind: "etcd" }, places)]);
     console.log(machineLine());
     const rows = (given.stores ?? STORES).flatMap((store) => rowsOf(store, places));
     const titles = COLUMNS.map(({ title }) => title);

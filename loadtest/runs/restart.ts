@@ -11,6 +11,7 @@ import { type Cluster, createCluster } from "../processes/cluster.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import { freePorts } from "../processes/free-ports.ts";
 import { machineLine } from "../processes/machine.ts";
+import { whyNoProgram } from "../processes/needs.ts";
 import { findProgram, Program } from "../processes/program.ts";
 import { until } from "../processes/until.ts";
 import { SERVER } from "../systems/systems.ts";
@@ -49,6 +50,8 @@ export const RUN = program({
   run: async ({ keyCount, beside }, words) => {
     if (keyCount < KEYS_MIN) throw new UsageError(`--key-count takes at least ${KEYS_MIN}`);
     console.log(machineLine());
+    const noRedis = whyNoProgram("redis-server");
+    if (noRedis !== undefined) console.log(`Without Redis: ${noRedis}.`);
     for (const [name, write] of Object.entries(DATA)) {
       if (words.length > 0 && !words.includes(name)) continue;
       const fill = (address: string): Promise<void> => fillWith(address, keyCount, write);

@@ -8,7 +8,16 @@ import { Clients } from "../comparison/clients.ts";
 import { medianOf, spreadOf, spreadText } from "../comparison/figures.ts";
 import { type Connection, PROTOCOLS } from "../loads/connections.ts";
 import { valuesOf } from "../loads/values.ts";
-import { amount, count, countOf, list, oneOf, onOff, program, UsageError } from "../options.ts";
+import {
+  amount,
+  count,
+  countOf,
+  list,
+  oneOf,
+  onOff,
+  program,
+  refuseIfMissing,
+} from "../options.ts";
 import { createCluster } from "../processes/cluster.ts";
 import { cpuMicrosOf } from "../processes/cpu-time.ts";
 import { machineLine } from "../processes/machine.ts";
@@ -77,8 +86,7 @@ export const RUN = program({
   run: async (given) => {
     const { kib = SIZES_KIB, rounds, seconds } = given;
     const benchmark = given.benchmark ? new Clients({ etcd: given.etcd }) : undefined;
-    const missing = benchmark?.whyMissing({ via: "grpc" });
-    if (missing !== undefined) throw new UsageError(`${missing} (--etcd DIR says where it is)`);
+    refuseIfMissing([benchmark?.whyMissing({ via: "grpc" })]);
     const vias = given.benchmark ? (["grpc"] as const) : (given.via ?? VIAS);
     const calls = given.benchmark ? (["write"] as const) : (given.calls ?? CALLS);
     const places = { etcd: given.etcd, build: given.beside, store: undefined };

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { Load } from "../loads/load.ts";
 import { writeByRedis } from "../loads/redis-writes.ts";
 import { type Cluster, createCluster } from "../processes/cluster.ts";
-import { findProgram } from "../processes/program.ts";
+import { whyNoProgram } from "../processes/needs.ts";
 import { startSkeleton } from "./helpers.ts";
 import { findStore, startEtcd, startRedis, startStore } from "./peers.ts";
 
@@ -70,12 +70,8 @@ export function guaranteeOf({ kind, lease }: SystemSpec): string {
 
 /** Returns why this machine cannot measure a system, or undefined if it can. */
 export function whyMissing({ kind }: SystemSpec, places: Places): string | undefined {
-  if (kind === "redis" && findProgram("redis-server") === undefined) {
-    return "there is no redis-server";
-  }
-  if (kind === "etcd" && findProgram("etcd", places.etcd) === undefined) {
-    return "there is no etcd (--etcd DIR says where it is)";
-  }
+  if (kind === "redis") return whyNoProgram("redis-server");
+  if (kind === "etcd") return whyNoProgram("etcd", places.etcd);
   if (kind === "store" && findStore(places.store) === undefined) {
     return "no other store is given (--store DIR, with a Procfile)";
   }

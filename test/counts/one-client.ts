@@ -3,7 +3,7 @@
  * Nothing is shared then, so the cost is that of turns, sockets and wake-ups, which only real
  * processes have. Timers add a little to each count, and much on a busy machine.
  */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { Clients } from "../../loadtest/comparison/clients.ts";
 import type { Load } from "../../loadtest/loads/load.ts";
 import { createCluster } from "../../loadtest/processes/cluster.ts";
-import { findProgram } from "../../loadtest/processes/program.ts";
+import { whyNoProgram } from "../../loadtest/processes/needs.ts";
 import type { ServiceProcess } from "../../loadtest/processes/service-process.ts";
 import { startEtcd } from "../../loadtest/systems/peers.ts";
 import { type Places, type System, systemOf, whyMissing } from "../../loadtest/systems/systems.ts";
@@ -46,10 +46,19 @@ const ROLES = ["leader", "follower"] as const;
 
 type Show = (functions: readonly Called[]) => void;
 
+/** Returns what the machine lacks, for `refuseIfMissing`. */
+export function whyNotOneClient(etcd: string | undefined): readonly (string | undefined)[] {
+  return [whyNoProgram("perf") ?? whyNoTracing(), new Clients({ etcd }).whyMissing(LOAD)];
+}
+
+function whyNoTracing(): string | undefined {
+  const args = ["stat", "-e", Object.keys(EVENTS).join(), process.execPath, "--version"];
+  if (spawnSync("perf", args).status === 0) return undefined;
+  return "perf cannot count the kernel's tracepoints (run it as root, with tracefs mounted)";
+}
+
 export async function countOneClient(places: Omit<Places, "store">, show: Show): Promise<void> {
   const clients = new Clients(places);
-  const missing = findProgram("perf") === undefined ? "there is no perf" : clients.whyMissing(LOAD);
-  if (missing !== undefined) throw new Error(`${missing}: see docs/design/benchmarks.md`);
   console.log("one-client: for each transaction");
   const builds = { "raft-kv": SERVER, "other build": places.build };
   for (const [name, script] of Object.entries(builds)) {

@@ -2,7 +2,15 @@
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { PLACE_OPTIONS } from "../../loadtest/comparison/bench.ts";
-import { count, onOff, program, UsageError, unknown } from "../../loadtest/options.ts";
+import {
+  count,
+  onOff,
+  program,
+  refuseIfMissing,
+  UsageError,
+  unknown,
+} from "../../loadtest/options.ts";
+import { whyNoProgram } from "../../loadtest/processes/needs.ts";
 import {
   BASELINE,
   type Called,
@@ -12,7 +20,7 @@ import {
   totalOf,
   withBundle,
 } from "./counter.ts";
-import { countOneClient } from "./one-client.ts";
+import { countOneClient, whyNotOneClient } from "./one-client.ts";
 import { WORKLOADS } from "./workloads.ts";
 
 const ONE_CLIENT = "one-client";
@@ -41,6 +49,10 @@ const RUN = program({
   run: async ({ save, top = 0, instructions, etcd, beside }, names) => {
     const wrong = names.find((name) => !NAMES.includes(name));
     if (wrong !== undefined) throw new UsageError(unknown("workload", wrong, NAMES));
+    refuseIfMissing([
+      instructions ? whyNoProgram("valgrind") : undefined,
+      ...(names.includes(ONE_CLIENT) ? whyNotOneClient(etcd) : []),
+    ]);
     const printTops = (functions: readonly Called[]): void => {
       printTop(functions, top, ({ file }) => dirname(file));
       printTop(functions, top, (one) => `${one.file} ${one.name}`);

@@ -11,9 +11,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import * as z from "zod";
+import { onOff, program } from "../../loadtest/options.ts";
 import { withChecksumKernel } from "../../scripts/checksum-kernel.mjs";
 import type { Piece } from "./work.ts";
 
@@ -94,21 +94,27 @@ async function measure(directory: string, before: Readonly<Record<string, number
   return { ratios, isSlower };
 }
 
-const { values } = parseArgs({ options: { save: { type: "boolean", default: false } } });
-const version = process.versions.node.split(".")[0] ?? "";
-const stored = existsSync(BASELINE)
-  ? baselineSchema.parse(JSON.parse(readFileSync(BASELINE, "utf8")))
-  : {};
-const directory = mkdtempSync(join(tmpdir(), "raft-kv-micro-"));
-try {
-  console.log(`times of a loop that never changes, and of what Node ${version} took before`);
-  const { ratios, isSlower } = await measure(directory, stored[version] ?? {});
-  if (values.save) {
-    const all = { ...stored, [version]: ratios };
-    writeFileSync(BASELINE, `${JSON.stringify(all, undefined, 2)}\n`);
-    console.log(`saved in ${BASELINE}`);
-  } else if (isSlower) process.exitCode = 1;
-} finally {
-  rmSync(directory, { recursive: true, force: true });
-}
-process.exit();
+const RUN = program({
+  options: { save: onOff("make these ratios the baseline for this version of Node.js") },
+  run: async ({ save }) => {
+    const version = process.versions.node.split(".")[0] ?? "";
+    const stored = existsSync(BASELINE)
+      ? baselineSchema.parse(JSON.parse(readFileSync(BASELINE, "utf8")))
+      : {};
+    const directory = mkdtempSync(join(tmpdir(), "raft-kv-micro-"));
+    try {
+      console.log(`times of a loop that never changes, and of what Node ${version} took before`);
+      const { ratios, isSlower } = await measure(directory, stored[version] ?? {});
+      if (!save) return isSlower ? 1 : 0;
+      const all = { ...stored, [version]: ratios };
+      writeFileSync(BASELINE, `${JSON.stringify(all, undefined, 2)}\n`);
+      console.log(`saved in ${BASELINE}`);
+      return 0;
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  },
+});
+
+const title = { command: "npm run bench -- --micro", about: "the parts of the hot path" };
+process.exit(await RUN.start(title, process.argv.slice(2)));

@@ -3,16 +3,26 @@
  * with AOF always. A figure is the least of several passes over all rows, which leaves out
  * compiling, snapshots and the other users of the machine.
  */
-import { join } from "node:path";
-import { ROOT } from "../../comparison/bench.ts";
 import { encoded, RedisLine } from "../../loads/redis-line.ts";
-import { count, countOf, list, one, oneOf, path, program, UsageError } from "../../options.ts";
+import {
+  count,
+  countOf,
+  list,
+  one,
+  oneOf,
+  path,
+  program,
+  refuseIfMissing,
+  UsageError,
+} from "../../options.ts";
 import { createCluster } from "../../processes/cluster.ts";
 import { scheduledMicrosOf } from "../../processes/cpu-time.ts";
 import { machineLine } from "../../processes/machine.ts";
+import { whyNoLibrary, whyNoRedisFrom } from "../../processes/needs.ts";
 import { outputOf } from "../../processes/program.ts";
 import { startRedis } from "../../systems/peers.ts";
 import { SERVER, type System, systemOf } from "../../systems/systems.ts";
+import { LIBRARIES } from "../large/ratios.ts";
 import { Draws, fillsFor } from "./data.ts";
 import { headingOf, type Measured, summaryOf, textOf } from "./report.ts";
 import { GROUPS, PREPARATION, type Row } from "./rows.ts";
@@ -47,6 +57,12 @@ export const RUN = program({
   },
   run: async ({ sizes = SIZES, engine = "memory", passes, beside }, words) => {
     const groups = chosenBy(words);
+    const hasQueue = words.some((word) => hasWord(QUEUE.name, word));
+    refuseIfMissing([
+      process.platform === "linux" ? undefined : "CPU times come from /proc (run it on Linux)",
+      whyNoRedisFrom(8, 4),
+      hasQueue ? whyNoLibrary("bullmq", LIBRARIES) : undefined,
+    ]);
     const builds = beside === undefined ? ["raft-kv"] : ["raft-kv", "other"];
     console.log(`${machineLine()}\n\n${headingOf(builds)}`);
     const systems = [await startRedis()];
@@ -60,7 +76,7 @@ export const RUN = program({
         for (const [at, build] of builds.entries())
           console.log(`\n${build}: ${summaryOf(table, at)}`);
       }
-      if (words.some((word) => hasWord(QUEUE.name, word))) await measureQueue(servers);
+      if (hasQueue) await measureQueue(servers);
     } finally {
       for (const { line } of servers) line.close();
       for (const system of systems) system.end();
@@ -167,7 +183,6 @@ async function measureGroup(
 
 async function measureQueue(servers: readonly Server[]): Promise<void> {
   const { name, jobs, rounds, secondsMax } = QUEUE;
-  const directory = join(ROOT, "test", "real", "libraries");
   const table = ["add", "process"].map((work) => ({ work, micros: servers.map(() => Infinity) }));
   for (const { line } of servers) await line.send(encoded(PREPARATION));
   for (let round = 0; round < rounds; round += 1) {
@@ -176,7 +191,7 @@ async function measureQueue(servers: readonly Server[]): Promise<void> {
         const args = ["bullmq-time.mjs", server.address.split(":")[1] ?? "", `${jobs}`, work];
         await untilIdle(server, FILL_SECONDS_MAX);
         const before = scheduledMicrosOf(server.pid);
-        await outputOf({ file: process.execPath, args, directory }, secondsMax);
+        await outputOf({ file: process.execPath, args, directory: LIBRARIES }, secondsMax);
         const micros = (scheduledMicrosOf(server.pid) - before) / jobs;
         least[column] = Math.min(least[column] ?? Infinity, micros);
       }

@@ -1,8 +1,9 @@
 /** Measures queues with groups: beside GroupMQ, and large ones beside a small one. */
 import { KvClient, type Queue, type QueueLimits } from "../../../clients/index.ts";
 import { JOB } from "../../loads/queue-work.ts";
-import { count, program, UsageError, unknown } from "../../options.ts";
+import { count, program, refuseIfMissing, UsageError, unknown } from "../../options.ts";
 import { machineLine } from "../../processes/machine.ts";
+import { whyNoLibrary, whyNoProgram } from "../../processes/needs.ts";
 import { startRedis } from "../../systems/peers.ts";
 import { type System, startSystem } from "../../systems/systems.ts";
 import {
@@ -46,6 +47,8 @@ export const RUN = program({
     const wrong = parts.find((part) => !PARTS.includes(part));
     if (wrong !== undefined) throw new UsageError(unknown("part", wrong, PARTS));
     const has = (part: string): boolean => parts.length === 0 || parts.includes(part);
+    if (has("work"))
+      refuseIfMissing([whyNoProgram("redis-server"), whyNoLibrary("groupmq", LIBRARIES)]);
     console.log(machineLine());
     if (has("work")) {
       await using(startSystem({ kind: "ours" }, PLACES), (ours) =>

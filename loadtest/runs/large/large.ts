@@ -4,8 +4,9 @@
  */
 import { type Adding, timeWork } from "../../loads/queue-work.ts";
 import { encoded, RedisLine } from "../../loads/redis-line.ts";
-import { count, path, program, text, UsageError, unknown } from "../../options.ts";
+import { count, path, program, refuseIfMissing, text, UsageError, unknown } from "../../options.ts";
 import { machineLine } from "../../processes/machine.ts";
+import { whyNoLibrary, whyNoProgram } from "../../processes/needs.ts";
 import { startRedis } from "../../systems/peers.ts";
 import { type System, startSystem } from "../../systems/systems.ts";
 import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./cases.ts";
@@ -35,7 +36,8 @@ export const RUN = program({
     "scripts: 10,000 calls against redis-server with AOF always\n" +
     "growth: 100,000 elements against 10,000\n" +
     "work: add, addMany and queue.work against BullMQ on redis-server with a replica\n" +
-    "bullmq: against redis-server with a replica; needs test/real/libraries/install.sh\n\n" +
+    "bullmq: against redis-server with a replica\n" +
+    "work and bullmq need test/real/libraries/install.sh\n\n" +
     "A ratio is the median of the rounds, with the least and the most. CPU time is the leader's.",
   words: "[PART ...]",
   options: {
@@ -51,6 +53,11 @@ export const RUN = program({
     const has = (part: string): boolean => parts.length === 0 || parts.includes(part);
     const isChosen = ({ name }: LargeCase): boolean =>
       only.split(",").some((beginning) => name.startsWith(beginning));
+    const usesRedis = has("scripts") || has("work") || (has("bullmq") && beside === undefined);
+    refuseIfMissing([
+      usesRedis ? whyNoProgram("redis-server") : undefined,
+      has("bullmq") || has("work") ? whyNoLibrary("bullmq", LIBRARIES) : undefined,
+    ]);
     console.log(machineLine());
     const places = { etcd: undefined, store: undefined, build: beside };
     await using(startSystem({ kind: "ours", nodes }, places), async (ours) => {
