@@ -107,10 +107,13 @@ export const RUNS: Readonly<Record<string, Run>> = {
     prints: "0 1\n",
   },
   "pages.setLimits(": {
-    before: "const fetch = async () => new Response();",
+    // A page that answered at once would let the acknowledgement race with the cancellation.
+    before: `const fetch = (url, { signal }) =>
+      new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));`,
     after: `await crawler.stop();
       console.log((await pages.limits()).rate, (await pages.counts()).waiting);`,
-    prints: "20 0\n",
+    prints:
+      "20 0\nraft-kv: job <id> of the queue pages: RefusedError: the claim of job <id> has ended\n",
   },
   addOnce: { after: "console.log(added);", prints: "true\n" },
   '.enqueue("billing"': { after: counts("billing"), prints: "1 0\n" },
