@@ -26,8 +26,9 @@ stage_roll_back() { upgrade_from $LAST_RELEASE --roll-back; }
 stage_stopped_upgrade() {
   need_release $OLDER_RELEASE
   need_release $LAST_RELEASE
-  long stopped-upgrade --seed 1 \
-    --from "$(script_of $OLDER_RELEASE)" --previous "$(script_of $LAST_RELEASE)"
+  local builds=(--from "$(script_of $OLDER_RELEASE)" --previous "$(script_of $LAST_RELEASE)")
+  long stopped-upgrade --seed 1 "${builds[@]}"
+  long stopped-upgrade --seed 2 "${builds[@]}" --wall-clock
 }
 
 stage_drills() {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
-import { path, program, seed, UsageError } from "../../../loadtest/options.ts";
+import { onOff, path, program, seed, UsageError } from "../../../loadtest/options.ts";
 import { createCluster } from "../../../loadtest/processes/cluster.ts";
 import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import { LOWEST_SERVED_LEVEL } from "../../../server/platform/features.ts";
@@ -19,6 +19,7 @@ import {
 } from "../support/cluster-process.ts";
 import { complains } from "../support/troubles/causes.ts";
 import { audit, errorsOf, report } from "../support/upgrade/audit.ts";
+import { Deadlines, setWallClock } from "../support/upgrade/deadlines.ts";
 import { Workload } from "./chaos/workload.ts";
 
 const CLIENTS = 4;
@@ -32,9 +33,10 @@ export const RUN = program({
   options: {
     from: path("FILE", "raft-kv.cjs of a release before the last one"),
     previous: path("FILE", "raft-kv.cjs of the last release"),
+    "wall-clock": onOff("the old cluster has clock=wall, so its keys end at their dates"),
     seed: seed(),
   },
-  run: async ({ from, previous, seed }) => {
+  run: async ({ from, previous, "wall-clock": isWall, seed }) => {
     if (from === undefined || previous === undefined) {
       throw new UsageError("--from and --previous must name releases");
     }
@@ -48,6 +50,7 @@ export const RUN = program({
       for (const { id } of cluster.nodes) cluster.install(id, old);
       cluster.startAll();
       await everybodyReady(cluster);
+      if (isWall) await setWallClock(cluster);
       workload.start();
       await operator.startsOneByMistake(old);
       await operator.replacesAll(last);
@@ -56,7 +59,7 @@ export const RUN = program({
       await operator.replacesAll(old);
       // Some of these are still under way, so their outcomes are read at the end.
       const begun = workload.recorder.history().length;
-      await operator.upgradesWithoutOne();
+      await operator.upgradesWithoutOne(isWall);
       await workload.stop();
       const errors = errorsOf(workload, begun);
       console.log(`seed ${seed}: ${workload.pulse.count} writes of clients`);
@@ -118,11 +121,13 @@ class Operator {
     );
   }
 
-  async upgradesWithoutOne(): Promise<void> {
+  async upgradesWithoutOne(isWall: boolean): Promise<void> {
     const cluster = this.#cluster;
     await cluster.end(ODD, "SIGKILL");
     await this.#writesGoOn();
+    const deadlines = await Deadlines.write(cluster);
     await cluster.endAll("SIGTERM");
+    await deadlines.letTimePass();
     for (const id of OTHERS) {
       cluster.install(id, serverScript());
       cluster.start(id);
@@ -130,6 +135,7 @@ class Operator {
     await this.#writesGoOn();
     const { upgrade } = await cluster.leader();
     assert.equal(upgrade?.level ?? FEATURE_LEVEL_MAX, LOWEST_SERVED_LEVEL);
+    await deadlines.check(isWall);
     console.log(`nodes ${OTHERS.join(" and ")} serve with this build`);
 
     cluster.start(ODD);
