@@ -50,7 +50,9 @@ export class Deadlines {
 
   async #assertLeft(path: string, isStopCounted: boolean): Promise<void> {
     const fromMs = performance.now();
-    const usedMs = TTL_MS - Number((await answerOf(this.#cluster, path))["ttlMs"]);
+    // The `ttlMs` of a lease is the time that a renewal gives it.
+    const { ttlMs, expiresInMs = ttlMs } = await answerOf(this.#cluster, path);
+    const usedMs = TTL_MS - Number(expiresInMs);
     const mostMs = performance.now() - this.#written.fromMs - (isStopCounted ? 0 : STOP_MS);
     const leastMs = isStopCounted ? fromMs - this.#written.toMs : 0;
     console.log(`${path} has used ${usedMs} ms of its time`);
