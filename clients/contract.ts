@@ -39,6 +39,9 @@ export const API_PREFIX = "/v1";
 export const JOB_GROUP_BYTES_MAX = 255;
 /** Takes a request whose URL is too long, with that URL in the body. */
 export const TUNNEL_PATH = "/v1/tunnel";
+/** Takes independent calls in one request, and answers each with a line of this type. */
+export const BATCH_PATH = "/v1/batch";
+export const BATCH_TYPE = "application/x-ndjson";
 
 /** Limits that every node enforces. Only the limit of a value can be configured. */
 export const LIMITS = {
@@ -62,6 +65,10 @@ export const LIMITS = {
   listBytesMax: 4 * 1024 * 1024,
   jsonDepthMax: 32,
   jsonValuesMax: 1024 * 1024,
+  batchCallsMax: 256,
+  batchBytesMax: 256 * 1024,
+  /** The values that the answer to a batch shows. A read beyond this must be sent alone. */
+  batchValueBytesMax: 1024 * 1024,
   transactionBytesMax: 4 * 1024 * 1024,
   /** The maximum number of conditions of a transaction, and of operations in each branch. */
   transactionStepsMax: 1_000,
@@ -141,6 +148,8 @@ export const ERRORS = {
   UNSUPPORTED_ENCODING: { status: 415, retryable: false, outcome: "not_applied" },
   NOT_LEADER: { status: 421, retryable: true, outcome: "not_applied" },
   UNKNOWN_HOST: { status: 421, retryable: false, outcome: "not_applied" },
+  /** A batch cannot have this call, or has no room for its answer. */
+  SEND_ALONE: { status: 422, retryable: false, outcome: "not_applied" },
   TOO_MANY_LISTS: { status: 429, retryable: true, outcome: "not_applied" },
   NO_ROOM: { status: 429, retryable: true, outcome: "not_applied" },
   /** The token has reached its limit at this node; `Retry-After` says how long to wait. */

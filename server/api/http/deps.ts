@@ -12,7 +12,9 @@ import type { Gateway } from "../gateway.ts";
 import type { Insight } from "../insight/index.ts";
 import type { RespService } from "../resp/index.ts";
 import type { WatchHub } from "../watch/index.ts";
+import type { Audit } from "./access/audit.ts";
 import type { LockWaits } from "./coordination/lock-waits.ts";
+import type { HttpLogger } from "./logger.ts";
 import type { StaticPages } from "./pages.ts";
 import type { QueueWaits } from "./queues/queue-waits.ts";
 import type { LargeAnswers } from "./response/large-answers.ts";
@@ -38,6 +40,8 @@ export interface Deps {
   readonly insight: Insight | undefined;
   readonly redis: RespService | undefined;
   readonly pages: StaticPages;
+  readonly audit: Audit;
+  readonly logger: HttpLogger;
   /** The version of this software. */
   readonly version: string;
 }

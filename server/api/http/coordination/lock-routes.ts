@@ -28,11 +28,10 @@ import {
   jsonAnswer,
   type PlainResponse,
   readHeaders,
-  respondJson,
   toResponse,
   writeHeaders,
 } from "../response/answer.ts";
-import { errorResponse, respondError, writeFailedResponse } from "../response/error-response.ts";
+import { errorResponse, writeFailedResponse } from "../response/error-response.ts";
 import { badKey } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { RouteCall } from "../routing/route.ts";
@@ -43,6 +42,7 @@ import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 const SAME_TTL = 0;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
 const IN_LINE = "With `detach`: another owner holds the lock, and this one has a place.";
+const NO_WAIT = "A call in a batch cannot wait. Use detach, or send the call alone.";
 const NOT_FREED = "The lock did not become free before the timeout.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
@@ -114,16 +114,18 @@ lockRoutes.add(
   },
 );
 
-lockRoutes.add(
+lockRoutes.addAccelerated(
   {
     method: "POST",
     path: "/v1/locks/:name",
     id: "acquireLock",
     summary: "Acquire a lock, or wait for it",
     right: "command",
+    inBatch: true,
     param: lockName,
     queryFirst: forwardQuery,
     query: forwardQuery,
+    mayWait: true,
     body: jsonFields(lockWanted),
     answers: [
       json(schemas.lock, "The owner has the lock."),
@@ -131,32 +133,36 @@ lockRoutes.add(
     ],
     errors: ["BAD_KEY", "BAD_JSON", "LOCK_HELD", "LOCK_LOST", "NO_ROOM", ...WRITING],
   },
-  async (c) => {
-    const { gateway, param: name } = c.var;
-    const { detach, ...body } = c.var.body;
+  async (call) => {
+    const { gateway, param: name } = call;
+    const { detach, ...body } = call.body;
+    if (call.request.batch !== undefined && body.waitMs > 0 && !detach)
+      return errorResponse("SEND_ALONE", NO_WAIT);
     const owner = bytesOf(body.owner);
     const asked: Acquire = { ...body, kind: "lock-acquire", name, owner };
     const waitMs = body.waitMs === 0 ? 0 : body.waitMs + COORDINATION_LIMITS.keptPlaceMs;
-    const first = await coordinate(c.var, encodeCoordination({ ...asked, waitMs }), "lock");
-    if (isAnswer(first)) return toResponse(first);
-    if (first.state === "taken") return respondError("LOCK_HELD", TAKEN);
-    if (first.state === "waiting" && detach) {
-      const answer = jsonAnswer('{"waiting":true}', writeHeaders(first.revision));
-      return toResponse({ ...answer, status: 202 });
-    }
-    const held = first.state === "held" ? first : await waitInQueue(c.var, asked, first);
-    if (isAnswer(held)) return toResponse(held);
-    return respondJson(shown(gateway, name, { owner, ...held }), writeHeaders(held.revision));
+    const first = await coordinate(call, encodeCoordination({ ...asked, waitMs }), "lock");
+    if (isAnswer(first)) return first;
+    if (first.state === "taken") return errorResponse("LOCK_HELD", TAKEN);
+    if (first.state === "waiting" && detach)
+      return jsonAnswer('{"waiting":true}', writeHeaders(first.revision), 202);
+    const held = first.state === "held" ? first : await waitInQueue(call, asked, first);
+    if (isAnswer(held)) return held;
+    return jsonAnswer(
+      JSON.stringify(shown(gateway, name, { owner, ...held })),
+      writeHeaders(held.revision),
+    );
   },
 );
 
-lockRoutes.add(
+lockRoutes.addAccelerated(
   {
     method: "POST",
     path: "/v1/locks/:name/renew",
     id: "renewLock",
     summary: "Renew a lock",
     right: "command",
+    inBatch: true,
     param: lockName,
     queryFirst: forwardQuery,
     query: forwardQuery,
@@ -164,23 +170,27 @@ lockRoutes.add(
     answers: [json(schemas.lockRenewed, "The lock is held for its full time again.")],
     errors: ["BAD_KEY", "BAD_JSON", "LOCK_LOST", ...WRITING],
   },
-  async (c) => {
-    const { token, ttlMs = SAME_TTL } = c.var.body;
-    const command = encodeCoordination({ kind: "lock-renew", name: c.var.param, token, ttlMs });
-    const result = await coordinate(c.var, command, "lock");
-    if (isAnswer(result)) return toResponse(result);
-    const expiresInMs = leftMs(c.var.gateway, result.expiresAt);
-    return respondJson({ token: result.token, expiresInMs }, writeHeaders(result.revision));
+  async (call) => {
+    const { token, ttlMs = SAME_TTL } = call.body;
+    const command = encodeCoordination({ kind: "lock-renew", name: call.param, token, ttlMs });
+    const result = await coordinate(call, command, "lock");
+    if (isAnswer(result)) return result;
+    const expiresInMs = leftMs(call.gateway, result.expiresAt);
+    return jsonAnswer(
+      JSON.stringify({ token: result.token, expiresInMs }),
+      writeHeaders(result.revision),
+    );
   },
 );
 
-lockRoutes.add(
+lockRoutes.addAccelerated(
   {
     method: "DELETE",
     path: "/v1/locks/:name",
     id: "releaseLock",
     summary: "Release a lock, or give up the wait for it",
     right: "command",
+    inBatch: true,
     param: lockName,
     queryFirst: forwardQuery,
     query: forwardQuery
@@ -199,14 +209,14 @@ lockRoutes.add(
     answers: [json(schemas.lockReleased, "The lock passes to the client that has waited longest.")],
     errors: ["BAD_KEY", "BAD_JSON", "LOCK_LOST", ...WRITING],
   },
-  async (c) => {
-    const { param: name, query } = c.var;
+  async (call) => {
+    const { param: name, query } = call;
     const { token, owner = "" } = query;
-    if (token === undefined) return toResponse(await leaveQueue(c.var, name, owner));
+    if (token === undefined) return leaveQueue(call, name, owner);
     const command = encodeCoordination({ kind: "lock-release", name, token });
-    const result = await coordinate(c.var, command, "deleted");
-    if (isAnswer(result)) return toResponse(result);
-    return respondJson({ released: true }, writeHeaders(result.revision));
+    const result = await coordinate(call, command, "deleted");
+    if (isAnswer(result)) return result;
+    return jsonAnswer(JSON.stringify({ released: true }), writeHeaders(result.revision));
   },
 );
 

@@ -28,33 +28,49 @@ export class Accelerator {
   /** Returns undefined if only the Hono application can answer. */
   routeOf(method: string, target: string): AddedRoute | undefined {
     if (MAY_WAIT.test(target)) return undefined;
-    return this.#paths
-      .routesOf(target)
-      .find((route) => route.method === method && route.direct !== undefined);
+    const route = this.#paths.routesOf(target).find((each) => each.method === method);
+    return route?.direct === undefined || route.mayWait === true ? undefined : route;
   }
 
   answer(route: AddedRoute, request: RequestView): Answering {
-    const failed = (error: unknown): PlainResponse => handlerFailed(error, this.#services, request);
-    try {
-      const answer = andThen(this.#services.door.identify(request), (deps) =>
-        isAnswer(deps) ? deps : (tooMuch(deps, request) ?? this.#serve(route, deps, request)),
-      );
-      return answer instanceof Promise ? answer.catch(failed) : answer;
-    } catch (error) {
-      return failed(error);
-    }
-  }
-
-  #serve(route: AddedRoute, deps: Deps, request: RequestView): Answering {
-    const { validator, direct, audit } = route;
-    assert(direct !== undefined, "the route is accelerated");
-    const answering = andThen(validator.check(deps, request), (call) =>
-      isAnswer(call) ? call : direct(call),
+    return guarded(this.#services, request, () =>
+      andThen(this.#services.door.identify(request), (deps) =>
+        isAnswer(deps) ? deps : serve(route, deps, request),
+      ),
     );
-    if (audit === undefined) return answering;
-    return andThen(answering, (answer) => {
-      this.#services.audit.note(route, deps.caller, request, answer.status);
-      return answer;
-    });
   }
+}
+
+/** Answers for a caller who is identified already. */
+export function answerAs(route: AddedRoute, deps: Deps, request: RequestView): Answering {
+  return guarded(deps, request, () => serve(route, deps, request));
+}
+
+function guarded(
+  services: Pick<Services, "logger">,
+  request: RequestView,
+  answer: () => Answering,
+): Answering {
+  const failed = (error: unknown): PlainResponse => handlerFailed(error, services, request);
+  try {
+    const answering = answer();
+    return answering instanceof Promise ? answering.catch(failed) : answering;
+  } catch (error) {
+    return failed(error);
+  }
+}
+
+function serve(route: AddedRoute, deps: Deps, request: RequestView): Answering {
+  const { validator, direct, audit, carriesCalls } = route;
+  assert(direct !== undefined, "the route is accelerated");
+  const refusal = carriesCalls === true ? undefined : tooMuch(deps, request);
+  if (refusal !== undefined) return refusal;
+  const answering = andThen(validator.check(deps, request), (call) =>
+    isAnswer(call) ? call : direct(call),
+  );
+  if (audit === undefined) return answering;
+  return andThen(answering, (answer) => {
+    deps.audit.note(route, deps.caller, request, answer.status);
+    return answer;
+  });
 }

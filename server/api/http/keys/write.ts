@@ -28,7 +28,7 @@ import {
   unexecutedResponse,
   writeFailedResponse,
 } from "../response/error-response.ts";
-import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
+import { isLarge, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 import { writeTiming } from "../response/server-timing.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { requestFingerprintOf, submitRepeatable } from "../sessions/retries.ts";
@@ -214,13 +214,13 @@ interface ShownRecord {
  */
 function recordAnswer({ request, answers, key }: Writer, shown: ShownRecord): PlainResponse {
   const { status, headers, before, name, record, after } = shown;
-  const isLarge = typeof record === "object" && record.value.length > LARGE_BYTES;
-  const large = isLarge ? answers.begin(request, "value", record.value.length) : undefined;
-  if (isLarge && large instanceof LargeAnswer) {
+  const needsRoom = typeof record === "object" && isLarge(request, record.value.length);
+  const large = needsRoom ? answers.begin(request, "value", record.value.length) : undefined;
+  if (needsRoom && large instanceof LargeAnswer) {
     const pieces = recordToJsonPieces(key, record);
     return large.send(headers, between(`${before},"${name}":`, pieces, `${after}\n`), status);
   }
-  const json = isLarge || record === "omitted" ? OMITTED[name] : recordJson(name, record, key);
+  const json = needsRoom || record === "omitted" ? OMITTED[name] : recordJson(name, record, key);
   return jsonAnswer(`${before},${json}${after}`, headers, status);
 }
 

@@ -18,9 +18,9 @@ export interface BodyFormat<Body> {
   readonly bytesMax?: number | undefined;
   /**
    * The body contains values, so its limit grows with theirs. The port refuses other bodies that
-   * are longer than a value before it reads them.
+   * are longer than a value before it reads them. `fixed`: the limit does not grow.
    */
-  readonly mayExceedValue?: true;
+  readonly mayExceedValue?: true | "fixed";
   parse(bytes: Buffer, deps: Deps, request: RequestView): Awaitable<Body | RequestRefusal>;
 }
 

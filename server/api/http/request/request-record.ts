@@ -16,7 +16,7 @@ const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PAT
 const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "PATCH", "DELETE"]);
 const OTHER = "other";
 const NOT_DATA =
-  /^(?!\/v1\/)|^\/v1\/(?:cluster|clients|events|status|members|tokens|tickets|roles|quotas|backup|journal|redis)/u;
+  /^(?!\/v1\/)|^\/v1\/(?:cluster|clients|events|status|members|tokens|tickets|roles|quotas|backup|journal|redis|batch)/u;
 /** A key that is missing and a condition that does not hold are answers, not failures. */
 const FAILURES: ReadonlyMap<number, Failure | undefined> = new Map([
   [401, "unauthenticated"],
@@ -100,6 +100,16 @@ export class RequestRecord implements Finished {
     if (this.#pattern?.path === "/v1/watch") this.startedMs = undefined;
     this.isWrite = WRITING.has(method);
     this.#target = target;
+  }
+
+  /** Returns the record of a call in this batch. The calls are the writes, not the batch. */
+  ofCall(method: string, target: string): RequestRecord {
+    const nowMs = this.startedMs ?? 0;
+    const record = new RequestRecord(this.#records, this.#client, method, target, nowMs);
+    record.token = this.token;
+    record.forwardedFor = this.forwardedFor;
+    this.isWrite = false;
+    return record;
   }
 
   get address(): string {

@@ -13,6 +13,8 @@ export interface RequestView {
   readonly target: string;
   /** Set for a request within another one (tunnel.ts), which was counted already. */
   readonly isTunnelled?: true;
+  /** Set for a call in a batch, which must not wait, and whose answer must be small. */
+  readonly batch?: AnswerRoom | undefined;
   /** True while the client waits for permission to send its body (`Expect: 100-continue`). */
   readonly awaitsContinue: boolean;
   /** The address of the connection, possibly of a proxy; undefined without a connection. */
@@ -51,6 +53,11 @@ export interface RequestView {
 
   /** Reads the whole body. A body that was cut off is refused. */
   body(bytesMax: number): Awaitable<Buffer | RequestRefusal>;
+}
+
+export interface AnswerRoom {
+  /** Returns whether the answer may show so many more bytes of values, and counts them. */
+  take(bytes: number): boolean;
 }
 
 export interface StreamEvents {

@@ -82,6 +82,11 @@ export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTR
   return jsonAnswer(json, headers, ERRORS[code].status);
 }
 
+/** For a read in a batch. A write is answered there, however large its results are. */
+export function tooLargeForBatch(): PlainResponse {
+  return errorResponse("SEND_ALONE", "The answer is too large for a batch. Send this call alone.");
+}
+
 export function respondError(code: ErrorCode, message: string, extras = NO_EXTRAS): Response {
   return toResponse(errorResponse(code, message, extras));
 }

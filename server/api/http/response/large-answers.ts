@@ -23,6 +23,11 @@ import { RequestRefusal } from "./refusal.ts";
 /** Larger values and pages are sent in pieces. Escapes can make them six times as long. */
 export const LARGE_BYTES = 32 * 1024;
 
+/** Whether an answer with so many bytes of values needs room of its own. Ask once per answer. */
+export function isLarge({ batch }: RequestView, bytes: number): boolean {
+  return bytes > LARGE_BYTES || batch?.take(bytes) === false;
+}
+
 export interface LargeAnswerLimits {
   /**
    * The number of lists in progress. While the records of a list are collected, writes are more
@@ -46,7 +51,7 @@ type Pieces = Iterator<Piece, Cut | undefined>;
 const NO_ROOM_PAUSE_MS = 20;
 
 /** The options of one answer. */
-interface Habits {
+export interface Habits {
   /** Called when the answer was sent or abandoned. */
   readonly ended?: (() => void) | undefined;
   /** Decides when the next piece is created. By default, that is the next step of `work`. */
@@ -210,8 +215,8 @@ export class LargeAnswer {
     const body = new ReadableStream(source, { highWaterMark: 0 });
     // The length of the body is not known yet, but a client must know how long to wait for it.
     const bytes = this.#bytes + this.#valueBytes;
-    const isLarge = this.kind === "value" ? bytes > LIMITS.listBytesMax : this.#valueBytes > 0;
-    const size = isLarge ? { [VALUE_BYTES_HEADER]: String(bytes) } : {};
+    const isLong = this.kind === "value" ? bytes > LIMITS.listBytesMax : this.#valueBytes > 0;
+    const size = isLong ? { [VALUE_BYTES_HEADER]: String(bytes) } : {};
     return { status, headers: { ...headers, ...size }, body };
   }
 

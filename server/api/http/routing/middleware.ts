@@ -39,7 +39,8 @@ export function audited(route: Route): MiddlewareHandler<Env> {
     await next();
     // A request that was refused as invalid has no query.
     const isDryRun = Object(c.get("query")).dryRun === true;
-    c.env.services.audit.note(route, c.get("deps").caller, c.env.request, c.res.status, isDryRun);
+    const { audit, caller } = c.get("deps");
+    audit.note(route, caller, c.env.request, c.res.status, isDryRun);
   };
 }
 
@@ -57,7 +58,7 @@ export function validate(validator: Validator): MiddlewareHandler<Env> {
 /** The stack is only written to the log, never sent to the client. */
 export function handlerFailed(
   error: unknown,
-  { logger }: Services,
+  { logger }: Pick<Services, "logger">,
   request: RequestView,
 ): PlainResponse {
   const { message, stack } = error instanceof Error ? error : new Error(String(error));

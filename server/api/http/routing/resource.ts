@@ -56,6 +56,7 @@ export class Resource {
     if (right === "public") this.#app.on(method, path, anonymous);
     else if (route.protocol === "redis")
       this.#app.on(method, path, textErrors, authenticate(route));
+    else if (route.carriesCalls === true) this.#app.on(method, path, authenticate(route));
     else this.#app.on(method, path, authenticate(route), rateLimit);
     if (audit !== undefined) this.#app.on(method, path, audited(route));
     if (middleware !== undefined) this.#app.on(method, path, middleware);

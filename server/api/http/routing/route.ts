@@ -7,7 +7,6 @@ import type * as z from "zod";
 import type { ErrorCode } from "../../../../clients/contract.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
-import type { Audit } from "../access/audit.ts";
 import type { Door } from "../access/door.ts";
 import type { Deps } from "../deps.ts";
 import type { HttpLogger } from "../logger.ts";
@@ -40,6 +39,12 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
   readonly audit?: "always" | "hourly";
   /** The token's limits count each command instead of the request, and an error is a text. */
   readonly protocol?: "redis";
+  /** The token's limits count each call within the request instead of the request. */
+  readonly carriesCalls?: true;
+  /** An accelerated route that a batch may call. Its answer asks `isLarge` about its values. */
+  readonly inBatch?: true;
+  /** The body may ask for a wait, so only a batch, which allows none, bypasses Hono. */
+  readonly mayWait?: true;
   /** Runs before the request is validated. */
   readonly middleware?: MiddlewareHandler<Env<Pick<RouteCall, "deps">>>;
   /** Gets the parameter of the path as it was sent, with its `%` escapes. */
@@ -77,7 +82,6 @@ export type RouteCall<Valid = Input> = Valid & {
 /** What the middleware and the accelerator need of a node. */
 export interface Services {
   readonly door: Door;
-  readonly audit: Audit;
   readonly logger: HttpLogger;
 }
 

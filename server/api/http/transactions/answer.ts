@@ -17,8 +17,9 @@ import {
 import { jobResultJson } from "../queues/jobs.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, jsonLine, type PlainResponse } from "../response/answer.ts";
+import { tooLargeForBatch } from "../response/error-response.ts";
 import { joined } from "../response/json-parts.ts";
-import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
+import { isLarge, LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 
 /** The keys of the operations that return a record, in both branches. */
 export interface ShownKeys {
@@ -35,6 +36,8 @@ export interface Asker {
   readonly answers: LargeAnswers;
   /** For current records, to compute their remaining time. */
   readonly clocks?: Clocks | undefined;
+  /** The transaction has changed nothing, so it can be sent again. */
+  readonly isRead?: true;
 }
 
 /** An executed transaction is always answered, if necessary without its results. */
@@ -42,16 +45,17 @@ export function transactionAnswer(
   done: TransactionDone,
   keys: ShownKeys,
   headers: Record<string, string>,
-  { request, answers, clocks }: Asker,
+  { request, answers, clocks, isRead }: Asker,
 ): PlainResponse {
   const before = `{"succeeded":${done.succeeded},"revision":${done.revision}`;
   if (done.results === "omitted") return jsonAnswer(`${before},"omitted":"results"}`, headers);
   const shown = done.succeeded ? keys.whenMet : keys.otherwise;
   const bytes = shown.reduce((sum, { length }) => sum + length, bytesOf(done.results));
-  if (bytes <= LARGE_BYTES) {
+  if (!isLarge(request, bytes)) {
     const pieces = [...resultsInPieces(`${before},"results":[`, done.results, shown, clocks)];
     return jsonAnswer(pieces.join(""), headers);
   }
+  if (isRead === true && request.batch !== undefined) return tooLargeForBatch();
   const answer = answers.begin(request, "value", bytes);
   if (!(answer instanceof LargeAnswer)) {
     return jsonAnswer(`${before},"omitted":"results"}`, headers);
@@ -91,12 +95,12 @@ function* resultsInPieces(
     if (result.kind === "range") text += '{"items":[';
     for (const [index, { key, record }] of records.entries()) {
       if (index > 0) text += ",";
-      const isLarge = typeof record === "object" && record.value.length > LARGE_BYTES;
-      if (!isLarge) text += shownRecord(key, record, clocks);
-      if (text.length < LARGE_BYTES && !isLarge) continue;
+      const isOwnPiece = typeof record === "object" && record.value.length > LARGE_BYTES;
+      if (!isOwnPiece) text += shownRecord(key, record, clocks);
+      if (text.length < LARGE_BYTES && !isOwnPiece) continue;
       yield text;
       text = "";
-      if (isLarge) yield* recordToJsonPieces(key, record, clocks);
+      if (isOwnPiece) yield* recordToJsonPieces(key, record, clocks);
     }
     if (result.kind === "range") text += result.isMore ? '],"more":true}' : "]}";
   }
