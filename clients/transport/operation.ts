@@ -78,6 +78,10 @@ export class Operation {
     this.#deadline += moreMs;
   }
 
+  get deadlineMs(): number {
+    return this.#deadline;
+  }
+
   remainingMs(): number {
     return this.#deadline - this.#clock.now();
   }

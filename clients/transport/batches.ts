@@ -1,0 +1,66 @@
+/**
+ * Joins the attempts of short calls that are ready at the same time (docs/design/clients.md). Only
+ * attempts are joined: each call keeps its sequence number, and decides about its own retry.
+ *
+ * Invariant: where the runtime can drop a call, a batch has only calls of one tick, which belong to
+ * one serverless request.
+ */
+import type { ClientClock } from "../clock.ts";
+import { type Attempt, Batch, type BatchParts } from "./batch.ts";
+import type { CallSlots } from "./call-slots.ts";
+import type { TryResult } from "./http-try.ts";
+
+/**
+ * Calls that begin together need different numbers of microtasks to get here. A timer would not do:
+ * it delays a lone call, and fake timers stop it.
+ */
+const QUIET_MICROTASKS = 8;
+
+export interface BatchesParts extends BatchParts {
+  readonly clock: ClientClock;
+  readonly mayDrop: boolean;
+  /** Resolves after the input that the event loop has at hand. Only Node.js has it. */
+  readonly nextTurn: (() => Promise<void>) | undefined;
+}
+
+export class Batches {
+  readonly #parts: BatchesParts;
+  /** One for each request. */
+  readonly #slots: CallSlots;
+  /** The batch that the next attempt may join. */
+  #open: Batch | undefined = undefined;
+
+  constructor(parts: BatchesParts, slots: CallSlots) {
+    this.#parts = parts;
+    this.#slots = slots;
+  }
+
+  /** Rejects only if the call ends before the attempt is sent. */
+  send(attempt: Attempt): Promise<TryResult> {
+    const joined = this.#open?.join(attempt);
+    if (joined !== undefined) return joined;
+    const batch = new Batch(this.#parts, attempt);
+    this.#open = batch;
+    void this.#run(batch);
+    return batch.first;
+  }
+
+  async #run(batch: Batch): Promise<void> {
+    const { mayDrop, nextTurn } = this.#parts;
+    // A busy program gets further calls from the other events of this turn.
+    if (nextTurn !== undefined && !this.#slots.isIdle) await nextTurn();
+    else {
+      for (let quiet = 0, size = 1; quiet < QUIET_MICROTASKS; quiet += 1) {
+        await undefined;
+        if (batch.size > size) quiet = 0;
+        size = batch.size;
+      }
+    }
+    if (mayDrop) this.#close(batch);
+    await batch.sendIn(this.#slots, () => this.#close(batch));
+  }
+
+  #close(batch: Batch): void {
+    if (this.#open === batch) this.#open = undefined;
+  }
+}

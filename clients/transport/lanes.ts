@@ -1,0 +1,87 @@
+/**
+ * Calls of different kinds wait in different lanes, so that a burst of one kind delays no other. In
+ * each lane, short calls share requests, and the others have a request each.
+ */
+import { type Candidate, isShort } from "./batch-call.ts";
+import { Batches, type BatchesParts } from "./batches.ts";
+import { CallSlots, LISTS_MAX, PLACES_MAX } from "./call-slots.ts";
+import type { Heartbeats } from "./heartbeats.ts";
+
+export interface Lane {
+  readonly slots: CallSlots;
+  readonly batches: Batches | undefined;
+}
+
+/**
+ * - `any-node`: reads that any node can answer, which continue while there is no leader.
+ * - `ack`: the calls that end the delivery of a job.
+ * - `renewal`: also the releases at the close.
+ * - `take-place`, `renew-place`: a client may have thousands of places at locks.
+ */
+export type LaneName =
+  | "read"
+  | "write"
+  | "any-node"
+  | "ack"
+  | "renewal"
+  | "take-place"
+  | "renew-place";
+
+/**
+ * The short calls that a lane has under way. Those with a session fit into its window together
+ * with the long writes, so a burst leaves sequence numbers for acknowledgements and renewals.
+ */
+const SHORT_CALLS_MAX = { read: 1_024, write: 320, ack: 96, renewal: 48 } as const;
+
+const ACKS_MAX = 24;
+
+export class Lanes {
+  readonly list: Lane;
+  readonly #alone: Readonly<Record<LaneName, Lane>>;
+  readonly #short: Readonly<Record<LaneName, Lane>>;
+
+  /** Without `parts`, every call travels alone. */
+  constructor(heartbeats: Heartbeats, parts: BatchesParts | undefined) {
+    const alone = (callsMax?: number): Lane => ({
+      slots: new CallSlots(heartbeats, callsMax),
+      batches: undefined,
+    });
+    const usual = alone();
+    this.list = alone(LISTS_MAX);
+    this.#alone = {
+      read: usual,
+      write: usual,
+      "any-node": alone(),
+      ack: alone(ACKS_MAX),
+      renewal: alone(),
+      "take-place": alone(PLACES_MAX),
+      "renew-place": alone(PLACES_MAX),
+    };
+    // A call that waits for its session keeps its slot, so batches must not need the same slots.
+    const short = (given: BatchesParts, callsMax: number, requestsMax: number): Lane => ({
+      slots: new CallSlots(heartbeats, callsMax),
+      batches: new Batches(given, new CallSlots(heartbeats, requestsMax)),
+    });
+    const { read, write, ack, renewal } = SHORT_CALLS_MAX;
+    this.#short =
+      parts === undefined
+        ? this.#alone
+        : {
+            read: short(parts, read, 32),
+            write: short(parts, write, 32),
+            "any-node": short(parts, read, 16),
+            ack: short(parts, ack, 16),
+            renewal: short(parts, renewal, 16),
+            "take-place": short(parts, write, 8),
+            "renew-place": short(parts, write, 8),
+          };
+  }
+
+  of(name: LaneName, call: Candidate): Lane {
+    return isShort(call) ? this.#short[name] : this.#alone[name];
+  }
+
+  alone(name: LaneName): Lane {
+    return this.#alone[name];
+  }
+}
