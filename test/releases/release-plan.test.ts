@@ -161,6 +161,7 @@ const REFUSALS: readonly (readonly [string, RegExp, ...Parameters<typeof plan>])
   ["a leading zero", /is not like/u, "1.010.0"],
   ["a prerelease without a number", /is not like/u, "1.10.0-rc"],
   ["the last release", /not higher/u, "1.9.0"],
+  ["a version below the one in work", /lower than 1\.10\.0-dev/u, "1.9.1"],
   ["an earlier release", /not higher/u, "1.8.11"],
   ["a prerelease of the last release", /not higher/u, "1.9.0-rc.1"],
   ["an earlier prerelease", /not higher/u, "1.10.0-beta.3", CANDIDATE],

@@ -55,6 +55,10 @@ export function planOf(checkout: Checkout, version: string, hasNewFormat: boolea
   if (!(isOpen && version === newest.version) && !isHigher(version, newest.version)) {
     refuse(`${version} is not higher than the last release, ${newest.version}`);
   }
+  const current = String(JSON.parse(checkout.read("package.json")).version);
+  if (isHigher(withoutSuffix(current), withoutSuffix(version))) {
+    refuse(`${version} is lower than ${current}; if you mean that, change package.json first`);
+  }
   const history: History = isOpen
     ? { open: newest, closed: older }
     : { open: undefined, closed: [newest, ...older] };
@@ -87,7 +91,8 @@ function release(
   const to = `${FOLDER}/${version}`;
   const has = (folder: string): boolean => files.some((file) => file.startsWith(`${folder}/`));
   if (from !== to && has(to)) refuse(`${from} becomes ${to}, so move the files there into it`);
-  if (!files.includes(`${from}/stored/write.sh`)) refuse(`there is no ${from}/stored/write.sh`);
+  if (!files.includes(`${from}/stored/write.sh`))
+    refuse(`there is no ${from}/stored/write.sh; see ${FOLDER}/README.md`);
   const writers = files
     .filter((file) => file.startsWith(`${from}/`) && file.endsWith("/write.sh"))
     .map((file) => file.replace(from, to));
@@ -168,6 +173,10 @@ function close(checkout: Checkout, open: Release, hasBegun: boolean): Release {
     (hasMovedOn ? undefined : checkout.commitOf("HEAD")) ??
     refuse(`work has gone on since ${version}, which has no tag; write its commit into ${LIST}`);
   return { ...open, commit };
+}
+
+function withoutSuffix(version: string): string {
+  return version.replace(/-.*/u, "");
 }
 
 function isHigher(version: string, other: string): boolean {
