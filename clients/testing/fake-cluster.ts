@@ -3,7 +3,7 @@
  * sessions like the servers. `fault` decides for each request whether and how it fails.
  */
 import assert from "node:assert/strict";
-import { CLUSTER_HEADER, ERRORS, type ErrorCode } from "../contract.ts";
+import { BATCH_PATH, BATCH_TYPE, CLUSTER_HEADER, ERRORS, type ErrorCode } from "../contract.ts";
 import { SURVEY_HEADERS } from "../transport/cluster-survey.ts";
 import type { Fetch, FetchInit, FetchResponse, StreamReader } from "../transport/http-try.ts";
 
@@ -54,8 +54,18 @@ interface FakeSession {
   readonly answers: Map<number, { readonly request: string; readonly response: FakeResponse }>;
 }
 
+interface BatchedCall extends Pick<SeenRequest, "method" | "path"> {
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+const CLUSTER = "the-cluster";
+
 export class FakeCluster {
+  /** The calls of a batch count as requests. */
   readonly seen: SeenRequest[] = [];
+  /** The calls of each batch: `PUT path`. */
+  readonly batches: (readonly string[])[] = [];
   readonly records = new Map<string, StoredRecord>();
   readonly sessions = new Map<string, FakeSession>();
   /** All writes that took effect, in order: `PUT key value`. */
@@ -85,6 +95,33 @@ export class FakeCluster {
     };
     const isSurvey = init.headers["accept"] === SURVEY_HEADERS.accept;
     if (isSurvey && !this.showsSurvey) return toResponse(this.serve(request));
+    return pathname === BATCH_PATH ? this.#serveBatch(request, init) : this.#answer(request, init);
+  };
+
+  /** Each call meets its own fault. A call whose connection breaks gets no line. */
+  #serveBatch({ endpoint, headers, body }: SeenRequest, init: FetchInit): FetchResponse {
+    const calls: readonly BatchedCall[] = JSON.parse(String(body)).calls;
+    this.batches.push(calls.map(({ method, path }) => `${method} ${path}`));
+    const start = async (lines: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+      init.signal.addEventListener("abort", () => lines.error(init.signal.reason));
+      const answers = calls.map(async ({ method, path, headers: own = {}, body = null }, at) => {
+        const all = new Map([...headers, ...Object.entries(own)]);
+        const answer = await this.#answer({ endpoint, method, path, headers: all, body }, init);
+        const seconds = answer.headers.get("retry-after");
+        const retryAfter = seconds === null ? "" : `,"retryAfter":${seconds}`;
+        const head = `{"call":${at},"status":${answer.status}${retryAfter}`;
+        lines.enqueue(new TextEncoder().encode(`${head},"body":${await answer.text()}}\n`));
+      });
+      await Promise.allSettled(answers);
+      if (!init.signal.aborted) lines.close();
+    };
+    const stream = new ReadableStream({ start: (lines) => void start(lines) });
+    return new Response(stream, {
+      headers: { [CLUSTER_HEADER]: CLUSTER, "content-type": BATCH_TYPE },
+    });
+  }
+
+  async #answer(request: SeenRequest, init: FetchInit): Promise<FetchResponse> {
     this.seen.push(request);
     await Promise.resolve();
     const fault = this.fault(request);
@@ -95,7 +132,7 @@ export class FakeCluster {
     if (fault === "lost-answer") throw connectionError("ECONNRESET", "read");
     if (fault === "hang") await aborted(init);
     return toResponse(response);
-  };
+  }
 
   serve(request: SeenRequest): FakeResponse {
     const url = new URL(request.path, request.endpoint);
@@ -215,7 +252,7 @@ function keyOf(url: URL): string {
 }
 
 function toResponse(response: FakeResponse): FetchResponse {
-  const { status, body, headers = {}, cluster = "the-cluster" } = response;
+  const { status, body, headers = {}, cluster = CLUSTER } = response;
   const text = typeof body === "string" ? body : JSON.stringify(body);
   const given = new Map(Object.entries(headers));
   return {

@@ -39,6 +39,8 @@ export interface Attempt {
   readonly http: HttpRequest;
   readonly limits: TryLimits;
   readonly operation: Operation;
+  /** Set if the client's token is a function. */
+  readonly authorization?: string | undefined;
 }
 
 interface Member {
@@ -78,11 +80,8 @@ export class Batch {
   /** Returns undefined if the attempt does not fit. */
   join(attempt: Attempt): Promise<TryResult> | undefined {
     const [first] = this.#members;
-    const { endpoint, limits } = this.#like;
-    // An attempt that cannot be repeated is never given up for a neighbour's sake.
-    const isAlike =
-      attempt.endpoint === endpoint && isPatient(attempt.limits) === isPatient(limits);
-    if (!isAlike || first === undefined || this.size === CALLS_MAX) return undefined;
+    if (first === undefined || this.size === CALLS_MAX || !areAlike(attempt, this.#like))
+      return undefined;
     if (this.#unwanted?.signal.aborted === true) return undefined;
     if (first.json === undefined) {
       first.json = this.#jsonOf(first.attempt);
@@ -131,7 +130,13 @@ export class Batch {
     this.#settles(first);
     const { http, limits, operation } = first.attempt;
     const timeoutMs = operation.remainingMs();
-    return first.resolve(await sendOnce(send, clock, http, { ...limits, timeoutMs }));
+    return first.resolve(await sendOnce(send, clock, this.#signed(http), { ...limits, timeoutMs }));
+  }
+
+  #signed(request: HttpRequest): HttpRequest {
+    const { authorization } = this.#like;
+    if (authorization === undefined) return request;
+    return { ...request, headers: { ...request.headers, authorization } };
   }
 
   async #sendTogether(members: readonly Member[]): Promise<void> {
@@ -160,7 +165,7 @@ export class Batch {
       body: `{"calls":[${members.map(({ json }) => json).join()}]}`,
       expects,
     };
-    const whole = await sendOnce(send, clock, request, this.#limitsOf(members));
+    const whole = await sendOnce(send, clock, this.#signed(request), this.#limitsOf(members));
     if (this.#unsettled === 0) return;
     const result = resultOfWhole(whole);
     for (const member of members) if (this.#settles(member)) member.resolve(result);
@@ -237,6 +242,15 @@ export class Batch {
     if (this.#unsettled === 0) this.#cancelTimer?.();
     return true;
   }
+}
+
+/** An attempt that cannot be repeated has no limit on silence, and must not get a neighbour's. */
+function areAlike(one: Attempt, other: Attempt): boolean {
+  return (
+    one.endpoint === other.endpoint &&
+    one.authorization === other.authorization &&
+    isPatient(one.limits) === isPatient(other.limits)
+  );
 }
 
 function isPatient({ answerMs }: TryLimits): boolean {

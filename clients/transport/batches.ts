@@ -5,10 +5,10 @@
  * Invariant: where the runtime can drop a call, a batch has only calls of one tick, which belong to
  * one serverless request.
  */
-import type { ClientClock } from "../clock.ts";
+import type { KvClientOptions } from "../options.ts";
 import { type Attempt, Batch, type BatchParts } from "./batch.ts";
 import type { CallSlots } from "./call-slots.ts";
-import type { TryResult } from "./http-try.ts";
+import { lostBy, type TryResult } from "./http-try.ts";
 
 /**
  * Calls that begin together need different numbers of microtasks to get here. A timer would not do:
@@ -17,7 +17,7 @@ import type { TryResult } from "./http-try.ts";
 const QUIET_MICROTASKS = 8;
 
 export interface BatchesParts extends BatchParts {
-  readonly clock: ClientClock;
+  readonly token: KvClientOptions["token"];
   readonly mayDrop: boolean;
   /** Resolves after the input that the event loop has at hand. Only Node.js has it. */
   readonly nextTurn: (() => Promise<void>) | undefined;
@@ -37,6 +37,21 @@ export class Batches {
 
   /** Rejects only if the call ends before the attempt is sent. */
   send(attempt: Attempt): Promise<TryResult> {
+    const { token } = this.#parts;
+    return typeof token === "function" ? this.#sendAs(token, attempt) : this.#join(attempt);
+  }
+
+  /** The function may give each caller another token, as from an AsyncLocalStorage. */
+  async #sendAs(token: () => string | Promise<string>, attempt: Attempt): Promise<TryResult> {
+    const asked = (async () => ({ bearer: await token() }))().catch((cause: unknown) => ({
+      cause,
+    }));
+    const given = await attempt.operation.wait(asked);
+    if ("cause" in given) return lostBy(given.cause, "not-sent");
+    return this.#join({ ...attempt, authorization: `Bearer ${given.bearer}` });
+  }
+
+  #join(attempt: Attempt): Promise<TryResult> {
     const joined = this.#open?.join(attempt);
     if (joined !== undefined) return joined;
     const batch = new Batch(this.#parts, attempt);

@@ -20,7 +20,7 @@ function counting() {
     count.now -= 1;
     return await cluster.fetch(url, init);
   };
-  return { ...harness({ fetch }), cluster, count };
+  return { ...harness({ fetch, batch: false }), cluster, count };
 }
 
 test("however many calls there are, a few dozen requests are on their way", async () => {
@@ -67,7 +67,7 @@ test("a burst that takes longer than any of its calls may ends well", async () =
     await new Promise<void>((resolve) => clock.after(500, resolve));
     return await cluster.fetch(url, init);
   };
-  const { client } = harness({ clock, fetch, timeoutMs: 2_000 });
+  const { client } = harness({ clock, fetch, timeoutMs: 2_000, batch: false });
   const keys = Array.from({ length: 500 }, (_, number) => `k${number}`);
   await clock.settle(Promise.all(keys.map((key) => client.get(key))));
   await clock.settle(Promise.all(keys.map((key) => client.put(key, "x"))));

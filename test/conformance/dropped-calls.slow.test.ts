@@ -71,7 +71,11 @@ test("A dropped write does not fill its session's window", async () => {
 });
 
 test("Calls that are only slow keep their session and their slots", async () => {
-  const { kv, time, cluster, link } = serverless({ endpoints: NODES[0], timeout: "1m" });
+  const { kv, time, cluster, link } = serverless({
+    endpoints: NODES[0],
+    timeout: "1m",
+    batch: false,
+  });
   link.delayMs = 4_000;
   await time.settle(Promise.all(Array.from({ length: 60 }, () => kv.put("a", "1"))));
   assert.equal(cluster.sessions.size, 1);
@@ -89,7 +93,7 @@ test("A call with a short timeout frees what was dropped a second ago", async ()
 
 test("A new call takes no slot from slow calls, whenever it begins", async () => {
   for (const startMs of [10, 49, 549, 1_049, 1_551]) {
-    const { kv, time, link } = serverless({ endpoints: NODES[0], session: false });
+    const { kv, time, link } = serverless({ endpoints: NODES[0], session: false, batch: false });
     link.delayMs = 4_000;
     const slow = Array.from({ length: 48 }, () => kv.get("a"));
     await time.settle(new Promise<void>((resolve) => time.after(startMs, resolve)));

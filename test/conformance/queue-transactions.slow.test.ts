@@ -215,7 +215,7 @@ describe("the adds of one tick", () => {
       const real = await kv.fetch("http://localhost/v1/kv/absent");
       return Response.json({ error }, { status: 507, headers: real.headers });
     };
-    const client = new KvClient({ endpoints: "n1:8001", fetch });
+    const client = new KvClient({ endpoints: "n1:8001", fetch, batch: false });
     return { client, queue: client.queue("q"), paths };
   }
 

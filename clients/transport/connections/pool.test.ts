@@ -17,7 +17,7 @@ const ANSWER = `${HEAD}content-length: ${WRITTEN.length}\r\n\r\n${WRITTEN}`;
 
 type Script = (socket: Socket) => unknown;
 
-/** The client has no session, so a lost attempt shows as an error. */
+/** The client has no session, so a lost attempt shows as an error. Each call is a request. */
 async function serve(context: TestContext, script: Script, options: Partial<KvClientOptions> = {}) {
   const sockets: Socket[] = [];
   const requests: string[] = [];
@@ -35,7 +35,7 @@ async function serve(context: TestContext, script: Script, options: Partial<KvCl
     for (const socket of sockets) socket.destroy();
   });
   const endpoints = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const kv = new KvClient({ endpoints, session: false, ...options });
+  const kv = new KvClient({ endpoints, session: false, batch: false, ...options });
   return { kv, server, sockets, requests, endpoints };
 }
 

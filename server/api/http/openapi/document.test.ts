@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import * as z from "zod";
-import { ERRORS, type ErrorCode } from "../../../../clients/contract.ts";
+import { BATCH_TYPE, ERRORS, type ErrorCode } from "../../../../clients/contract.ts";
 import { ROUTES } from "../app.ts";
 import type { AddedRoute } from "../routing/resource.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
@@ -22,7 +22,7 @@ describe("the API document", () => {
 
   test("names every error that there is", () => {
     const named = new Set<string>(CALLS.flatMap(errorsOf));
-    const elsewhere = ["NO_SUCH_ROUTE", "METHOD_NOT_ALLOWED"];
+    const elsewhere = ["NO_SUCH_ROUTE", "METHOD_NOT_ALLOWED", "SEND_ALONE"];
     assert.deepEqual([...named, ...elsewhere].sort(byText), Object.keys(ERRORS).sort(byText));
     const { info } = z
       .object({ info: z.object({ description: z.string() }) })
@@ -92,6 +92,8 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "PUT /v1/kv/a", "", "1"],
   [200, "PUT /v1/kv/a?prev=true&ttlMs=5000", "Content-Type: application/json", "[2]"],
   [200, "PUT /v1/kv/t?ttl=5s", "", "1"],
+  [200, "POST /v1/batch", "", '{"calls":[{"method":"GET","path":"/v1/kv/t"}]}'],
+  [400, "POST /v1/batch", "", '{"calls":[]}'],
   [200, "POST /v1/tunnel", "", "GET /v1/kv/t"],
   [200, "PUT /v1/kv/%FF", "Content-Type: application/octet-stream", "x"],
   [412, "PUT /v1/kv/a", "If-None-Match: *", "1"],
@@ -247,7 +249,7 @@ test("the answers are those of the document, field by field", async () => {
       continue;
     }
     const documented = call.answers.find((each) => each.status === status);
-    const schema = documented?.content?.["application/json"];
+    const schema = documented?.content?.[call.id === "batch" ? BATCH_TYPE : "application/json"];
     if (!(schema instanceof z.ZodType)) assert.fail(place);
     const parsed = schema.safeParse(json);
     assert.ok(parsed.success, `${place}\n${parsed.error}`);

@@ -203,7 +203,8 @@ function pathsOf(): Json {
 
 const DESCRIPTION = `Every node takes every call. Decide by an error's \`code\`; its \`outcome\` says \
 whether a write was done. Paths that are unknown answer 404 \`NO_SUCH_ROUTE\`, and methods that a path \
-does not take 405 \`METHOD_NOT_ALLOWED\`. HEAD is taken wherever GET is. For each field that ends in Ms \
+does not take 405 \`METHOD_NOT_ALLOWED\`. A call that does not fit into a batch gets 422 \`SEND_ALONE\` \
+there. HEAD is taken wherever GET is. For each field that ends in Ms \
 there is one without, which takes a unit: \`{"ttl":"30s"}\` is \`{"ttlMs":30000}\`.`;
 
 export function apiDocument(version: string): Json {

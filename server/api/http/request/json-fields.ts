@@ -4,6 +4,7 @@ import { A_DURATION, durationMs } from "../../../../clients/contract.ts";
 import { parseJson } from "../../../platform/json.ts";
 import { nothing } from "../coordination/bodies.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { unwrapped } from "../routing/schemas.ts";
 import { type BodyFormat, withoutMark } from "./body.ts";
 import type { RequestView } from "./request-view.ts";
 
@@ -67,7 +68,9 @@ export function parseFields<Fields>(
   const { issues } = parsed.error;
   const unknown = issues.find(({ code }) => code === "unrecognized_keys");
   if (unknown?.code === "unrecognized_keys") {
-    return badRequest(`The body has an unknown field, ${unknown.keys[0]}.${fieldsOf(schema)}`);
+    const holder = unknown.path.length === 0 ? "The body" : `The field ${unknown.path.join(".")}`;
+    const known = fieldsOf(unknown.path.reduce<z.core.$ZodType | undefined>(partOf, schema));
+    return badRequest(`${holder} has an unknown field, ${unknown.keys[0]}.${known}`);
   }
   const [issue] = issues;
   const field = issue?.path.join(".");
@@ -76,8 +79,18 @@ export function parseFields<Fields>(
     : new RequestRefusal("BAD_JSON", "The body must be a JSON object.");
 }
 
-function fieldsOf(schema: z.ZodType): string {
-  const names = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
+/** Returns the schema of a field or an item. */
+function partOf(
+  schema: z.core.$ZodType | undefined,
+  name: PropertyKey,
+): z.core.$ZodType | undefined {
+  if (schema instanceof z.ZodArray) return schema.element;
+  return schema instanceof z.ZodObject ? unwrapped(schema.shape[String(name)]) : undefined;
+}
+
+function fieldsOf(schema: z.core.$ZodType | undefined): string {
+  if (!(schema instanceof z.ZodObject)) return "";
+  const names = Object.keys(schema.shape);
   if (names.length === 0) return " This call has no fields.";
   return ` It may have ${names.map((name) => `${name}${inUnits(name)}`).join(", ")}.`;
 }
