@@ -85,10 +85,15 @@ test("The edits fit the real files, so that a change of those does not surprise 
   const real = ["package.json", "package-lock.json", CHART, MEANINGS, ACCEPTED].map((path) => {
     return [path, readFileSync(new URL(`../../${path}`, import.meta.url), "utf8")] as const;
   });
-  const { texts } = plan("1.10.0", { ...FILES, ...Object.fromEntries(real) }, { level: 8 });
+  const files = {
+    ...FILES,
+    ...Object.fromEntries(real),
+    "test/releases/99.0.0/stored/write.sh": "",
+  };
+  const { texts } = plan("99.0.0", files, { level: 8 });
   const { version, packages } = JSON.parse(texts["package-lock.json"] ?? "");
-  assert.deepEqual([version, packages[""].version], ["1.10.0", "1.10.0"]);
-  assert.match(texts[CHART] ?? "", /^version: 1\.10\.0\nappVersion: "1\.10\.0"$/mu);
+  assert.deepEqual([version, packages[""].version], ["99.0.0", "99.0.0"]);
+  assert.match(texts[CHART] ?? "", /^version: 99\.0\.0\nappVersion: "99\.0\.0"$/mu);
 });
 
 test("A release runs each write.sh of its own, and takes the hashes after all data", () => {
