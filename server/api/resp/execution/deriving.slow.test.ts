@@ -100,3 +100,22 @@ test("derived reads join the other reads of a run, and of a transaction", async 
   const written = await client.say(`MULTI\r\n${reads}DEL b\r\nEXEC\r\n`);
   assert.ok(written.endsWith(`*5\r\n${replies}:1\r\n`));
 });
+
+test("a write runs at the leader only if it reads little of its large sources", async () => {
+  const client = await withSources();
+  const members = Array.from({ length: 5_000 }, (_, at) => String(at));
+  await client.command("ZADD", "many", ...members.flatMap((member) => [member, member]));
+  const writesOf = async (...lines: readonly string[]): Promise<number> => {
+    const before = client.gateway.submitted;
+    assert.match(await client.say(`${lines.join("\r\n")}\r\n`), /^(?::\d+\r\n)+$/u);
+    return client.gateway.submitted - before;
+  };
+  for (const [little, much] of [
+    ["ZDIFFSTORE to 2 a many", "ZDIFFSTORE to 2 many a"],
+    ["ZINTERSTORE to 2 many a", "ZINTERSTORE to 2 many many"],
+    ["ZRANGESTORE to many 0 9", "ZRANGESTORE to many 0 -1"],
+  ] as const) {
+    assert.equal(await writesOf(little, little), 1, little);
+    assert.equal(await writesOf(much, much), 2, much);
+  }
+});
