@@ -142,6 +142,11 @@ export class Waiting {
     return this.#isLeft(key, self, own?.since ?? Number.POSITIVE_INFINITY, length - ahead);
   }
 
+  /** Whether a client of any node waits for the key. */
+  hasWaiters(key: ByteString, of: CollectionKind): boolean {
+    return this.#lines.has(key) || !this.#isLeft(key, { of }, Number.POSITIVE_INFINITY, 1);
+  }
+
   /** Returns 0 for a key of another kind. */
   #lengthOf(key: ByteString, { of }: Waiter): number {
     const found = this.#gateway.reader.withCollections.get(key)?.collection;
@@ -149,7 +154,7 @@ export class Waiting {
   }
 
   /** Whether the earlier waiters of other nodes leave one of so many elements. */
-  #isLeft(key: ByteString, { of }: Waiter, since: number, elements: number): boolean {
+  #isLeft(key: ByteString, { of }: Pick<Waiter, "of">, since: number, elements: number): boolean {
     if (elements <= 0 || !isWaited(of)) return elements > 0;
     return this.#others.waits.before(key, { of, since }, this.#ownNode, elements).length < elements;
   }

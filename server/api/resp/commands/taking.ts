@@ -48,6 +48,7 @@ function take({ of, keys, pick, waitMs, answer }: Taking): Action {
     kind: "take",
     of,
     keys,
+    count: pick.by === "rank" ? pick.last + 1 : Number.POSITIVE_INFINITY,
     operation: (key) => ({ kind: "take", of, key, pick, shows: "all" }),
     answer,
     giveBack: backTo(of, pick),
@@ -159,6 +160,7 @@ function waitToMove({ key, to, from, end }: Move, timeout: ByteString | undefine
     kind: "take",
     of: "list",
     keys: [key],
+    count: 1,
     operation: () => ({ kind: "move-item", key, from, to, end }),
     answer: (_key, { items: [item] }, reply) => reply.bulkOrNone(item?.value),
     answerNone: noList,
@@ -249,3 +251,16 @@ export const TAKING_COMMANDS: Commands = {
       waitToMove({ key, to, from: "last", end: "first" }, timeout),
   },
 };
+
+/**
+ * The commands that may join a run of pops (blocking/take-plan.ts). Their actions do not depend on
+ * when they are compiled.
+ */
+export const TAKE_RUN_NAMES: ReadonlySet<string> = new Set([
+  ...Object.keys(TAKING_COMMANDS),
+  "lpush",
+  "rpush",
+  "lpushx",
+  "rpushx",
+  "zadd",
+]);

@@ -83,6 +83,11 @@ export class Pipeline {
     return run;
   }
 
+  /** The run has done nothing, and its commands begin again. */
+  undone(): void {
+    this.#isWriting = false;
+  }
+
   /** The writes of a run are refused together, so they count only from its end on. */
   end(): void {
     this.#hasWritten ||= this.#isWriting;
