@@ -1,6 +1,7 @@
 /**
  * Counts the records that each command touches beside little and much data. The count must not grow
- * faster than the complexity that Redis documents (testing/complexities.ts).
+ * faster than the complexity that Redis documents (testing/complexities.ts). It also counts the
+ * writes of a pipeline, since a flush costs far more than a few records.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,6 +15,7 @@ import { encode, Talker } from "./testing/talker.ts";
 const FACTOR = 8;
 const PREFIX = "p".repeat(1_000);
 const END = "$3\r\nend\r\n";
+const PIPELINED = 4;
 const CALL = "return redis.call(unpack(ARGV))";
 
 type Words = readonly string[];
@@ -108,7 +110,8 @@ class Subject {
     while ((await this.#count(write)) > 30);
   }
 
-  async measure(call: string, way: (typeof WAYS)[string]): Promise<number> {
+  /** Returns the command of a row, after all that it needs was done. */
+  async #prepare(call: string): Promise<Words> {
     const commands = this.#commandsOf(call);
     const client = this.#client;
     // Earlier rows may have removed the member, or changed its score.
@@ -129,14 +132,29 @@ class Subject {
       ...commands.slice(0, -1),
     ]);
     await this.#settle();
+    return commands.at(-1) ?? [];
+  }
+
+  async measure(call: string, way: (typeof WAYS)[string]): Promise<number> {
+    const words = await this.#prepare(call);
+    const client = this.#client;
     let reply = "";
     const count = await this.#count(async () => {
-      reply = await send(client, way(commands.at(-1) ?? []));
+      reply = await send(client, way(words));
     });
     const [error] = reply.match(/^-[A-Z].*/mu) ?? [];
     if (error !== undefined) this.errors.add(`${call}: ${error}`);
     if (call.startsWith("FLUSH")) await send(client, filling(this.#size).slice(0, 1));
     return count;
+  }
+
+  /** Counts the writes to the log when a client sends the command several times at once. */
+  async countWrites(call: string): Promise<number> {
+    const words = await this.#prepare(call);
+    const { gateway } = this.#client;
+    const before = gateway.submitted;
+    await send(this.#client, Array(PIPELINED).fill(words));
+    return gateway.submitted - before;
   }
 
   /** Such a command may end its connection, or its replies. */
@@ -197,3 +215,15 @@ for (const store of ["memory", "engine"] as const) {
     assert.equal([...faults, ...small.errors, ...large.errors].join("\n"), "");
   });
 }
+
+test("A pipeline of commands with constant cost is one write, also beside large keys", async () => {
+  // Each collection exceeds the 64 KiB that a write may read at the leader (derived-run.ts).
+  const large = new Subject("memory", FACTOR * SMALL.memory);
+  await large.fill();
+  const faults: string[] = [];
+  for (const call of OF_DATA.flatMap(({ grows, calls }) => (grows === "not" ? calls : []))) {
+    const count = await large.countWrites(call);
+    if (count > 1) faults.push(`${call}: ${count} writes`);
+  }
+  assert.equal(faults.join("\n"), "");
+});
