@@ -311,7 +311,12 @@ export class Specification {
     const result = this.#requests.once(requestKey, bodyOf(intent), time, {
       execute: () => {
         isRepeat = false;
-        return this.#execute(intent, moment, inner);
+        // Production decides what it defers, and remembers that as the answer of a named run.
+        if (intent.kind !== "run" || inner.kind !== "deferred") {
+          return this.#execute(intent, moment, inner);
+        }
+        this.#removeDueFor(intent.run[0], moment);
+        return inner;
       },
       remember: withoutPrevious,
     });

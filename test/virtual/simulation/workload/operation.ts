@@ -46,7 +46,11 @@ export type Intent =
     }
   | { readonly kind: "nested"; readonly transaction: NestedTransaction<string> }
   /** The commands that a Redis connection sends together. */
-  | { readonly kind: "run"; readonly run: Run<string> }
+  | {
+      readonly kind: "run";
+      readonly run: Run<string>;
+      readonly requestKey?: RequestKey | undefined;
+    }
   | { readonly kind: "coordination"; readonly request: Coordination }
   | { readonly kind: "lease"; readonly request: LeaseRequest }
   /** A client needs no older revisions. */

@@ -59,7 +59,7 @@ export function encode(intent: Intent, requestId: number, random: SeededRandom):
     case "nested":
       return encodeNested(intent.transaction, { requestId });
     case "run":
-      return encodeRun(intent.run, { requestId });
+      return encodeRun(intent.run, { requestId, requestKey: intent.requestKey });
     case "settle":
       return encodeSettle(intent.requestKey, { requestId });
     case "coordination":
@@ -133,7 +133,7 @@ export function intentOf(command: Command): Intent {
     case "nested":
       return { kind: command.kind, transaction: nestedOf(command.transaction) };
     case "run":
-      return { kind: command.kind, run: runOf(command.run) };
+      return { kind: command.kind, run: runOf(command.run), requestKey: command.requestKey };
     case "compact":
     case "drop-values":
     case "expire":
