@@ -16,7 +16,7 @@ const CONNECTION_MS_MEAN = 4_000;
 /** How long a client that reads slowly takes on average. */
 const SLOW_MS = 150;
 
-interface Asked {
+export interface Asked {
   readonly words: Words;
   readonly judge: (reply: Reply) => void;
 }

@@ -3,7 +3,7 @@
  * waits for new ones with BLOCK, at any node, while nodes and connections fail. A lost connection
  * ends its work: it comes back as the same consumer, or as another one that claims what is left.
  *
- * It also pushes items to a list, and waits for those of others with BLPOP.
+ * It also pushes items to a list, and waits for those of others with BLPOP, also in pipelines.
  */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
@@ -15,13 +15,14 @@ import { chance, exponential, fork, pick, pickAny } from "../environment/chance.
 import { textOfId } from "../specification/streams.ts";
 import type { Client } from "./client.ts";
 import { jsonOf } from "./operation.ts";
-import { Line } from "./redis-line.ts";
+import { type Asked, Line } from "./redis-line.ts";
 import { WORKERS } from "./stream-wishes.ts";
 
 export const REDIS_JOBS = "redis jobs";
 export const REDIS_QUEUE = "redis queue";
 const THINK_MS = 60;
 const LOOK_MS = 100;
+const PIPELINE_MAX = 6;
 const IDLE_MS = "700";
 const SEQUENCE_BITS = 64n;
 
@@ -101,8 +102,9 @@ export class RedisWorker implements Client {
   #work(): void {
     const random = this.#random;
     if (chance(random, 0.3)) {
-      if (chance(random, 0.5)) this.#push();
-      else this.#pop();
+      const length = chance(random, 0.5) ? 1 : 1 + random.below(PIPELINE_MAX);
+      const draw = (): Asked => (chance(random, 0.5) ? this.#push() : this.#pop());
+      this.#line?.send(Array.from({ length }, draw));
       return;
     }
     if (!this.#hasGroup) {
@@ -127,18 +129,18 @@ export class RedisWorker implements Client {
     }
   }
 
-  /** `heard` gets every reply that says what has happened. */
   #ask(words: Words, heard: (reply: Reply) => void): void {
+    this.#line?.send([this.#asked(words, heard)]);
+  }
+
+  /** `heard` gets every reply that says what has happened. */
+  #asked(words: Words, heard: (reply: Reply) => void): Asked {
     const line = this.#line;
-    line?.send([
-      {
-        words,
-        judge: (reply) => {
-          if (isUnknown(reply)) this.#hangUp(line);
-          else heard(reply);
-        },
-      },
-    ]);
+    const judge = (reply: Reply): void => {
+      if (!isUnknown(reply)) heard(reply);
+      else if (line !== undefined) this.#hangUp(line);
+    };
+    return { words, judge };
   }
 
   #add(): void {
@@ -153,19 +155,21 @@ export class RedisWorker implements Client {
     });
   }
 
-  #push(): void {
+  #push(): Asked {
     const { queues } = this.#cluster;
     this.#items += 1;
     const item = `${this.id}.${this.#items}`;
     queues.push(REDIS_QUEUE, item);
-    this.#ask(["RPUSH", REDIS_QUEUE, item], (reply) => queues.pushed(item, isRefused(reply)));
+    return this.#asked(["RPUSH", REDIS_QUEUE, item], (reply) =>
+      queues.pushed(item, isRefused(reply)),
+    );
   }
 
-  #pop(): void {
+  #pop(): Asked {
     const { queues, tally } = this.#cluster;
     const pop = queues.pop(REDIS_QUEUE);
     const seconds = pick(this.#random, ["0.01", "0.2", "0.7"]);
-    this.#ask(["BLPOP", REDIS_QUEUE, seconds], (reply) => {
+    return this.#asked(["BLPOP", REDIS_QUEUE, seconds], (reply) => {
       const item = Array.isArray(reply) ? `${reply[1]}`.slice(1) : undefined;
       const isClear = item !== undefined || reply === null || isRefused(reply);
       promised("not-linearizable", isClear, () => `BLPOP: ${jsonOf(reply)}`);
