@@ -20,6 +20,8 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [12, 1201],
   // Final: release 2.0.0.
   [13, 1305],
+  // Provisional.
+  [14, 1401],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -19,6 +19,7 @@ import {
   LEVEL_11,
   LEVEL_12,
   LEVEL_13,
+  LEVEL_14,
 } from "../testing/levels.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
@@ -62,6 +63,7 @@ for (const [level, own] of [
   [LEVEL_11, 1102],
   [LEVEL_12, 1201],
   [LEVEL_13, 1305],
+  [LEVEL_14, 1401],
 ] as const) {
   test(`level ${level} is refused with any other meaning than ${own}`, () => {
     assert.equal(swapProvisional(level), own);

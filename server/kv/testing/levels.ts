@@ -19,3 +19,5 @@ export const LEVEL_11 = 11;
 export const LEVEL_12 = 12;
 /** The level of release 2.0.0. */
 export const LEVEL_13 = 13;
+/** The level that no release has yet. */
+export const LEVEL_14 = 14;

@@ -58,6 +58,7 @@ export const LEVEL_FLAGS = {
   11: 0x4_0000,
   12: 0x8_0000,
   13: 0x10_0000,
+  14: 0x20_0000,
 } as const;
 
 interface Encoding<One> {
